@@ -242,9 +242,9 @@ export class Committer {
     metrics.rounds.add(1);
     metrics.framesPerRound.observe(buffer.frames);
     metrics.bytesPerRound.observe(buffer.length);
-    buffer.seal(generation, compression);
+    const bytes = buffer.seal(generation, compression);
     const beganMs = clock.monotonicMs();
-    this.#round = this.#write(buffer, place).then(
+    this.#round = this.#write(bytes, place).then(
       () => {
         metrics.syncSeconds.observe((clock.monotonicMs() - beganMs) / 1000);
         this.#complete(buffer);
@@ -253,18 +253,18 @@ export class Committer {
     );
   }
 
-  async #write(buffer: RoundBuffer, place: Place | undefined): Promise<void> {
+  async #write(bytes: Uint8Array, place: Place | undefined): Promise<void> {
     if (place === undefined) return;
     const { file } = place.file;
     const { clock, metrics } = this.#options;
-    // The pages are in the cache already: writing them costs less than handing the pieces to the thread pool, one after the other.
-    for (let at = 0, budgetEndsMs = clock.monotonicMs() + stepBudgetMs; at < buffer.length; at += syncWriteBytesMax) {
+    // Whole pages go into the cache: that costs less than handing the pieces to the thread pool, one after the other.
+    for (let at = 0, budgetEndsMs = clock.monotonicMs() + stepBudgetMs; at < bytes.length; at += syncWriteBytesMax) {
       if (clock.monotonicMs() >= budgetEndsMs) {
         await turn(clock);
         if (this.#state === "failed") return;
         budgetEndsMs = clock.monotonicMs() + stepBudgetMs;
       }
-      file.writeSync(buffer.bytes.subarray(at, Math.min(at + syncWriteBytesMax, buffer.length)), place.position + at);
+      file.writeSync(bytes.subarray(at, at + syncWriteBytesMax), place.position + at);
     }
     metrics.syncs.add(1);
     await file.sync();

@@ -2,7 +2,7 @@
 // is being written. Its bytes are kept from round to round and grow to what a round needs.
 
 import type { Compression, Offset } from "@varve/model";
-import { type FrameKind, type Generation, type Mark, sealFrame, writeFrameHeader } from "./frame.ts";
+import { alignRound, type FrameKind, type Generation, type Mark, sealFrame, writeFrameHeader } from "./frame.ts";
 import type { JournalPartition } from "./journal-partition.ts";
 
 /** What a buffer begins with, and returns to when the journal is idle. */
@@ -53,9 +53,13 @@ export class RoundBuffer {
     this.members.push(partition);
   }
 
-  /** Completes all frames. */
-  seal(generation: Generation, compression: Compression): void {
+  /**
+   * Completes all frames. @returns what is written: they, and zeros up to where the next round begins. To change a part of a page that it has
+   * given up, the kernel reads the page first, and the event loop would wait for the disk.
+   */
+  seal(generation: Generation, compression: Compression): Uint8Array {
     for (let at = 0; at < this.length; ) at = sealFrame(this.bytes, at, generation, this.firstLsn, compression);
+    return this.bytes.subarray(0, alignRound(this.length)).fill(0, this.length);
   }
 
   /** Empty again. */
@@ -79,7 +83,7 @@ export class RoundBuffer {
   }
 
   #grow(bytes: number): void {
-    const grown = new Uint8Array(Math.max(bytes, 2 * this.bytes.length));
+    const grown = new Uint8Array(Math.max(alignRound(bytes), 2 * this.bytes.length));
     grown.set(this.bytes.subarray(0, this.length));
     this.bytes = grown;
   }
