@@ -7,16 +7,14 @@ import type { HeaderField, RecordField } from "@varve/record";
 import type { DeliveryError, DeliveryOutcome } from "../errors.ts";
 import { saysStaleMetadata } from "../stale-metadata.ts";
 import { silentMsMax, Trouble } from "../trouble.ts";
+import { endsTooSoon, intakeEndMs } from "./batch-intake.ts";
 import { isNotAppended, Run, saysGap } from "./idempotence.ts";
-import { type Attempt, PendingBatch, type Settled } from "./pending-batch.ts";
+import { type Attempt, type BatchNumber, PendingBatch, type Settled } from "./pending-batch.ts";
 import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
 import { deliveryError, lateness, type StoredPlace, tellStored } from "./settlement.ts";
 
 /** With nothing stored for so long a partition begins again with one batch in flight: its log may have forgotten the producer. */
 export const quietMsMax = 60_000;
-
-/** A record joins no batch that is due sooner than itself by more than this part of the delivery time-out. */
-const lostShareMax = 0.1;
 
 export class BatchQueue {
   readonly topic: string;
@@ -78,7 +76,7 @@ export class BatchQueue {
     let batch = this.#waiting.at(-1);
     let builder = batch?.builder;
     let isNews = false;
-    const isOther = batch === undefined || batch.generation < generation || this.#endsTooSoon(batch, deadlineMs);
+    const isOther = batch === undefined || batch.generation < generation || endsTooSoon(batch, deadlineMs, this.#options);
     if (batch === undefined || builder === undefined || isOther || !builder.append(timestamp, key, value, headers)) {
       batch = this.#open(generation, deadlineMs);
       builder = batch.builder!;
@@ -125,7 +123,7 @@ export class BatchQueue {
     // The log knows as many as may be in flight: the oldest may have to be sent again, however many behind it are answered.
     if (batch.ordinal - (this.#sent[0]?.ordinal ?? batch.ordinal) >= this.#options.inFlightMax) return undefined;
     this.#waiting.shift();
-    this.#number(batch);
+    this.#seal(batch, this.#run!.number(batch.builder?.recordCount ?? batch.recordCount));
     if (this.#options.acks !== "none") this.#sent.push(batch);
     return this.#sending(nowMs, batch, attempt);
   }
@@ -137,7 +135,7 @@ export class BatchQueue {
     const open = this.#waiting[0];
     const { retryAtMs } = this.#trouble;
     const sentMs = this.unansweredSinceMs;
-    let wakeMs = Math.min(first.deadlineMs, open?.deadlineMs ?? first.deadlineMs);
+    let wakeMs = Math.min(first.deadlineMs, open?.deadlineMs ?? first.deadlineMs, intakeEndMs(this.lastBatch, this.#options));
     if (retryAtMs > nowMs) wakeMs = Math.min(wakeMs, retryAtMs);
     if (sentMs !== undefined) wakeMs = Math.min(wakeMs, (sentMs + silentMsMax > nowMs ? sentMs : nowMs) + silentMsMax);
     if (open !== undefined && !this.#isDue(open, nowMs)) wakeMs = Math.min(wakeMs, open.createdMs + this.#options.lingerMs);
@@ -203,8 +201,9 @@ export class BatchQueue {
     return isNews;
   }
 
-  /** Fails what is past its time. */
+  /** Fails what is past its time, and seals a batch that has taken records for long enough. */
   expire(nowMs: number): void {
+    if (intakeEndMs(this.lastBatch, this.#options) <= nowMs) this.#seal(this.lastBatch!, undefined);
     const isLate = ({ deadlineMs }: PendingBatch) => deadlineMs <= nowMs;
     const late = [...this.#sent.filter(isLate), ...this.#waiting.filter(isLate)];
     if (late.length === 0) return;
@@ -230,12 +229,6 @@ export class BatchQueue {
     const builder = builders.take();
     const dueMs = deadlineMs ?? nowMs + deliveryTimeoutMs;
     return new PendingBatch(this.#ordinal, nowMs, dueMs, builder, builders.heldBytes(builder), generation);
-  }
-
-  /** Whether a record that is due then, or a new one, would fail much too early with the batch. */
-  #endsTooSoon(batch: PendingBatch, deadlineMs: number | undefined): boolean {
-    const { deliveryTimeoutMs } = this.#options;
-    return (deadlineMs ?? batch.createdMs + deliveryTimeoutMs) - batch.deadlineMs > deliveryTimeoutMs * lostShareMax;
   }
 
   /** How many batches may be in flight: one alone until the log has shown on this stream that it holds our numbers. */
@@ -265,9 +258,9 @@ export class BatchQueue {
     return true;
   }
 
-  #number(batch: PendingBatch): void {
+  #seal(batch: PendingBatch, number: BatchNumber | undefined): void {
     const { builders, codec, compression } = this.#options;
-    const builder = batch.seal(this.#run!.number(batch.builder?.recordCount ?? batch.recordCount), codec, compression);
+    const builder = batch.seal(number, codec, compression);
     if (builder === undefined) return;
     builders.put(builder);
     this.#owner.charged(batch.bytes!.length - batch.chargedBytes);
