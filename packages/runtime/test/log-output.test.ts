@@ -8,9 +8,11 @@ import { LogOutput } from "../src/node/log-output.ts";
 /** What `writeSync` does from its next call on: takes so many bytes, or fails with that code. Then it takes everything. */
 const answers = vi.hoisted((): (number | string)[] => []);
 const written = vi.hoisted((): string[] => []);
+const write = vi.hoisted(() => vi.fn());
 
 vi.mock("node:fs", async (load) => ({
   ...(await load<typeof import("node:fs")>()),
+  write,
   writeSync: (_descriptor: number, bytes: Buffer, from: number) => {
     const answer = answers.shift() ?? bytes.length - from;
     if (typeof answer === "string") throw Object.assign(new Error(`${answer}: write`), { code: answer });
@@ -83,4 +85,14 @@ test.each([
   output.write("two\n");
   output.flush();
   expect(written).toEqual(expected);
+});
+
+test("a full disk costs the lines that meet it, and the log goes on", async () => {
+  write.mockImplementationOnce((_descriptor, _bytes, _from, done) => done(Object.assign(new Error("full"), { code: "ENOSPC" })));
+  const output = new LogOutput(2);
+  for (const line of ["one\n", "two\n"]) {
+    output.write(line);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  expect(write.mock.calls.map(([, bytes]) => String(bytes))).toEqual(["one\n", "two\n"]);
 });

@@ -61,8 +61,10 @@ export class LogOutput {
         setTimeout(() => this.#start(), retryMs).unref();
         return;
       }
+      // A full disk costs these lines, not those that come when there is room again.
+      if (error?.code === "ENOSPC" || error?.code === "EDQUOT") this.#start();
       // Nobody reads the log any more, and there is nowhere to say so.
-      if (error) this.#state = "broken";
+      else if (error) this.#state = "broken";
       else if (done + count < bytes.length) this.#continue(bytes, done + count);
       else this.#start();
     });
