@@ -2,7 +2,7 @@
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -174,4 +174,15 @@ test("a layout that is not ours is left as it is", async () => {
   writeFileSync(path, strange);
   await expect(openCluster()).rejects.toThrow("not what this version of varve writes");
   expect(readFileSync(path, "utf8")).toBe(strange);
+});
+
+test("nodes are started on a full disk, too, and their processes are written down when they serve", async () => {
+  const { supervisor } = await openCluster({ brokers: 1 });
+  const path = join(folder, "processes.json");
+  // /dev/full answers every write with ENOSPC.
+  symlinkSync("/dev/full", `${path}.new`);
+  supervisor.start();
+  rmSync(`${path}.new`);
+  await supervisor.whenServing(new AbortController().signal);
+  expect(JSON.parse(readFileSync(path, "utf8")).nodes).toEqual([{ nodeId: 1, pid: supervisor.pidOf(1) }]);
 });

@@ -48,7 +48,7 @@ export class LocalCluster {
     const extra = isPretty ? ["--pretty"] : [];
     const nodes = layout.nodes.map((node) => ({ nodeId: node.nodeId, args: [...serverArguments(folder, layout, node), ...extra] }));
     this.supervisor = new Supervisor(program, nodes, (nodeId, event) => {
-      if (event.kind === "started") this.#writeProcesses();
+      if (event.kind === "started" || event.kind === "serving") this.#writeProcesses();
       tell(nodeId, event);
     });
   }
@@ -92,7 +92,13 @@ export class LocalCluster {
       const pid = this.supervisor.pidOf(nodeId);
       return pid === undefined ? [] : [{ nodeId, pid }];
     });
-    writeProcesses(this.folder, { supervisor: process.pid, nodes });
+    try {
+      writeProcesses(this.folder, { supervisor: process.pid, nodes });
+    } catch (error) {
+      // On a full disk the old file stays, which names this supervisor; it is written again when a node serves.
+      const { code } = error as NodeJS.ErrnoException;
+      if (code !== "ENOSPC" && code !== "EDQUOT") throw error;
+    }
   }
 }
 
