@@ -49,3 +49,8 @@ test("a disk that fails again and again within ten minutes keeps its node down, 
   expect(kinds(often, 1_000)).toEqual(["again", "again", "down"]);
   expect(kinds(seldom, diskFailuresWithinMs / 2)).toEqual(["again", "again", "again"]);
 });
+
+test("a disk that is full again and again keeps no node down", () => {
+  const policy = new RestartPolicy();
+  for (let times = 0; times <= diskFailuresMax; times++) expect(policy.after(exit(exitCodes.diskFull.code), 0, 0).kind).toBe("again");
+});

@@ -1,6 +1,6 @@
 // The key-value store over LevelDB: what it keeps over a reopening, and what it refuses.
 
-import { mkdtempSync, readdirSync, rmSync, truncateSync, unlinkSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, truncateSync, unlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CorruptionError } from "@varve/model";
@@ -74,4 +74,12 @@ test("a store whose own files are damaged or missing is corrupt, and says so whe
     await expect(open("raft")).rejects.toThrow(CorruptionError);
     rmSync(join(root, "raft"), { recursive: true });
   }
+});
+
+test("a store that meets a full disk says no-space, and opens when there is room", async () => {
+  mkdirSync(join(root, "raft"));
+  // The file through which a new store names its manifest; /dev/full answers every write with ENOSPC.
+  symlinkSync("/dev/full", join(root, "raft", "000001.dbtmp"));
+  await expect(nodeStores(root)("raft")).rejects.toMatchObject({ kind: "no-space" });
+  await (await nodeStores(root)("raft")).close();
 });

@@ -6,7 +6,7 @@ import { type Broker, createBroker } from "@varve/broker";
 import { type Controller, openQuorum, type Quorum, startController } from "@varve/controller";
 import { DataDirectoryError, type LogStore, openLogStore } from "@varve/log";
 import { type ServerConfig, uuidToText } from "@varve/model";
-import type { MessageNetwork, Ports } from "@varve/runtime";
+import { DiskError, type MessageNetwork, type Ports } from "@varve/runtime";
 import { connectPeers, type GrpcListener, Health, type PeerListener, type Peers, serveGrpc, servePeers } from "@varve/transport-grpc";
 import { votersOf } from "./config/voters.ts";
 import type { ExitReason } from "./exit-codes.ts";
@@ -16,6 +16,7 @@ import { readinessChecks } from "./readiness.ts";
 import type { ServerView } from "./server-view.ts";
 import { brokerOptions, controllerOptions, logStoreOptions, quorumOptions, transportLimits } from "./settings.ts";
 import { viewOf } from "./view-of.ts";
+import { waitForRoom } from "./wait-for-room.ts";
 
 /** What a server runs over. The network comes when it is asked for: over Node it is a library to be loaded. */
 export interface ServerPorts extends Omit<Ports, "network"> {
@@ -63,7 +64,7 @@ class Parts {
 }
 
 /**
- * Resolves when clients are served; a node of several also waits until there is a quorum.
+ * Resolves when clients are served. It waits while the disk is full, and a node of several until there is a quorum.
  * @throws {DataDirectoryError} the directory is another's. {CorruptionError} what is on the disk is not what was written.
  *   {Error} an address is taken, or the signal's reason.
  */
@@ -90,7 +91,9 @@ async function start(
   parts: Parts,
 ): Promise<RunningServer> {
   const { logger, entropy, clock } = ports;
-  const onStorageFailure = (error: Error) => hooks.fatal("diskFailed", error);
+  const onStorageFailure = (error: Error) =>
+    hooks.fatal(error instanceof DiskError && error.kind === "no-space" ? "diskFull" : "diskFailed", error);
+  await waitForRoom(ports, config["disk.free.bytes"], signal);
   const logs = parts.add(await openLogStore(ports, logStoreOptions(config, onStorageFailure), signal), (store) => store.close());
   const { clusterId, nodeId } = logs.identity;
   const reachedAt = config["advertised.cluster.listener"] || config["cluster.listener"];

@@ -12,6 +12,10 @@ export const exitCodes = {
     code: 74,
     about: "The disk failed a write or a sync: nothing more was answered. Started again, the broker has everything that it acknowledged.",
   },
+  diskFull: {
+    code: 75,
+    about: "The disk is full. Started again, the node goes on once there is room, with everything that it acknowledged.",
+  },
   corrupt: { code: 76, about: "What is on the disk is not what was written, where nothing can go on without it." },
   config: { code: 78, about: "The configuration has errors; all of them were printed." },
   interrupted: { code: 130, about: "Interrupted a second time, without waiting for the shutdown." },

@@ -16,7 +16,7 @@ import { missingFrom } from "../wholeness.ts";
 
 /** A ring of the usual size is hundreds of megabytes of zeros in memory. */
 const smallJournal: Partial<ServerConfig> = { "journal.files": 2, "journal.file.bytes": 262_144 };
-const settings: ServerConfig = { ...defaults(serverConfigTable), "data.dir": "", "http.listener": "", ...smallJournal };
+export const settings: ServerConfig = { ...defaults(serverConfigTable), "data.dir": "", "http.listener": "", ...smallJournal };
 const clusterId = "dmFydmUtc21hbGwtd29ybA";
 
 export interface SmallCluster {

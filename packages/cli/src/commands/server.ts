@@ -94,6 +94,7 @@ async function readSettings(path: string): Promise<SettingsFile | { readonly pro
 
 function reasonOf(error: unknown): ExitReason | undefined {
   if (error instanceof DataDirectoryError) return "dataDirectory";
+  if (error instanceof DiskError && error.kind === "no-space") return "diskFull";
   if (error instanceof DiskError) return isDirectoryProblem(error) ? "dataDirectory" : "diskFailed";
   if (error instanceof CorruptionError) return "corrupt";
   if (error instanceof Error && isAddressProblem(error)) return "unreachable";

@@ -14,6 +14,8 @@ import { diskError } from "./disk-error.ts";
 const cacheBytes = 1_048_576;
 /** An iterator fetches at most that many pairs at a time. */
 const pairsPerStepMax = 1_000;
+/** ENOSPC and EDQUOT: LevelDB hands on the C library's words, not the number. */
+const noSpace = /(?:no space left on device|quota exceeded)$/i;
 
 class LevelStore implements KeyValueStore {
   readonly #level: Level<string, Uint8Array>;
@@ -83,6 +85,9 @@ function storeError(error: unknown, folder: string, action: string): DiskError |
   if (code === "LEVEL_LOCKED") return new DiskError("locked", folder, "the store is open in this process or another one", { cause });
   if (code === "LEVEL_CORRUPTION" || (code === "LEVEL_IO_ERROR" && String(cause).includes("No such file"))) {
     return new CorruptionError(folder, 0, `cannot ${action}: ${(cause as Error).message}`, { cause });
+  }
+  if (code === "LEVEL_IO_ERROR" && noSpace.test(String(cause))) {
+    return new DiskError("no-space", folder, `cannot ${action}: ${(cause as Error).message}`, { cause });
   }
   return diskError(cause, folder, action);
 }

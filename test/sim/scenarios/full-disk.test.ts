@@ -1,0 +1,55 @@
+// A disk that another program fills to the last byte: controllers end, their next start waits, and all come back when there is room.
+
+import { startServer } from "@varve/server";
+import { expect, test } from "vitest";
+import { inSmallCluster, inSmallWorld, settings } from "./small-world.ts";
+
+const waits = "the disk is full: the start waits for room";
+
+test("controllers that a full disk has ended wait for room, and come back with everything that was acknowledged", async () => {
+  await inSmallCluster(1, 3, async ({ world, servers, varve, complaints, rest }) => {
+    await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3 }), 60_000);
+    for (const value of ["a", "b", "c"]) await world.run(varve.send("t", { value }), 60_000);
+    const { capacityBytes } = servers[0]!.node.disk;
+    for (const { node } of servers) node.disk.capacityBytes = node.disk.usedBytes;
+    varve.admin.createTopic({ name: "more" }).catch(() => {});
+    await world.runFor(60_000);
+    const ended = servers.filter(({ isUp }) => !isUp);
+    expect(ended.length).toBeGreaterThanOrEqual(2);
+    expect(world.trace.counts.get("server.start-failed.no-space")).toBeUndefined();
+    expect(world.trace.counts.get("server.exit.diskFull")).toBe(ended.length);
+    for (const { node } of ended) expect(node.logBook.lines.filter(({ message }) => message === waits)).toHaveLength(1);
+
+    for (const { node } of servers) node.disk.capacityBytes = capacityBytes;
+    await rest();
+    expect(await world.run(varve.send("t", { value: "d" }), 60_000)).toMatchObject({ offset: 3 });
+    expect(complaints).toEqual(ended.map(() => expect.stringMatching(/^the server gave up: .*controller\/.*no space/)));
+  });
+});
+
+test("a start waits with a byte less than 1 MiB free, and with 1 MiB goes on, so that a topic can be deleted", async () => {
+  await inSmallWorld(1, async ({ world, broker, server, varve, complaints }) => {
+    await world.run(varve.admin.createTopic({ name: "t" }));
+    server.kill("process");
+    broker.disk.capacityBytes = broker.disk.usedBytes + 1_048_575;
+    await world.runFor(10_000);
+    expect(server.isUp).toBe(false);
+    broker.disk.capacityBytes += 1;
+    await world.runUntil(() => server.isUp, 2_000);
+    await world.run(varve.admin.deleteTopic("t"), 60_000);
+    expect(complaints).toEqual([]);
+  });
+});
+
+test("a start that waits for room ends at once when it is told to, and has written nothing", async () => {
+  await inSmallWorld(1, async ({ world }) => {
+    const { ports, disk } = world.node("full", { capacityBytes: 0 });
+    const stop = new AbortController();
+    const serverPorts = { ...ports, loadNetwork: async () => ports.network };
+    const ended = startServer(settings, serverPorts, { fatal: () => {} }, stop.signal).catch((error: unknown) => error);
+    await world.runFor(10_500);
+    stop.abort(new Error("ended by SIGTERM"));
+    expect(await world.run(ended, 1)).toBe(stop.signal.reason);
+    expect(disk.root.names()).toEqual([]);
+  });
+});
