@@ -4,6 +4,8 @@
 import type { TopicId } from "@varve/model";
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { producerEpochMax, Run, sparingEpochMin } from "../src/producer/idempotence.ts";
+import type { PendingBatch } from "../src/producer/pending-batch.ts";
 import { disorder, type LeaderMood, numbersIn, QueueDriver, violation } from "./queue-driver.ts";
 
 const moods = fc.constantFrom<LeaderMood>(
@@ -66,12 +68,13 @@ function act(driver: QueueDriver, one: Step, mayLose: boolean): void {
 }
 
 const steps = fc.array(step, { minLength: 20, maxLength: 150, size: "max" });
+const firstEpochs = fc.constantFrom(0, sparingEpochMin);
 const runs = Number(process.env.VARVE_PROPERTY_RUNS ?? 1_000);
 
 test("any faults leave the records in order, once, and what was said of each is true", () => {
   fc.assert(
-    fc.property(steps, (played) => {
-      const driver = new QueueDriver();
+    fc.property(steps, firstEpochs, (played, firstEpoch) => {
+      const driver = new QueueDriver({ firstEpoch });
       play(driver, played, false);
       expect(violation(driver)).toBeUndefined();
       expect(driver.failure).toBeUndefined();
@@ -107,8 +110,8 @@ test.each(["all", "leader"] as const)(
   "a log that loses what it has acknowledged gets no record twice or out of order, with acks %s",
   (acks) => {
     fc.assert(
-      fc.property(steps, (played) => {
-        const driver = new QueueDriver({ acks });
+      fc.property(steps, firstEpochs, (played, firstEpoch) => {
+        const driver = new QueueDriver({ acks, firstEpoch });
         play(driver, played, true);
         expect(disorder(driver)).toBeUndefined();
         expect(driver.failure).toBeUndefined();
@@ -307,4 +310,69 @@ test("bytes that a stream may send yet stay as they are, whatever becomes of the
     expect(lent.length).toBe(5);
     for (const { before, bytes } of lent) expect(bytes).toEqual(before);
   }
+});
+
+/** So many batches are sent, one after the other, and given up without an answer. They may come yet. */
+function unanswered(driver: QueueDriver, count: number): void {
+  for (let at = 0; at < count; at += 1) {
+    driver.send();
+    driver.pump();
+    driver.pass(1_100);
+  }
+}
+
+test("a producer outlasts an outage of more batches than it has epochs", () => {
+  const driver = new QueueDriver({ firstEpoch: producerEpochMax - 10 });
+  inFlight(driver, 0);
+  unanswered(driver, 100);
+  expect(driver.failure).toBeUndefined();
+  driver.cut(true);
+  driver.send();
+  driver.heal();
+  expect(numbersIn(driver)).toEqual([0, 101]);
+});
+
+test.each([0, 1, 2, 3])("where epochs are spared, %i of three batches in doubt come in time, and the others are kept out", (count) => {
+  const driver = new QueueDriver({ firstEpoch: sparingEpochMin });
+  inFlight(driver, 0);
+  unanswered(driver, 3);
+  driver.cut(false);
+  for (let at = 0; at < count; at += 1) driver.leaderReads(0, "store");
+  driver.send();
+  for (let attempt = 0; attempt < 2; attempt += 1) {
+    driver.pump();
+    driver.leaderReads(1, "store");
+    driver.answerArrives(0);
+  }
+  driver.heal();
+  expect(numbersIn(driver)).toEqual([0, ...[1, 2, 3].slice(0, count), 4]);
+  expect(violation(driver)).toBeUndefined();
+});
+
+test("once a batch is stored behind those in doubt, a log that loses it is told of", () => {
+  const driver = new QueueDriver({ firstEpoch: sparingEpochMin });
+  unanswered(driver, 1);
+  driver.send();
+  driver.heal();
+  driver.loseTail(1);
+  driver.send();
+  driver.heal();
+  expect(driver.outcomes.get("v2")?.error).toMatchObject({ code: "OUT_OF_ORDER_SEQUENCE_NUMBER" });
+});
+
+test("numbers behind batches in doubt never come round to those that the log knows", () => {
+  const { log } = new QueueDriver();
+  const run = new Run(log, 7, sparingEpochMin, 2 ** 30);
+  run.number(1);
+  run.giveUp({ ordinal: 0 } as PendingBatch, false);
+  expect(run.successor(log, 7)?.number(1)).toEqual({ id: 7, epoch: sparingEpochMin + 1, sequence: 0 });
+});
+
+test("a producer that needs an epoch behind its last one fails", () => {
+  const driver = new QueueDriver({ firstEpoch: producerEpochMax });
+  inFlight(driver, 0);
+  unanswered(driver, 1);
+  driver.cut(true);
+  inFlight(driver, 1);
+  expect(driver.failure).toBe("orders-0: the producer's epochs are used up");
 });

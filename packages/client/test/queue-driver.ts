@@ -43,6 +43,7 @@ export interface DriverOptions {
   readonly acks?: "leader" | "all";
   readonly isIdempotent?: boolean;
   readonly deliveryTimeoutMs?: number;
+  readonly firstEpoch?: number;
 }
 
 export class QueueDriver {
@@ -54,12 +55,14 @@ export class QueueDriver {
   log = "AAAAAAAAAAAAAAAAAAAAAQ" as TopicId;
   failure: string | undefined;
   readonly #isIdempotent: boolean;
+  readonly #firstEpoch: number;
   readonly #streams: Stream[] = [];
   #stream: Stream = { isOpen: true, toLeader: [], unanswered: new Set(), toProducer: [] };
   #sent = 0;
 
   constructor(options: DriverOptions = {}) {
-    const { acks = "all", isIdempotent = true, deliveryTimeoutMs = 1_000 } = options;
+    const { acks = "all", isIdempotent = true, deliveryTimeoutMs = 1_000, firstEpoch = 0 } = options;
+    this.#firstEpoch = firstEpoch;
     this.#isIdempotent = isIdempotent;
     const entropy = { u32: () => 2 ** 31, bytes: (length: number) => new Uint8Array(length) };
     const builders = new BuilderPool({ bytesTarget: 300, bytesMax: 10_000 }, compression);
@@ -126,7 +129,7 @@ export class QueueDriver {
   /** Sends what the queue lets go. */
   pump(): void {
     for (;;) {
-      const producer = this.#isIdempotent ? { producerId: 7, producerEpoch: 0 } : undefined;
+      const producer = this.#isIdempotent ? { producerId: 7, producerEpoch: this.#firstEpoch } : undefined;
       const attempt: Attempt = { stream: this.#stream };
       const batch = this.queue.next(this.nowMs, this.log, attempt, producer);
       if (batch === undefined) return;

@@ -311,12 +311,12 @@ export class BatchQueue {
     if (!isFirst || batch.isOvertaken || run.resumption(batch) === "take-back") {
       // Only the echo of what became of the batch before it: that one is tried again, or was given up and this one gets another number.
       this.#again(nowMs, batch, failure);
-    } else if (run.isBehindBreak(batch) || batch.isDoubtful || this.#options.acks === "all") {
+    } else if (run.isBehindBreak(batch) || batch.isDoubtful || (this.#options.acks === "all" && !run.followsDoubt)) {
       // Either it is in doubt together with the one before it, or the log has lost what it had acknowledged. Nobody may repeat it unasked.
       run.disagree(batch);
       this.#giveUp(batch, failure);
     } else {
-      // With acks "leader" a log may lose its newest records: the rest goes on behind what is left.
+      // What was given up has not come, or a log has lost its newest records, as it may with acks "leader": the rest goes on.
       run.disagree(batch);
       this.#confirmedOn = undefined;
       this.#takeBack(batch);

@@ -7,6 +7,10 @@ import type { BatchNumber, PendingBatch } from "./pending-batch.ts";
 
 /** Epochs of a producer id: int16. */
 export const producerEpochMax = 32_767;
+/** From this epoch on a batch in doubt costs none until the log says that it misses it: an outage gives up batches without end. */
+export const sparingEpochMin = 1_024;
+/** Numbers go on behind batches in doubt up to here, half of all: they must not come round to those that the log knows. */
+const sparingSequenceMax = 2 ** 30;
 
 /**
  * Codes that a leader answers before it appends: with one of them this attempt left nothing in the log. After any other failure the batch
@@ -73,6 +77,9 @@ export class Run {
   /** The first batch that was given up and is certainly missing: nothing behind it can be in the log. */
   #missingAt = Number.POSITIVE_INFINITY;
   #needsFence = false;
+  /** A batch was given up that may be in the log, or come into it. */
+  #leavesDoubt = false;
+  #followsDoubt = false;
 
   constructor(log: TopicId, producerId: number | undefined, epoch: number, sequence: number) {
     this.log = log;
@@ -86,6 +93,11 @@ export class Run {
     return this.#brokenAt !== Number.POSITIVE_INFINITY;
   }
 
+  /** Whether it is numbered behind batches in doubt and has stored nothing yet: a log that misses something has lost nothing then. */
+  get followsDoubt(): boolean {
+    return this.#followsDoubt;
+  }
+
   /** Gives out the next number; none to a producer that is not idempotent. @param recordCount of the batch. */
   number(recordCount: number): BatchNumber | undefined {
     if (this.producerId === undefined) return undefined;
@@ -95,6 +107,7 @@ export class Run {
   }
 
   stored(batch: PendingBatch): void {
+    this.#followsDoubt = false;
     if (batch.number === undefined || batch.ordinal < this.#storedEnd.ordinal) return;
     this.#storedEnd = { ordinal: batch.ordinal, sequence: sequencePlus(batch.number.sequence, batch.recordCount) };
   }
@@ -103,7 +116,7 @@ export class Run {
   giveUp(batch: PendingBatch, isMissing: boolean): void {
     this.#brokenAt = Math.min(this.#brokenAt, batch.ordinal);
     if (isMissing) this.#missingAt = Math.min(this.#missingAt, batch.ordinal);
-    else this.#needsFence = true;
+    else this.#leavesDoubt = true;
   }
 
   /** The log's own count is not ours: only a higher epoch makes it take another batch of ours. */
@@ -143,7 +156,17 @@ export class Run {
    * has had: whatever a log knows of this producer, it takes no batch for an older one.
    */
   successor(log: TopicId, producerId: number | undefined): Run | undefined {
-    if (this.isOf(log, producerId) && !this.#needsFence) return new Run(log, producerId, this.epoch, this.#storedEnd.sequence);
+    if (this.isOf(log, producerId) && !this.#needsFence) {
+      if (!this.#leavesDoubt) return this.#continued(this.#storedEnd.sequence);
+      const isSparing = this.epoch >= sparingEpochMin && this.#nextSequence <= sparingSequenceMax;
+      if (isSparing && this.#missingAt === Number.POSITIVE_INFINITY) return this.#continued(this.#nextSequence);
+    }
     return this.epoch === producerEpochMax ? undefined : new Run(log, producerId, this.epoch + 1, 0);
+  }
+
+  #continued(sequence: number): Run {
+    const next = new Run(this.log, this.producerId, this.epoch, sequence);
+    next.#followsDoubt = this.#followsDoubt || this.#leavesDoubt;
+    return next;
   }
 }
