@@ -122,7 +122,7 @@ export interface LogStore {
   readonly lostLogs: readonly PartitionId[];
   /** Everybody who has to know of either does. */
   noteLossTold(): void;
-  /** Whether some records of that log are known to be gone, or not to be what was written: where they stood, reads answer "damaged". */
+  /** Whether some records of that log are known to be gone, or not to be what was written: where they stood, reads answer "damaged", or fail. */
   isDamaged(id: PartitionId): boolean;
   /** Tells of each log in which damage is found, once or more often, and at once of those in which it is known. One listener. */
   onDamaged(listener: (id: PartitionId) => void): void;

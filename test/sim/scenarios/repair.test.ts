@@ -91,6 +91,19 @@ test("the newest segment of a follower, cut short", () =>
     await restart(told, follower);
   }));
 
+test("a bad sector at the end of a leader's log that nobody writes to", () =>
+  repaired(8, async (told) => {
+    const { world, servers, sight, folder } = told;
+    // So that nobody has the newest batches in memory.
+    for (const server of servers) server.stop();
+    await world.runFor(30_000);
+    await told.rest();
+    const leader = sight.someLeader(world.random.stream("leader")) as SupervisedServer;
+    const path = segmentsOf(leader, folder).at(-1)!;
+    const { disk } = leader.node;
+    disk.spoil(path, disk.file(path).size - 1);
+  }));
+
 test("all that a follower has of a partition", () =>
   repaired(4, async (told) => {
     const { follower, folder } = told;

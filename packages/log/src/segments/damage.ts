@@ -2,6 +2,7 @@
 // since one that is forgotten is found again by the next read.
 
 import type { CorruptionError, Offset } from "@varve/model";
+import { UnreadableEnd } from "./unreadable-end.ts";
 
 /** Ranges that one log remembers. */
 export const damagedRangesMax = 64;
@@ -14,11 +15,16 @@ export interface DamagedRange {
 }
 
 export class DamageList {
+  readonly unreadableEnd: UnreadableEnd = new UnreadableEnd();
   /** In the order in which they were found. */
   #ranges: DamagedRange[] = [];
 
   get ranges(): readonly DamagedRange[] {
     return this.#ranges;
+  }
+
+  get isEmpty(): boolean {
+    return this.#ranges.length === 0 && !this.unreadableEnd.lasts;
   }
 
   at(offset: number): DamagedRange | undefined {
@@ -36,5 +42,7 @@ export class DamageList {
   /** The log lies within [start, end) from now on. */
   keepWithin(start: number, end: number): void {
     this.#ranges = this.#ranges.filter((range) => range.resumeAt > start && range.resumeAt <= end);
+    this.unreadableEnd.forget(0, start);
+    this.unreadableEnd.forget(end, Number.POSITIVE_INFINITY);
   }
 }

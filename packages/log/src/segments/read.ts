@@ -2,7 +2,7 @@
 // offset, leader epoch. What fails is reported with file and position, remembered, and never served; what lies behind it stays readable.
 
 import { CorruptionError, type Offset } from "@varve/model";
-import { lastOffsetOf } from "@varve/record";
+import { baseOffsetOf, lastOffsetOf } from "@varve/record";
 import { DiskError } from "@varve/runtime";
 import type { ReadResult } from "../log.ts";
 import { auditEpochs, epochProblem } from "./epoch-audit.ts";
@@ -178,7 +178,10 @@ class DiskRead {
   #served(buffer: Uint8Array, first: number, end: number, nextOffset: Offset): ReadResult {
     const byteLength = end - first;
     if (byteLength === 0) return { kind: "batches", chunks: [], byteLength, nextOffset };
-    if (!this.#isOvertaken) this.#state.hints.note(this.#from, nextOffset, this.#position + end);
+    if (!this.#isOvertaken) {
+      this.#state.hints.note(this.#from, nextOffset, this.#position + end);
+      this.#state.damage.unreadableEnd.forget(baseOffsetOf(buffer, first), nextOffset);
+    }
     const whole = buffer.subarray(first, end);
     // A small answer must not keep a large buffer alive.
     return { kind: "batches", chunks: [byteLength * 2 < buffer.length ? whole.slice() : whole], byteLength, nextOffset };
@@ -211,7 +214,10 @@ class DiskRead {
     this.#damageSeen = true;
     const expected = (this.#expected ?? segment.base) as Offset;
     const next = await findNextWhole(this.#state, segment, this.#position, expected);
-    if (hole !== undefined && next === undefined && !(await this.#goesOnBehind(segment, expected))) throw hole;
+    if (hole !== undefined && next === undefined && !(await this.#goesOnBehind(segment, expected))) {
+      this.#unreadableFrom(expected, hole);
+      throw hole;
+    }
     const tailStart = this.#state.tail.start ?? segment.end;
     const resumeAt = Math.min(next?.baseOffset ?? segment.end, tailStart > expected ? tailStart : segment.end) as Offset;
     const result = this.#damaged(segment.path, this.#position, problem, expected, resumeAt);
@@ -233,6 +239,13 @@ class DiskRead {
       if (!(batch instanceof DiskError)) return batch !== undefined;
     }
     return false;
+  }
+
+  #unreadableFrom(from: Offset, error: DiskError): void {
+    const { damage, context, folder } = this.#state;
+    if (this.#isOvertaken || !damage.unreadableEnd.failed(from, context.ports.clock.monotonicMs())) return;
+    context.ports.logger.warn("the end of a log cannot be read", { folder, from, error });
+    context.onDamaged(folder);
   }
 
   #damaged(file: string, position: number, problem: string, from: Offset, resumeAt: Offset): ReadResult {

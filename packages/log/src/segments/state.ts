@@ -110,7 +110,7 @@ export class LogState {
   }
 
   get isDamaged(): boolean {
-    return this.damage.ranges.length > 0 || (this.lostFrom !== undefined && this.lostFrom >= this.logStart);
+    return !this.damage.isEmpty || (this.lostFrom !== undefined && this.lostFrom >= this.logStart);
   }
 
   /** All segments, lowest first. */

@@ -1,7 +1,7 @@
 // Shows that a sector which the disk cannot read any more takes the batches in it, and nothing else.
 
 import { toOffset } from "@varve/model";
-import { DiskError } from "@varve/runtime";
+import { DiskError, sleep } from "@varve/runtime";
 import { sectorBytes, soundDisk } from "@varve/sim";
 import { describe, expect, test } from "vitest";
 import { openSegmentedLog, type SegmentedLog } from "../../src/segments/segmented-log.ts";
@@ -165,6 +165,28 @@ describe("a sector that cannot be read", () => {
       { tailBytesMax: 0 },
     );
   });
+});
+
+test("a log whose end cannot be read counts as damaged after 10 s, and no longer once it was read", async () => {
+  await withLog(
+    async (log, { disk }, { clock }) => {
+      await fillTwo(log);
+      const read = () => log.read(toOffset(batchesPerSegment), 8_000, log.logEnd);
+      disk.faults = { ...soundDisk, readFails: 1 };
+      const verdicts: boolean[] = [];
+      for (const pauseMs of [0, 9_900, 100]) {
+        await sleep(clock, pauseMs);
+        await expect(read()).rejects.toMatchObject({ kind: "unreadable" });
+        verdicts.push(log.isDamaged);
+      }
+      expect(verdicts).toEqual([false, false, true]);
+      disk.faults = soundDisk;
+      expect(basesOf(await read())).toEqual([12, 13]);
+      expect(log.isDamaged).toBe(false);
+    },
+    config,
+    { tailBytesMax: 0 },
+  );
 });
 
 test("an index that is rebuilt on a full disk serves its readers all the same", async () => {
