@@ -237,8 +237,9 @@ export class Leadership {
   /**
    * The change of the in-sync set that is due, if any. From now on nothing is committed without the members of either set, until the answer
    * or newer metadata says which it is.
+   * @param fenced brokers that are not asked in: the controller would refuse them, and until it has, writes would wait for them. Source: KIP-841.
    */
-  askForInSync(): InSyncRequest | undefined {
+  askForInSync(fenced: readonly NodeId[] = []): InSyncRequest | undefined {
     if (this.#resigned !== undefined) return undefined;
     const { inForce } = this.#inSync;
     const members = inSyncSet({
@@ -247,7 +248,7 @@ export class Leadership {
       inSyncReplicas: inForce,
       securedEndOf: (follower) => {
         const report = this.#reports.get(follower);
-        const counts = report !== undefined && (inForce.includes(follower) || this.#isCandidate(report));
+        const counts = report !== undefined && (inForce.includes(follower) || (this.#isCandidate(report) && !fenced.includes(follower)));
         return counts ? securedEnd(report, this.#config.durability) : undefined;
       },
       highWatermark: this.#highWatermark,

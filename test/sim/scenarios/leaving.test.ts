@@ -32,14 +32,14 @@ function settle(world: World): Promise<void> {
 }
 
 test("writes go on without a pause while a server stops in order, the active controller too", async () => {
-  for (let seed = 1; seed <= 3; seed++) {
+  for (let seed = 1; seed <= 30; seed++) {
     const story = async (small: SmallCluster) => {
       const { world, servers, varve } = small;
       await world.run(varve.admin.createTopic({ name: "t", partitions, replicationFactor: 3 }), 60_000);
       const gapsMs = watchWrites(small);
       await settle(world);
       const { partitions: before } = await world.run(varve.admin.describeTopic("t"));
-      const server = servers[seed - 1]!;
+      const server = servers[(seed - 1) % servers.length]!;
       gapsMs();
       await world.run(new Promise<void>((resolve) => server.stopForGood(resolve)), 5_000);
       await settle(world);

@@ -41,6 +41,7 @@ export class InSyncChanges {
   /** To be looked at. */
   readonly #due = new Set<Partition>();
   readonly #life = new AbortController();
+  #fenced: readonly NodeId[] = [];
   #lagTimer: Timer | undefined;
   #isAsking = false;
   /** Requests without an answer, one after the other. */
@@ -77,6 +78,13 @@ export class InSyncChanges {
     if (!this.#isAsking) void this.#askAll();
   }
 
+  /** These brokers are fenced, and no others. One that is back may have copied everything meanwhile, and has nothing more to say. */
+  setFenced(fenced: readonly NodeId[]): void {
+    const isOneBack = this.#fenced.some((node) => !fenced.includes(node));
+    this.#fenced = fenced;
+    if (isOneBack) this.#considerAll();
+  }
+
   close(): void {
     this.#lagTimer?.cancel();
     this.#life.abort(new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down"));
@@ -88,9 +96,13 @@ export class InSyncChanges {
     for (const partition of this.#watched.values()) {
       const led = partition.led(undefined);
       if (led.kind === "leader") led.leadership.checkLag();
-      this.#due.add(partition);
     }
     this.#lagTimer = this.#parts.clock.setTimer(this.#parts.lagTimeMaxMs / lagChecks, () => this.#checkLag());
+    this.#considerAll();
+  }
+
+  #considerAll(): void {
+    for (const partition of this.#watched.values()) this.#due.add(partition);
     if (!this.#isAsking) void this.#askAll();
   }
 
@@ -115,7 +127,7 @@ export class InSyncChanges {
       const led = this.#watched.get(partition.id) === partition ? partition.led(undefined) : undefined;
       if (led?.kind !== "leader") continue;
       const { leadership } = led;
-      const request = leadership.askForInSync();
+      const request = leadership.askForInSync(this.#fenced);
       if (request === undefined) continue;
       const inSyncReplicas = request.members.flatMap((nodeId) => {
         const incarnation = leadership.incarnationOf(nodeId) ?? this.#parts.incarnationOf(nodeId);

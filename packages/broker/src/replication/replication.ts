@@ -76,6 +76,7 @@ export class Replication {
       this.#served.delete(nodeId);
       stream.close(other);
     }
+    this.#inSync.setFenced([...image.brokers.values()].filter(({ isFenced }) => isFenced).map(({ id }) => id));
   }
 
   /**

@@ -71,6 +71,18 @@ test("a follower is asked for in the life in which it was heard", async () => {
   changes.close();
 });
 
+test("a follower that has everything is not asked for while it is fenced, and at once when it is back", async () => {
+  const { world, changes, partitions, requests } = asking(1, granted);
+  changes.setFenced([2]);
+  changes.watch(partitions[0]!);
+  await world.runFor(10);
+  expect(requests).toEqual([]);
+  changes.setFenced([]);
+  await world.runFor(10);
+  expect(requests).toMatchObject([[{ inSyncReplicas: [{ nodeId: 1 }, { nodeId: 2 }] }]]);
+  changes.close();
+});
+
 test("a request without an answer is given up after ten seconds, and made again", async () => {
   const signals: AbortSignal[] = [];
   const { world, changes, partitions, requests } = asking(1, (_, signal) => {
