@@ -59,7 +59,8 @@ export class Ring {
   }
 
   /** Opens the files that are there, whose frames are all void; makes the first one when there is none. */
-  static async open(ports: RingPorts, options: RingOptions): Promise<Ring> {
+  static async open(ports: RingPorts, wanted: RingOptions): Promise<Ring> {
+    const options = { ...wanted, fileBytes: alignRound(wanted.fileBytes) };
     const { disk } = ports;
     const files: RingFile[] = [];
     const firstBytes = Math.min(options.fileBytes, options.firstFileBytesMax);
