@@ -5,6 +5,8 @@ import { ClusterError } from "@varve/model";
 import { type Clock, type Logger, stepBudgetMs, type Timer, turn } from "@varve/runtime";
 import { mayPass } from "./disk-verdict.ts";
 import type { JournaledLog } from "./journaled-log.ts";
+import { isUnreadable } from "./persistent-reads.ts";
+import { unreadableMsMax } from "./segments/unreadable-end.ts";
 
 /** What is done to one log may take so long before the next one has its turn beside it: its folder may stand still. */
 export const stepMsMax = 5_000;
@@ -24,6 +26,9 @@ export interface MaintenanceOptions {
   readonly hasPeers?: boolean;
   readonly onFailure: (error: unknown) => void;
 }
+
+/** What a step of the scrub leaves of a log. "done": it is through, or cannot be read on for now. */
+type Scrubbed = "more" | "done" | "unreadable";
 
 export class Maintenance {
   readonly #options: MaintenanceOptions;
@@ -86,27 +91,29 @@ export class Maintenance {
   }
 
   /** Reads a little of everything, one log after the other, then rests. */
-  async #scrub(logs: Iterator<JournaledLog>, present: JournaledLog | undefined): Promise<void> {
+  async #scrub(logs: Iterator<JournaledLog>, present: JournaledLog | undefined, isSecondTry = false): Promise<void> {
     const log = present ?? (logs.next().value as JournaledLog | undefined);
     if (log === undefined) return this.#after(scrubRestMs, () => this.#scrubAll());
-    const isDone = log.offline !== undefined || this.#scrubbing.has(log) || (await this.#scrubStep(log));
-    this.#after(scrubStepMs, () => this.#scrub(logs, isDone ? undefined : log));
+    const scrubbed = log.offline !== undefined || this.#scrubbing.has(log) ? "done" : await this.#scrubStep(log);
+    // Nobody else reads a follower's log, and only a second failure tells a bad sector at its end from a bad moment.
+    if (scrubbed === "unreadable" && !isSecondTry) this.#after(unreadableMsMax, () => this.#scrub(logs, log, true));
+    else this.#after(scrubStepMs, () => this.#scrub(logs, scrubbed === "more" ? log : undefined));
   }
 
-  /** @returns whether the log is through, or can't be read on for now. */
-  async #scrubStep(log: JournaledLog): Promise<boolean> {
+  async #scrubStep(log: JournaledLog): Promise<Scrubbed> {
     const { scrubBytesPerSecond, logger } = this.#options;
-    let isThrough = true;
+    let scrubbed: Scrubbed = "done";
     const read = async () => {
       try {
-        isThrough = await log.scrub((scrubBytesPerSecond * scrubStepMs) / 1000);
+        scrubbed = (await log.scrub((scrubBytesPerSecond * scrubStepMs) / 1000)) ? "done" : "more";
       } catch (error) {
         if (!mayPass(error)) throw error;
+        if (isUnreadable(error)) scrubbed = "unreadable";
         logger.warn("the scrub could not read a segment", { error });
       }
     };
     await this.#patiently(this.#scrubbing, log, read());
-    return isThrough;
+    return scrubbed;
   }
 
   #every(ms: number, work: () => Promise<void>): void {

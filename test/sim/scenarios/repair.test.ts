@@ -78,6 +78,22 @@ for (const who of ["follower", "leader"] as const) {
       disk.folder(told.folder).set(disk.nextSequence(), second!.slice(told.folder.length + 1), undefined);
       await restart(told, server);
     }));
+
+  test(`a bad sector at the end of a ${who}'s log that nobody writes to`, () =>
+    repaired(8, async (told) => {
+      const { world, servers, sight, folder } = told;
+      // So that nobody has the newest batches in memory.
+      for (const server of servers) server.stop();
+      await world.runFor(5_000);
+      await told.rest();
+      const leader = sight.someLeader(world.random.stream("leader"));
+      const server = servers.find((one) => (one === leader) === (who === "leader"))!;
+      const path = segmentsOf(server, folder).at(-1)!;
+      const { disk } = server.node;
+      disk.spoil(path, disk.file(path).size - 1);
+      if (who === "leader") expect(await read(told)).toEqual(values);
+      await world.runUntil(() => disk.root.names().includes("quarantine"), repairMsMax);
+    }));
 }
 
 test("the newest segment of a follower, cut short", () =>
@@ -89,19 +105,6 @@ test("the newest segment of a follower, cut short", () =>
     const { disk } = follower.node;
     disk.file(path).resize(disk.nextSequence(), 100);
     await restart(told, follower);
-  }));
-
-test("a bad sector at the end of a leader's log that nobody writes to", () =>
-  repaired(8, async (told) => {
-    const { world, servers, sight, folder } = told;
-    // So that nobody has the newest batches in memory.
-    for (const server of servers) server.stop();
-    await world.runFor(30_000);
-    await told.rest();
-    const leader = sight.someLeader(world.random.stream("leader")) as SupervisedServer;
-    const path = segmentsOf(leader, folder).at(-1)!;
-    const { disk } = leader.node;
-    disk.spoil(path, disk.file(path).size - 1);
   }));
 
 test("all that a follower has of a partition", () =>

@@ -215,7 +215,7 @@ class DiskRead {
     const expected = (this.#expected ?? segment.base) as Offset;
     const next = await findNextWhole(this.#state, segment, this.#position, expected);
     if (hole !== undefined && next === undefined && !(await this.#goesOnBehind(segment, expected))) {
-      this.#unreadableFrom(expected, hole);
+      this.#noteUnreadable(hole);
       throw hole;
     }
     const tailStart = this.#state.tail.start ?? segment.end;
@@ -241,10 +241,10 @@ class DiskRead {
     return false;
   }
 
-  #unreadableFrom(from: Offset, error: DiskError): void {
+  #noteUnreadable(error: DiskError): void {
     const { damage, context, folder } = this.#state;
-    if (this.#isOvertaken || !damage.unreadableEnd.failed(from, context.ports.clock.monotonicMs())) return;
-    context.ports.logger.warn("the end of a log cannot be read", { folder, from, error });
+    if (this.#isOvertaken || !damage.unreadableEnd.failed(this.#from, context.ports.clock.monotonicMs())) return;
+    context.ports.logger.warn("the end of a log cannot be read", { folder, from: this.#from, error });
     context.onDamaged(folder);
   }
 

@@ -189,6 +189,30 @@ test("a log whose end cannot be read counts as damaged after 10 s, and no longer
   );
 });
 
+test.each([
+  { what: "of two readers add up", pauseMs: 10_000, isReadBetween: false, isDamaged: true },
+  { what: "do not add up when the first was read after all", pauseMs: 10_000, isReadBetween: true, isDamaged: false },
+  { what: "do not add up when more than a minute lies between them", pauseMs: 60_001, isReadBetween: false, isDamaged: false },
+])("failed reads $what", async ({ pauseMs, isReadBetween, isDamaged }) => {
+  await withLog(
+    async (log, { disk }, { clock }) => {
+      await fillTwo(log);
+      const failAt = async (offset: number) => {
+        disk.faults = { ...soundDisk, readFails: 1 };
+        await expect(log.read(toOffset(offset), 1, log.logEnd)).rejects.toMatchObject({ kind: "unreadable" });
+        disk.faults = soundDisk;
+      };
+      await failAt(16);
+      if (isReadBetween) await log.read(toOffset(16), 1, log.logEnd);
+      await sleep(clock, pauseMs);
+      await failAt(22);
+      expect(log.isDamaged).toBe(isDamaged);
+    },
+    config,
+    { tailBytesMax: 0 },
+  );
+});
+
 test("an index that is rebuilt on a full disk serves its readers all the same", async () => {
   await withLog(
     async (log, { disk }, ports) => {
