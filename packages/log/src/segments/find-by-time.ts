@@ -24,18 +24,34 @@ export async function findByTime(
 ): Promise<ReadResult | undefined> {
   const { generation } = state;
   const start = Math.max(from, state.logStart) as Offset;
+  // The oldest segment is missing, and a read says so.
+  if (start < Math.min(state.segments[0]!.base, below)) return readLog(state, start, 1, below);
   for (const segment of state.segments) {
     if (segment.end <= start) continue;
     if (segment.base >= below) return undefined;
-    const maxTimestampMs =
-      segment === state.active ? state.active.maxTimestampMs : await maxTimestampOfClosed(state, segment as ClosedSegment);
+    const isActive = segment === state.active;
+    const maxTimestampMs = isActive ? state.active.maxTimestampMs : await maxTimestampOfClosed(state, segment as ClosedSegment);
     if (state.generation !== generation) return findByTime(state, timestampMs, below, from);
-    if (maxTimestampMs < timestampMs) continue;
-    const found = await searchSegment(state, segment, timestampMs, below, start);
+    if (maxTimestampMs < timestampMs && isActive) continue;
+    const found =
+      maxTimestampMs < timestampMs
+        ? await missingBehind(state, segment as ClosedSegment, start, below)
+        : await searchSegment(state, segment, timestampMs, below, start);
     if (state.generation !== generation) return findByTime(state, timestampMs, below, from);
     if (found !== undefined) return found;
   }
   return undefined;
+}
+
+/** The damage where a segment's batches end before the next segment begins: its largest time says nothing of what stood between them. */
+async function missingBehind(state: LogState, segment: ClosedSegment, start: Offset, below: Offset): Promise<ReadResult | undefined> {
+  if (segment.reachesEnd) return undefined;
+  const last = (segment.end - 1) as Offset;
+  segment.reachesEnd = (await readLog(state, last, 1, segment.end)).kind === "batches";
+  const range = state.damage.at(last);
+  // What is damaged within the file was there when its times were noted.
+  if (range === undefined || range.error.position < segment.bytes || range.from >= below) return undefined;
+  return { kind: "damaged", ...range, from: Math.max(range.from, start) as Offset };
 }
 
 async function searchSegment(

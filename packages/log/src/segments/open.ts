@@ -90,7 +90,7 @@ function chooseHome({ segments }: Inventory, trusted: Trusted, logStart: Offset)
 function setClosed(state: LogState, found: readonly FoundSegment[], end: Offset): void {
   state.closed = found.map(({ base, bytes }, at): ClosedSegment => {
     const path = segmentPath(state.folder, base, "log");
-    return { base, path, bytes, end: found[at + 1]?.base ?? end, maxTimestampMs: undefined };
+    return { base, path, bytes, end: found[at + 1]?.base ?? end, maxTimestampMs: undefined, reachesEnd: false };
   });
   state.closedBytes = found.reduce((sum, { bytes }) => sum + bytes, 0);
 }
@@ -178,7 +178,7 @@ async function goOnBehindLoss(state: LogState, offset: Offset, fileBytes: number
   const { active, context } = state;
   if (offset === active.base) return;
   await state.file.close();
-  state.closed.push({ base: active.base, path: active.path, bytes: fileBytes, end: offset, maxTimestampMs: undefined });
+  state.closed.push({ base: active.base, path: active.path, bytes: fileBytes, end: offset, maxTimestampMs: undefined, reachesEnd: false });
   state.closedBytes += fileBytes;
   state.active = new ActiveSegment(state.folder, offset, context.ports.clock.wallMs());
   state.file = await openOrCreate(context.ports.disk, state.active.path);

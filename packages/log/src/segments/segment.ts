@@ -22,6 +22,8 @@ export interface ClosedSegment {
   readonly end: Offset;
   /** Largest time in it, -1 when it bears none; undefined until somebody has asked. */
   maxTimestampMs: number | undefined;
+  /** Its last batch is known to end at `end`. */
+  reachesEnd: boolean;
 }
 
 /** The segment that the next batch goes to: what its batches add up to. Its file is its owner's. */
@@ -106,7 +108,7 @@ export class ActiveSegment {
   }
 
   closed(): ClosedSegment {
-    return { base: this.base, path: this.path, bytes: this.bytes, end: this.end, maxTimestampMs: this.maxTimestampMs };
+    return { base: this.base, path: this.path, bytes: this.bytes, end: this.end, maxTimestampMs: this.maxTimestampMs, reachesEnd: true };
   }
 }
 
