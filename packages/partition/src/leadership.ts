@@ -79,6 +79,8 @@ export class Leadership {
   #state: LeaderState;
   #config: TopicConfig;
   #highWatermark: Offset;
+  /** Records below it may have been answered under `durability=fsync`. That promise outlives the setting: whoever may lead has them on disk. */
+  #syncPromisedEnd: Offset;
   #tooFewInSync: Failure | undefined;
   /** Where the log began when the followers were told last. */
   #toldStart: Offset;
@@ -94,6 +96,7 @@ export class Leadership {
     this.#state = state;
     this.leaderEpoch = state.leaderEpoch;
     this.epochStart = log.logEnd;
+    this.#syncPromisedEnd = log.logEnd;
     this.#toldStart = log.logStart;
     this.#config = config;
     this.#advanced = advanced;
@@ -293,8 +296,9 @@ export class Leadership {
     if (this.#deletions.size > 0) this.#settleDeletions();
   }
 
-  /** Whether a follower that is no member could be one: it copies, and would not show deleted records again. */
-  #isCandidate({ isCopying, logStart }: FollowerReport): boolean {
+  /** Whether a follower that is no member could be one: it copies, has synced what it must, and would not show deleted records again. */
+  #isCandidate({ isCopying, logStart, durableEnd }: FollowerReport): boolean {
+    if (this.#config.durability === "replicated" && durableEnd < this.#syncPromisedEnd) return false;
     return isCopying && (logStart === undefined || logStart >= this.#log.logStart);
   }
 
@@ -322,6 +326,7 @@ export class Leadership {
     const next = leastSecuredEnd(this.#log, this.#awaited, this.#config.durability);
     if (next === undefined || next <= this.#highWatermark) return;
     this.#highWatermark = next;
+    if (this.#config.durability === "fsync" && next > this.#syncPromisedEnd) this.#syncPromisedEnd = next;
     this.#log.noteHighWatermark(next);
     this.#waiters.release(next);
     this.#advanced();

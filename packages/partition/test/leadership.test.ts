@@ -210,6 +210,25 @@ describe("with followers", () => {
     expect(leadership.hear(3, "first", { ...ends, logStart: toOffset(1) })).toBe(true);
   });
 
+  test("after a change to durability=replicated a new member has on disk what was answered before it, and no more", () => {
+    const { log, leadership, hear } = led({}, { ...three, inSyncReplicas: [1, 2] });
+    leadership.append(batch, 0);
+    log.syncTo(1);
+    hear(2, 1);
+    leadership.configure({ ...config, durability: "replicated" });
+    leadership.append(batch, 0);
+    hear(2, 1, 2);
+    expect(hear(3, 0, 2)).toBe(false);
+    expect(leadership.askForInSync()).toBeUndefined();
+    expect(hear(3, 1, 2)).toBe(true);
+  });
+
+  test("it has on disk all of earlier epochs, of whose durability this leader knows nothing; cluster seed 899", () => {
+    const { hear } = led({ durability: "replicated" }, { ...three, inSyncReplicas: [1] }, new LogInMemory().fill(4, 4));
+    expect(hear(3, 1, 2)).toBe(false);
+    expect(hear(3, 2, 2)).toBe(true);
+  });
+
   test("one that copies no longer is not asked for as a new member", () => {
     const { leadership, hear } = led({}, { ...three, inSyncReplicas: [1, 2] });
     expect(hear(3, 0)).toBe(true);
