@@ -7,7 +7,7 @@ export type StoreOperation =
 
 export interface KeyValueStore {
   get(key: string): Promise<Uint8Array | undefined>;
-  /** All or nothing; on the disk when it resolves. */
+  /** All or nothing, in the order of the calls; on the disk when it resolves. The values must not change until then. */
   write(operations: readonly StoreOperation[]): Promise<void>;
   /** Pairs with `from` ≤ key < `to`, by code unit. */
   entries(from: string, to: string): AsyncIterable<readonly [key: string, value: Uint8Array]>;

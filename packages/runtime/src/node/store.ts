@@ -20,6 +20,8 @@ const noSpace = /(?:no space left on device|quota exceeded)$/i;
 class LevelStore implements KeyValueStore {
   readonly #level: Level<string, Uint8Array>;
   readonly #folder: string;
+  /** Resolves when the newest write is over, however it ends: on the thread pool two of them would overtake each other. */
+  #written: Promise<void> = Promise.resolve();
 
   constructor(level: Level<string, Uint8Array>, folder: string) {
     this.#level = level;
@@ -37,7 +39,9 @@ class LevelStore implements KeyValueStore {
         ? { type: "put" as const, key: requireOrdered(operation.key), value: operation.value }
         : { type: "del" as const, key: requireOrdered(operation.key) },
     );
-    await this.#attempt(`write ${operations.length} operations`, () => this.#level.batch(batch, { sync: true }));
+    const writing = this.#written.then(() => this.#level.batch(batch, { sync: true }));
+    this.#written = writing.catch(() => {});
+    await this.#attempt(`write ${operations.length} operations`, () => writing);
   }
 
   async *entries(from: string, to: string): AsyncGenerator<readonly [key: string, value: Uint8Array]> {
@@ -53,8 +57,9 @@ class LevelStore implements KeyValueStore {
     }
   }
 
-  close(): Promise<void> {
-    return this.#attempt("close", () => this.#level.close());
+  async close(): Promise<void> {
+    await this.#written;
+    await this.#attempt("close", () => this.#level.close());
   }
 
   async #attempt<Value>(action: string, call: () => Promise<Value>): Promise<Value> {
