@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { DockerComposeEnvironment, RandomPortGenerator, type StartedDockerComposeEnvironment, Wait } from "testcontainers";
-import { docker, isComposeStandalone } from "./compose-engine.ts";
+import { docker, isComposeOne, isComposeStandalone } from "./compose-engine.ts";
 import type { Fault } from "./up-faults.ts";
 
 const folder = join(import.meta.dirname, "../../deploy");
@@ -98,7 +98,7 @@ export class ComposeCluster {
 
   #idOf(nodeId: number): string {
     // As testcontainers names them: of Compose 1 the whole name, of Compose 2 the part behind the project's.
-    const name = isComposeStandalone() ? `${this.#project}_n${nodeId}_1` : `n${nodeId}-1`;
+    const name = isComposeOne() ? `${this.#project}_n${nodeId}_1` : `n${nodeId}-1`;
     return this.#environment.getContainer(name).getId();
   }
 }

@@ -41,3 +41,11 @@ let hasBuildKit: boolean | undefined;
 export function isComposeStandalone(): boolean {
   return spawnSync("docker", ["compose", "version"], { stdio: "ignore" }).status !== 0;
 }
+
+/** Later versions come as `docker-compose`, too. */
+export function isComposeOne(): boolean {
+  isOne ??= isComposeStandalone() && spawnSync("docker-compose", ["version", "--short"], { encoding: "utf8" }).stdout.startsWith("1.");
+  return isOne;
+}
+
+let isOne: boolean | undefined;
