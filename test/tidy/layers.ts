@@ -13,7 +13,7 @@ export interface Room {
 
 // biome-ignore format: two lines rather than a tower
 const below5 = [
-  "model", "proto", "raft", "record", "runtime", "log", "metadata", "api", "controller", "partition", "group",
+  "model", "proto", "raft", "record", "runtime", "log", "metadata", "api", "controller", "partition", "coordinator", "group",
   "transport-grpc", "transport-kafka", "broker",
 ] as const;
 
@@ -26,6 +26,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   api: { layer: 2, job: "the operations that a cluster offers, in no protocol", mayImport: ["model", "record"] },
   log: { layer: 2, job: "one partition on one disk", mayImport: ["model", "runtime", "record"] },
   metadata: { layer: 2, job: "metadata records → immutable image and delta", mayImport: ["model", "proto"] },
+  coordinator: { layer: 2, job: "runs a state machine on a partition of an internal topic", mayImport: ["model", "runtime", "record"] },
   sim: { layer: 2, job: "the ports of runtime, made of memory and a seed", mayImport: ["model", "runtime"] },
   controller: {
     layer: 3,
@@ -33,13 +34,17 @@ export const rooms: Readonly<Record<string, Room>> = {
     mayImport: ["model", "runtime", "record", "raft", "metadata", "api"],
   },
   partition: { layer: 3, job: "one replicated partition", mayImport: ["model", "runtime", "record", "log", "metadata", "api"] },
-  group: { layer: 3, job: "consumer groups as a state machine", mayImport: ["model", "runtime", "record", "metadata", "api"] },
+  group: {
+    layer: 3,
+    job: "consumer groups as a state machine",
+    mayImport: ["model", "runtime", "record", "metadata", "api", "coordinator"],
+  },
   "transport-grpc": { layer: 3, job: "the api over gRPC, both ends", mayImport: ["model", "runtime", "proto", "api"] },
   "transport-kafka": { layer: 3, job: "the api behind the Kafka wire protocol", mayImport: ["model", "runtime", "record", "api"] },
   broker: {
     layer: 4,
     job: "answers requests; turns metadata changes into partitions and groups",
-    mayImport: ["model", "runtime", "record", "log", "metadata", "api", "partition", "group"],
+    mayImport: ["model", "runtime", "record", "log", "metadata", "api", "partition", "coordinator", "group"],
   },
   client: { layer: 4, job: "producer, consumer, admin: the SDK", mayImport: ["model", "runtime", "record", "api", "transport-grpc"] },
   server: { layer: 5, job: "composes one process from configuration", mayImport: below5 },

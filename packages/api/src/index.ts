@@ -4,5 +4,6 @@ export * from "./admin.ts";
 export * from "./cluster-api.ts";
 export * from "./controller-api.ts";
 export * from "./data.ts";
+export * from "./groups.ts";
 export * from "./peers.ts";
 export * from "./replication.ts";

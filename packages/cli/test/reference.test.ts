@@ -1,4 +1,4 @@
-// The pages for people say what the tables say: docs/cli.md is the command tree, docs/operations.md holds the settings and exit codes.
+// The reference pages match the tables in the code. Run with `-u` to regenerate them.
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -23,12 +23,16 @@ test("docs/cli.md is the command tree as a page", async () => {
   await expect(referencePage()).toMatchFileSnapshot(page("cli.md"));
 });
 
-test("docs/operations.md holds the table of the server's settings", () => {
-  expect(readFileSync(page("operations.md"), "utf8")).toContain(settingsTable("setting", serverConfigTable));
-});
-
-test("docs/operations.md holds the table of a topic's settings", () => {
-  expect(readFileSync(page("operations.md"), "utf8")).toContain(settingsTable("setting of a topic", topicConfigTable));
+test("docs/settings.md lists the server and topic settings", async () => {
+  const sections = [
+    "# Settings",
+    "Generated from the tables in `packages/model/src/config`. [Operations](operations.md) explains how to set them.",
+    "## Server",
+    settingsTable("setting", serverConfigTable),
+    "## Topic",
+    settingsTable("setting", topicConfigTable),
+  ];
+  await expect(`${sections.join("\n\n")}\n`).toMatchFileSnapshot(page("settings.md"));
 });
 
 test("docs/operations.md holds the server's exit codes", () => {

@@ -1,0 +1,198 @@
+// Consumer group operations: membership (KIP-848), committed offsets and administration.
+
+import type { NodeId, Offset, PartitionId, TopicId } from "@varve/model";
+import type { Outcome } from "./admin.ts";
+
+/** The `memberEpoch` of a heartbeat that joins the group. */
+export const joinEpoch = 0;
+/** The `memberEpoch` of a heartbeat that leaves the group. */
+export const leaveEpoch = -1;
+/** A static member stops but keeps its partitions until its session times out. */
+export const staticLeaveEpoch = -2;
+
+export type AssignorName = "uniform" | "range";
+export type GroupState = "empty" | "reconciling" | "stable";
+
+export interface CoordinatorAddress {
+  readonly nodeId: NodeId;
+  readonly address: string;
+}
+
+/** What a member subscribes to, and how the coordinator should treat it. */
+export interface MemberSettings {
+  readonly topicNames: readonly string[];
+  /** RE2 syntax, matched against whole topic names. Never matches internal topics. */
+  readonly topicPattern: string | undefined;
+  /** The group uses the assignor that most members name; "uniform" if none does. */
+  readonly assignor: AssignorName | undefined;
+  /** Makes the member static (KIP-345). */
+  readonly instanceId: string | undefined;
+  readonly clientId: string;
+  /** The member is removed after this long without a heartbeat. */
+  readonly sessionTimeoutMs: number;
+  /** The member is removed if it takes longer than this to give up revoked partitions. */
+  readonly rebalanceTimeoutMs: number;
+  /** A dynamic member is removed this long after its connection closes, unless it reconnects. */
+  readonly disconnectTimeoutMs: number;
+}
+
+export interface TopicPartitions {
+  readonly topicId: TopicId;
+  readonly partitions: readonly number[];
+}
+
+export interface AssignedTopic extends TopicPartitions {
+  /** Empty if the topic has been deleted. */
+  readonly topicName: string;
+  /**
+   * Partitions with this number or higher were created after the group subscribed. Without a
+   * committed offset they are read from their start, so that no record is skipped.
+   */
+  readonly firstAddedPartition: number;
+}
+
+export interface GroupHeartbeatRequest {
+  readonly groupId: string;
+  /** Chosen by the client. A retried join keeps its id; a rejoin after fencing takes a new one. */
+  readonly memberId: string;
+  /** The latest epoch received, or `joinEpoch`, `leaveEpoch` or `staticLeaveEpoch`. */
+  readonly memberEpoch: number;
+  /** The highest `assignmentVersion` received; 0 before the first response. */
+  readonly assignmentVersion: number;
+  /** Required to join; otherwise undefined means unchanged. */
+  readonly settings: MemberSettings | undefined;
+  /**
+   * Every partition that the member may still process or commit. Leaving out revoked partitions
+   * acks their revocation. Undefined acks nothing.
+   */
+  readonly owned: readonly TopicPartitions[] | undefined;
+  /**
+   * Long poll: with nothing new for the member, the response is held this long, at most a third of
+   * the session timeout. A later heartbeat of the same member releases it.
+   */
+  readonly waitMs: number;
+  /** Why the member leaves, for the rebalance history. */
+  readonly reason: string | undefined;
+}
+
+export interface GroupHeartbeatResponse {
+  readonly memberEpoch: number;
+  /** Rises with each change of the epoch or the assignment. Clients ignore older responses. */
+  readonly assignmentVersion: number;
+  /** All partitions that the member may own. Undefined if the request had the current version. */
+  readonly assignment: readonly AssignedTopic[] | undefined;
+}
+
+export interface OffsetCommit {
+  readonly id: PartitionId;
+  /** The next record to read. */
+  readonly offset: Offset;
+  /** Of the last record read, if known. */
+  readonly leaderEpoch: number | undefined;
+  readonly metadata: string;
+}
+
+export interface CommitOffsetsRequest {
+  readonly groupId: string;
+  /** Undefined for an administrative commit, which creates the group if it is missing. */
+  readonly member: { readonly memberId: string; readonly memberEpoch: number } | undefined;
+  readonly offsets: readonly OffsetCommit[];
+}
+
+export interface CommittedOffset extends OffsetCommit {
+  readonly topicName: string;
+  readonly commitTimeMs: number;
+}
+
+export interface GroupSummary {
+  readonly groupId: string;
+  readonly state: GroupState;
+  readonly memberCount: number;
+}
+
+export interface GroupPage {
+  readonly groups: readonly GroupSummary[];
+  readonly more: boolean;
+}
+
+export interface MemberDescription {
+  readonly memberId: string;
+  readonly memberEpoch: number;
+  readonly settings: MemberSettings;
+  readonly assigned: readonly AssignedTopic[];
+  /** Revoked, but not yet given up. */
+  readonly revoking: readonly AssignedTopic[];
+  /** What the member will own when the rebalance is complete. */
+  readonly target: readonly AssignedTopic[];
+}
+
+export type RebalanceCause =
+  | "member-joined"
+  | "member-left"
+  | "member-disconnected"
+  | "session-timeout"
+  | "rebalance-timeout"
+  | "subscription-changed"
+  | "topics-changed";
+
+export interface Rebalance {
+  readonly groupEpoch: number;
+  readonly timeMs: number;
+  readonly cause: RebalanceCause;
+  /** A sentence that names the member or the topics. Contains text chosen by clients. */
+  readonly detail: string;
+  /** Partitions that got a new target owner. */
+  readonly movedPartitions: number;
+}
+
+export interface GroupDescription {
+  readonly groupId: string;
+  readonly state: GroupState;
+  readonly groupEpoch: number;
+  readonly assignor: AssignorName;
+  readonly members: readonly MemberDescription[];
+  /** The most recent ones, oldest first. They survive a change of coordinator. */
+  readonly rebalances: readonly Rebalance[];
+}
+
+/**
+ * Calls that name a group go to its coordinator. They reject with NOT_COORDINATOR,
+ * COORDINATOR_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS or REQUEST_TIMED_OUT when the caller
+ * should find the coordinator again and retry; a write may have taken effect in that case.
+ * Responses reflect only state that is committed to the offsets topic.
+ */
+export interface GroupApi {
+  /**
+   * Any broker responds. Creates the offsets topic on first use.
+   * @throws {ClusterError} INVALID_GROUP_ID; UNSUPPORTED_VERSION until every node supports groups.
+   */
+  findCoordinator(groupId: string, signal: AbortSignal): Promise<CoordinatorAddress>;
+  /**
+   * @param signal On the server, one signal for all heartbeats of a connection. It aborts when the
+   * connection closes, which starts the `disconnectTimeoutMs` of its members.
+   * @throws {ClusterError} UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH: drop all partitions and rejoin.
+   * UNRELEASED_INSTANCE_ID: another member has the instance id and is not known to have stopped.
+   * INVALID_REGULAR_EXPRESSION, INVALID_SESSION_TIMEOUT, GROUP_MAX_SIZE_REACHED, INVALID_REQUEST.
+   */
+  heartbeat(request: GroupHeartbeatRequest, signal: AbortSignal): Promise<GroupHeartbeatResponse>;
+  /**
+   * One outcome per offset: STALE_MEMBER_EPOCH unless the member has owned the partition since the
+   * epoch in the request, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, OFFSET_METADATA_TOO_LARGE.
+   * An administrative commit is atomic: it throws the first such failure and stores nothing.
+   * @throws {ClusterError} UNKNOWN_MEMBER_ID; NON_EMPTY_GROUP for an administrative commit.
+   */
+  commitOffsets(request: CommitOffsetsRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+  /** The offsets that exist, of `topics` or of all topics. An unknown group has none. */
+  fetchOffsets(groupId: string, topics: readonly TopicPartitions[] | undefined, signal: AbortSignal): Promise<readonly CommittedOffset[]>;
+  /** @throws {ClusterError} GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC. */
+  deleteOffsets(groupId: string, topics: readonly TopicPartitions[], signal: AbortSignal): Promise<void>;
+  /**
+   * Groups stored in one partition of the offsets topic, with ids after `after`, in order. Goes to
+   * the leader of that partition, so a full listing can never silently miss a coordinator.
+   */
+  listGroups(partition: number, after: string, signal: AbortSignal): Promise<GroupPage>;
+  /** @throws {ClusterError} GROUP_ID_NOT_FOUND. */
+  describeGroup(groupId: string, signal: AbortSignal): Promise<GroupDescription>;
+  /** Deletes the group and its offsets. @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP. */
+  deleteGroup(groupId: string, signal: AbortSignal): Promise<void>;
+}

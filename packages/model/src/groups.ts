@@ -1,0 +1,25 @@
+// Names and limits of consumer groups that clients and brokers share.
+
+import { ClusterError } from "./errors.ts";
+
+/** The internal, compacted topic that stores group state and committed offsets. */
+export const offsetsTopicName = "__consumer_offsets";
+
+/** Characters in a group id, member id, instance id or client id. */
+export const groupIdLengthMax = 255;
+/** UTF-8 bytes of metadata on one committed offset, as Kafka's `offset.metadata.max.bytes`. */
+export const offsetMetadataBytesMax = 4096;
+/** Offsets in one commit request. */
+export const commitOffsetsMax = 10_000;
+export const sessionTimeoutMsMin = 1_000;
+export const sessionTimeoutMsMax = 1_800_000;
+
+/** @throws {ClusterError} INVALID_GROUP_ID */
+export function validateGroupId(groupId: string): void {
+  if (groupId.length === 0 || groupId.length > groupIdLengthMax) {
+    throw new ClusterError("INVALID_GROUP_ID", `a group id has 1 to ${groupIdLengthMax} characters, not ${groupId.length}`);
+  }
+  if (/[\p{Cc}\p{Cs}]/u.test(groupId)) {
+    throw new ClusterError("INVALID_GROUP_ID", "a group id cannot contain control characters or unpaired surrogates");
+  }
+}
