@@ -523,6 +523,9 @@ importers:
       '@varve/sim':
         specifier: workspace:*
         version: link:../packages/sim
+      '@varve/testing':
+        specifier: workspace:*
+        version: link:../packages/testing
       '@varve/transport-grpc':
         specifier: workspace:*
         version: link:../packages/transport-grpc

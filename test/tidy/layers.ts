@@ -85,6 +85,8 @@ export function roomOf(specifier: string): Reference | undefined {
 
 function mayImport(from: string, to: string, part: "src" | "test"): boolean {
   if (from === to && part === "test") return true;
+  // Packages built on the SDK are tested against a whole cluster.
+  if (to === "testing" && part === "test") return rooms[from]!.mayImport.includes("client");
   return rooms[from]!.mayImport.includes(to) || (part === "test" && simForTests.includes(to));
 }
 

@@ -51,9 +51,3 @@ test("imports are found in every form, with the way in which they run", () => {
     "lazy required",
   ]);
 });
-
-test("the opening of a file is its first comment, up to a blank line, and empty when code comes first", () => {
-  expect(sourceOf("#!/usr/bin/env node\n// One job,\n// two lines.\n\n// Something else.\ncode();").opening).toBe("One job, two lines.");
-  expect(sourceOf("/**\n * A job.\n */\ncode();").opening).toBe("A job.");
-  expect(sourceOf("code(); // Not this.").opening).toBe("");
-});

@@ -1,4 +1,4 @@
-// What the rules need to know of a source file: its words without comments and strings, its imports, how it opens.
+// Extracts the tokens and imports of a source file for the repository rules.
 // TypeScript's own scanner splits the text; deciding where a slash or a brace begins something else is done here.
 
 import { SyntaxKind } from "typescript/unstable/ast";
@@ -19,9 +19,6 @@ export interface Import {
 }
 
 export interface Source {
-  readonly lines: number;
-  /** The comment that the file begins with, slashes and stars removed; empty when it begins otherwise. */
-  readonly opening: string;
   /** Everything but comments, in order. */
   readonly tokens: readonly Token[];
   readonly imports: readonly Import[];
@@ -33,9 +30,8 @@ const parsed = new Map<string, Source>();
 export function sourceOf(text: string): Source {
   const known = parsed.get(text);
   if (known !== undefined) return known;
-  const all = tokensOf(text);
-  const tokens = all.filter((token) => token.kind !== "comment");
-  const source = { lines: text.trimEnd().split("\n").length, opening: openingOf(all), tokens, imports: importsOf(tokens) };
+  const tokens = tokensOf(text).filter((token) => token.kind !== "comment");
+  const source = { tokens, imports: importsOf(tokens) };
   parsed.set(text, source);
   return source;
 }
@@ -92,22 +88,6 @@ function tokenOf(kind: SyntaxKind, written: string, value: string, line: number)
     default:
       return { kind: wordPattern.test(written) ? "word" : "sign", text: written, line };
   }
-}
-
-function openingOf(tokens: readonly Token[]): string {
-  const end = tokens.findIndex((token) => token.kind !== "comment");
-  const comments: Token[] = [];
-  for (const token of end === -1 ? tokens : tokens.slice(0, end)) {
-    const previous = comments.at(-1);
-    // A blank line ends the opening; what follows documents something else.
-    if (previous !== undefined && token.line > previous.line + previous.text.split("\n").length) break;
-    comments.push(token);
-  }
-  return comments
-    .map((token) => token.text.replaceAll(/^\/[/*]+|\*+\/$|^\s*\*(?!\/)/gm, ""))
-    .join(" ")
-    .replaceAll(/\s+/g, " ")
-    .trim();
 }
 
 // How many tokens an import clause may have before its `from`; no clause of ours comes near.

@@ -1,0 +1,28 @@
+// Relative links in Markdown files resolve.
+
+import { expect, test } from "vitest";
+import { linksLeadSomewhere } from "./links.ts";
+import { planted, repository } from "./tree.ts";
+
+test("every link inside the repository leads somewhere", () => {
+  expect(linksLeadSomewhere(repository())).toEqual([]);
+});
+
+test("a link to a missing file and to a missing heading are found; code, folders, the web and real headings are not", () => {
+  const page = [
+    "# A page, really",
+    "[here](#a-page-really) [there](sub/b.md#second--part) [folder](../proto) [web](https://example.org/x) `[code](nowhere.md)`",
+    "```",
+    "[fenced](nowhere.md)",
+    "```",
+    "[gone](gone.md), [no heading](sub/b.md#third) and ![picture](p.svg)",
+    "[reference]: lost.md",
+  ];
+  const tree = planted({ "docs/a.md": page.join("\n"), "docs/sub/b.md": "## Second & part\n", "proto/varve/v1/data.proto": "" });
+  expect(linksLeadSomewhere(tree)).toEqual([
+    'docs/a.md:6: "gone.md" leads nowhere: there is no docs/gone.md',
+    'docs/a.md:6: "sub/b.md#third" leads nowhere: docs/sub/b.md has no heading for #third',
+    'docs/a.md:6: "p.svg" leads nowhere: there is no docs/p.svg',
+    'docs/a.md:7: "lost.md" leads nowhere: there is no docs/lost.md',
+  ]);
+});
