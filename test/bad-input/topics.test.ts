@@ -126,7 +126,7 @@ test("configurations: unknown keys, keys that every object has, and values outsi
       { "retention.ms": "9007199254740993" },
       { "min.insync.replicas": "0" },
       { durability: "sometimes" },
-      { "cleanup.policy": "compact" },
+      { "cleanup.policy": "compacted" },
       { "segment.ms": "NaN" },
       { "retention.ms": "x".repeat(10_000) },
       { "retention.ms": "1", "no.such.key": "1" },

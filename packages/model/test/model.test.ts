@@ -72,7 +72,7 @@ describe("UUIDs", () => {
 
 describe("topic configuration", () => {
   test("keys that Kafka has as well have Kafka's default and least value", () => {
-    // Where we differ on purpose: segment.bytes may be smaller (tests and tiny topics), compaction comes with its own issue, "for ever" is 2^53 - 1,
+    // Where we differ on purpose: segment.bytes may be smaller (tests and tiny topics), "for ever" is 2^53 - 1,
     // and what is acknowledged survives the loss of a broker without anybody asking for it.
     const safer = new Map([["min.insync.replicas", "2"]]);
     const ours = new Map(Object.entries(topicConfigTable));
@@ -94,6 +94,12 @@ describe("topic configuration", () => {
     expect(parseTopicConfig(texts)).toEqual({
       values: { "segment.bytes": 67_108_864, "retention.ms": 604_800_000, "cleanup.policy": ["delete"], durability: "replicated" },
     });
+  });
+
+  test("a ratio is a decimal number from 0 to 1", () => {
+    const parse = (text: string) => parseTopicConfig(new Map([["min.cleanable.dirty.ratio", text]]));
+    for (const text of ["0", ".25", "1.0", "1e-7"]) expect(parse(text)).toEqual({ values: { "min.cleanable.dirty.ratio": Number(text) } });
+    for (const text of ["", "50%", "1.1", "-0.5", "NaN", "0x1"]) expect(parse(text)).toHaveProperty("problems");
   });
 
   test("all problems are told at once, also for keys that every object has", () => {

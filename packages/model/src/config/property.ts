@@ -9,7 +9,7 @@ interface Common {
 
 export type Property = Common &
   (
-    | { readonly type: "bytes" | "ms" | "count"; readonly default: number; readonly min: number; readonly max: number }
+    | { readonly type: "bytes" | "ms" | "count" | "ratio"; readonly default: number; readonly min: number; readonly max: number }
     | { readonly type: "text"; readonly default: string }
     | { readonly type: "boolean"; readonly default: boolean }
     | { readonly type: "choice"; readonly choices: readonly string[]; readonly default: string }
@@ -61,6 +61,11 @@ export function parseValue(key: string, property: Property, text: string): { val
       const strange = items.find((item) => item === "" || (property.choices !== undefined && !property.choices.includes(item)));
       if (strange === undefined) return { value: items };
       return { problem: `${key} lists ${property.choices?.join(", ") ?? "names"} between commas, not "${strange}"` };
+    }
+    case "ratio": {
+      const value = /^([0-9]+(\.[0-9]*)?|\.[0-9]+)(e-?[0-9]+)?$/i.test(text) ? Number(text) : Number.NaN;
+      if (value >= property.min && value <= property.max) return { value };
+      return { problem: `${key} is a decimal number from ${property.min} to ${property.max}, not "${text}"` };
     }
     default: {
       const match = /^(-?[0-9]+)([a-zA-Z]*)$/.exec(text);

@@ -178,6 +178,22 @@ export const serverConfigTable = {
     restart: true,
     about: "How often old segments are looked for.",
   },
+  "log.cleaner.backoff.ms": {
+    type: "ms",
+    default: 15_000,
+    min: 1,
+    max: 86_400_000,
+    restart: true,
+    about: "How long the log cleaner sleeps when no partition needs compaction.",
+  },
+  "log.cleaner.dedupe.buffer.size": {
+    type: "bytes",
+    default: 33_554_432,
+    min: 1024,
+    max: 1_073_741_824,
+    restart: true,
+    about: "Maximum size of the log cleaner's key map; a partition with more new keys than fit takes several passes.",
+  },
   "producer.id.expiration.ms": {
     type: "ms",
     default: 86_400_000,

@@ -6,10 +6,10 @@ import { parseValue } from "./property.ts";
 export const topicConfigTable = {
   "cleanup.policy": {
     type: "list",
-    choices: ["delete"],
+    choices: ["compact", "delete"],
     default: ["delete"],
     restart: false,
-    about: "How old data goes: delete drops whole segments by age and size; an empty list keeps everything.",
+    about: "delete drops whole segments by age and size; compact keeps the latest record of each key; an empty list keeps everything.",
   },
   durability: {
     type: "choice",
@@ -110,6 +110,38 @@ export const topicConfigTable = {
     max: 104_857_600,
     restart: false,
     about: "A segment is closed when its offset or time index reaches this size.",
+  },
+  "delete.retention.ms": {
+    type: "ms",
+    default: 86_400_000,
+    min: 0,
+    max: 9_007_199_254_740_991,
+    restart: false,
+    about: "How long a tombstone stays readable after it is first compacted.",
+  },
+  "min.compaction.lag.ms": {
+    type: "ms",
+    default: 0,
+    min: 0,
+    max: 9_007_199_254_740_991,
+    restart: false,
+    about: "Records younger than this are not compacted.",
+  },
+  "max.compaction.lag.ms": {
+    type: "ms",
+    default: 9_007_199_254_740_991,
+    min: 1,
+    max: 9_007_199_254_740_991,
+    restart: false,
+    about: "A record this old triggers compaction whatever the dirty ratio; the active segment is rolled if needed.",
+  },
+  "min.cleanable.dirty.ratio": {
+    type: "ratio",
+    default: 0.5,
+    min: 0,
+    max: 1,
+    restart: false,
+    about: "Compaction starts when this fraction of a partition's closed segments, in bytes, is not yet compacted.",
   },
 } as const;
 topicConfigTable satisfies Table;
