@@ -17,11 +17,12 @@ const protoFiles = [
   "varve/v1/admin.proto",
   "varve/v1/cluster.proto",
   "varve/v1/data.proto",
+  "varve/v1/groups.proto",
   "varve/v1/metadata.proto",
   "grpc/health/v1/health.proto",
 ] as const;
 /** Files whose messages control code encodes; those of the data path are written by hand (packages/transport-grpc). */
-const codecFiles = ["varve/v1/admin.proto", "varve/v1/cluster.proto", "varve/v1/metadata.proto", "grpc/health/v1/health.proto"] as const;
+const codecFiles = protoFiles.filter((file) => file !== "varve/v1/data.proto");
 /** Messages of those files that belong to the data path all the same, and with them what only they hold. */
 const handWritten: readonly string[] = ["FollowerMessage", "LeaderMessage"];
 

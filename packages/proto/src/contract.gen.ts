@@ -1795,6 +1795,591 @@ export interface ProduceResult {
   _appendTimeMs?: "appendTimeMs" | undefined;
 }
 
+export interface AssignedTopicInput {
+  topicId?: Uint8Array | undefined;
+  partitions?: readonly number[] | undefined;
+  /**
+   * Empty if the topic has been deleted.
+   */
+  topicName?: string | undefined;
+  /**
+   * Partitions from this number on were created after the group subscribed. Without a committed
+   * offset, read them from their start.
+   */
+  firstAddedPartition?: number | undefined;
+}
+
+export interface AssignedTopic {
+  topicId: Uint8Array;
+  partitions: readonly number[];
+  /**
+   * Empty if the topic has been deleted.
+   */
+  topicName: string;
+  /**
+   * Partitions from this number on were created after the group subscribed. Without a committed
+   * offset, read them from their start.
+   */
+  firstAddedPartition: number;
+}
+
+export interface CommitOffsetsRequestInput {
+  groupId?: string | undefined;
+  /**
+   * Absent for an administrative commit, which is atomic and needs an empty or missing group.
+   */
+  member?: CommittingMemberInput | null | undefined;
+  /**
+   * At most 10,000.
+   */
+  offsets?: readonly OffsetCommitInput[] | undefined;
+}
+
+export interface CommitOffsetsRequest {
+  groupId: string;
+  /**
+   * Absent for an administrative commit, which is atomic and needs an empty or missing group.
+   */
+  member: CommittingMember | null;
+  /**
+   * At most 10,000.
+   */
+  offsets: readonly OffsetCommit[];
+}
+
+export interface CommitOffsetsResponseInput {
+  /**
+   * One per offset, in request order.
+   */
+  results?: readonly OffsetCommitResultInput[] | undefined;
+}
+
+export interface CommitOffsetsResponse {
+  /**
+   * One per offset, in request order.
+   */
+  results: readonly OffsetCommitResult[];
+}
+
+export interface CommittedOffsetInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  offset?: number | undefined;
+  leaderEpoch?: number | undefined;
+  metadata?: string | undefined;
+  topicName?: string | undefined;
+  commitTimeMs?: number | undefined;
+  _leaderEpoch?: "leaderEpoch" | undefined;
+}
+
+export interface CommittedOffset {
+  topicId: Uint8Array;
+  partition: number;
+  offset: number;
+  leaderEpoch?: number | undefined;
+  metadata: string;
+  topicName: string;
+  commitTimeMs: number;
+  _leaderEpoch?: "leaderEpoch" | undefined;
+}
+
+export interface CommittingMemberInput {
+  memberId?: string | undefined;
+  memberEpoch?: number | undefined;
+}
+
+export interface CommittingMember {
+  memberId: string;
+  memberEpoch: number;
+}
+
+export interface DeleteGroupRequestInput {
+  groupId?: string | undefined;
+}
+
+export interface DeleteGroupRequest {
+  groupId: string;
+}
+
+export interface DeleteGroupResponseInput {
+}
+
+export interface DeleteGroupResponse {
+}
+
+export interface DeleteOffsetsRequestInput {
+  groupId?: string | undefined;
+  topics?: readonly TopicPartitionsInput[] | undefined;
+}
+
+export interface DeleteOffsetsRequest {
+  groupId: string;
+  topics: readonly TopicPartitions[];
+}
+
+export interface DeleteOffsetsResponseInput {
+}
+
+export interface DeleteOffsetsResponse {
+}
+
+export interface DescribeGroupRequestInput {
+  groupId?: string | undefined;
+}
+
+export interface DescribeGroupRequest {
+  groupId: string;
+}
+
+export interface DescribeGroupResponseInput {
+  groupId?: string | undefined;
+  state?: string | undefined;
+  groupEpoch?: number | undefined;
+  assignor?: string | undefined;
+  members?: readonly MemberDescriptionInput[] | undefined;
+  /**
+   * The most recent ones, oldest first.
+   */
+  rebalances?: readonly RebalanceInput[] | undefined;
+}
+
+export interface DescribeGroupResponse {
+  groupId: string;
+  state: string;
+  groupEpoch: number;
+  assignor: string;
+  members: readonly MemberDescription[];
+  /**
+   * The most recent ones, oldest first.
+   */
+  rebalances: readonly Rebalance[];
+}
+
+export interface FetchOffsetsRequestInput {
+  groupId?: string | undefined;
+  /**
+   * Absent means all.
+   */
+  partitions?: PartitionSetInput | null | undefined;
+}
+
+export interface FetchOffsetsRequest {
+  groupId: string;
+  /**
+   * Absent means all.
+   */
+  partitions: PartitionSet | null;
+}
+
+export interface FetchOffsetsResponseInput {
+  /**
+   * Partitions without a committed offset are left out.
+   */
+  offsets?: readonly CommittedOffsetInput[] | undefined;
+}
+
+export interface FetchOffsetsResponse {
+  /**
+   * Partitions without a committed offset are left out.
+   */
+  offsets: readonly CommittedOffset[];
+}
+
+export interface FindCoordinatorRequestInput {
+  groupId?: string | undefined;
+}
+
+export interface FindCoordinatorRequest {
+  groupId: string;
+}
+
+export interface FindCoordinatorResponseInput {
+  nodeId?: number | undefined;
+  /**
+   * host:port of its client listener.
+   */
+  address?: string | undefined;
+}
+
+export interface FindCoordinatorResponse {
+  nodeId: number;
+  /**
+   * host:port of its client listener.
+   */
+  address: string;
+}
+
+export interface GroupHeartbeatRequestInput {
+  /**
+   * At most 1,000.
+   */
+  heartbeats?: readonly MemberHeartbeatInput[] | undefined;
+}
+
+export interface GroupHeartbeatRequest {
+  /**
+   * At most 1,000.
+   */
+  heartbeats: readonly MemberHeartbeat[];
+}
+
+export interface GroupHeartbeatResponseInput {
+  results?: readonly MemberHeartbeatResultInput[] | undefined;
+}
+
+export interface GroupHeartbeatResponse {
+  results: readonly MemberHeartbeatResult[];
+}
+
+export interface GroupSummaryInput {
+  groupId?: string | undefined;
+  /**
+   * "empty", "reconciling" or "stable". Later versions may add states.
+   */
+  state?: string | undefined;
+  memberCount?: number | undefined;
+}
+
+export interface GroupSummary {
+  groupId: string;
+  /**
+   * "empty", "reconciling" or "stable". Later versions may add states.
+   */
+  state: string;
+  memberCount: number;
+}
+
+export interface GroupsDefinition {
+  CommitOffsets: MethodDefinition<CommitOffsetsRequestInput, CommitOffsetsResponseInput, CommitOffsetsRequest, CommitOffsetsResponse>
+  DeleteGroup: MethodDefinition<DeleteGroupRequestInput, DeleteGroupResponseInput, DeleteGroupRequest, DeleteGroupResponse>
+  DeleteOffsets: MethodDefinition<DeleteOffsetsRequestInput, DeleteOffsetsResponseInput, DeleteOffsetsRequest, DeleteOffsetsResponse>
+  DescribeGroup: MethodDefinition<DescribeGroupRequestInput, DescribeGroupResponseInput, DescribeGroupRequest, DescribeGroupResponse>
+  FetchOffsets: MethodDefinition<FetchOffsetsRequestInput, FetchOffsetsResponseInput, FetchOffsetsRequest, FetchOffsetsResponse>
+  FindCoordinator: MethodDefinition<FindCoordinatorRequestInput, FindCoordinatorResponseInput, FindCoordinatorRequest, FindCoordinatorResponse>
+  Heartbeat: MethodDefinition<GroupHeartbeatRequestInput, GroupHeartbeatResponseInput, GroupHeartbeatRequest, GroupHeartbeatResponse>
+  ListGroups: MethodDefinition<ListGroupsRequestInput, ListGroupsResponseInput, ListGroupsRequest, ListGroupsResponse>
+}
+
+export interface ListGroupsRequestInput {
+  /**
+   * Of `__consumer_offsets`.
+   */
+  partition?: number | undefined;
+  /**
+   * Lists ids after this one; empty starts at the first.
+   */
+  after?: string | undefined;
+}
+
+export interface ListGroupsRequest {
+  /**
+   * Of `__consumer_offsets`.
+   */
+  partition: number;
+  /**
+   * Lists ids after this one; empty starts at the first.
+   */
+  after: string;
+}
+
+export interface ListGroupsResponseInput {
+  groups?: readonly GroupSummaryInput[] | undefined;
+  more?: boolean | undefined;
+}
+
+export interface ListGroupsResponse {
+  groups: readonly GroupSummary[];
+  more: boolean;
+}
+
+export interface MemberAssignmentInput {
+  topics?: readonly AssignedTopicInput[] | undefined;
+}
+
+export interface MemberAssignment {
+  topics: readonly AssignedTopic[];
+}
+
+export interface MemberDescriptionInput {
+  memberId?: string | undefined;
+  memberEpoch?: number | undefined;
+  settings?: MemberSettingsInput | null | undefined;
+  assigned?: readonly AssignedTopicInput[] | undefined;
+  /**
+   * Revoked, but not yet given up.
+   */
+  revoking?: readonly AssignedTopicInput[] | undefined;
+  /**
+   * What the member will own when the rebalance is complete.
+   */
+  target?: readonly AssignedTopicInput[] | undefined;
+}
+
+export interface MemberDescription {
+  memberId: string;
+  memberEpoch: number;
+  settings: MemberSettings | null;
+  assigned: readonly AssignedTopic[];
+  /**
+   * Revoked, but not yet given up.
+   */
+  revoking: readonly AssignedTopic[];
+  /**
+   * What the member will own when the rebalance is complete.
+   */
+  target: readonly AssignedTopic[];
+}
+
+export interface MemberHeartbeatInput {
+  /**
+   * Chosen by the client and returned in the result.
+   */
+  correlation?: number | undefined;
+  groupId?: string | undefined;
+  /**
+   * Chosen by the client. A retried join keeps its id; a rejoin after fencing takes a new one.
+   */
+  memberId?: string | undefined;
+  /**
+   * The latest epoch received. 0 joins, -1 leaves, -2 stops a static member.
+   */
+  memberEpoch?: number | undefined;
+  /**
+   * The highest version received; 0 before the first result.
+   */
+  assignmentVersion?: number | undefined;
+  /**
+   * Required to join; otherwise absent means unchanged.
+   */
+  settings?: MemberSettingsInput | null | undefined;
+  /**
+   * What the member may still process. Leaving out revoked partitions acks their revocation.
+   */
+  owned?: PartitionSetInput | null | undefined;
+  /**
+   * With nothing new, the result is held this long, at most a third of the session timeout.
+   */
+  waitMs?: number | undefined;
+  /**
+   * Why the member leaves, for the rebalance history.
+   */
+  reason?: string | undefined;
+  _reason?: "reason" | undefined;
+}
+
+export interface MemberHeartbeat {
+  /**
+   * Chosen by the client and returned in the result.
+   */
+  correlation: number;
+  groupId: string;
+  /**
+   * Chosen by the client. A retried join keeps its id; a rejoin after fencing takes a new one.
+   */
+  memberId: string;
+  /**
+   * The latest epoch received. 0 joins, -1 leaves, -2 stops a static member.
+   */
+  memberEpoch: number;
+  /**
+   * The highest version received; 0 before the first result.
+   */
+  assignmentVersion: number;
+  /**
+   * Required to join; otherwise absent means unchanged.
+   */
+  settings: MemberSettings | null;
+  /**
+   * What the member may still process. Leaving out revoked partitions acks their revocation.
+   */
+  owned: PartitionSet | null;
+  /**
+   * With nothing new, the result is held this long, at most a third of the session timeout.
+   */
+  waitMs: number;
+  /**
+   * Why the member leaves, for the rebalance history.
+   */
+  reason?: string | undefined;
+  _reason?: "reason" | undefined;
+}
+
+export interface MemberHeartbeatResultInput {
+  correlation?: number | undefined;
+  error?: ErrorInput | null | undefined;
+  memberEpoch?: number | undefined;
+  /**
+   * Ignore a result with a lower version than an earlier one.
+   */
+  assignmentVersion?: number | undefined;
+  /**
+   * All partitions that the member may own. Absent if the request had the current version.
+   */
+  assignment?: MemberAssignmentInput | null | undefined;
+}
+
+export interface MemberHeartbeatResult {
+  correlation: number;
+  error: Error | null;
+  memberEpoch: number;
+  /**
+   * Ignore a result with a lower version than an earlier one.
+   */
+  assignmentVersion: number;
+  /**
+   * All partitions that the member may own. Absent if the request had the current version.
+   */
+  assignment: MemberAssignment | null;
+}
+
+export interface MemberSettingsInput {
+  topicNames?: readonly string[] | undefined;
+  /**
+   * RE2 syntax, matched against whole topic names.
+   */
+  topicPattern?: string | undefined;
+  /**
+   * "uniform" or "range".
+   */
+  assignor?: string | undefined;
+  /**
+   * Makes the member static (KIP-345).
+   */
+  instanceId?: string | undefined;
+  clientId?: string | undefined;
+  /**
+   * The member is removed after this long without a heartbeat.
+   */
+  sessionTimeoutMs?: number | undefined;
+  /**
+   * The member is removed if it takes longer to give up revoked partitions.
+   */
+  rebalanceTimeoutMs?: number | undefined;
+  /**
+   * A dynamic member is removed this long after its stream ends, unless it reconnects.
+   */
+  disconnectTimeoutMs?: number | undefined;
+  _topicPattern?: "topicPattern" | undefined;
+  _assignor?: "assignor" | undefined;
+  _instanceId?: "instanceId" | undefined;
+}
+
+export interface MemberSettings {
+  topicNames: readonly string[];
+  /**
+   * RE2 syntax, matched against whole topic names.
+   */
+  topicPattern?: string | undefined;
+  /**
+   * "uniform" or "range".
+   */
+  assignor?: string | undefined;
+  /**
+   * Makes the member static (KIP-345).
+   */
+  instanceId?: string | undefined;
+  clientId: string;
+  /**
+   * The member is removed after this long without a heartbeat.
+   */
+  sessionTimeoutMs: number;
+  /**
+   * The member is removed if it takes longer to give up revoked partitions.
+   */
+  rebalanceTimeoutMs: number;
+  /**
+   * A dynamic member is removed this long after its stream ends, unless it reconnects.
+   */
+  disconnectTimeoutMs: number;
+  _topicPattern?: "topicPattern" | undefined;
+  _assignor?: "assignor" | undefined;
+  _instanceId?: "instanceId" | undefined;
+}
+
+export interface OffsetCommitInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * The next record to read.
+   */
+  offset?: number | undefined;
+  /**
+   * Of the last record read.
+   */
+  leaderEpoch?: number | undefined;
+  metadata?: string | undefined;
+  _leaderEpoch?: "leaderEpoch" | undefined;
+}
+
+export interface OffsetCommit {
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * The next record to read.
+   */
+  offset: number;
+  /**
+   * Of the last record read.
+   */
+  leaderEpoch?: number | undefined;
+  metadata: string;
+  _leaderEpoch?: "leaderEpoch" | undefined;
+}
+
+export interface OffsetCommitResultInput {
+  error?: ErrorInput | null | undefined;
+}
+
+export interface OffsetCommitResult {
+  error: Error | null;
+}
+
+/**
+ * A message of its own, so that an empty set differs from an absent one.
+ */
+export interface PartitionSetInput {
+  topics?: readonly TopicPartitionsInput[] | undefined;
+}
+
+/**
+ * A message of its own, so that an empty set differs from an absent one.
+ */
+export interface PartitionSet {
+  topics: readonly TopicPartitions[];
+}
+
+export interface RebalanceInput {
+  groupEpoch?: number | undefined;
+  timeMs?: number | undefined;
+  /**
+   * Such as "member-joined" or "session-timeout". Later versions may add causes.
+   */
+  cause?: string | undefined;
+  detail?: string | undefined;
+  movedPartitions?: number | undefined;
+}
+
+export interface Rebalance {
+  groupEpoch: number;
+  timeMs: number;
+  /**
+   * Such as "member-joined" or "session-timeout". Later versions may add causes.
+   */
+  cause: string;
+  detail: string;
+  movedPartitions: number;
+}
+
+export interface TopicPartitionsInput {
+  topicId?: Uint8Array | undefined;
+  partitions?: readonly number[] | undefined;
+}
+
+export interface TopicPartitions {
+  topicId: Uint8Array;
+  partitions: readonly number[];
+}
+
 /**
  * Which broker epochs are taken: written into snapshots, where the broker with the highest one has been removed.
  */

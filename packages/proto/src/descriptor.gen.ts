@@ -1909,6 +1909,575 @@ export const descriptor: object = {
         }
        }
       },
+      "Groups": {
+       "methods": {
+        "FindCoordinator": {
+         "requestType": "FindCoordinatorRequest",
+         "responseType": "FindCoordinatorResponse"
+        },
+        "Heartbeat": {
+         "requestType": "GroupHeartbeatRequest",
+         "requestStream": true,
+         "responseType": "GroupHeartbeatResponse",
+         "responseStream": true
+        },
+        "CommitOffsets": {
+         "requestType": "CommitOffsetsRequest",
+         "responseType": "CommitOffsetsResponse"
+        },
+        "FetchOffsets": {
+         "requestType": "FetchOffsetsRequest",
+         "responseType": "FetchOffsetsResponse"
+        },
+        "DeleteOffsets": {
+         "requestType": "DeleteOffsetsRequest",
+         "responseType": "DeleteOffsetsResponse"
+        },
+        "ListGroups": {
+         "requestType": "ListGroupsRequest",
+         "responseType": "ListGroupsResponse"
+        },
+        "DescribeGroup": {
+         "requestType": "DescribeGroupRequest",
+         "responseType": "DescribeGroupResponse"
+        },
+        "DeleteGroup": {
+         "requestType": "DeleteGroupRequest",
+         "responseType": "DeleteGroupResponse"
+        }
+       }
+      },
+      "FindCoordinatorRequest": {
+       "fields": {
+        "groupId": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "FindCoordinatorResponse": {
+       "fields": {
+        "nodeId": {
+         "type": "int32",
+         "id": 1
+        },
+        "address": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "TopicPartitions": {
+       "fields": {
+        "topicId": {
+         "type": "bytes",
+         "id": 1
+        },
+        "partitions": {
+         "rule": "repeated",
+         "type": "int32",
+         "id": 2
+        }
+       }
+      },
+      "PartitionSet": {
+       "fields": {
+        "topics": {
+         "rule": "repeated",
+         "type": "TopicPartitions",
+         "id": 1
+        }
+       }
+      },
+      "AssignedTopic": {
+       "fields": {
+        "topicId": {
+         "type": "bytes",
+         "id": 1
+        },
+        "partitions": {
+         "rule": "repeated",
+         "type": "int32",
+         "id": 2
+        },
+        "topicName": {
+         "type": "string",
+         "id": 3
+        },
+        "firstAddedPartition": {
+         "type": "int32",
+         "id": 4
+        }
+       }
+      },
+      "MemberAssignment": {
+       "fields": {
+        "topics": {
+         "rule": "repeated",
+         "type": "AssignedTopic",
+         "id": 1
+        }
+       }
+      },
+      "MemberSettings": {
+       "oneofs": {
+        "_topicPattern": {
+         "oneof": [
+          "topicPattern"
+         ]
+        },
+        "_assignor": {
+         "oneof": [
+          "assignor"
+         ]
+        },
+        "_instanceId": {
+         "oneof": [
+          "instanceId"
+         ]
+        }
+       },
+       "fields": {
+        "topicNames": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        },
+        "topicPattern": {
+         "type": "string",
+         "id": 2,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "assignor": {
+         "type": "string",
+         "id": 3,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "instanceId": {
+         "type": "string",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "clientId": {
+         "type": "string",
+         "id": 5
+        },
+        "sessionTimeoutMs": {
+         "type": "int32",
+         "id": 6
+        },
+        "rebalanceTimeoutMs": {
+         "type": "int32",
+         "id": 7
+        },
+        "disconnectTimeoutMs": {
+         "type": "int32",
+         "id": 8
+        }
+       }
+      },
+      "GroupHeartbeatRequest": {
+       "fields": {
+        "heartbeats": {
+         "rule": "repeated",
+         "type": "MemberHeartbeat",
+         "id": 1
+        }
+       }
+      },
+      "MemberHeartbeat": {
+       "oneofs": {
+        "_reason": {
+         "oneof": [
+          "reason"
+         ]
+        }
+       },
+       "fields": {
+        "correlation": {
+         "type": "uint32",
+         "id": 1
+        },
+        "groupId": {
+         "type": "string",
+         "id": 2
+        },
+        "memberId": {
+         "type": "string",
+         "id": 3
+        },
+        "memberEpoch": {
+         "type": "int32",
+         "id": 4
+        },
+        "assignmentVersion": {
+         "type": "int64",
+         "id": 5
+        },
+        "settings": {
+         "type": "MemberSettings",
+         "id": 6
+        },
+        "owned": {
+         "type": "PartitionSet",
+         "id": 7
+        },
+        "waitMs": {
+         "type": "int32",
+         "id": 8
+        },
+        "reason": {
+         "type": "string",
+         "id": 9,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "GroupHeartbeatResponse": {
+       "fields": {
+        "results": {
+         "rule": "repeated",
+         "type": "MemberHeartbeatResult",
+         "id": 1
+        }
+       }
+      },
+      "MemberHeartbeatResult": {
+       "fields": {
+        "correlation": {
+         "type": "uint32",
+         "id": 1
+        },
+        "error": {
+         "type": "Error",
+         "id": 2
+        },
+        "memberEpoch": {
+         "type": "int32",
+         "id": 3
+        },
+        "assignmentVersion": {
+         "type": "int64",
+         "id": 4
+        },
+        "assignment": {
+         "type": "MemberAssignment",
+         "id": 5
+        }
+       }
+      },
+      "CommitOffsetsRequest": {
+       "fields": {
+        "groupId": {
+         "type": "string",
+         "id": 1
+        },
+        "member": {
+         "type": "CommittingMember",
+         "id": 2
+        },
+        "offsets": {
+         "rule": "repeated",
+         "type": "OffsetCommit",
+         "id": 3
+        }
+       }
+      },
+      "CommittingMember": {
+       "fields": {
+        "memberId": {
+         "type": "string",
+         "id": 1
+        },
+        "memberEpoch": {
+         "type": "int32",
+         "id": 2
+        }
+       }
+      },
+      "OffsetCommit": {
+       "oneofs": {
+        "_leaderEpoch": {
+         "oneof": [
+          "leaderEpoch"
+         ]
+        }
+       },
+       "fields": {
+        "topicId": {
+         "type": "bytes",
+         "id": 1
+        },
+        "partition": {
+         "type": "int32",
+         "id": 2
+        },
+        "offset": {
+         "type": "int64",
+         "id": 3
+        },
+        "leaderEpoch": {
+         "type": "int32",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "metadata": {
+         "type": "string",
+         "id": 5
+        }
+       }
+      },
+      "CommitOffsetsResponse": {
+       "fields": {
+        "results": {
+         "rule": "repeated",
+         "type": "OffsetCommitResult",
+         "id": 1
+        }
+       }
+      },
+      "OffsetCommitResult": {
+       "fields": {
+        "error": {
+         "type": "Error",
+         "id": 1
+        }
+       }
+      },
+      "FetchOffsetsRequest": {
+       "fields": {
+        "groupId": {
+         "type": "string",
+         "id": 1
+        },
+        "partitions": {
+         "type": "PartitionSet",
+         "id": 2
+        }
+       }
+      },
+      "FetchOffsetsResponse": {
+       "fields": {
+        "offsets": {
+         "rule": "repeated",
+         "type": "CommittedOffset",
+         "id": 1
+        }
+       }
+      },
+      "CommittedOffset": {
+       "oneofs": {
+        "_leaderEpoch": {
+         "oneof": [
+          "leaderEpoch"
+         ]
+        }
+       },
+       "fields": {
+        "topicId": {
+         "type": "bytes",
+         "id": 1
+        },
+        "partition": {
+         "type": "int32",
+         "id": 2
+        },
+        "offset": {
+         "type": "int64",
+         "id": 3
+        },
+        "leaderEpoch": {
+         "type": "int32",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "metadata": {
+         "type": "string",
+         "id": 5
+        },
+        "topicName": {
+         "type": "string",
+         "id": 6
+        },
+        "commitTimeMs": {
+         "type": "int64",
+         "id": 7
+        }
+       }
+      },
+      "DeleteOffsetsRequest": {
+       "fields": {
+        "groupId": {
+         "type": "string",
+         "id": 1
+        },
+        "topics": {
+         "rule": "repeated",
+         "type": "TopicPartitions",
+         "id": 2
+        }
+       }
+      },
+      "DeleteOffsetsResponse": {
+       "fields": {}
+      },
+      "ListGroupsRequest": {
+       "fields": {
+        "partition": {
+         "type": "int32",
+         "id": 1
+        },
+        "after": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "ListGroupsResponse": {
+       "fields": {
+        "groups": {
+         "rule": "repeated",
+         "type": "GroupSummary",
+         "id": 1
+        },
+        "more": {
+         "type": "bool",
+         "id": 2
+        }
+       }
+      },
+      "GroupSummary": {
+       "fields": {
+        "groupId": {
+         "type": "string",
+         "id": 1
+        },
+        "state": {
+         "type": "string",
+         "id": 2
+        },
+        "memberCount": {
+         "type": "int32",
+         "id": 3
+        }
+       }
+      },
+      "DescribeGroupRequest": {
+       "fields": {
+        "groupId": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "DescribeGroupResponse": {
+       "fields": {
+        "groupId": {
+         "type": "string",
+         "id": 1
+        },
+        "state": {
+         "type": "string",
+         "id": 2
+        },
+        "groupEpoch": {
+         "type": "int32",
+         "id": 3
+        },
+        "assignor": {
+         "type": "string",
+         "id": 4
+        },
+        "members": {
+         "rule": "repeated",
+         "type": "MemberDescription",
+         "id": 5
+        },
+        "rebalances": {
+         "rule": "repeated",
+         "type": "Rebalance",
+         "id": 6
+        }
+       }
+      },
+      "MemberDescription": {
+       "fields": {
+        "memberId": {
+         "type": "string",
+         "id": 1
+        },
+        "memberEpoch": {
+         "type": "int32",
+         "id": 2
+        },
+        "settings": {
+         "type": "MemberSettings",
+         "id": 3
+        },
+        "assigned": {
+         "rule": "repeated",
+         "type": "AssignedTopic",
+         "id": 4
+        },
+        "revoking": {
+         "rule": "repeated",
+         "type": "AssignedTopic",
+         "id": 5
+        },
+        "target": {
+         "rule": "repeated",
+         "type": "AssignedTopic",
+         "id": 6
+        }
+       }
+      },
+      "Rebalance": {
+       "fields": {
+        "groupEpoch": {
+         "type": "int32",
+         "id": 1
+        },
+        "timeMs": {
+         "type": "int64",
+         "id": 2
+        },
+        "cause": {
+         "type": "string",
+         "id": 3
+        },
+        "detail": {
+         "type": "string",
+         "id": 4
+        },
+        "movedPartitions": {
+         "type": "int32",
+         "id": 5
+        }
+       }
+      },
+      "DeleteGroupRequest": {
+       "fields": {
+        "groupId": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "DeleteGroupResponse": {
+       "fields": {}
+      },
       "MetadataRecord": {
        "oneofs": {
         "kind": {

@@ -4,7 +4,8 @@
 import type { MethodDefinition } from "@grpc/proto-loader";
 import { messages as admin } from "./admin.gen.ts";
 import { type MessageCodec, messageCodec } from "./codec.ts";
-import type { AdminDefinition, HealthDefinition } from "./contract.gen.ts";
+import type { AdminDefinition, GroupsDefinition, HealthDefinition } from "./contract.gen.ts";
+import { messages as groups } from "./groups.gen.ts";
 import { messages as health } from "./health.gen.ts";
 
 /** A method whose messages go through protobufjs. */
@@ -51,6 +52,17 @@ export const adminMethods: Codecs<AdminDefinition> = {
   ChecksumRecords: adminMethod("ChecksumRecords"),
 };
 
+export const groupMethods: Codecs<GroupsDefinition> = {
+  FindCoordinator: groupMethod("FindCoordinator"),
+  Heartbeat: groupMethod("Heartbeat"),
+  CommitOffsets: groupMethod("CommitOffsets"),
+  FetchOffsets: groupMethod("FetchOffsets"),
+  DeleteOffsets: groupMethod("DeleteOffsets"),
+  ListGroups: groupMethod("ListGroups"),
+  DescribeGroup: groupMethod("DescribeGroup"),
+  DeleteGroup: groupMethod("DeleteGroup"),
+};
+
 /** Watch answers with a stream, each message of it encoded as Check's. */
 export const healthMethods: Codecs<HealthDefinition> = {
   Check: healthMethod("Check"),
@@ -64,6 +76,18 @@ function adminMethod<A extends object, B extends object, C extends object, D ext
     path: `/varve.v1.Admin/${name}`,
     request: messageCodec(admin[`${name}Request`], `${name}Request`),
     response: messageCodec(admin[`${name}Response`], `${name}Response`),
+  };
+}
+
+function groupMethod<A extends object, B extends object, C extends object, D extends object>(
+  name: keyof GroupsDefinition,
+): MethodCodec<A, B, C, D> {
+  // The plain message names belong to the brokers' heartbeat in cluster.proto.
+  const prefix = name === "Heartbeat" ? "GroupHeartbeat" : name;
+  return {
+    path: `/varve.v1.Groups/${name}`,
+    request: messageCodec(groups[`${prefix}Request`], `${prefix}Request`),
+    response: messageCodec(groups[`${prefix}Response`], `${prefix}Response`),
   };
 }
 

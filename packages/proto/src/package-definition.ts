@@ -3,7 +3,7 @@
 
 import type { PackageDefinition } from "@grpc/proto-loader";
 
-/** Definitions of `varve.v1.Data`, `varve.v1.Admin`, `varve.v1.Cluster`, `grpc.health.v1.Health` and their messages, with int64 as numbers. */
+/** Definitions of all services and messages, with int64 as numbers. */
 export async function loadPackageDefinition(): Promise<PackageDefinition> {
   const [{ fromJSON }, { descriptor }] = await Promise.all([import("@grpc/proto-loader"), import("./descriptor.gen.ts")]);
   return fromJSON(descriptor, { longs: Number, defaults: true, oneofs: true });

@@ -1,7 +1,7 @@
 // The api behind gRPC, the calling end: one server by its address. Admin calls as functions, produce and fetch as streams that tell what
 // happens on them. It connects when first used and again when the connection was lost; it never retries.
 
-import type { ClusterApi } from "@varve/api";
+import type { ClusterApi, GroupApi } from "@varve/api";
 import { healthMethods, servingStatus } from "@varve/proto";
 import type { Clock, MessageNetwork } from "@varve/runtime";
 import { checksumRecords } from "./admin/checksums.ts";
@@ -14,6 +14,7 @@ import { electLeaders, reassignPartitions } from "./admin/partitions.ts";
 import { createPartitions, createTopics, deleteTopics, describeTopics, inRequestOrder, listTopics } from "./admin/topics.ts";
 import { callUnary, type UnaryCalls } from "./call-unary.ts";
 import { type FetchCall, type FetchCallEvents, openFetchCall } from "./fetch-call.ts";
+import { groupCaller } from "./groups/caller.ts";
 import { callerCallMsDefault, fetchWindowBytesDefault, messageBytesMax } from "./limits.ts";
 import { openProduceCall, type ProduceCall, type ProduceCallEvents } from "./produce-call.ts";
 import { TopicIds } from "./topic-ids.ts";
@@ -31,6 +32,11 @@ export interface GrpcCaller {
   readonly address: string;
   /** Rejects with `ClusterError`: the server's own, or NETWORK_EXCEPTION where none came; with the signal's reason when it aborts. */
   readonly admin: Omit<ClusterApi, "produce" | "fetch">;
+  /**
+   * Rejects as `admin` does. All heartbeats share one stream, which stays open when a heartbeat is
+   * aborted. Heartbeats have no timeout of their own.
+   */
+  readonly groups: GroupApi;
   openProduce(events: ProduceCallEvents): ProduceCall;
   /** @param windowBytes see `openFetchCall`. */
   openFetch(events: FetchCallEvents, windowBytes?: number): FetchCall;
@@ -52,6 +58,7 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
   return {
     address,
     admin: adminOf(calls),
+    groups: groupCaller(calls),
     openProduce: (events) => openProduceCall(connection, clock, topicIds, events),
     openFetch: (events, windowBytes = fetchWindowBytesDefault) => openFetchCall(connection, clock, topicIds, windowBytes, events),
     async checkHealth(service, signal) {

@@ -7,7 +7,7 @@ import { failedStatus, toClusterError } from "./status.ts";
 import type { Answer } from "./unary-call.ts";
 
 /** Services that can be asked for; "" is the server as a whole. */
-const services: ReadonlySet<string> = new Set(["", "varve.v1.Data", "varve.v1.Admin"]);
+const services: ReadonlySet<string> = new Set(["", "varve.v1.Data", "varve.v1.Admin", "varve.v1.Groups"]);
 
 /** What a process says about itself. It does not serve until it says so. */
 export class Health {

@@ -40,6 +40,19 @@ export const fetchBytesUnderPressureMax = 65_536;
 /** Credit that a client can add up; more is of no use to it. */
 export const fetchCreditBytesMax = 1_073_741_824;
 
+// Consumer groups
+
+/** Topics that one group request names. */
+export const groupTopicsMax = 10_000;
+/** Partitions that one group request names, over all of its topics. */
+export const groupPartitionsMax = 100_000;
+/** Pending heartbeats of one stream; further ones fail with THROTTLING_QUOTA_EXCEEDED. */
+export const heartbeatsPerStreamMax = 32_768;
+/** Pending heartbeats of all streams; further ones fail with THROTTLING_QUOTA_EXCEEDED. */
+export const heartbeatsInProcessMax = 262_144;
+/** Encoded bytes of the pending heartbeats of all streams, with the same error. */
+export const heartbeatBytesInProcessMax = 67_108_864;
+
 // Unary calls
 
 /** From the opening of a call to its answer; past it the call ends with DEADLINE_EXCEEDED. */

@@ -1,8 +1,8 @@
 // The api behind gRPC, the answering end: takes streams as far as the limits allow, gives each to what serves its method, and drains them all
 // when the process wants to stop. What happens on a stream is in produce-stream.ts, fetch-stream.ts, unary-call.ts and health.ts.
 
-import type { ClusterApi } from "@varve/api";
-import { fetchMethod, healthMethods, produceMethod } from "@varve/proto";
+import type { ClusterApi, GroupApi } from "@varve/api";
+import { fetchMethod, groupMethods, healthMethods, produceMethod } from "@varve/proto";
 import type {
   Clock,
   IncomingStream,
@@ -14,8 +14,11 @@ import type {
   StreamStatus,
   Timer,
 } from "@varve/runtime";
+import type { Operation } from "./admin/operation.ts";
 import { operations } from "./admin/operations.ts";
 import { FetchStream } from "./fetch-stream.ts";
+import { HeartbeatStream } from "./groups/heartbeat-stream.ts";
+import { groupOperations } from "./groups/operations.ts";
 import { checkHealth, type Health, HealthWatch } from "./health.ts";
 import {
   adminRequestBytesMax,
@@ -40,6 +43,8 @@ export interface ClientDoor {
   readonly address: string;
   /** What is answered there: of brokers' addresses, those that are good in that network. */
   readonly api: ClusterApi;
+  /** Without it, the Groups service is UNIMPLEMENTED. */
+  readonly groups?: GroupApi | undefined;
 }
 
 export interface GrpcListenerOptions extends ClientDoor {
@@ -75,6 +80,7 @@ export async function serveGrpc(options: GrpcListenerOptions): Promise<GrpcListe
 }
 
 const healthWatchMethod = healthMethods.Watch.path;
+const heartbeatMethod = groupMethods.Heartbeat.path;
 
 /** Open streams of one connection. */
 interface StreamCounts {
@@ -85,6 +91,7 @@ interface StreamCounts {
 interface OpenDoor {
   readonly address: string;
   readonly context: ServedContext;
+  readonly groups: GroupApi | undefined;
   readonly unary: ReadonlyMap<string, Answer>;
   listener: MessageListener | undefined;
 }
@@ -102,7 +109,7 @@ class GrpcServer implements GrpcListener {
   #onEnded: () => void = () => {};
 
   constructor(options: GrpcListenerOptions) {
-    const { address, api, clock, health, furtherDoors = [] } = options;
+    const { clock, health, furtherDoors = [] } = options;
     const limits = { ...defaultGrpcLimits, ...options.limits };
     const { producePoolBytesMax } = limits;
     const poolLimits = { poolBytesMax: producePoolBytesMax, windowBytesMax: produceWindowBytesMax, windowBytesMin: initialCreditBytes };
@@ -115,13 +122,24 @@ class GrpcServer implements GrpcListener {
     options.metrics.gauge(held, () => producePool.heldBytes);
     this.#options = options;
     const fetches = { count: 0, unsentBytes: 0 };
-    const shared = { clock, limits, topicIds: new TopicIds(), producePool, metrics, callBytesMax: adminRequestBytesMax, fetches };
+    const heartbeats = { count: 0, bytes: 0 };
+    const shared = {
+      clock,
+      limits,
+      topicIds: new TopicIds(),
+      producePool,
+      metrics,
+      callBytesMax: adminRequestBytesMax,
+      fetches,
+      heartbeats,
+    };
     this.#limits = limits;
     this.#metrics = metrics;
-    this.#doors = [{ address, api }, ...furtherDoors].map((door) => ({
+    this.#doors = [options, ...furtherDoors].map((door) => ({
       address: door.address,
       context: { ...shared, api: door.api },
-      unary: answersOf(door.api, health),
+      groups: door.groups,
+      unary: answersOf(door, health),
       listener: undefined,
     }));
   }
@@ -141,7 +159,7 @@ class GrpcServer implements GrpcListener {
     try {
       for (const door of this.#doors) {
         const { address, unary } = door;
-        const methods = [produceMethod, fetchMethod, healthWatchMethod, ...unary.keys()];
+        const methods = [produceMethod, fetchMethod, heartbeatMethod, healthWatchMethod, ...unary.keys()];
         const options = { address, messageBytesMax, streamsPerConnectionMax, methods, bulkMethods: [produceMethod] };
         door.listener = await network.listen(options, (stream) => this.#accept(stream, door));
         logger.info("gRPC listens", { address: door.listener.address });
@@ -227,17 +245,19 @@ class GrpcServer implements GrpcListener {
     return undefined;
   }
 
-  #serve(stream: IncomingStream, { context, unary }: OpenDoor, onClosed: (stream: ServedStream) => void): ServedStream | undefined {
+  #serve(stream: IncomingStream, { context, groups, unary }: OpenDoor, onClosed: (stream: ServedStream) => void): ServedStream | undefined {
     switch (stream.method) {
       case produceMethod:
         return new ProduceStream(stream, context, onClosed);
       case fetchMethod:
         return new FetchStream(stream, context, onClosed);
+      case heartbeatMethod:
+        return groups === undefined ? undefined : new HeartbeatStream(stream, context, onClosed, groups);
       case healthWatchMethod:
         return new HealthWatch(stream, context, onClosed, this.#options.health);
       default: {
         const answer = unary.get(stream.method);
-        const method = stream.method === healthMethods.Check.path ? "health" : "admin";
+        const method = stream.method === healthMethods.Check.path ? "health" : operations.has(stream.method) ? "admin" : "groups";
         return answer === undefined ? undefined : new UnaryCall(stream, context, onClosed, method, answer);
       }
     }
@@ -266,13 +286,15 @@ class GrpcServer implements GrpcListener {
 }
 
 /** Every unary call, by its method. */
-function answersOf(api: ClusterApi, health: Health): ReadonlyMap<string, Answer> {
+function answersOf({ api, groups }: ClientDoor, health: Health): ReadonlyMap<string, Answer> {
   const answers = new Map<string, Answer>([[healthMethods.Check.path, checkHealth(health)]]);
-  for (const [path, operation] of operations) {
-    answers.set(path, async (bytes, signal) => {
+  const serve = <Api>(target: Api, operation: Operation<Api, unknown, unknown>) => {
+    answers.set(operation.path, async (bytes, signal) => {
       const request: unknown = operation.decodeRequest(bytes);
-      return operation.encodeResult(await operation.call(api, request, signal));
+      return operation.encodeResult(await operation.call(target, request, signal));
     });
-  }
+  };
+  for (const operation of operations.values()) serve(api, operation);
+  if (groups !== undefined) for (const operation of groupOperations) serve(groups, operation);
   return answers;
 }

@@ -27,6 +27,8 @@ export interface ServedContext {
   readonly callBytesMax: number;
   /** Of all fetch streams: requests that are unanswered, and bytes of answers that wait in the transport for clients who do not take them. */
   readonly fetches: { count: number; unsentBytes: number };
+  /** Pending heartbeats of all streams, and their encoded size. */
+  readonly heartbeats: { count: number; bytes: number };
 }
 
 export const startingMessage = "the server is starting";

@@ -53,9 +53,9 @@ export function toSafeInteger(value: number, field: string): number {
   return value;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST when a request has more than `entriesMax` of something. */
-export function bounded<T>(items: readonly T[], field: string): readonly T[] {
-  if (items.length > entriesMax) throw invalidRequest(`${field} has ${items.length} elements, the limit is ${entriesMax}`);
+/** @throws {ClusterError} INVALID_REQUEST when a request has more than `max` of something. */
+export function bounded<T>(items: readonly T[], field: string, max: number = entriesMax): readonly T[] {
+  if (items.length > max) throw invalidRequest(`${field} has ${items.length} elements, the limit is ${max}`);
   return items;
 }
 

@@ -1,0 +1,82 @@
+// Encodes and decodes heartbeats. Each is encoded as a message of one element: protobuf merges
+// concatenated messages, so a batch is just their bytes back to back.
+
+import { type GroupHeartbeatRequest, type GroupHeartbeatResponse, type Outcome, staticLeaveEpoch } from "@varve/api";
+import { type contract, groupMethods } from "@varve/proto";
+import { fromOutcome, invalidRequest, toOutcome } from "../admin/values.ts";
+import { adminRequestBytesMax, entriesMax } from "../limits.ts";
+import { WireReader } from "../wire-reader.ts";
+import { atLeast, fromTopics, toAssignedTopics, toSettings, toTopicPartitions } from "./values.ts";
+
+const codec = groupMethods.Heartbeat;
+
+export interface HeartbeatResult {
+  readonly correlation: number;
+  readonly outcome: Outcome<GroupHeartbeatResponse>;
+}
+
+/** @throws {ClusterError} INVALID_REQUEST if the server would end the shared stream over its size. */
+export function encodeHeartbeat(correlation: number, request: GroupHeartbeatRequest): Uint8Array {
+  const owned = request.owned && { topics: fromTopics(request.owned) };
+  return checkSize(codec.request.encode({ heartbeats: [{ ...request, correlation, owned }] }));
+}
+
+/** @throws {ClusterError} INVALID_REQUEST for a malformed or oversized message. */
+export function decodeHeartbeats(bytes: Uint8Array): readonly contract.MemberHeartbeat[] {
+  // Count first: an empty element takes two bytes on the wire and a whole object in memory.
+  const reader = new WireReader(checkSize(bytes));
+  for (let count = 0; reader.more; count += 1) {
+    if (count === entriesMax) throw invalidRequest(`a message has more than ${entriesMax} heartbeats`);
+    reader.skip(reader.tag());
+  }
+  return codec.request.decode(bytes).heartbeats;
+}
+
+/** @throws {ClusterError} for an invalid value, which fails only this heartbeat. */
+export function toHeartbeatRequest(message: contract.MemberHeartbeat): GroupHeartbeatRequest {
+  return {
+    groupId: message.groupId,
+    memberId: message.memberId,
+    memberEpoch: atLeast(staticLeaveEpoch, message.memberEpoch, "member_epoch"),
+    assignmentVersion: atLeast(0, message.assignmentVersion, "assignment_version"),
+    settings: message.settings === null ? undefined : toSettings(message.settings),
+    owned: message.owned === null ? undefined : toTopicPartitions(message.owned.topics),
+    waitMs: atLeast(0, message.waitMs, "wait_ms"),
+    reason: message.reason,
+  };
+}
+
+export function encodeResult({ correlation, outcome }: HeartbeatResult): Uint8Array {
+  const result = fromOutcome(outcome, (value) => ({ ...value, assignment: value.assignment && { topics: fromTopics(value.assignment) } }));
+  return codec.response.encode({ results: [{ ...result, correlation }] });
+}
+
+export function decodeResults(bytes: Uint8Array): readonly HeartbeatResult[] {
+  return codec.response.decode(bytes).results.map((result) => ({
+    correlation: result.correlation,
+    outcome: toOutcome(result, ({ memberEpoch, assignmentVersion, assignment }) => ({
+      memberEpoch,
+      assignmentVersion: atLeast(0, assignmentVersion, "assignment_version"),
+      assignment: assignment === null ? undefined : toAssignedTopics(assignment.topics),
+    })),
+  }));
+}
+
+/** Removes as many items from the front of `queue` as fit into one message, and returns its parts. */
+export function takeMessage<Item>(queue: Set<Item>, encode: (item: Item) => Uint8Array): readonly Uint8Array[] {
+  const parts: Uint8Array[] = [];
+  let byteLength = 0;
+  for (const item of queue) {
+    const part = encode(item);
+    byteLength += part.length;
+    if (parts.length > 0 && byteLength > adminRequestBytesMax) break;
+    queue.delete(item);
+    if (parts.push(part) === entriesMax) break;
+  }
+  return parts;
+}
+
+function checkSize(bytes: Uint8Array): Uint8Array {
+  if (bytes.length <= adminRequestBytesMax) return bytes;
+  throw invalidRequest(`the heartbeat message has ${bytes.length} bytes, the limit is ${adminRequestBytesMax}`);
+}

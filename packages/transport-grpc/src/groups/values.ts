@@ -1,0 +1,48 @@
+// Converts and validates the values that several messages of groups.proto share.
+
+import type { AssignedTopic, MemberSettings, TopicPartitions } from "@varve/api";
+import { ClusterError } from "@varve/model";
+import type { contract } from "@varve/proto";
+import { bounded, fromTopicId, invalidRequest, toTopicId } from "../admin/values.ts";
+import { groupPartitionsMax, groupTopicsMax } from "../limits.ts";
+
+/** @throws {ClusterError} INVALID_REQUEST unless `value` is a safe integer of at least `min`. */
+export function atLeast(min: number, value: number, field: string): number {
+  if (!Number.isSafeInteger(value) || value < min) throw invalidRequest(`${field} must be an integer in [${min}, 2^53), not ${value}`);
+  return value;
+}
+
+export function toTopicPartitions(topics: readonly contract.TopicPartitions[]): readonly TopicPartitions[] {
+  let count = 0;
+  return bounded(topics, "topics", groupTopicsMax).map(({ topicId, partitions }) => {
+    count += partitions.length;
+    if (count > groupPartitionsMax) throw invalidRequest(`the request names more than ${groupPartitionsMax} partitions`);
+    for (const partition of partitions) atLeast(0, partition, "partition");
+    return { topicId: toTopicId(topicId, "topic_id"), partitions };
+  });
+}
+
+export function toAssignedTopics(topics: readonly contract.AssignedTopic[]): readonly AssignedTopic[] {
+  return topics.map((topic) => ({ ...topic, topicId: toTopicId(topic.topicId, "topic_id") }));
+}
+
+export function fromTopics(topics: readonly (TopicPartitions | AssignedTopic)[]): readonly contract.AssignedTopicInput[] {
+  return topics.map((topic) => ({ ...topic, topicId: fromTopicId(topic.topicId) }));
+}
+
+export function toSettings(message: contract.MemberSettings): MemberSettings {
+  const { assignor } = message;
+  if (assignor !== undefined && assignor !== "uniform" && assignor !== "range") {
+    throw new ClusterError("UNSUPPORTED_ASSIGNOR", `the assignor must be uniform or range, not ${JSON.stringify(assignor.slice(0, 100))}`);
+  }
+  return {
+    topicNames: bounded(message.topicNames, "topic_names", groupTopicsMax),
+    topicPattern: message.topicPattern,
+    assignor,
+    instanceId: message.instanceId,
+    clientId: message.clientId,
+    sessionTimeoutMs: atLeast(0, message.sessionTimeoutMs, "session_timeout_ms"),
+    rebalanceTimeoutMs: atLeast(0, message.rebalanceTimeoutMs, "rebalance_timeout_ms"),
+    disconnectTimeoutMs: atLeast(0, message.disconnectTimeoutMs, "disconnect_timeout_ms"),
+  };
+}
