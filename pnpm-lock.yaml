@@ -18,6 +18,9 @@ catalogs:
     '@grpc/proto-loader':
       specifier: 0.8.1
       version: 0.8.1
+    '@marcbachmann/cel-js':
+      specifier: 8.0.0
+      version: 8.0.0
     '@node-rs/crc32':
       specifier: 1.10.8
       version: 1.10.8
@@ -201,6 +204,9 @@ importers:
       '@varve/record':
         specifier: workspace:*
         version: link:../record
+      '@varve/replay':
+        specifier: workspace:*
+        version: link:../replay
       '@varve/runtime':
         specifier: workspace:*
         version: link:../runtime
@@ -366,6 +372,15 @@ importers:
       '@varve/runtime':
         specifier: workspace:*
         version: link:../runtime
+
+  packages/replay:
+    dependencies:
+      '@marcbachmann/cel-js':
+        specifier: 'catalog:'
+        version: 8.0.0
+      '@varve/client':
+        specifier: workspace:*
+        version: link:../client
 
   packages/runtime:
     dependencies:
@@ -733,6 +748,11 @@ packages:
 
   '@loaderkit/resolve@1.0.6':
     resolution: {integrity: sha512-G8FdIoF5CypfwmD9rl8BXod5HDn8JqB0CCNBXDTaRZ+yRYhARrrSToX1zg1zy9jX3zLqigsELwhT4gNtkdQAUg==}
+
+  '@marcbachmann/cel-js@8.0.0':
+    resolution: {integrity: sha512-oaTrAziGr3zDLFiMt/yLU3nZuRMawyWQB5X1a0I7s9eGy3JYzX9l8ZXXHyMd64nzbeVFZTewuUShwsZQdK6UCA==}
+    engines: {node: '>=20.19.0'}
+    hasBin: true
 
   '@napi-rs/snappy-android-arm-eabi@7.4.3':
     resolution: {integrity: sha512-IUcqhinktWCfA3Cu/PaDNjixAt5hAn1sQlnl03qpQWNuv2PLju6LQqOa5kDoXnTFrLzu1/jpRexjR/KR8+ERog==}
@@ -2444,6 +2464,8 @@ snapshots:
   '@loaderkit/resolve@1.0.6':
     dependencies:
       '@braidai/lang': 1.1.2
+
+  '@marcbachmann/cel-js@8.0.0': {}
 
   '@napi-rs/snappy-android-arm-eabi@7.4.3':
     optional: true

@@ -9,6 +9,7 @@ catalog:
   "@biomejs/biome": 2.6.8
   "@grpc/grpc-js": 1.14.7
   "@grpc/proto-loader": 0.8.1
+  "@marcbachmann/cel-js": 8.0.0
   "@node-rs/crc32": 1.10.8
   "@platformatic/kafka": 2.12.1
   "@types/node": 26.6.6

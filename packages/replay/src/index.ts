@@ -1,0 +1,3 @@
+// Replays and compares ranges of topics.
+
+export { compileFilter, type FilterFailures, type RecordFilter } from "./filter.ts";
