@@ -1,4 +1,4 @@
-// The one door to the repository: `node deploy/launch.mjs start|test|sim|bench|varve|pack …args`, on any Node ≥ 20.
+// The one door to the repository: `node deploy/launch.mjs start|test|soak|sim|bench|varve|pack …args`, on any Node ≥ 20.
 // It installs what the lockfile pins when that has changed, then hands over to the Node 26 among it: same standard
 // streams, signals passed on, exit code passed back. What the commands do lies in the entries that the table names, or in the bundle
 // that was made of them (program.mjs), which is made anew when the sources have changed.
@@ -30,6 +30,7 @@ const LOCK = join(MODULES, ".varve-install.lock");
 const ENTRIES = {
   start: bundledSources.start,
   test: "test/main.ts",
+  soak: "test/soak.ts",
   sim: "test/sim/main.ts",
   bench: "bench/main.ts",
   varve: bundledSources.varve,

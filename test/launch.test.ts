@@ -340,7 +340,7 @@ test("a command hears of it when its launcher is killed", async () => {
 });
 
 test("an unknown command is answered with the known ones and exit code 2", () => {
-  expect(launch(["serve"])).toMatchObject({ status: 2, stdout: "", stderr: expect.stringContaining("start|test|sim|bench|varve") });
+  expect(launch(["serve"])).toMatchObject({ status: 2, stdout: "", stderr: expect.stringContaining("start|test|soak|sim|bench|varve") });
 });
 
 test("a command whose entry this clone lacks says which file is missing", () => {

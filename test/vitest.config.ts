@@ -1,31 +1,35 @@
-// How vitest finds and runs every test of the repository; `npm test` and a single file on the command line both use it.
+// Vitest settings. VARVE_TEST_TIER=fast|system selects a tier; without it, any test file can be run.
 
 import { fileURLToPath } from "node:url";
-import { defineConfig } from "vitest/config";
-import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { configDefaults, defineConfig } from "vitest/config";
 
-// No statement about speed: it only ends a test that hangs, on a machine that has other work to do.
+/** Only ends a test that hangs; generous because the machine may be busy. */
 const TEST_MS_MAX = 120_000;
 
-/** Those that take more than half a minute. Vitest begins with the largest files, and these are small: at the end one core would wait for the other. */
-const slowFiles = ["log/test/exhaustive.test.ts", "quorum/histories.test.ts", "sim/loaded-modules.test.ts", "system/kill.test.ts"];
+const allTests = ["packages/*/test/**/*.test.ts", "test/**/*.test.ts"];
 
-class SlowFilesFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const isSlow = ({ moduleId }: TestSpecification) => slowFiles.some((name) => moduleId.endsWith(name));
-    const sorted = await super.sort(files);
-    return [...sorted.filter(isSlow), ...sorted.filter((file) => !isSlow(file))];
-  }
-}
+/** Tests that take long, or need many processes, third-party clients or tools other than Node. */
+const systemTests = [
+  "test/{system,upgrade,compat}/**/*.test.ts",
+  "test/launch.test.ts",
+  "test/cli/{cluster,million}.test.ts",
+  "test/bad-input/{slow-clients,unread}.test.ts",
+  "test/sim/loaded-modules.test.ts",
+  "packages/log/test/exhaustive.test.ts",
+  "packages/controller/test/quorum/histories.test.ts",
+  "packages/transport-grpc/test/peers-process.test.ts",
+];
+
+const tier = process.env.VARVE_TEST_TIER;
 
 export default defineConfig({
   root: fileURLToPath(new URL("..", import.meta.url)),
   test: {
-    include: ["packages/*/test/**/*.test.ts", "test/**/*.test.ts"],
+    include: tier === "system" ? systemTests : allTests,
+    exclude: [...configDefaults.exclude, ...(tier === "fast" ? systemTests : [])],
     globalSetup: "test/bundle.ts",
     pool: "forks",
     maxWorkers: 2,
-    sequence: { sequencer: SlowFilesFirst },
     testTimeout: TEST_MS_MAX,
     hookTimeout: TEST_MS_MAX,
     teardownTimeout: TEST_MS_MAX,

@@ -17,15 +17,21 @@ interface FilePatch {
 
 /** Changes the files below `folder`. @throws when a hunk's context is nowhere in its file. */
 export function applyPatch(folder: string, patch: string): void {
-  const files = parsePatch(patch);
-  if (files.length === 0) throw new Error("the patch changes no file");
-  for (const { path, hunks } of files) {
-    const file = join(folder, path);
-    writeFileSync(file, applyHunks(path, readFileSync(file, "utf8").split("\n"), hunks).join("\n"));
-  }
+  for (const [path, text] of patchedFiles(folder, patch)) writeFileSync(join(folder, path), text);
 }
 
-export function parsePatch(patch: string): readonly FilePatch[] {
+/** The patched text of each file, by path. Writes nothing. */
+export function patchedFiles(folder: string, patch: string): ReadonlyMap<string, string> {
+  const texts = new Map<string, string>();
+  for (const { path, hunks } of parsePatch(patch)) {
+    const text = texts.get(path) ?? readFileSync(join(folder, path), "utf8");
+    texts.set(path, applyHunks(path, text.split("\n"), hunks).join("\n"));
+  }
+  if (texts.size === 0) throw new Error("the patch changes no file");
+  return texts;
+}
+
+function parsePatch(patch: string): readonly FilePatch[] {
   const files: { path: string; hunks: Hunk[] }[] = [];
   let hunk: { start: number; before: string[]; after: string[] } | undefined;
   for (const line of patch.split("\n")) {

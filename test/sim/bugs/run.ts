@@ -159,11 +159,15 @@ async function tryPatch(name: string): Promise<boolean> {
   return isGood;
 }
 
+export function patchNames(): readonly string[] {
+  return readdirSync(bugsFolder)
+    .filter((name) => name.endsWith(".patch"))
+    .sort();
+}
+
 /** @param parts of the names of those to try; all of them when there are none. @returns the exit code. */
 export async function runBugs(parts: readonly string[]): Promise<number> {
-  const names = readdirSync(bugsFolder)
-    .filter((name) => name.endsWith(".patch") && (parts.length === 0 || parts.some((part) => name.includes(part))))
-    .sort();
+  const names = patchNames().filter((name) => parts.length === 0 || parts.some((part) => name.includes(part)));
   let failed = 0;
   for (const name of names) if (!(await tryPatch(name))) failed++;
   process.stdout.write(`bugs: ${names.length} patches, ${failed} failures\n`);
