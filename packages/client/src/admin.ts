@@ -8,10 +8,7 @@ import type {
   DeletedTopic,
   DeleteRecordsEntry,
   ElectionKind,
-  ListedOffset,
-  ListOffsetsEntry,
   NewTopic,
-  OffsetPosition,
   Outcome,
   RangeChecksum,
   TopicDescription,
@@ -21,7 +18,9 @@ import { ClusterError, type NodeId, type Offset, type PartitionId } from "@varve
 import type { ClientContext } from "./client-context.ts";
 import type { Connection } from "./connections.ts";
 import { withDeadline } from "./deadline.ts";
+import { GroupAdmin } from "./group-admin/group-admin.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-calls.ts";
+import { listPositions, type PartitionOffset, type Position } from "./list-positions.ts";
 
 /** Names in one answer to `listTopics`; all of them are gathered. */
 const topicsPerPage = 1_000;
@@ -50,17 +49,6 @@ export interface ConfigChanges {
   readonly unset?: readonly string[] | undefined;
 }
 
-/** What a position comes to in one partition. */
-export interface PartitionOffset extends TopicPartition {
-  /** Undefined when no record is that new. */
-  readonly offset: Offset | undefined;
-  readonly timestamp: number | undefined;
-  readonly leaderEpoch: number;
-}
-
-/** "earliest" record, "latest": behind the last committed one, or the first record that is not older. */
-export type Position = "earliest" | "latest" | { readonly timestamp: number };
-
 export interface RecordsBefore {
   readonly partition: number;
   /** The new first offset; everything that is committed goes when it is not given. */
@@ -79,10 +67,12 @@ export interface ReplicaOffsets extends TopicPartition {
 }
 
 export class Admin {
+  readonly groups: GroupAdmin;
   readonly #context: ClientContext;
 
   constructor(context: ClientContext) {
     this.#context = context;
+    this.groups = new GroupAdmin(context);
   }
 
   describeCluster(options: CallOptions = {}): Promise<ClusterDescription> {
@@ -300,28 +290,6 @@ export class Admin {
       ids.push({ topicId: (await this.#context.metadata.resolve(topic, signal)).topicId, partition });
     return ids;
   }
-}
-
-/** What each position comes to, in the order of the request. */
-export async function listPositions(
-  context: ClientContext,
-  items: readonly (TopicPartition & { readonly position: Position })[],
-  signal: AbortSignal | undefined,
-): Promise<readonly PartitionOffset[]> {
-  const operation: LeaderCall<(typeof items)[number], ListOffsetsEntry, ListedOffset> = {
-    what: "listing offsets",
-    entryOf: ({ position }, id, leaderEpoch) => ({ id, leaderEpoch, position: apiPosition(position) }),
-    call: ({ admin }, entries, within) => admin.listOffsets(entries, within),
-  };
-  const listed = await callLeaders(context, operation, items, signal);
-  return listed.map(({ offset, timestampMs, leaderEpoch }, at) => {
-    const { topic, partition } = items[at]!;
-    return { topic, partition, offset, timestamp: timestampMs, leaderEpoch };
-  });
-}
-
-function apiPosition(position: Position): OffsetPosition {
-  return typeof position === "string" ? { kind: position } : { kind: "timestamp", timestampMs: position.timestamp };
 }
 
 function theOne<T>(outcome: Outcome<T>): T {

@@ -2,6 +2,7 @@
 
 import type { Ports } from "@varve/runtime";
 import type { Brokers } from "./brokers.ts";
+import type { CoordinatorCalls } from "./coordinator-calls.ts";
 import type { MetadataCache } from "./metadata-cache.ts";
 
 /** The outside world of a client. Nothing of Node is loaded when it is given. */
@@ -10,6 +11,7 @@ export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compres
 export interface ClientContext {
   readonly ports: ClientPorts;
   readonly brokers: Brokers;
+  readonly coordinators: CoordinatorCalls;
   readonly metadata: MetadataCache;
   readonly requestTimeoutMs: number;
   readonly unknownTopicMs: number;

@@ -6,6 +6,7 @@ import { grpcCaller, loadGrpcNetwork } from "@varve/transport-grpc";
 import { saysElsewhere } from "./ask-around.ts";
 import { Brokers } from "./brokers.ts";
 import type { ClientPorts } from "./client-context.ts";
+import { CoordinatorCalls } from "./coordinator-calls.ts";
 import { ConnectError } from "./errors.ts";
 import { MetadataCache } from "./metadata-cache.ts";
 import { connectBounds, withDefaults } from "./options.ts";
@@ -61,7 +62,8 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   });
   const { metadataMaxAgeMs, unknownTopicMs } = settings;
   const metadata = new MetadataCache({ clock, entropy, brokers, requestTimeoutMs, metadataMaxAgeMs, unknownTopicMs });
-  const varve = new Varve({ ports, brokers, metadata, requestTimeoutMs, unknownTopicMs, retryBackoffMs, retryBackoffMsMax });
+  const coordinators = new CoordinatorCalls(clock, brokers);
+  const varve = new Varve({ ports, brokers, coordinators, metadata, requestTimeoutMs, unknownTopicMs, retryBackoffMs, retryBackoffMsMax });
   try {
     await brokers.describeCluster("connecting", signal);
   } catch (error) {

@@ -24,7 +24,7 @@ const signOfLifeMsMax = 1_000;
 const sameTimeMs = 200;
 
 /** One connection to one broker, as far as the client uses it. */
-export type Connection = Pick<GrpcCaller, "address" | "admin" | "openProduce" | "openFetch" | "close">;
+export type Connection = Pick<GrpcCaller, "address" | "admin" | "groups" | "openProduce" | "openFetch" | "close">;
 
 type StreamEvents = ProduceCallEvents & FetchCallEvents;
 

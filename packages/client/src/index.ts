@@ -3,6 +3,7 @@
 export type {
   Acks,
   AffectedPartitions,
+  AssignedTopic,
   BrokerDescription,
   BrokerHealth,
   ClusterDescription,
@@ -11,9 +12,15 @@ export type {
   ControllerHealth,
   DeletedTopic,
   ElectionKind,
+  GroupDescription,
+  GroupState,
+  GroupSummary,
+  MemberDescription,
   Outcome,
   PartitionDescription,
   RangeChecksum,
+  Rebalance,
+  RebalanceCause,
   TopicDescription,
   TopicSummary,
 } from "@varve/api";
@@ -25,8 +32,6 @@ export {
   type ChangeOptions,
   type ConfigChanges,
   type PartitionMove,
-  type PartitionOffset,
-  type Position,
   type RecordsBefore,
   type ReplicaOffsets,
   type TopicSpec,
@@ -39,7 +44,13 @@ export type { Assignment, ConsumerOptions, Until } from "./consumer/consumer-opt
 export { ConsumerRecord } from "./consumer/consumer-record.ts";
 export type { Place } from "./consumer/locator.ts";
 export { ChangeError, ConnectError, DamagedRecordsError, DeliveryError, type DeliveryOutcome } from "./errors.ts";
+export { GroupAdmin } from "./group-admin/group-admin.ts";
+export type { GroupLag, PartitionLag } from "./group-admin/lag.ts";
+export type { GroupOffset } from "./group-admin/queries.ts";
+export type { PartitionSeek, SeekOptions, SeekPlan } from "./group-admin/seek-plan.ts";
+export type { SeekOffset, SeekTarget } from "./group-admin/seek-target.ts";
 export type { TopicPartition } from "./leader-calls.ts";
+export type { PartitionOffset, Position } from "./list-positions.ts";
 export { type Bounds, connectBounds, consumerBounds, producerBounds } from "./options.ts";
 export { partitionOfKey } from "./producer/partitioner.ts";
 export type { Receipt, Settled } from "./producer/pending-batch.ts";

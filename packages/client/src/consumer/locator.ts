@@ -2,11 +2,11 @@
 
 import type { Offset, TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import { listPositions, type Position } from "../admin.ts";
 import type { Backoff } from "../backoff.ts";
 import { FinalError, mayPass } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
 import { knownTopic, type TopicPartition } from "../leader-calls.ts";
+import { listPositions, type Position } from "../list-positions.ts";
 
 /** A place in a partition. A time beyond the newest record is "latest". */
 export type Place = Position | { readonly offset: Offset | number };

@@ -1,0 +1,99 @@
+// `varve.admin.groups`: inspects, moves and deletes consumer groups.
+
+import type { GroupDescription, GroupSummary } from "@varve/api";
+import type { CallOptions } from "../admin.ts";
+import type { ClientContext } from "../client-context.ts";
+import type { CoordinatorCall } from "../coordinator-calls.ts";
+import { type GroupLag, groupLag } from "./lag.ts";
+import { describeTopics } from "./partition-ranges.ts";
+import { describeGroup, fetchOffsets, type GroupOffset, ignoreMissingGroup, listGroups } from "./queries.ts";
+import { planSeek, type SeekOptions, type SeekPlan } from "./seek-plan.ts";
+import type { SeekTarget } from "./seek-target.ts";
+
+/** Every call follows a change of coordinator. After a timeout, a change may have taken effect. */
+export class GroupAdmin {
+  readonly #context: ClientContext;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+  }
+
+  /** All groups, sorted by id. Fails instead of omitting those of an unavailable coordinator. */
+  list(options: CallOptions = {}): Promise<readonly GroupSummary[]> {
+    return listGroups(this.#context, options.signal);
+  }
+
+  /** Members, assignments and recent rebalances. @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  describe(groupId: string, options: CallOptions = {}): Promise<GroupDescription> {
+    return describeGroup(this.#context, groupId, options.signal);
+  }
+
+  /** Committed offsets, sorted by topic and partition. An unknown group has none. */
+  async offsets(
+    groupId: string,
+    options: CallOptions & { readonly topics?: readonly string[] | undefined } = {},
+  ): Promise<readonly GroupOffset[]> {
+    const offsets = await fetchOffsets(this.#context, groupId, options.signal);
+    return offsets.filter(({ topic }) => options.topics?.includes(topic) ?? true);
+  }
+
+  /** @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  lag(groupId: string, options: CallOptions = {}): Promise<GroupLag> {
+    return groupLag(this.#context, groupId, options.signal);
+  }
+
+  /**
+   * Previews a seek, also of an active group.
+   * @throws {ClusterError} INVALID_CONFIG, GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION;
+   * OFFSET_OUT_OF_RANGE for an explicit offset past the end.
+   */
+  planSeek(groupId: string, to: SeekTarget, options: SeekOptions = {}): Promise<SeekPlan> {
+    return planSeek(this.#context, groupId, to, options);
+  }
+
+  /**
+   * Commits all offsets of a plan, or none.
+   * @throws {ClusterError} NON_EMPTY_GROUP; UNKNOWN_TOPIC_ID if a topic was deleted after planning.
+   */
+  async applySeek({ groupId, partitions }: SeekPlan, options: CallOptions = {}): Promise<void> {
+    // The epoch of the preceding record is unknown, and a wrong one would look like truncation.
+    const offsets = partitions.map(({ topicId, partition, offset, metadata }) => ({
+      id: { topicId, partition },
+      offset,
+      leaderEpoch: undefined,
+      metadata,
+    }));
+    const commit: CoordinatorCall<unknown> = (groups, signal) => groups.commitOffsets({ groupId, member: undefined, offsets }, signal);
+    await this.#context.coordinators.call(groupId, `seeking group ${groupId}`, commit, options);
+  }
+
+  /** `planSeek`, then `applySeek`. @returns the applied plan. */
+  async seek(groupId: string, to: SeekTarget, options: SeekOptions = {}): Promise<SeekPlan> {
+    const plan = await this.planSeek(groupId, to, options);
+    await this.applySeek(plan, options);
+    return plan;
+  }
+
+  /** Deletes a group and its offsets. @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP */
+  delete(groupId: string, options: CallOptions = {}): Promise<void> {
+    return this.#delete(groupId, `deleting group ${groupId}`, (groups, signal) => groups.deleteGroup(groupId, signal), options);
+  }
+
+  /** @throws {ClusterError} GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC, UNKNOWN_TOPIC_OR_PARTITION */
+  async deleteOffsets(groupId: string, topics: readonly string[], options: CallOptions = {}): Promise<void> {
+    const described = await describeTopics(this.#context, topics, "throw", options.signal);
+    const named = described.map(({ topicId, partitions }) => ({ topicId, partitions: partitions.map(({ partition }) => partition) }));
+    await this.#delete(
+      groupId,
+      `deleting offsets of group ${groupId}`,
+      (groups, signal) => groups.deleteOffsets(groupId, named, signal),
+      options,
+    );
+  }
+
+  /** Checks existence first: a retry after a lost response finds the group gone, which is success. */
+  async #delete(groupId: string, what: string, call: CoordinatorCall<void>, options: CallOptions): Promise<void> {
+    await this.describe(groupId, options);
+    await this.#context.coordinators.call(groupId, what, call, options).catch(ignoreMissingGroup);
+  }
+}

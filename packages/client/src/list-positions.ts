@@ -1,0 +1,39 @@
+// Resolves positions (start, end, a time) to offsets at the partitions' leaders.
+
+import type { ListedOffset, ListOffsetsEntry, OffsetPosition } from "@varve/api";
+import type { Offset } from "@varve/model";
+import type { ClientContext } from "./client-context.ts";
+import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-calls.ts";
+
+/** What a position comes to in one partition. */
+export interface PartitionOffset extends TopicPartition {
+  /** Undefined when no record is that new. */
+  readonly offset: Offset | undefined;
+  readonly timestamp: number | undefined;
+  readonly leaderEpoch: number;
+}
+
+/** "earliest" record, "latest": behind the last committed one, or the first record that is not older. */
+export type Position = "earliest" | "latest" | { readonly timestamp: number };
+
+/** What each position comes to, in the order of the request. */
+export async function listPositions(
+  context: ClientContext,
+  items: readonly (TopicPartition & { readonly position: Position })[],
+  signal: AbortSignal | undefined,
+): Promise<readonly PartitionOffset[]> {
+  const operation: LeaderCall<(typeof items)[number], ListOffsetsEntry, ListedOffset> = {
+    what: "listing offsets",
+    entryOf: ({ position }, id, leaderEpoch) => ({ id, leaderEpoch, position: apiPosition(position) }),
+    call: ({ admin }, entries, within) => admin.listOffsets(entries, within),
+  };
+  const listed = await callLeaders(context, operation, items, signal);
+  return listed.map(({ offset, timestampMs, leaderEpoch }, at) => {
+    const { topic, partition } = items[at]!;
+    return { topic, partition, offset, timestamp: timestampMs, leaderEpoch };
+  });
+}
+
+function apiPosition(position: Position): OffsetPosition {
+  return typeof position === "string" ? { kind: position } : { kind: "timestamp", timestampMs: position.timestamp };
+}
