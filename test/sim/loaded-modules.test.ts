@@ -17,6 +17,7 @@ const outside: readonly RegExp[] = [
   /^packages\/transport-grpc\/src\/grpc-js\//,
   /^packages\/cli\//,
   /^packages\/load\//,
+  /^packages\/replay\//,
   // For other people's tests; it runs the same servers.
   /^packages\/testing\//,
   /^packages\/server\/src\/http\//,

@@ -68,6 +68,7 @@ const nodeEntry: readonly { readonly path: RegExp; readonly how: "any" | "lazy" 
   { path: /^packages\/client\/src\//, how: "lazy" },
   { path: /^packages\/server\/src\/node(\/|\.ts$)/, how: "any" },
   { path: /^packages\/server\/src\//, how: "lazy" },
+  { path: /^packages\/replay\/src\/node\//, how: "any" },
   { path: /^packages\/(cli|load|testing)\/src\//, how: "any" },
   { path: /^(packages\/[^/]+\/test|test|bench|deploy)\//, how: "any" },
 ];

@@ -10,6 +10,7 @@ const rooms = [
   "packages/transport-grpc/src/grpc-js/",
   "packages/server/src/",
   "packages/cli/src/",
+  "packages/replay/src/node/",
   "packages/load/src/",
   "packages/testing/src/",
 ];
