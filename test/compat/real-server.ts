@@ -94,7 +94,7 @@ function loggerInto(errors: string[]): Logger {
 function metricsInto(gauges: Map<string, () => number>): Metrics {
   return {
     counter: () => ({ add: () => {} }),
-    gauge: (options, read) => void gauges.set(options.name, read),
+    gauge: (options, read) => void gauges.set(options.name, () => Number(read())),
     histogram: () => ({ observe: () => {} }),
   };
 }

@@ -255,7 +255,7 @@ test("a metric counts what waits, what the cluster holds, and how long commits t
     const observed: number[] = [];
     const metrics = {
       ...ports.metrics,
-      gauge: ({ name }: { name: string }, read: () => number) => void gauges.set(name, read),
+      gauge: ({ name }: { name: string }, read: () => unknown) => void gauges.set(name, () => Number(read())),
       histogram: () => ({ observe: (value: number) => void observed.push(value) }),
     };
     const controller = await started(new ScriptedLog(), { ...ports, metrics });

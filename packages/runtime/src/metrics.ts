@@ -15,10 +15,19 @@ export interface Histogram<Label extends string = never> {
   observe(value: number, labels?: LabelValues<Label>): void;
 }
 
+/** One series of a labelled gauge. Label values may be any text. */
+export interface GaugeSeries<Label extends string> {
+  readonly labels: LabelValues<Label>;
+  readonly value: number;
+}
+
+/** Series exported per gauge; further ones are dropped. */
+export const gaugeSeriesMax = 10_000;
+
 export interface Metrics {
   counter<Label extends string = never>(options: MetricOptions<Label>): Counter<Label>;
-  /** Read when metrics are asked for. */
-  gauge(options: MetricOptions<never>, read: () => number): void;
+  /** Read when metrics are asked for. A labelled gauge returns its current series, most important first. */
+  gauge<Label extends string = never>(options: MetricOptions<Label>, read: () => number | readonly GaugeSeries<Label>[]): void;
   /** @param buckets upper bounds, rising. */
   histogram<Label extends string = never>(options: MetricOptions<Label> & { readonly buckets: readonly number[] }): Histogram<Label>;
 }

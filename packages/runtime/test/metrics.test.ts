@@ -62,3 +62,12 @@ test("the process's own figures are there under the names that dashboards know",
   expect(text).toMatch(/^process_cpu_seconds_total \d/m);
   expect(text).toMatch(/^process_start_time_seconds \d{10}/m);
 });
+
+test("a labelled gauge escapes label values and exports a bounded number of series", async () => {
+  const metrics = nodeMetrics();
+  const series = Array.from({ length: 10_001 }, (_, value) => ({ labels: { group: `a"\\\n${value}` }, value }));
+  metrics.gauge({ name: "varve_lag", help: "Lag.", labels: ["group"] }, () => series);
+  const lines = (await metrics.expose()).text.split("\n").filter((line) => line.startsWith("varve_lag"));
+  expect(lines[7]).toBe(String.raw`varve_lag{group="a\"\\\n7"} 7`);
+  expect(lines).toHaveLength(10_000);
+});

@@ -1,6 +1,14 @@
 // The metrics of one life, readable by a test: counters and histograms as numbers by name and labels, gauges on demand.
 
-import type { Counter, Histogram, LabelValues, MetricOptions, Metrics } from "@varve/runtime";
+import {
+  type Counter,
+  type GaugeSeries,
+  gaugeSeriesMax,
+  type Histogram,
+  type LabelValues,
+  type MetricOptions,
+  type Metrics,
+} from "@varve/runtime";
 import type { Life } from "./life.ts";
 
 interface Observed {
@@ -12,7 +20,7 @@ interface Observed {
 export class SimMetrics implements Metrics {
   readonly #life: Life;
   readonly #counters = new Map<string, number>();
-  readonly #gauges = new Map<string, () => number>();
+  readonly #gauges = new Map<string, (series: string) => number | undefined>();
   readonly #histograms = new Map<string, Observed>();
 
   constructor(life: Life) {
@@ -29,8 +37,12 @@ export class SimMetrics implements Metrics {
     };
   }
 
-  gauge(options: MetricOptions<never>, read: () => number): void {
-    this.#gauges.set(options.name, read);
+  gauge<Label extends string = never>(options: MetricOptions<Label>, read: () => number | readonly GaugeSeries<Label>[]): void {
+    this.#gauges.set(options.name, (series) => {
+      const value = read();
+      if (typeof value === "number") return value;
+      return value.slice(0, gaugeSeriesMax).find(({ labels }) => seriesName(options.name, labels) === series)?.value;
+    });
   }
 
   histogram<Label extends string = never>(options: MetricOptions<Label> & { readonly buckets: readonly number[] }): Histogram<Label> {
@@ -49,7 +61,7 @@ export class SimMetrics implements Metrics {
   /** Value of a counter or gauge; for a histogram how often it was observed. 0 when it never was. */
   value(name: `varve_${string}`, labels?: Readonly<Record<string, string>>): number {
     const series = seriesName(name, labels);
-    return this.#counters.get(series) ?? this.#gauges.get(series)?.() ?? this.#histograms.get(series)?.count ?? 0;
+    return this.#counters.get(series) ?? this.#gauges.get(name)?.(series) ?? this.#histograms.get(series)?.count ?? 0;
   }
 
   /** Sum of a histogram's observations. */

@@ -4,7 +4,15 @@
 import { createRequire } from "node:module";
 import { invariant } from "@varve/model";
 import type * as prom from "prom-client";
-import type { Counter, Histogram, LabelValues, MetricOptions, Metrics } from "../metrics.ts";
+import {
+  type Counter,
+  type GaugeSeries,
+  gaugeSeriesMax,
+  type Histogram,
+  type LabelValues,
+  type MetricOptions,
+  type Metrics,
+} from "../metrics.ts";
 
 export interface NodeMetrics extends Metrics {
   /** What a scrape answers, in Prometheus' text format. */
@@ -137,7 +145,7 @@ class PromMetrics implements NodeMetrics {
     return sum as Counter<Label>;
   }
 
-  gauge(options: MetricOptions<never>, read: () => number): void {
+  gauge<Label extends string = never>(options: MetricOptions<Label>, read: () => number | readonly GaugeSeries<Label>[]): void {
     this.#gauge(options, read);
   }
 
@@ -165,8 +173,12 @@ class PromMetrics implements NodeMetrics {
     if (this.#registry !== undefined) register(this.#registry, instrument);
   }
 
-  #gauge(description: Description, read: () => number): void {
-    this.#add(readable(description, "gauge", () => [{ labels: {}, value: read() }]));
+  #gauge(description: Description, read: () => number | readonly Reading[]): void {
+    const readings = () => {
+      const value = read();
+      return typeof value === "number" ? [{ labels: {}, value }] : value.slice(0, gaugeSeriesMax);
+    };
+    this.#add(readable(description, "gauge", readings));
   }
 
   /** The three figures of a process that every dashboard asks for, under the names that all exporters use. */
