@@ -1,6 +1,6 @@
 // What brokers ask of the cluster's active controller: in one process by a call, between nodes through a transport.
 
-import type { NodeId, PartitionId, TopicId } from "@varve/model";
+import type { FeatureLevelRange, NodeId, PartitionId, TopicId } from "@varve/model";
 import type { ConfigChange, DeletedTopic, NewTopic, Outcome, TopicReference, TopicSummary } from "./admin.ts";
 
 export interface BrokerRegistration {
@@ -21,6 +21,8 @@ export interface BrokerRegistration {
   readonly startedClean: boolean;
   /** Partitions that this directory held, and of which nothing is left. */
   readonly lostPartitions: readonly PartitionId[];
+  /** Absent from a broker that predates feature levels. */
+  readonly featureLevels?: FeatureLevelRange;
 }
 
 /** What a broker says of itself, again and again. */
@@ -82,7 +84,8 @@ export interface ProducerIdBlock {
 export interface ControllerApi {
   /**
    * Raises the broker's epoch and the leader epoch of every partition that it leads. The same registration again has the same answer.
-   * @throws {ClusterError} INCONSISTENT_CLUSTER_ID, DUPLICATE_BROKER_REGISTRATION while another incarnation with this id is alive.
+   * @throws {ClusterError} INCONSISTENT_CLUSTER_ID, DUPLICATE_BROKER_REGISTRATION while another incarnation with this id is alive,
+   *   UNSUPPORTED_VERSION when the broker cannot run at the cluster's feature level.
    */
   registerBroker(registration: BrokerRegistration, signal: AbortSignal): Promise<{ readonly epoch: number }>;
   /** @throws {ClusterError} STALE_BROKER_EPOCH, BROKER_ID_NOT_REGISTERED: it has to register again. */

@@ -1,7 +1,7 @@
 // How the nodes of a cluster reach each other, in no protocol: calls to a controller, and streams of messages. A node is given `ConnectPeer`
 // and offers `PeerApi`; the transport lies between the two.
 
-import type { ClusterError, NodeId } from "@varve/model";
+import type { ClusterError, FeatureLevelRange, NodeId, Offset, PartitionId } from "@varve/model";
 import type { ControllerApi } from "./controller-api.ts";
 import type { FollowerMessage, LeaderMessage } from "./replication.ts";
 
@@ -39,10 +39,30 @@ export type MetadataUpdate =
   /** The entry at `index`, which follows the one before; empty for one that changes nothing. */
   | { readonly kind: "entry"; readonly index: number; readonly records: Uint8Array };
 
+export interface NodeDescription {
+  readonly incarnation: string;
+  /** Capped by the node's `feature.level.max`. */
+  readonly featureLevels: FeatureLevelRange;
+}
+
+export interface LogBounds {
+  readonly id: PartitionId;
+  readonly logStart: Offset;
+  readonly highWatermark: Offset;
+}
+
+/** Calls that any node serves. A node that predates feature levels rejects them with UNSUPPORTED_VERSION. */
+export interface NodeApi {
+  describeNode(signal: AbortSignal): Promise<NodeDescription>;
+  /** Omits partitions that the node does not lead. For monitoring only: a deposed leader may respond. */
+  logBounds(partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly LogBounds[]>;
+}
+
 /** What a node offers to the other nodes of its cluster. Opening a stream may throw `ClusterError`, which refuses it. */
 export interface PeerApi {
   /** Answers NOT_CONTROLLER where it does not lead the quorum. */
   readonly controller: ControllerApi;
+  readonly node: NodeApi;
   /** Messages of the quorum, as bytes that `raft` encodes; they go one way. */
   acceptQuorum(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array>;
   /** One snapshot of the quorum, in pieces; an orderly end says that it is whole. */
@@ -58,6 +78,7 @@ export interface PeerConnection {
   readonly address: string;
   /** Rejects with NETWORK_EXCEPTION where no answer came. */
   readonly controller: ControllerApi;
+  readonly node: NodeApi;
   openQuorum(events: PeerStreamEvents<never>): PeerStream<Uint8Array>;
   openSnapshot(events: PeerStreamEvents<never>): PeerStream<Uint8Array>;
   openMetadata(events: PeerStreamEvents<MetadataUpdate>): PeerStream<never>;

@@ -1,9 +1,9 @@
 // One broker: a member of the cluster that holds partitions and answers clients. This file ties its parts together; what it does is theirs.
 
-import type { ClusterApi, FollowerMessage, LeaderMessage, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
+import type { ClusterApi, FollowerMessage, LeaderMessage, LogBounds, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import type { LogStore } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
-import { ClusterError, InvariantError, type NodeId, type TopicId } from "@varve/model";
+import { ClusterError, InvariantError, type NodeId, type PartitionId, supportedFeatureLevels, type TopicId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { Ports } from "@varve/runtime";
 import { AnswerDeadlines } from "./answer-deadlines.ts";
@@ -18,6 +18,7 @@ import { type BrokerContext, brokerMetrics } from "./context.ts";
 import { controllerLink } from "./controller-link/controller-link.ts";
 import { Controllers } from "./controller-link/controllers.ts";
 import { FetchRoom } from "./fetch-room.ts";
+import { logBounds } from "./group-lag/log-bounds.ts";
 import { type DrainingParts, drain, waitForRelease } from "./membership/draining.ts";
 import { LeadWatch } from "./membership/lead-watch.ts";
 import { Membership } from "./membership/membership.ts";
@@ -50,6 +51,8 @@ export interface Broker {
   start(addresses: readonly string[], clusterAddress: string, signal: AbortSignal): Promise<void>;
   /** `PeerApi.acceptReplication`. */
   acceptReplication(from: PeerIdentity, stream: PeerStream<LeaderMessage>): PeerStreamEvents<FollowerMessage>;
+  /** `NodeApi.logBounds`. */
+  logBounds(ids: readonly PartitionId[]): readonly LogBounds[];
   /** Hands its leaderships to others, for at most so long; resolves at once where there are no others. */
   drain(graceMs: number): Promise<void>;
   /** For a broker that has drained and whose stop is known: resolves when no write waits for it any more, or soon. */
@@ -190,7 +193,10 @@ export function createBroker(
       const { clusterId, directoryId } = logs.identity;
       const place = { addresses, clusterAddress, rack, host };
       const known = { directoryId, startedClean: !logs.mayLackUnsynced, lostPartitions: logs.lostLogs };
-      await membership.join({ clusterId, brokerId: nodeId, incarnation, ...place, ...known }, signal);
+      await membership.join(
+        { clusterId, brokerId: nodeId, incarnation, featureLevels: supportedFeatureLevels, ...place, ...known },
+        signal,
+      );
       logs.noteLossTold();
       await metadata.waitImage(1, signal);
       // Alone there is nobody to hand anything over to.
@@ -199,6 +205,7 @@ export function createBroker(
       repairs?.start();
     },
     acceptReplication: (from, stream) => replication.accept(from, stream),
+    logBounds: (ids) => logBounds(partitions, ids),
     drain: (graceMs) => drain(draining, graceMs),
     waitForRelease: () => waitForRelease(draining),
     close() {

@@ -109,6 +109,7 @@ export function connectTo(voters: readonly FakeVoter[]): ConnectPeer {
     openSnapshot: unplayed,
     openReplication: unplayed,
     openPresence: unplayed,
+    node: { describeNode: unplayed, logBounds: unplayed },
     close: async () => {},
   });
 }

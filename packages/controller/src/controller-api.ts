@@ -19,6 +19,7 @@ import { removeBroker } from "./decide/remove-broker.ts";
 import { reportDamage } from "./decide/report-damage.ts";
 import { setControllers } from "./decide/set-controllers.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
+import type { FeatureUpgrade } from "./feature-upgrade.ts";
 import { freshTopicIds } from "./fresh-ids.ts";
 import { requestTopicsMax } from "./limits.ts";
 import type { Quorum } from "./quorum/quorum.ts";
@@ -27,12 +28,15 @@ import type { Sessions } from "./sessions.ts";
 export function controllerApi(
   loop: DecisionLoop,
   sessions: Sessions,
+  upgrade: FeatureUpgrade,
   entropy: Entropy,
   defaults: TopicDefaults,
   quorum: Pick<Quorum, "addMember" | "committedIndex" | "removeMember" | "voters">,
 ): ControllerApi {
   return {
-    registerBroker(registration, signal) {
+    async registerBroker(registration, signal) {
+      // A broker serves clients once registered, and by then a new cluster must have its level.
+      if (upgrade.isBootstrapping) await upgrade.poll();
       const isSelf = ({ id }: BrokerImage) => id === registration.brokerId;
       const isAlive = (broker: BrokerImage) => sessions.isAlive(broker) && (isSelf(broker) || !sessions.isInDoubt(broker));
       return loop.submit((image) => registerBroker(image, registration, isAlive), signal);
@@ -45,6 +49,7 @@ export function controllerApi(
     removeBroker: (brokerId, signal) => loop.submit((image) => removeBroker(image, brokerId), signal),
     async addController(nodeId, address, signal) {
       loop.refuseUnlessLeading();
+      await upgrade.admit({ nodeId, address }, signal);
       await quorum.addMember({ nodeId, address }, signal);
     },
     async removeController(nodeId, signal) {
@@ -54,14 +59,21 @@ export function controllerApi(
       await loop.submit((image) => setControllers(image, quorum.voters), signal);
       return isRemoved;
     },
-    createTopics(topics, validateOnly, signal) {
+    async createTopics(topics, validateOnly, signal) {
+      if (topics.some(({ config }) => upgrade.isGated(config))) await upgrade.poll();
       const topicIds = freshTopicIds(entropy, Math.min(topics.length, requestTopicsMax));
-      return loop.submit((image) => createTopics(image, { topics, validateOnly, topicIds, defaults }), signal);
+      return loop.submit(
+        (image) => createTopics(image, { topics, validateOnly, topicIds, defaults, levelBlockers: upgrade.blockers }),
+        signal,
+      );
     },
     deleteTopics: (topics, signal) => loop.submit((image) => deleteTopics(image, topics), signal),
     createPartitions: (topicName, partitionCount, validateOnly, signal) =>
       loop.submit((image) => createPartitions(image, { topicName, partitionCount, validateOnly }), signal),
-    alterConfigs: (change, signal) => loop.submit((image) => alterConfigs(image, change), signal),
+    async alterConfigs(change, signal) {
+      if (upgrade.isGated(change.set)) await upgrade.poll();
+      return loop.submit((image) => alterConfigs(image, change, upgrade.blockers), signal);
+    },
     confirmRemoval: (brokerId, topicIds, signal) => loop.submit((image) => confirmRemoval(image, brokerId, topicIds), signal),
     allocateProducerIds: (signal) => loop.submit(allocateProducerIds, signal),
     alterInSync: (brokerId, brokerEpoch, changes, signal) =>

@@ -3,7 +3,7 @@
 
 import type { ConnectPeer, ControllerApi, MetadataUpdate, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import { ClusterError, InvariantError, type NodeId } from "@varve/model";
+import { ClusterError, InvariantError, type NodeId, supportedFeatureLevels } from "@varve/model";
 import type { Ports } from "@varve/runtime";
 import { controllerApi } from "./controller-api.ts";
 import { controllerMetrics } from "./controller-metrics.ts";
@@ -12,6 +12,7 @@ import { initCluster } from "./decide/init-cluster.ts";
 import { isSaid, setControllers } from "./decide/set-controllers.ts";
 import { DecisionLoop } from "./decision-loop.ts";
 import { Duties } from "./duties.ts";
+import { FeatureUpgrade } from "./feature-upgrade.ts";
 import { freshUuid } from "./fresh-ids.ts";
 import { MetadataFollowers } from "./metadata-followers.ts";
 import type { Leadership, MetadataLog } from "./metadata-log.ts";
@@ -29,6 +30,8 @@ export interface ControllerOptions {
   readonly sessionTimeoutMs: number;
   /** The cluster that this node belongs to: given to a new one, compared with that of an old one. Undefined, for a single controller only, draws one. */
   readonly clusterId?: string;
+  /** The feature level is not raised above this. Default: the highest that this version supports. */
+  readonly featureLevelMax?: number;
   readonly defaults: TopicDefaults;
   /** A snapshot is taken after so many records, or as many as it would hold, whichever is more. */
   readonly snapshotRecordsMin: number;
@@ -37,7 +40,7 @@ export interface ControllerOptions {
 }
 
 /** What a controller needs of its quorum. */
-export type ControllerLog = MetadataLog & Pick<Quorum, "addMember" | "committedIndex" | "removeMember" | "resign" | "voters">;
+export type ControllerLog = MetadataLog & Pick<Quorum, "addMember" | "committedIndex" | "members" | "removeMember" | "resign" | "voters">;
 
 export interface Controller {
   /** Requests are decided in the order of the calls, and answered when what they led to is committed. A signal that aborts ends the waiting only. */
@@ -98,8 +101,10 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
         duties.begin(state.committed);
         if (state.committed.clusterId === undefined) giveId();
         tellOfControllers();
+        upgrade.begin();
       } else {
         duties.end();
+        upgrade.end();
       }
       if (leadership.kind === "stopped") {
         options.onStorageFailure(leadership.error);
@@ -111,6 +116,8 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
   const resign = () => log.resign(new AbortController().signal);
   const metrics = controllerMetrics(ports.metrics, loop, state);
   const duties = new Duties(loop, clock, logger, options, resign);
+  const { nodeId, connect, featureLevelMax: levelMax = supportedFeatureLevels.max } = options;
+  const upgrade = new FeatureUpgrade({ nodeId, levelMax, clock, logger, connect, loop, quorum: log, image: () => state.committed });
   const giveId = (): void => {
     const clusterId = options.clusterId ?? freshUuid(entropy);
     // When this node loses the lead before, the next leader gives the id.
@@ -137,13 +144,14 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
 
   const close = async (): Promise<void> => {
     duties.end();
+    upgrade.end();
     followers.close();
     await loop.close();
     await snapshots.close();
     await log.close();
     identified.reject(new ClusterError("NOT_CONTROLLER", "this controller was closed before it knew its cluster"));
   };
-  const api = controllerApi(loop, duties.sessions, entropy, options.defaults, log);
+  const api = controllerApi(loop, duties.sessions, upgrade, entropy, options.defaults, log);
 
   return {
     api,

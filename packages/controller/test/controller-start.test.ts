@@ -16,7 +16,8 @@ test("a new cluster has an id when the controller is ready, and the first record
     await first.whenReady(patient);
     expect(first.image.clusterId).toMatch(/^[A-Za-z0-9_][A-Za-z0-9_-]{21}$/);
     expect(first.leadership).toEqual({ kind: "leader", term: 1 });
-    expect(log.entries).toHaveLength(1);
+    // The cluster id and the feature level.
+    expect(log.entries).toHaveLength(2);
   }));
 
 test("a cluster has the id that its nodes are configured with, and a node of another one is not ready ever", () =>
@@ -57,8 +58,8 @@ test("after so many records the state is written out, at the index that it stand
         if (name !== "f") await controller.api.deleteTopics([{ name }], patient);
       }
       await rest();
-      // Two records before, three in each round of two entries: the 10th is in the 7th entry.
-      expect(log.snapshots.map(({ index, term }) => [index, term])).toEqual([[7, 1]]);
+      // Three records before, three in each round of two entries: the 10th is in the 7th entry.
+      expect(log.snapshots.map(({ index, term }) => [index, term])).toEqual([[8, 1]]);
       const last = log.snapshots[0]!;
       const behind = new ScriptedLog();
       behind.start = async (listener) => {
@@ -99,7 +100,7 @@ test("a snapshot that replaces the state reaches followers as the image that it 
     log.lose(2, false);
     await log.listener?.snapshot({ index: 100, term: 2, parts: [encodeRecords(installed)] });
     expect(seen.map(([image, index]) => [[...image.topicIds.keys()], index])).toEqual([
-      [["gone"], 3],
+      [["gone"], 4],
       [["come"], 100],
     ]);
     expect(controller.image).toBe(seen[1]![0]);

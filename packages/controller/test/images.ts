@@ -10,7 +10,7 @@ import {
   replay,
   replayAll,
 } from "@varve/metadata";
-import { type TopicId, toTopicId, uuidToText } from "@varve/model";
+import { supportedFeatureLevels, type TopicId, toTopicId, uuidToText } from "@varve/model";
 import { createTopics } from "../src/decide/create-topics.ts";
 
 export function uuidOf(number: number): string {
@@ -50,6 +50,7 @@ export function registration(brokerId: number, incarnation: string, rest: Partia
     directoryId: uuidOf(2000 + brokerId),
     startedClean: true,
     lostPartitions: [],
+    featureLevels: supportedFeatureLevels,
     ...rest,
   };
 }

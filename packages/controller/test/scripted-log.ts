@@ -13,6 +13,7 @@ interface Proposal {
 export class ScriptedLog implements ControllerLog {
   readonly entries: LogEntry[] = [];
   readonly snapshots: LogSnapshot[] = [];
+  members: ControllerLog["members"] = [];
   term = 1;
   isClosed = false;
   /** Commits each proposal as it comes. */

@@ -2,7 +2,7 @@
 // whoever reads one need not check it, and what nobody could read is not written. Contract: proto/varve/v1/metadata.proto.
 
 import type { TopicId } from "@varve/model";
-import { ClusterError, InvariantError, uuidFromText, uuidToText } from "@varve/model";
+import { ClusterError, InvariantError, requireFeatureLevel, supportedFeatureLevels, uuidFromText, uuidToText } from "@varve/model";
 import type { contract } from "@varve/proto";
 import { decodeMetadataRecord, encodeMetadataRecord } from "@varve/proto";
 import type { MetadataRecord, PartitionChangeRecord, PartitionRecord } from "./record.ts";
@@ -18,7 +18,7 @@ export function encodeRecord(record: MetadataRecord): Uint8Array {
 /**
  * @throws {InvariantError} when the bytes are no record or one that cannot be: whoever stores them checks that they are those that
  * were written, so the fault is ours.
- * @throws {ClusterError} UNSUPPORTED_VERSION for a kind of record that this version does not know.
+ * @throws {ClusterError} UNSUPPORTED_VERSION for a kind of record or a feature level that this version does not know.
  */
 export function decodeRecord(bytes: Uint8Array): MetadataRecord {
   let record: MetadataRecord;
@@ -37,6 +37,8 @@ function toMessage(record: MetadataRecord): contract.MetadataRecordInput {
   switch (record.kind) {
     case "cluster":
       return { cluster: { clusterId: record.clusterId } };
+    case "feature-level":
+      return { featureLevel: { level: record.level } };
     case "broker": {
       const { incarnation, directoryId, isFenced, isDraining, addresses } = record;
       const ids = { incarnation: uuidFromText(incarnation), directoryId: uuidFromText(directoryId) };
@@ -71,6 +73,11 @@ function partitionMessage({ topicId, leader, ...state }: PartitionRecord | Parti
 
 function fromMessage(message: contract.MetadataRecord): MetadataRecord {
   if (message.cluster != null) return { kind: "cluster", clusterId: message.cluster.clusterId };
+  if (message.featureLevel != null) {
+    const { level } = message.featureLevel;
+    if (level > supportedFeatureLevels.max) requireFeatureLevel("this node", supportedFeatureLevels, level);
+    return { kind: "feature-level", level };
+  }
   if (message.broker != null) {
     const { brokerId, incarnation, epoch, addresses, clusterAddress, rack, host, directoryId, fenced, draining } = message.broker;
     const ids = { incarnation: uuidToText(incarnation), directoryId: uuidToText(directoryId) };

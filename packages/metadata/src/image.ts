@@ -2,7 +2,7 @@
 // what did not change.
 
 import type { NodeId, TopicConfig, TopicConfigKey, TopicId } from "@varve/model";
-import { defaults, topicConfigTable } from "@varve/model";
+import { defaults, featureLevels, topicConfigTable } from "@varve/model";
 import type { ControllerPlace, PartitionState } from "./record.ts";
 import { SortedMap } from "./sorted-map.ts";
 
@@ -48,6 +48,8 @@ export interface TopicImage {
 export interface MetadataImage {
   /** Undefined until the first record. */
   readonly clusterId: string | undefined;
+  /** One of `featureLevels`; never decreases. */
+  readonly featureLevel: number;
   /** Who votes in the quorum; empty until its first leader has said so. */
   readonly controllers: readonly ControllerPlace[];
   readonly brokers: SortedMap<NodeId, BrokerImage>;
@@ -70,6 +72,7 @@ export interface MetadataImage {
 
 export const emptyImage: MetadataImage = {
   clusterId: undefined,
+  featureLevel: featureLevels.base,
   controllers: [],
   brokers: SortedMap.empty(),
   topics: SortedMap.empty(),

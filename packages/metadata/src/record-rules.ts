@@ -21,6 +21,8 @@ export function recordProblem(record: MetadataRecord): string | undefined {
   switch (record.kind) {
     case "cluster":
       return thrownBy("cluster_id", () => uuidFromText(record.clusterId));
+    case "feature-level":
+      return positive("level", record.level);
     case "broker":
       return brokerProblem(record);
     case "remove-broker":

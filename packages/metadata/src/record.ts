@@ -10,6 +10,12 @@ export interface ClusterRecord {
   readonly clusterId: string;
 }
 
+/** Raises the cluster's feature level. */
+export interface FeatureLevelRecord {
+  readonly kind: "feature-level";
+  readonly level: number;
+}
+
 /** A broker has registered, or registered again with a new incarnation; or, in the same epoch, it is fenced, drained or neither. */
 export interface BrokerRecord {
   readonly kind: "broker";
@@ -135,6 +141,7 @@ export interface ProducerIdsRecord {
 
 export type MetadataRecord =
   | ClusterRecord
+  | FeatureLevelRecord
   | BrokerRecord
   | RemoveBrokerRecord
   | BrokerEpochsRecord

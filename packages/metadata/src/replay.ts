@@ -29,6 +29,9 @@ export function replay(image: MetadataImage, record: MetadataRecord): MetadataIm
   switch (record.kind) {
     case "cluster":
       return replayCluster(image, record);
+    case "feature-level":
+      invariant(record.level > image.featureLevel, `feature level ${record.level} follows ${image.featureLevel}`);
+      return { ...image, featureLevel: record.level };
     case "broker":
       return replayBroker(image, record);
     case "remove-broker":

@@ -1,11 +1,14 @@
 // An image as the records that rebuild it. Equal images give equal records in one order, whatever way led to them.
 
+import { featureLevels } from "@varve/model";
 import type { MetadataImage } from "./image.ts";
 import type { MetadataRecord } from "./record.ts";
 
 /** Records that turn the empty image into `image`; drawn one by one, so that a long snapshot can be taken in steps. */
 export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord> {
   if (image.clusterId !== undefined) yield { kind: "cluster", clusterId: image.clusterId };
+  // Before the records that need it, so that an older node stops here.
+  if (image.featureLevel > featureLevels.base) yield { kind: "feature-level", level: image.featureLevel };
   if (image.nextProducerId > 0) yield { kind: "producer-ids", nextProducerId: image.nextProducerId };
   if (image.controllers.length > 0) yield { kind: "controllers", controllers: image.controllers };
   const brokers = [...image.brokers.values()].sort((some, other) => some.epoch - other.epoch);

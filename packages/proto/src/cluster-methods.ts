@@ -26,6 +26,8 @@ interface Contents {
   readonly ElectLeaders: [contract.ElectLeadersRequestInput, contract.ElectLeadersRequest];
   readonly ReassignPartitions: [contract.ReassignPartitionsRequestInput, contract.ReassignPartitionsRequest];
   readonly CommittedIndex: [contract.CommittedIndexRequestInput, contract.CommittedIndexRequest];
+  readonly DescribeNode: [contract.DescribeNodeRequestInput, contract.DescribeNodeRequest];
+  readonly LogBounds: [contract.LogBoundsRequestInput, contract.LogBoundsRequest];
 }
 
 type ClusterCodecs = {
@@ -58,6 +60,8 @@ export const clusterMethods: ClusterCodecs = {
   ElectLeaders: clusterMethod("ElectLeaders"),
   ReassignPartitions: clusterMethod("ReassignPartitions"),
   CommittedIndex: clusterMethod("CommittedIndex"),
+  DescribeNode: clusterMethod("DescribeNode"),
+  LogBounds: clusterMethod("LogBounds"),
 };
 
 export const quorumMethod = "/varve.v1.Cluster/Quorum";

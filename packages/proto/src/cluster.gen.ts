@@ -349,6 +349,8 @@ const RegisterBrokerRequestMessage: any = {
   for(var i=0;i<m.lostPartitions.length;++i)
   LostPartitionMessage.encode(m.lostPartitions[i],w.uint32(82).fork(),q+1).ldelim()
   }
+  if(m.featureLevels!=null&&Object.hasOwnProperty.call(m,"featureLevels"))
+  FeatureLevelRangeMessage.encode(m.featureLevels,w.uint32(90).fork(),q+1).ldelim()
   return w
 },
   decode: function RegisterBrokerRequest$decode(r,l,e,n){
@@ -407,6 +409,10 @@ const RegisterBrokerRequestMessage: any = {
   m.lostPartitions.push(LostPartitionMessage.decode(r,r.uint32(),undefined,n+1))
   break
   }
+  case 11: {
+  m.featureLevels=FeatureLevelRangeMessage.decode(r,r.uint32(),undefined,n+1)
+  break
+  }
   default:
   r.skipType(t&7,n)
   break
@@ -442,6 +448,7 @@ const RegisterBrokerRequestMessage: any = {
   if(o.bytes!==Array)d.directoryId=util.newBuffer(d.directoryId)
   }
   d.startedClean=false
+  d.featureLevels=null
   }
   if(m.clusterId!=null&&Object.hasOwnProperty.call(m,"clusterId")){
   d.clusterId=m.clusterId
@@ -478,6 +485,9 @@ const RegisterBrokerRequestMessage: any = {
   for(var j=0;j<m.lostPartitions.length;++j){
   d.lostPartitions[j]=LostPartitionMessage.toObject(m.lostPartitions[j],o,q+1)
   }
+  }
+  if(m.featureLevels!=null&&Object.hasOwnProperty.call(m,"featureLevels")){
+  d.featureLevels=FeatureLevelRangeMessage.toObject(m.featureLevels,o,q+1)
   }
   return d
 },
@@ -1738,6 +1748,456 @@ const CommittedIndexResponseMessage: any = {
 },
 };
 
+const FeatureLevelRangeMessage: any = {
+  ctor: class {},
+  encode: function FeatureLevelRange$encode(m,w,q){
+  if(!w)
+  w=Writer.create()
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  if(m.min!=null&&Object.hasOwnProperty.call(m,"min"))
+  w.uint32(8).int32(m.min)
+  if(m.max!=null&&Object.hasOwnProperty.call(m,"max"))
+  w.uint32(16).int32(m.max)
+  return w
+},
+  decode: function FeatureLevelRange$decode(r,l,e,n){
+  if(!(r instanceof Reader))
+  r=Reader.create(r)
+  if(n===undefined)n=0
+  if(n>Reader.recursionLimit)
+  throw Error("maximum nesting depth exceeded")
+  var c=l===undefined?r.len:r.pos+l,m=new this.ctor
+  while(r.pos<c){
+  var t=r.uint32()
+  if(t===e)
+  break
+  switch(t>>>3){
+  case 1: {
+  m.min=r.int32()
+  break
+  }
+  case 2: {
+  m.max=r.int32()
+  break
+  }
+  default:
+  r.skipType(t&7,n)
+  break
+  }
+  }
+  return m
+},
+  toObject: function FeatureLevelRange$toObject(m,o,q){
+  if(!o)
+  o={}
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  var d={}
+  if(o.defaults){
+  d.min=0
+  d.max=0
+  }
+  if(m.min!=null&&Object.hasOwnProperty.call(m,"min")){
+  d.min=m.min
+  }
+  if(m.max!=null&&Object.hasOwnProperty.call(m,"max")){
+  d.max=m.max
+  }
+  return d
+},
+};
+
+const DescribeNodeRequestMessage: any = {
+  ctor: class {},
+  encode: function DescribeNodeRequest$encode(m,w,q){
+  if(!w)
+  w=Writer.create()
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  return w
+},
+  decode: function DescribeNodeRequest$decode(r,l,e,n){
+  if(!(r instanceof Reader))
+  r=Reader.create(r)
+  if(n===undefined)n=0
+  if(n>Reader.recursionLimit)
+  throw Error("maximum nesting depth exceeded")
+  var c=l===undefined?r.len:r.pos+l,m=new this.ctor
+  while(r.pos<c){
+  var t=r.uint32()
+  if(t===e)
+  break
+  switch(t>>>3){
+  default:
+  r.skipType(t&7,n)
+  break
+  }
+  }
+  return m
+},
+  toObject: function (){
+  return {}
+},
+};
+
+const DescribeNodeResponseMessage: any = {
+  ctor: class {},
+  encode: function DescribeNodeResponse$encode(m,w,q){
+  if(!w)
+  w=Writer.create()
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  if(m.incarnation!=null&&Object.hasOwnProperty.call(m,"incarnation"))
+  w.uint32(10).bytes(m.incarnation)
+  if(m.featureLevels!=null&&Object.hasOwnProperty.call(m,"featureLevels"))
+  FeatureLevelRangeMessage.encode(m.featureLevels,w.uint32(18).fork(),q+1).ldelim()
+  return w
+},
+  decode: function DescribeNodeResponse$decode(r,l,e,n){
+  if(!(r instanceof Reader))
+  r=Reader.create(r)
+  if(n===undefined)n=0
+  if(n>Reader.recursionLimit)
+  throw Error("maximum nesting depth exceeded")
+  var c=l===undefined?r.len:r.pos+l,m=new this.ctor
+  while(r.pos<c){
+  var t=r.uint32()
+  if(t===e)
+  break
+  switch(t>>>3){
+  case 1: {
+  m.incarnation=r.bytes()
+  break
+  }
+  case 2: {
+  m.featureLevels=FeatureLevelRangeMessage.decode(r,r.uint32(),undefined,n+1)
+  break
+  }
+  default:
+  r.skipType(t&7,n)
+  break
+  }
+  }
+  return m
+},
+  toObject: function DescribeNodeResponse$toObject(m,o,q){
+  if(!o)
+  o={}
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  var d={}
+  if(o.defaults){
+  if(o.bytes===String)d.incarnation=""
+  else{
+  d.incarnation=[]
+  if(o.bytes!==Array)d.incarnation=util.newBuffer(d.incarnation)
+  }
+  d.featureLevels=null
+  }
+  if(m.incarnation!=null&&Object.hasOwnProperty.call(m,"incarnation")){
+  d.incarnation=o.bytes===String?util.base64.encode(m.incarnation,0,m.incarnation.length):o.bytes===Array?Array.prototype.slice.call(m.incarnation):m.incarnation
+  }
+  if(m.featureLevels!=null&&Object.hasOwnProperty.call(m,"featureLevels")){
+  d.featureLevels=FeatureLevelRangeMessage.toObject(m.featureLevels,o,q+1)
+  }
+  return d
+},
+};
+
+const LogBoundsRequestMessage: any = {
+  ctor: class {},
+  encode: function LogBoundsRequest$encode(m,w,q){
+  if(!w)
+  w=Writer.create()
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  if(m.partitions!=null&&m.partitions.length){
+  for(var i=0;i<m.partitions.length;++i)
+  LogBoundsPartitionMessage.encode(m.partitions[i],w.uint32(10).fork(),q+1).ldelim()
+  }
+  return w
+},
+  decode: function LogBoundsRequest$decode(r,l,e,n){
+  if(!(r instanceof Reader))
+  r=Reader.create(r)
+  if(n===undefined)n=0
+  if(n>Reader.recursionLimit)
+  throw Error("maximum nesting depth exceeded")
+  var c=l===undefined?r.len:r.pos+l,m=new this.ctor
+  while(r.pos<c){
+  var t=r.uint32()
+  if(t===e)
+  break
+  switch(t>>>3){
+  case 1: {
+  if(!(m.partitions&&m.partitions.length))
+  m.partitions=[]
+  m.partitions.push(LogBoundsPartitionMessage.decode(r,r.uint32(),undefined,n+1))
+  break
+  }
+  default:
+  r.skipType(t&7,n)
+  break
+  }
+  }
+  return m
+},
+  toObject: function LogBoundsRequest$toObject(m,o,q){
+  if(!o)
+  o={}
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  var d={}
+  if(o.arrays||o.defaults){
+  d.partitions=[]
+  }
+  if(m.partitions&&m.partitions.length){
+  d.partitions=[]
+  for(var j=0;j<m.partitions.length;++j){
+  d.partitions[j]=LogBoundsPartitionMessage.toObject(m.partitions[j],o,q+1)
+  }
+  }
+  return d
+},
+};
+
+const LogBoundsPartitionMessage: any = {
+  ctor: class {},
+  encode: function LogBoundsPartition$encode(m,w,q){
+  if(!w)
+  w=Writer.create()
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  if(m.topicId!=null&&Object.hasOwnProperty.call(m,"topicId"))
+  w.uint32(10).bytes(m.topicId)
+  if(m.partition!=null&&Object.hasOwnProperty.call(m,"partition"))
+  w.uint32(16).int32(m.partition)
+  return w
+},
+  decode: function LogBoundsPartition$decode(r,l,e,n){
+  if(!(r instanceof Reader))
+  r=Reader.create(r)
+  if(n===undefined)n=0
+  if(n>Reader.recursionLimit)
+  throw Error("maximum nesting depth exceeded")
+  var c=l===undefined?r.len:r.pos+l,m=new this.ctor
+  while(r.pos<c){
+  var t=r.uint32()
+  if(t===e)
+  break
+  switch(t>>>3){
+  case 1: {
+  m.topicId=r.bytes()
+  break
+  }
+  case 2: {
+  m.partition=r.int32()
+  break
+  }
+  default:
+  r.skipType(t&7,n)
+  break
+  }
+  }
+  return m
+},
+  toObject: function LogBoundsPartition$toObject(m,o,q){
+  if(!o)
+  o={}
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  var d={}
+  if(o.defaults){
+  if(o.bytes===String)d.topicId=""
+  else{
+  d.topicId=[]
+  if(o.bytes!==Array)d.topicId=util.newBuffer(d.topicId)
+  }
+  d.partition=0
+  }
+  if(m.topicId!=null&&Object.hasOwnProperty.call(m,"topicId")){
+  d.topicId=o.bytes===String?util.base64.encode(m.topicId,0,m.topicId.length):o.bytes===Array?Array.prototype.slice.call(m.topicId):m.topicId
+  }
+  if(m.partition!=null&&Object.hasOwnProperty.call(m,"partition")){
+  d.partition=m.partition
+  }
+  return d
+},
+};
+
+const LogBoundsResponseMessage: any = {
+  ctor: class {},
+  encode: function LogBoundsResponse$encode(m,w,q){
+  if(!w)
+  w=Writer.create()
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  if(m.results!=null&&m.results.length){
+  for(var i=0;i<m.results.length;++i)
+  LogBoundsResultMessage.encode(m.results[i],w.uint32(10).fork(),q+1).ldelim()
+  }
+  return w
+},
+  decode: function LogBoundsResponse$decode(r,l,e,n){
+  if(!(r instanceof Reader))
+  r=Reader.create(r)
+  if(n===undefined)n=0
+  if(n>Reader.recursionLimit)
+  throw Error("maximum nesting depth exceeded")
+  var c=l===undefined?r.len:r.pos+l,m=new this.ctor
+  while(r.pos<c){
+  var t=r.uint32()
+  if(t===e)
+  break
+  switch(t>>>3){
+  case 1: {
+  if(!(m.results&&m.results.length))
+  m.results=[]
+  m.results.push(LogBoundsResultMessage.decode(r,r.uint32(),undefined,n+1))
+  break
+  }
+  default:
+  r.skipType(t&7,n)
+  break
+  }
+  }
+  return m
+},
+  toObject: function LogBoundsResponse$toObject(m,o,q){
+  if(!o)
+  o={}
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  var d={}
+  if(o.arrays||o.defaults){
+  d.results=[]
+  }
+  if(m.results&&m.results.length){
+  d.results=[]
+  for(var j=0;j<m.results.length;++j){
+  d.results[j]=LogBoundsResultMessage.toObject(m.results[j],o,q+1)
+  }
+  }
+  return d
+},
+};
+
+const LogBoundsResultMessage: any = {
+  ctor: class {},
+  encode: function LogBoundsResult$encode(m,w,q){
+  if(!w)
+  w=Writer.create()
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  if(m.topicId!=null&&Object.hasOwnProperty.call(m,"topicId"))
+  w.uint32(10).bytes(m.topicId)
+  if(m.partition!=null&&Object.hasOwnProperty.call(m,"partition"))
+  w.uint32(16).int32(m.partition)
+  if(m.logStart!=null&&Object.hasOwnProperty.call(m,"logStart"))
+  w.uint32(24).int64(m.logStart)
+  if(m.highWatermark!=null&&Object.hasOwnProperty.call(m,"highWatermark"))
+  w.uint32(32).int64(m.highWatermark)
+  return w
+},
+  decode: function LogBoundsResult$decode(r,l,e,n){
+  if(!(r instanceof Reader))
+  r=Reader.create(r)
+  if(n===undefined)n=0
+  if(n>Reader.recursionLimit)
+  throw Error("maximum nesting depth exceeded")
+  var c=l===undefined?r.len:r.pos+l,m=new this.ctor
+  while(r.pos<c){
+  var t=r.uint32()
+  if(t===e)
+  break
+  switch(t>>>3){
+  case 1: {
+  m.topicId=r.bytes()
+  break
+  }
+  case 2: {
+  m.partition=r.int32()
+  break
+  }
+  case 3: {
+  m.logStart=r.int64()
+  break
+  }
+  case 4: {
+  m.highWatermark=r.int64()
+  break
+  }
+  default:
+  r.skipType(t&7,n)
+  break
+  }
+  }
+  return m
+},
+  toObject: function LogBoundsResult$toObject(m,o,q){
+  if(!o)
+  o={}
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  var d={}
+  if(o.defaults){
+  if(o.bytes===String)d.topicId=""
+  else{
+  d.topicId=[]
+  if(o.bytes!==Array)d.topicId=util.newBuffer(d.topicId)
+  }
+  d.partition=0
+  if(util.Long){
+  var n=new util.Long(0,0,false)
+  d.logStart=o.longs===String?n.toString():o.longs===Number?n.toNumber():typeof BigInt!=="undefined"&&o.longs===BigInt?n.toBigInt():n
+  }else
+  d.logStart=o.longs===String?"0":typeof BigInt!=="undefined"&&o.longs===BigInt?BigInt("0"):0
+  if(util.Long){
+  var n=new util.Long(0,0,false)
+  d.highWatermark=o.longs===String?n.toString():o.longs===Number?n.toNumber():typeof BigInt!=="undefined"&&o.longs===BigInt?n.toBigInt():n
+  }else
+  d.highWatermark=o.longs===String?"0":typeof BigInt!=="undefined"&&o.longs===BigInt?BigInt("0"):0
+  }
+  if(m.topicId!=null&&Object.hasOwnProperty.call(m,"topicId")){
+  d.topicId=o.bytes===String?util.base64.encode(m.topicId,0,m.topicId.length):o.bytes===Array?Array.prototype.slice.call(m.topicId):m.topicId
+  }
+  if(m.partition!=null&&Object.hasOwnProperty.call(m,"partition")){
+  d.partition=m.partition
+  }
+  if(m.logStart!=null&&Object.hasOwnProperty.call(m,"logStart")){
+  if(typeof BigInt!=="undefined"&&o.longs===BigInt)
+  d.logStart=typeof m.logStart==="number"?BigInt(m.logStart):util.Long.fromBits(m.logStart.low>>>0,m.logStart.high>>>0,false).toBigInt()
+  else if(typeof m.logStart==="number")
+  d.logStart=o.longs===String?String(m.logStart):m.logStart
+  else
+  d.logStart=o.longs===String?util.Long.prototype.toString.call(m.logStart):o.longs===Number?new util.LongBits(m.logStart.low>>>0,m.logStart.high>>>0).toNumber():m.logStart
+  }
+  if(m.highWatermark!=null&&Object.hasOwnProperty.call(m,"highWatermark")){
+  if(typeof BigInt!=="undefined"&&o.longs===BigInt)
+  d.highWatermark=typeof m.highWatermark==="number"?BigInt(m.highWatermark):util.Long.fromBits(m.highWatermark.low>>>0,m.highWatermark.high>>>0,false).toBigInt()
+  else if(typeof m.highWatermark==="number")
+  d.highWatermark=o.longs===String?String(m.highWatermark):m.highWatermark
+  else
+  d.highWatermark=o.longs===String?util.Long.prototype.toString.call(m.highWatermark):o.longs===Number?new util.LongBits(m.highWatermark.low>>>0,m.highWatermark.high>>>0).toNumber():m.highWatermark
+  }
+  return d
+},
+};
+
 const MetadataUpdateMessage: any = {
   ctor: class {},
   encode: function MetadataUpdate$encode(m,w,q){
@@ -1960,7 +2420,7 @@ const MetadataEntryMessage: any = {
 },
 };
 
-export const messages: Readonly<Record<"Hello" | "CallerMessage" | "Nothing" | "RemoveControllerRequest" | "RemoveControllerResponse" | "RegisterBrokerRequest" | "LostPartition" | "RegisterBrokerResponse" | "HeartbeatRequest" | "HeartbeatResponse" | "ConfirmRemovalRequest" | "ConfirmRemovalResponse" | "AllocateProducerIdsRequest" | "AllocateProducerIdsResponse" | "ReportDamageRequest" | "DamagedReplica" | "ReportDamageResponse" | "DamageResult" | "AlterInSyncRequest" | "InSyncChange" | "InSyncReplica" | "AlterInSyncResponse" | "InSyncResult" | "CommittedIndexRequest" | "CommittedIndexResponse" | "MetadataUpdate" | "MetadataSnapshotPart" | "MetadataEntry", any>> = {
+export const messages: Readonly<Record<"Hello" | "CallerMessage" | "Nothing" | "RemoveControllerRequest" | "RemoveControllerResponse" | "RegisterBrokerRequest" | "LostPartition" | "RegisterBrokerResponse" | "HeartbeatRequest" | "HeartbeatResponse" | "ConfirmRemovalRequest" | "ConfirmRemovalResponse" | "AllocateProducerIdsRequest" | "AllocateProducerIdsResponse" | "ReportDamageRequest" | "DamagedReplica" | "ReportDamageResponse" | "DamageResult" | "AlterInSyncRequest" | "InSyncChange" | "InSyncReplica" | "AlterInSyncResponse" | "InSyncResult" | "CommittedIndexRequest" | "CommittedIndexResponse" | "FeatureLevelRange" | "DescribeNodeRequest" | "DescribeNodeResponse" | "LogBoundsRequest" | "LogBoundsPartition" | "LogBoundsResponse" | "LogBoundsResult" | "MetadataUpdate" | "MetadataSnapshotPart" | "MetadataEntry", any>> = {
   Hello: HelloMessage,
   CallerMessage: CallerMessageMessage,
   Nothing: NothingMessage,
@@ -1986,6 +2446,13 @@ export const messages: Readonly<Record<"Hello" | "CallerMessage" | "Nothing" | "
   InSyncResult: InSyncResultMessage,
   CommittedIndexRequest: CommittedIndexRequestMessage,
   CommittedIndexResponse: CommittedIndexResponseMessage,
+  FeatureLevelRange: FeatureLevelRangeMessage,
+  DescribeNodeRequest: DescribeNodeRequestMessage,
+  DescribeNodeResponse: DescribeNodeResponseMessage,
+  LogBoundsRequest: LogBoundsRequestMessage,
+  LogBoundsPartition: LogBoundsPartitionMessage,
+  LogBoundsResponse: LogBoundsResponseMessage,
+  LogBoundsResult: LogBoundsResultMessage,
   MetadataUpdate: MetadataUpdateMessage,
   MetadataSnapshotPart: MetadataSnapshotPartMessage,
   MetadataEntry: MetadataEntryMessage,

@@ -935,8 +935,10 @@ export interface ClusterDefinition {
   CreatePartitions: MethodDefinition<CallerMessageInput, CreatePartitionsResponseInput, CallerMessage, CreatePartitionsResponse>
   CreateTopics: MethodDefinition<CallerMessageInput, CreateTopicsResponseInput, CallerMessage, CreateTopicsResponse>
   DeleteTopics: MethodDefinition<CallerMessageInput, DeleteTopicsResponseInput, CallerMessage, DeleteTopicsResponse>
+  DescribeNode: MethodDefinition<CallerMessageInput, DescribeNodeResponseInput, CallerMessage, DescribeNodeResponse>
   ElectLeaders: MethodDefinition<CallerMessageInput, ElectLeadersResponseInput, CallerMessage, ElectLeadersResponse>
   Heartbeat: MethodDefinition<CallerMessageInput, HeartbeatResponseInput, CallerMessage, HeartbeatResponse>
+  LogBounds: MethodDefinition<CallerMessageInput, LogBoundsResponseInput, CallerMessage, LogBoundsResponse>
   Metadata: MethodDefinition<CallerMessageInput, MetadataUpdateInput, CallerMessage, MetadataUpdate>
   Presence: MethodDefinition<CallerMessageInput, NothingInput, CallerMessage, Nothing>
   Quorum: MethodDefinition<CallerMessageInput, NothingInput, CallerMessage, Nothing>
@@ -1005,6 +1007,44 @@ export interface DamagedReplica {
    * Compared with the one in force.
    */
   leaderEpoch: number;
+}
+
+export interface DescribeNodeRequestInput {
+}
+
+export interface DescribeNodeRequest {
+}
+
+export interface DescribeNodeResponseInput {
+  incarnation?: Uint8Array | undefined;
+  /**
+   * Capped by the node's feature.level.max.
+   */
+  featureLevels?: FeatureLevelRangeInput | null | undefined;
+}
+
+export interface DescribeNodeResponse {
+  incarnation: Uint8Array;
+  /**
+   * Capped by the node's feature.level.max.
+   */
+  featureLevels: FeatureLevelRange | null;
+}
+
+/**
+ * Both bounds are inclusive.
+ */
+export interface FeatureLevelRangeInput {
+  min?: number | undefined;
+  max?: number | undefined;
+}
+
+/**
+ * Both bounds are inclusive.
+ */
+export interface FeatureLevelRange {
+  min: number;
+  max: number;
 }
 
 export interface FollowerEntryInput {
@@ -1215,6 +1255,58 @@ export interface LeaderMessage {
   entries: readonly LeaderEntry[];
 }
 
+export interface LogBoundsPartitionInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+}
+
+export interface LogBoundsPartition {
+  topicId: Uint8Array;
+  partition: number;
+}
+
+export interface LogBoundsRequestInput {
+  /**
+   * At most 1,000.
+   */
+  partitions?: readonly LogBoundsPartitionInput[] | undefined;
+}
+
+export interface LogBoundsRequest {
+  /**
+   * At most 1,000.
+   */
+  partitions: readonly LogBoundsPartition[];
+}
+
+export interface LogBoundsResponseInput {
+  /**
+   * Only partitions that the node leads and whose high watermark it knows.
+   */
+  results?: readonly LogBoundsResultInput[] | undefined;
+}
+
+export interface LogBoundsResponse {
+  /**
+   * Only partitions that the node leads and whose high watermark it knows.
+   */
+  results: readonly LogBoundsResult[];
+}
+
+export interface LogBoundsResultInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  logStart?: number | undefined;
+  highWatermark?: number | undefined;
+}
+
+export interface LogBoundsResult {
+  topicId: Uint8Array;
+  partition: number;
+  logStart: number;
+  highWatermark: number;
+}
+
 export interface LostPartitionInput {
   topicId?: Uint8Array | undefined;
   partition?: number | undefined;
@@ -1297,6 +1389,10 @@ export interface RegisterBrokerRequestInput {
    * Of which nothing is left in the directory.
    */
   lostPartitions?: readonly LostPartitionInput[] | undefined;
+  /**
+   * Absent means level 1 only.
+   */
+  featureLevels?: FeatureLevelRangeInput | null | undefined;
 }
 
 export interface RegisterBrokerRequest {
@@ -1325,6 +1421,10 @@ export interface RegisterBrokerRequest {
    * Of which nothing is left in the directory.
    */
   lostPartitions: readonly LostPartition[];
+  /**
+   * Absent means level 1 only.
+   */
+  featureLevels: FeatureLevelRange | null;
 }
 
 export interface RegisterBrokerResponseInput {
@@ -2518,6 +2618,20 @@ export interface ControllersRecord {
   controllers: readonly ControllerPlace[];
 }
 
+/**
+ * Raises the cluster's feature level, which is 1 without this record.
+ */
+export interface FeatureLevelRecordInput {
+  level?: number | undefined;
+}
+
+/**
+ * Raises the cluster's feature level, which is 1 without this record.
+ */
+export interface FeatureLevelRecord {
+  level: number;
+}
+
 export interface MetadataRecordInput {
   cluster?: ClusterRecordInput | null | undefined;
   broker?: BrokerRecordInput | null | undefined;
@@ -2534,7 +2648,8 @@ export interface MetadataRecordInput {
   removeBroker?: RemoveBrokerRecordInput | null | undefined;
   brokerEpochs?: BrokerEpochsRecordInput | null | undefined;
   controllers?: ControllersRecordInput | null | undefined;
-  kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers" | undefined;
+  featureLevel?: FeatureLevelRecordInput | null | undefined;
+  kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers"|"featureLevel" | undefined;
 }
 
 export interface MetadataRecord {
@@ -2553,7 +2668,8 @@ export interface MetadataRecord {
   removeBroker?: RemoveBrokerRecord | null | undefined;
   brokerEpochs?: BrokerEpochsRecord | null | undefined;
   controllers?: ControllersRecord | null | undefined;
-  kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers" | undefined;
+  featureLevel?: FeatureLevelRecord | null | undefined;
+  kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers"|"featureLevel" | undefined;
 }
 
 export interface PartitionRecordInput {

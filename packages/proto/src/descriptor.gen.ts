@@ -997,6 +997,14 @@ export const descriptor: object = {
          "requestType": "CallerMessage",
          "responseType": "CommittedIndexResponse"
         },
+        "DescribeNode": {
+         "requestType": "CallerMessage",
+         "responseType": "DescribeNodeResponse"
+        },
+        "LogBounds": {
+         "requestType": "CallerMessage",
+         "responseType": "LogBoundsResponse"
+        },
         "Quorum": {
          "requestType": "CallerMessage",
          "requestStream": true,
@@ -1131,6 +1139,10 @@ export const descriptor: object = {
          "rule": "repeated",
          "type": "LostPartition",
          "id": 10
+        },
+        "featureLevels": {
+         "type": "FeatureLevelRange",
+         "id": 11
         }
        }
       },
@@ -1364,6 +1376,83 @@ export const descriptor: object = {
         "index": {
          "type": "int64",
          "id": 1
+        }
+       }
+      },
+      "FeatureLevelRange": {
+       "fields": {
+        "min": {
+         "type": "int32",
+         "id": 1
+        },
+        "max": {
+         "type": "int32",
+         "id": 2
+        }
+       }
+      },
+      "DescribeNodeRequest": {
+       "fields": {}
+      },
+      "DescribeNodeResponse": {
+       "fields": {
+        "incarnation": {
+         "type": "bytes",
+         "id": 1
+        },
+        "featureLevels": {
+         "type": "FeatureLevelRange",
+         "id": 2
+        }
+       }
+      },
+      "LogBoundsRequest": {
+       "fields": {
+        "partitions": {
+         "rule": "repeated",
+         "type": "LogBoundsPartition",
+         "id": 1
+        }
+       }
+      },
+      "LogBoundsPartition": {
+       "fields": {
+        "topicId": {
+         "type": "bytes",
+         "id": 1
+        },
+        "partition": {
+         "type": "int32",
+         "id": 2
+        }
+       }
+      },
+      "LogBoundsResponse": {
+       "fields": {
+        "results": {
+         "rule": "repeated",
+         "type": "LogBoundsResult",
+         "id": 1
+        }
+       }
+      },
+      "LogBoundsResult": {
+       "fields": {
+        "topicId": {
+         "type": "bytes",
+         "id": 1
+        },
+        "partition": {
+         "type": "int32",
+         "id": 2
+        },
+        "logStart": {
+         "type": "int64",
+         "id": 3
+        },
+        "highWatermark": {
+         "type": "int64",
+         "id": 4
         }
        }
       },
@@ -2493,7 +2582,8 @@ export const descriptor: object = {
           "removedTopic",
           "removeBroker",
           "brokerEpochs",
-          "controllers"
+          "controllers",
+          "featureLevel"
          ]
         }
        },
@@ -2545,6 +2635,10 @@ export const descriptor: object = {
         "controllers": {
          "type": "ControllersRecord",
          "id": 12
+        },
+        "featureLevel": {
+         "type": "FeatureLevelRecord",
+         "id": 13
         }
        }
       },
@@ -2552,6 +2646,14 @@ export const descriptor: object = {
        "fields": {
         "clusterId": {
          "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "FeatureLevelRecord": {
+       "fields": {
+        "level": {
+         "type": "int32",
          "id": 1
         }
        }

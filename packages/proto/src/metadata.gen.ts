@@ -37,6 +37,8 @@ const MetadataRecordMessage: any = {
   BrokerEpochsRecordMessage.encode(m.brokerEpochs,w.uint32(90).fork(),q+1).ldelim()
   if(m.controllers!=null&&Object.hasOwnProperty.call(m,"controllers"))
   ControllersRecordMessage.encode(m.controllers,w.uint32(98).fork(),q+1).ldelim()
+  if(m.featureLevel!=null&&Object.hasOwnProperty.call(m,"featureLevel"))
+  FeatureLevelRecordMessage.encode(m.featureLevel,w.uint32(106).fork(),q+1).ldelim()
   return w
 },
   decode: function MetadataRecord$decode(r,l,e,n){
@@ -97,6 +99,10 @@ const MetadataRecordMessage: any = {
   }
   case 12: {
   m.controllers=ControllersRecordMessage.decode(r,r.uint32(),undefined,n+1)
+  break
+  }
+  case 13: {
+  m.featureLevel=FeatureLevelRecordMessage.decode(r,r.uint32(),undefined,n+1)
   break
   }
   default:
@@ -173,6 +179,11 @@ const MetadataRecordMessage: any = {
   if(o.oneofs)
   d.kind="controllers"
   }
+  if(m.featureLevel!=null&&Object.hasOwnProperty.call(m,"featureLevel")){
+  d.featureLevel=FeatureLevelRecordMessage.toObject(m.featureLevel,o,q+1)
+  if(o.oneofs)
+  d.kind="featureLevel"
+  }
   return d
 },
 };
@@ -224,6 +235,58 @@ const ClusterRecordMessage: any = {
   }
   if(m.clusterId!=null&&Object.hasOwnProperty.call(m,"clusterId")){
   d.clusterId=m.clusterId
+  }
+  return d
+},
+};
+
+const FeatureLevelRecordMessage: any = {
+  ctor: class {},
+  encode: function FeatureLevelRecord$encode(m,w,q){
+  if(!w)
+  w=Writer.create()
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  if(m.level!=null&&Object.hasOwnProperty.call(m,"level"))
+  w.uint32(8).int32(m.level)
+  return w
+},
+  decode: function FeatureLevelRecord$decode(r,l,e,n){
+  if(!(r instanceof Reader))
+  r=Reader.create(r)
+  if(n===undefined)n=0
+  if(n>Reader.recursionLimit)
+  throw Error("maximum nesting depth exceeded")
+  var c=l===undefined?r.len:r.pos+l,m=new this.ctor
+  while(r.pos<c){
+  var t=r.uint32()
+  if(t===e)
+  break
+  switch(t>>>3){
+  case 1: {
+  m.level=r.int32()
+  break
+  }
+  default:
+  r.skipType(t&7,n)
+  break
+  }
+  }
+  return m
+},
+  toObject: function FeatureLevelRecord$toObject(m,o,q){
+  if(!o)
+  o={}
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  var d={}
+  if(o.defaults){
+  d.level=0
+  }
+  if(m.level!=null&&Object.hasOwnProperty.call(m,"level")){
+  d.level=m.level
   }
   return d
 },
@@ -1235,9 +1298,10 @@ const ProducerIdsRecordMessage: any = {
 },
 };
 
-export const messages: Readonly<Record<"MetadataRecord" | "ClusterRecord" | "BrokerRecord" | "RemoveBrokerRecord" | "BrokerEpochsRecord" | "ControllersRecord" | "ControllerPlace" | "TopicRecord" | "PartitionRecord" | "RemoveTopicRecord" | "RemovedTopicRecord" | "TopicConfigRecord" | "ProducerIdsRecord", any>> = {
+export const messages: Readonly<Record<"MetadataRecord" | "ClusterRecord" | "FeatureLevelRecord" | "BrokerRecord" | "RemoveBrokerRecord" | "BrokerEpochsRecord" | "ControllersRecord" | "ControllerPlace" | "TopicRecord" | "PartitionRecord" | "RemoveTopicRecord" | "RemovedTopicRecord" | "TopicConfigRecord" | "ProducerIdsRecord", any>> = {
   MetadataRecord: MetadataRecordMessage,
   ClusterRecord: ClusterRecordMessage,
+  FeatureLevelRecord: FeatureLevelRecordMessage,
   BrokerRecord: BrokerRecordMessage,
   RemoveBrokerRecord: RemoveBrokerRecordMessage,
   BrokerEpochsRecord: BrokerEpochsRecordMessage,

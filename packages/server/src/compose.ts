@@ -5,7 +5,7 @@ import type { PeerIdentity } from "@varve/api";
 import { type Broker, createBroker } from "@varve/broker";
 import { type Controller, openQuorum, type Quorum, startController } from "@varve/controller";
 import { DataDirectoryError, type LogStore, openLogStore } from "@varve/log";
-import { type ServerConfig, uuidToText } from "@varve/model";
+import { type ServerConfig, supportedFeatureLevels, uuidToText } from "@varve/model";
 import { DiskError, type MessageNetwork, type Ports } from "@varve/runtime";
 import { connectPeers, type GrpcListener, Health, type PeerListener, type Peers, serveGrpc, servePeers } from "@varve/transport-grpc";
 import { votersOf } from "./config/voters.ts";
@@ -224,7 +224,8 @@ async function listenForPeers(
   offered: { readonly quorum: Quorum | undefined; readonly controller: Controller | undefined; readonly broker: Broker | undefined },
 ): Promise<PeerListener> {
   const address = config["cluster.listener"];
-  return servePeers({ network: await loadNetwork(), clock, logger, metrics, identity, address, api: peerApi(offered) });
+  const api = peerApi(offered, { incarnation: identity.incarnation, featureLevels: supportedFeatureLevels });
+  return servePeers({ network: await loadNetwork(), clock, logger, metrics, identity, address, api });
 }
 
 async function listenForClients(

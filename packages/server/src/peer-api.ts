@@ -1,6 +1,6 @@
 // What a node answers to the other nodes of its cluster, as far as its roles go.
 
-import type { ControllerApi, PeerApi } from "@varve/api";
+import type { ControllerApi, NodeDescription, PeerApi } from "@varve/api";
 import type { Broker } from "@varve/broker";
 import type { Controller, Quorum } from "@varve/controller";
 import { ClusterError } from "@varve/model";
@@ -11,9 +11,13 @@ export interface Offered {
   readonly broker: Broker | undefined;
 }
 
-export function peerApi({ quorum, controller, broker }: Offered): PeerApi {
+export function peerApi({ quorum, controller, broker }: Offered, description: NodeDescription): PeerApi {
   return {
     controller: controller?.api ?? noController,
+    node: {
+      describeNode: async () => description,
+      logBounds: async (ids) => needed(broker, "broker").logBounds(ids),
+    },
     acceptQuorum: (from, stream) => needed(quorum, "controller").acceptQuorum(from, stream),
     acceptSnapshot: (from, stream) => needed(quorum, "controller").acceptSnapshot(from, stream),
     acceptMetadata: (from, stream) => needed(controller, "controller").acceptMetadata(from, stream),

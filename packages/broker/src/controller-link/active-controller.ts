@@ -18,7 +18,7 @@ export const answerMsMax = 30_000;
 /** Between two rounds through all controllers. */
 const [pauseMsMin, pauseMsMax] = [20, 500];
 
-export type Ask<Answer> = (api: ControllerApi, signal: AbortSignal) => Promise<Answer>;
+export type Ask<Answer> = (api: ControllerApi, signal: AbortSignal, controllerId: NodeId) => Promise<Answer>;
 
 export interface Answered<Answer> {
   readonly answer: Answer;
@@ -93,8 +93,8 @@ export class ActiveController {
     return nodeId === this.#parts.localId;
   }
 
-  #askOnce<Answer>(timeoutMs: number, { api }: KnownController, ask: Ask<Answer>, signal: AbortSignal): Promise<Answer> {
-    return attempt(this.#parts.clock, timeoutMs, signal, (within) => ask(api, within));
+  #askOnce<Answer>(timeoutMs: number, { api, nodeId }: KnownController, ask: Ask<Answer>, signal: AbortSignal): Promise<Answer> {
+    return attempt(this.#parts.clock, timeoutMs, signal, (within) => ask(api, within, nodeId));
   }
 
   async #search<Answer>(

@@ -7,6 +7,7 @@ import { attempt } from "../attempt.ts";
 import type { KnownController } from "../cluster.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import { ActiveController, type ActiveControllerParts, type Ask, isDefinite } from "./active-controller.ts";
+import { alterConfigs, createTopics } from "./older-controller.ts";
 
 /** How long an answer waits for its change to be in force here; past it, it leaves as it is, for the change was made. */
 export const effectMsMax = 20_000;
@@ -105,11 +106,11 @@ export function controllerLink(parts: ActiveControllerParts & { readonly metadat
     reportDamage: (brokerId, brokerEpoch, replicas, signal) =>
       repeat((api, within) => api.reportDamage(brokerId, brokerEpoch, replicas, within), signal),
     committedIndex: (signal) => repeat((api, within) => api.committedIndex(within), signal),
-    createTopics: (topics, validateOnly, signal) => change((api, within) => api.createTopics(topics, validateOnly, within), signal),
+    createTopics: (topics, validateOnly, signal) => change(createTopics(topics, validateOnly, metadata.image.featureLevel), signal),
     deleteTopics: (topics, signal) => change((api, within) => api.deleteTopics(topics, within), signal),
     createPartitions: (topicName, partitionCount, validateOnly, signal) =>
       change((api, within) => api.createPartitions(topicName, partitionCount, validateOnly, within), signal),
-    alterConfigs: (configChange, signal) => change((api, within) => api.alterConfigs(configChange, within), signal),
+    alterConfigs: (configChange, signal) => change(alterConfigs(configChange, metadata.image.featureLevel), signal),
     electLeaders: (partitions, kind, signal) => change((api, within) => api.electLeaders(partitions, kind, within), signal),
     reassignPartitions: (changes, signal) => change((api, within) => api.reassignPartitions(changes, within), signal),
     removeBroker: (brokerId, signal) => change((api, within) => api.removeBroker(brokerId, within), signal),

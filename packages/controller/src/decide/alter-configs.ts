@@ -7,10 +7,13 @@ import { topicConfigTable } from "@varve/model";
 import type { Decision } from "./decision.ts";
 import { findTopic } from "./find-topic.ts";
 import { changedPartition, rulesFor } from "./partition-change.ts";
-import { checkTopicConfig } from "./topic-config.ts";
+import { checkConfigGates, checkTopicConfig } from "./topic-config.ts";
 
-/** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION; INVALID_CONFIG with all problems: unknown keys, bad values, keys both set and unset. */
-export function alterConfigs(image: MetadataImage, change: ConfigChange): Decision<void> {
+/**
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION; INVALID_CONFIG with all problems: unknown keys, bad values, keys both set and unset;
+ *   as `checkConfigGates`.
+ */
+export function alterConfigs(image: MetadataImage, change: ConfigChange, levelBlockers?: string): Decision<void> {
   const { topicId, name, configTexts } = findTopic(image, { name: change.topicName });
   const problems: string[] = [];
   for (const key of change.unset) {
@@ -18,6 +21,7 @@ export function alterConfigs(image: MetadataImage, change: ConfigChange): Decisi
     else if (!Object.hasOwn(topicConfigTable, key)) problems.push(`${JSON.stringify(key)} is not a topic configuration`);
   }
   const texts = checkTopicConfig(name, change.set, problems);
+  checkConfigGates(image, name, change.set, levelBlockers);
   if (change.validateOnly) return { records: [], response: undefined };
   const records: MetadataRecord[] = [];
   for (const [key, value] of texts) {

@@ -9,7 +9,7 @@ import { removedTopicsMax, requestTopicsMax, topicsMax } from "../limits.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
 import { checkPartitionCount, checkPartitionLimits, checkReplicationFactor, newPartitions } from "./new-partitions.ts";
 import { place, placesFor, upCount } from "./placement.ts";
-import { checkTopicConfig } from "./topic-config.ts";
+import { checkConfigGates, checkTopicConfig } from "./topic-config.ts";
 
 /** What a topic is given that asks for nothing. */
 export interface TopicDefaults {
@@ -25,6 +25,8 @@ export interface CreateTopicsRequest {
   /** A fresh id for each of `topics`. */
   readonly topicIds: readonly TopicId[];
   readonly defaults: TopicDefaults;
+  /** See `checkConfigGates`. */
+  readonly levelBlockers?: string;
 }
 
 /** Kafka's zero UUID: the id of a topic that was only validated. */
@@ -66,10 +68,11 @@ function createTopic(
   topic: NewTopic,
   topicId: TopicId,
   up: number,
-  { defaults, validateOnly }: CreateTopicsRequest,
+  { defaults, validateOnly, levelBlockers }: CreateTopicsRequest,
 ): Decision<TopicSummary> {
   const { name } = topic;
   checkName(image, taken, name);
+  checkConfigGates(image, name, topic.config, levelBlockers);
   const partitionCount = topic.partitionCount ?? defaults.partitionCount;
   checkPartitionCount(name, partitionCount);
   const replicationFactor = topic.replicationFactor ?? Math.min(defaults.replicationFactor, up);

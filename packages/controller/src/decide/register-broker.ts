@@ -13,7 +13,7 @@ import {
   replay,
   type TopicImage,
 } from "@varve/metadata";
-import { ClusterError, hostOf, partitionKey, uuidFromText } from "@varve/model";
+import { baseFeatureLevels, ClusterError, hostOf, partitionKey, requireFeatureLevel, uuidFromText } from "@varve/model";
 import { brokersMax, lostPartitionsMax } from "../limits.ts";
 import { changesOfBroker } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
@@ -25,7 +25,8 @@ const brokerIdMax = 2 ** 31 - 1;
  * that differs replaces the one before it.
  *
  * @param isAlive whether the process of a registered broker is known to run. Of another one than this, "no" is always a safe answer.
- * @throws {ClusterError} INVALID_REQUEST, with what is wrong; INCONSISTENT_CLUSTER_ID; DUPLICATE_BROKER_REGISTRATION; POLICY_VIOLATION.
+ * @throws {ClusterError} INVALID_REQUEST, with what is wrong; INCONSISTENT_CLUSTER_ID; DUPLICATE_BROKER_REGISTRATION; POLICY_VIOLATION;
+ *   UNSUPPORTED_VERSION.
  */
 export function registerBroker(
   image: MetadataImage,
@@ -33,11 +34,12 @@ export function registerBroker(
   isAlive: (broker: BrokerImage) => boolean,
 ): Decision<{ readonly epoch: number }> {
   check(registration);
-  const { clusterId, startedClean, lostPartitions, ...broker } = registration;
+  const { clusterId, startedClean, lostPartitions, featureLevels = baseFeatureLevels, ...broker } = registration;
   const { brokerId, incarnation, directoryId } = broker;
   if (clusterId !== image.clusterId) {
     throw new ClusterError("INCONSISTENT_CLUSTER_ID", `broker ${brokerId} belongs to cluster ${clusterId}, this is ${image.clusterId}`);
   }
+  requireFeatureLevel(`broker ${brokerId}`, featureLevels, image.featureLevel);
   const before = image.brokers.get(brokerId);
   if (before !== undefined && isSame(before, registration)) return { records: [], response: { epoch: before.epoch } };
   if (before !== undefined && before.incarnation !== incarnation && isAlive(before)) {

@@ -1,6 +1,7 @@
 // A topic's configuration as a client gives it: all problems in one answer, and texts in one form for one value.
 
-import { ClusterError, parseTopicConfig, printValue } from "@varve/model";
+import type { MetadataImage } from "@varve/metadata";
+import { ClusterError, closedGate, gateError, parseTopicConfig, printValue } from "@varve/model";
 import { listedProblemsMax } from "../limits.ts";
 
 /**
@@ -20,4 +21,18 @@ export function checkTopicConfig(
     throw new ClusterError("INVALID_CONFIG", `${topicName}: ${listed}${rest > 0 ? `; and ${rest} more` : ""}`);
   }
   return "values" in parsed ? Object.entries(parsed.values).map(([key, value]) => [key, printValue(value)]) : [];
+}
+
+/**
+ * @param blockers names the nodes that hold the feature level back.
+ * @throws {ClusterError} UNSUPPORTED_VERSION when `texts` need a higher level than the cluster has.
+ */
+export function checkConfigGates(
+  { featureLevel }: MetadataImage,
+  topicName: string,
+  texts: ReadonlyMap<string, string>,
+  blockers?: string,
+): void {
+  const gate = closedGate(texts, featureLevel);
+  if (gate !== undefined) throw gateError(topicName, gate, featureLevel, blockers || "not every node supports it yet");
 }

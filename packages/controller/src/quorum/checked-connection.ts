@@ -18,6 +18,7 @@ export function checkedConnection(connection: PeerConnection, compression: Check
   return {
     address: connection.address,
     controller: connection.controller,
+    node: connection.node,
     openQuorum: (events) => checked(connection.openQuorum(events)),
     openSnapshot: (events) => checked(connection.openSnapshot(events)),
     openMetadata: (events) => connection.openMetadata(events),

@@ -147,6 +147,10 @@ export class QuorumMember implements Quorum {
     return this.membership.voters;
   }
 
+  get members(): readonly Voter[] {
+    return this.membership.members;
+  }
+
   addMember(member: Voter, signal: AbortSignal): Promise<void> {
     return this.membership.add(member, signal);
   }

@@ -57,6 +57,13 @@ export class Membership {
     return this.isAlone ? [] : this.placesOf(log.configurationAt(log.commitIndex).voters, log.configuration);
   }
 
+  /** As `Quorum.members`. */
+  get members(): readonly Voter[] {
+    const { log } = this.parts.raft;
+    const places = [log.configurationAt(log.commitIndex), log.configuration].flatMap((one) => this.placesOf(membersOf(one), one));
+    return [...new Map(places.map((place) => [place.nodeId, place])).values()];
+  }
+
   get otherVoters(): readonly NodeId[] {
     const { raft, options } = this.parts;
     return raft.log.configuration.voters.filter((voter) => voter !== options.nodeId);

@@ -41,6 +41,8 @@ export interface Quorum extends MetadataLog {
   committedIndex(signal: AbortSignal): Promise<number>;
   /** Who votes, as far as that is committed, and where each is reached; nobody where this node is alone. */
   readonly voters: readonly Voter[];
+  /** Voters and learners, including those whose addition or removal is not committed yet. */
+  readonly members: readonly Voter[];
   /**
    * The node is sent the log, and votes as soon as it has all of it. Resolves when the former is committed. @throws {ClusterError} INVALID_REQUEST with
    * what has to come first; NOT_CONTROLLER, REQUEST_TIMED_OUT when this node stops to lead, the latter with an unknown outcome; the signal's reason.

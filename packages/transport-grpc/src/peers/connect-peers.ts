@@ -6,6 +6,7 @@ import type {
   FollowerMessage,
   LeaderMessage,
   MetadataUpdate,
+  NodeApi,
   PeerConnection,
   PeerIdentity,
   PeerStream,
@@ -15,9 +16,9 @@ import { ClusterError, type NodeId } from "@varve/model";
 import { callerMessage } from "@varve/proto";
 import type { Clock, ConnectOptions, MessageConnection, MessageNetwork } from "@varve/runtime";
 import { peerMessageBytesMax, peerSilenceMsMax } from "../limits.ts";
-import { controllerCalls } from "./controller-calls.ts";
 import { helloTo } from "./greeting.ts";
 import { OpenedStream } from "./opened-stream.ts";
+import { peerCalls } from "./peer-calls.ts";
 import { type StreamKind, type StreamKinds, streamKinds } from "./stream-kinds.ts";
 
 export interface ConnectPeersOptions {
@@ -87,6 +88,7 @@ class ConnectedPeers implements Peers {
 class Peer implements PeerConnection {
   readonly address: string;
   readonly controller: ControllerApi;
+  readonly node: NodeApi;
   readonly #connection: MessageConnection;
   readonly #clock: Clock;
   readonly #greeting: Uint8Array;
@@ -108,7 +110,9 @@ class Peer implements PeerConnection {
   ) {
     const hello = helloTo(nodeId, identity);
     this.address = connection.address;
-    this.controller = controllerCalls(connection, clock, hello, this.#closing.signal);
+    const calls = peerCalls(connection, clock, hello, this.#closing.signal);
+    this.controller = calls.controller;
+    this.node = calls.node;
     this.#connection = connection;
     this.#clock = clock;
     this.#greeting = callerMessage.encode({ hello });

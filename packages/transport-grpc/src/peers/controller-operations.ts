@@ -98,8 +98,9 @@ export const removeController: ControllerOperation<NodeId, boolean> = operation(
 export const registerBroker: ControllerOperation<BrokerRegistration, { readonly epoch: number }> = operation(
   clusterMethods.RegisterBroker,
   {
-    toRequest: ({ incarnation, directoryId, addresses, lostPartitions, ...registration }) => ({
+    toRequest: ({ incarnation, directoryId, addresses, lostPartitions, featureLevels, ...registration }) => ({
       ...registration,
+      ...(featureLevels === null ? {} : { featureLevels }),
       lostPartitions: bounded(lostPartitions, "lost_partitions").map(toPartitionId),
       addresses: bounded(addresses, "addresses"),
       incarnation: toUuid(incarnation, "incarnation"),
@@ -224,7 +225,7 @@ export const committedIndex: ControllerOperation<Nothing, number> = operation(cl
 
 /** An operation of which only the bytes are known: one decodes for itself what it encodes. */
 // biome-ignore lint/suspicious/noExplicitAny: the two types are an operation's own business, and differ for each.
-export type AnyControllerOperation = ControllerOperation<any, any>;
+type AnyControllerOperation = ControllerOperation<any, any>;
 
 /** What a node passes on for a client, as against what it asks for itself. */
 export const passedOnOperations: readonly AnyControllerOperation[] = [

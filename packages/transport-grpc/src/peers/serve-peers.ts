@@ -4,14 +4,16 @@
 import type { PeerApi, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { callerMessage, quorumMethod, snapshotMethod } from "@varve/proto";
 import type { Clock, IncomingStream, Logger, MessageListener, MessageNetwork, Metrics, StreamEvents, StreamStatus } from "@varve/runtime";
+import type { Operation } from "../admin/operation.ts";
 import { controllerRequestBytesMax, defaultPeerLimits, type PeerLimits, peerMessageBytesMax } from "../limits.ts";
 import { drainingMessage } from "../served-stream.ts";
 import { failedStatus } from "../status.ts";
 import { transportMetrics } from "../transport-metrics.ts";
 import { type Answer, UnaryCall } from "../unary-call.ts";
 import { AcceptedStream, type AcceptedStreamContext, type AcceptPeerStream } from "./accepted-stream.ts";
-import { type AnyControllerOperation, controllerOperations } from "./controller-operations.ts";
+import { controllerOperations } from "./controller-operations.ts";
 import { callerOf } from "./greeting.ts";
+import { describeNode, logBounds } from "./node-operations.ts";
 import { type StreamKind, streamKinds } from "./stream-kinds.ts";
 
 export interface ServePeersOptions {
@@ -82,7 +84,9 @@ class PeerServer implements PeerListener {
     };
     const kinds = streamKinds();
     this.#serve = new Map([
-      ...controllerOperations.map((operation) => [operation.path, this.#unary(operation)] as const),
+      ...controllerOperations.map((operation) => this.#unary(operation, api.controller)),
+      this.#unary(describeNode, api.node),
+      this.#unary(logBounds, api.node),
       this.#stream(kinds.quorum, (from, stream) => api.acceptQuorum(from, stream)),
       this.#stream(kinds.snapshot, (from, stream) => api.acceptSnapshot(from, stream)),
       this.#stream(kinds.metadata, (from, stream) => api.acceptMetadata(from, stream)),
@@ -157,14 +161,15 @@ class PeerServer implements PeerListener {
     return [kind.method, serve];
   }
 
-  #unary(operation: AnyControllerOperation): Serve {
-    const { api, identity } = this.#options;
+  #unary<Api, Request, Result>(operation: Operation<Api, Request, Result>, api: Api): readonly [string, Serve] {
+    const { identity } = this.#options;
     const answer: Answer = async (bytes, signal) => {
       const { hello, content } = callerMessage.decode(bytes);
       callerOf(hello, identity);
-      const request: unknown = operation.decodeRequest(content);
-      return operation.encodeResult(await operation.call(api.controller, request, signal));
+      const request = operation.decodeRequest(content);
+      return operation.encodeResult(await operation.call(api, request, signal));
     };
-    return (stream) => new UnaryCall(stream, this.#context, (ended) => this.#ended(ended, stream.peer), "controller", answer);
+    const serve: Serve = (stream) => new UnaryCall(stream, this.#context, (ended) => this.#ended(ended, stream.peer), "controller", answer);
+    return [operation.path, serve];
   }
 }

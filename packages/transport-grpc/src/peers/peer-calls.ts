@@ -1,14 +1,16 @@
-// The controller of another node as this one calls it: one unary call for each operation, each within its time, and room kept for what the node
-// asks for itself.
+// Unary calls to another node, each with a timeout. Calls forwarded for clients are capped, which
+// leaves capacity for the node's own.
 
-import type { ControllerApi } from "@varve/api";
+import type { ControllerApi, NodeApi, PeerConnection } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { callerMessage, type contract } from "@varve/proto";
 import type { Clock, MessageConnection } from "@varve/runtime";
+import type { Operation } from "../admin/operation.ts";
 import { inRequestOrder } from "../admin/topics.ts";
 import { callUnary } from "../call-unary.ts";
 import { controllerCallMsMax, entriesMax, passedOnCallMsMax, passedOnCallsMax } from "../limits.ts";
 import * as operations from "./controller-operations.ts";
+import { describeNode, logBounds } from "./node-operations.ts";
 
 type Ask = <Request, Result>(
   operation: operations.ControllerOperation<Request, Result>,
@@ -19,16 +21,16 @@ type Ask = <Request, Result>(
 const passedOn: ReadonlySet<string> = new Set(operations.passedOnOperations.map(({ path }) => path));
 
 /** @param closing aborts, with its reason, what is unanswered. */
-export function controllerCalls(
+export function peerCalls(
   connection: MessageConnection,
   clock: Clock,
   hello: contract.HelloInput,
   closing: AbortSignal,
-): ControllerApi {
+): Pick<PeerConnection, "controller" | "node"> {
   let passedOnCalls = 0;
 
-  async function call<Request, Result>(
-    operation: operations.ControllerOperation<Request, Result>,
+  async function call<Api, Request, Result>(
+    operation: Operation<Api, Request, Result>,
     request: Request,
     signal: AbortSignal,
     timeoutMs: number,
@@ -38,7 +40,15 @@ export function controllerCalls(
     return operation.decodeResult(await callUnary(calls, operation.path, bytes, AbortSignal.any([signal, closing])));
   }
 
-  return controllerApi(async (operation, request, signal) => {
+  const node: NodeApi = {
+    describeNode: (signal) => call(describeNode, {}, signal, controllerCallMsMax),
+    async logBounds(partitions, signal) {
+      const bounds = [];
+      for (const some of portions(partitions)) bounds.push(...(await call(logBounds, some, signal, controllerCallMsMax)));
+      return bounds;
+    },
+  };
+  const controller = controllerApi(async (operation, request, signal) => {
     if (!passedOn.has(operation.path)) return call(operation, request, signal, controllerCallMsMax);
     if (passedOnCalls === passedOnCallsMax) {
       throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `the controller has ${passedOnCallsMax} calls of this node's clients to answer`);
@@ -50,6 +60,7 @@ export function controllerCalls(
       passedOnCalls -= 1;
     }
   });
+  return { controller, node };
 }
 
 function controllerApi(ask: Ask): ControllerApi {

@@ -1,0 +1,13 @@
+// Serves `NodeApi.logBounds` from the partitions that this broker leads.
+
+import type { LogBounds } from "@varve/api";
+import type { PartitionId } from "@varve/model";
+import type { Partitions } from "../partitions.ts";
+
+export function logBounds(partitions: Partitions, ids: readonly PartitionId[]): readonly LogBounds[] {
+  return ids.flatMap((id) => {
+    const led = partitions.led(id, undefined);
+    if (led.kind === "failed" || led.leadership.endUnknown !== undefined) return [];
+    return { id, logStart: led.partition.log.logStart, highWatermark: led.leadership.highWatermark };
+  });
+}

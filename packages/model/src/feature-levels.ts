@@ -1,0 +1,60 @@
+// Feature levels: what a cluster may write once every node understands it. See docs/upgrading.md.
+
+import { ClusterError } from "./errors.ts";
+
+export const featureLevels = {
+  /** Replicated logs. A cluster without a feature level record is at this level. */
+  base: 1,
+  /** Log compaction, and consumer groups, whose offsets topic is compacted. */
+  compaction: 2,
+} as const;
+
+/** Both bounds are inclusive. */
+export interface FeatureLevelRange {
+  readonly min: number;
+  readonly max: number;
+}
+
+/** The levels at which this version can run. */
+export const supportedFeatureLevels: FeatureLevelRange = { min: featureLevels.base, max: Math.max(...Object.values(featureLevels)) };
+
+/** The range of a node that predates feature levels and so reports none. */
+export const baseFeatureLevels: FeatureLevelRange = { min: featureLevels.base, max: featureLevels.base };
+
+/** A topic config key, or one value or list item of it, that older nodes cannot replay. */
+export interface ConfigGate {
+  readonly level: number;
+  readonly key: string;
+  readonly value?: string;
+}
+
+const configGates: readonly ConfigGate[] = [
+  { level: featureLevels.compaction, key: "cleanup.policy", value: "compact" },
+  { level: featureLevels.compaction, key: "delete.retention.ms" },
+  { level: featureLevels.compaction, key: "max.compaction.lag.ms" },
+  { level: featureLevels.compaction, key: "min.cleanable.dirty.ratio" },
+  { level: featureLevels.compaction, key: "min.compaction.lag.ms" },
+];
+
+/** The first gate that `config` does not pass in a cluster at `clusterLevel`. */
+export function closedGate(config: ReadonlyMap<string, string>, clusterLevel: number): ConfigGate | undefined {
+  return configGates.find(({ level, key, value }) => {
+    const text = config.get(key);
+    if (level <= clusterLevel || text === undefined) return false;
+    return value === undefined || text.split(",").some((item) => item.trim() === value);
+  });
+}
+
+/** @param cause names the nodes that hold the level back. */
+export function gateError(topicName: string, { level, key, value }: ConfigGate, clusterLevel: number, cause: string): ClusterError {
+  const setting = value === undefined ? key : `${key}=${value}`;
+  const problem = `${setting} needs feature level ${level}, but the cluster is at level ${clusterLevel}`;
+  return new ClusterError("UNSUPPORTED_VERSION", `${topicName}: ${problem}: ${cause}`);
+}
+
+/** @throws {ClusterError} UNSUPPORTED_VERSION when `node` (as in "broker 3") cannot run at `clusterLevel`. */
+export function requireFeatureLevel(node: string, { min, max }: FeatureLevelRange, clusterLevel: number): void {
+  if (min <= clusterLevel && clusterLevel <= max) return;
+  const problem = max < clusterLevel ? `supports only level ${max}; upgrade it` : `needs level ${min}; upgrade the cluster first`;
+  throw new ClusterError("UNSUPPORTED_VERSION", `the cluster is at feature level ${clusterLevel}, but ${node} ${problem}`);
+}
