@@ -56,4 +56,5 @@ export { partitionOfKey } from "./producer/partitioner.ts";
 export type { Receipt, Settled } from "./producer/pending-batch.ts";
 export { Producer, type ProducerOptions, type SendOptions, type WaitOptions } from "./producer/producer.ts";
 export type { HeadersInput, ProducerRecord } from "./producer/producer-record.ts";
+export type { RawBatch, RawClient } from "./producer/raw-client.ts";
 export { Varve, type VarveSendOptions } from "./varve.ts";

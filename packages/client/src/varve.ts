@@ -10,6 +10,7 @@ import type { Assignment, ConsumerOptions } from "./consumer/consumer-options.ts
 import type { Receipt } from "./producer/pending-batch.ts";
 import { Producer, type ProducerOptions, type SendOptions, type WaitOptions } from "./producer/producer.ts";
 import type { ProducerRecord } from "./producer/producer-record.ts";
+import { RawClient } from "./producer/raw-client.ts";
 
 export interface VarveSendOptions extends SendOptions {
   /** As of a producer. */
@@ -19,6 +20,8 @@ export interface VarveSendOptions extends SendOptions {
 
 export class Varve implements AsyncDisposable {
   readonly admin: Admin;
+  /** For tools that write encoded batches. Applications use `send` or `producer`. */
+  readonly raw: RawClient;
   readonly #context: ClientContext;
   /** Of `send`, by what may differ from call to call. */
   readonly #senders = new Map<string, Producer>();
@@ -30,6 +33,7 @@ export class Varve implements AsyncDisposable {
   constructor(context: ClientContext) {
     this.#context = context;
     this.admin = new Admin(context);
+    this.raw = new RawClient(context);
   }
 
   /**

@@ -50,6 +50,11 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
     this.#fields = fields;
   }
 
+  /** The encoded batches, back to back. They may hold records outside `from` and `nextOffset`. */
+  get bytes(): Uint8Array {
+    return this.#fields.bytes;
+  }
+
   get byteLength(): number {
     return this.#fields.bytes.length;
   }

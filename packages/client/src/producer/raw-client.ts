@@ -1,0 +1,65 @@
+// Low-level access for tools that build and number their own record batches, such as @varve/replay.
+
+import type { Outcome, ProduceEntry, ProducerIdentity } from "@varve/api";
+import { ClusterError, type Offset, type TopicId } from "@varve/model";
+import type { ClientContext, ClientPorts } from "../client-context.ts";
+import { abandonable } from "../deadline.ts";
+import { callLeaders, type LeaderCall, type TopicPartition } from "../leader-calls.ts";
+
+export interface RawBatch extends TopicPartition {
+  /** The batch never goes to a recreated topic of the same name. */
+  readonly topicId: TopicId;
+  /** One encoded batch. It needs a producer id and sequence, or a retry may store it twice. */
+  readonly batch: Uint8Array;
+}
+
+export class RawClient {
+  readonly ports: ClientPorts;
+  readonly requestTimeoutMs: number;
+  readonly #context: ClientContext;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+    this.ports = context.ports;
+    this.requestTimeoutMs = context.requestTimeoutMs;
+  }
+
+  /** Allocates a producer id that no other client has. */
+  initProducerId(signal?: AbortSignal): Promise<ProducerIdentity> {
+    return this.#context.brokers.lookUp("allocating a producer id", ({ admin }, within) => admin.initProducerId(within), signal);
+  }
+
+  /**
+   * Writes batches with acks=all, retrying them unchanged for `requestTimeoutMs`.
+   * @param batches at most one per partition, and under 8 MiB in total.
+   * @returns the base offset of each. After an error, any of them may have been stored.
+   */
+  append(batches: readonly RawBatch[], signal?: AbortSignal): Promise<readonly Offset[]> {
+    const operation: LeaderCall<RawBatch, ProduceEntry, Offset> = {
+      what: `writing to ${batches[0]?.topic}`,
+      entryOf: ({ topicId, partition, batch }, _id, leaderEpoch) => ({ id: { topicId, partition }, leaderEpoch, batch }),
+      call: ({ address }, entries, within) => this.#produce(address, entries, within),
+    };
+    return callLeaders(this.#context, operation, batches, signal);
+  }
+
+  async #produce(address: string, entries: readonly ProduceEntry[], signal: AbortSignal): Promise<readonly Outcome<Offset>[]> {
+    signal.throwIfAborted();
+    const { brokers } = this.#context;
+    const stream = brokers.openProduce(address, { ready: () => {}, closed: () => {} });
+    const response = new Promise<readonly Outcome<Offset>[]>((resolve, reject) => {
+      stream.send({ acks: "all", timeoutMs: Math.ceil(brokers.attemptMsMax), entries }, (results) => {
+        if (results instanceof ClusterError) reject(results);
+        else resolve(results.map((result) => (result.kind === "stored" ? { kind: "ok", value: result.baseOffset } : result)));
+      });
+    });
+    try {
+      const outcomes = await abandonable(response, signal);
+      stream.end();
+      return outcomes;
+    } catch (error) {
+      stream.cancel();
+      throw error;
+    }
+  }
+}
