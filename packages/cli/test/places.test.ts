@@ -10,7 +10,17 @@ test.each([
   ["end", "latest"],
   ["@42", { offset: 42 }],
   ["-2h", { timestamp: nowMs - 7_200_000 }],
-  ["-1500", { timestamp: nowMs - 1_500 }],
+  ["-1500ms", { timestamp: nowMs - 1_500 }],
+  ["-1h30m", { timestamp: nowMs - 5_400_000 }],
+  ["-1.5h", { timestamp: nowMs - 5_400_000 }],
+  ["-1w", { timestamp: nowMs - 604_800_000 }],
+  ["-9999w", { timestamp: 0 }],
+  ["now", { timestamp: nowMs }],
+  ["1777636800000", { timestamp: nowMs }],
+  ["2026-05-01T14:00:00+0200", { timestamp: nowMs }],
+  ["2026-05-01 07:00:00.000000-05", { timestamp: nowMs }],
+  ["2026-05-01 12:00:00 UTC", { timestamp: nowMs }],
+  ["2024-02-29", { timestamp: Date.UTC(2024, 1, 29) }],
   ["2026-05-01T11:00:00Z", { timestamp: nowMs - 3_600_000 }],
   ["2026-05-01T13:00:00+02:00", { timestamp: nowMs - 3_600_000 }],
   ["2026-05-01 11:00", { timestamp: nowMs - 3_600_000 }],
@@ -20,6 +30,20 @@ test.each([
   expect(parsePlace("--from", text, nowMs)).toEqual(place);
 });
 
-test.each(["", "@", "@-1", "yesterday", "-2x", "2026-13-01", "12:00"])("%j is refused with what there is", (text) => {
-  expect(() => parsePlace("--from", text, nowMs)).toThrow(/^--from is start, end, @offset/);
+test.each(["", "@", "@-1", "yesterday", "-2x", "2026-13-01", "12:00", "-", "-1h30", "2026-05-01-12", "@9007199254740993"])(
+  "%j is refused with what there is",
+  (text) => {
+    expect(() => parsePlace("--from", text, nowMs)).toThrow(/^--from is start, end, @offset/);
+  },
+);
+
+test.each([
+  ["-3", "add a unit"],
+  ["42", "write @42"],
+  ["1777636800", "1777636800000 for a Unix time"],
+  ["2h", "did you mean -2h"],
+  ["2026-02-30", "does not exist"],
+  ["2026-05-01T25:00", "does not exist"],
+])("%s is rejected with a hint", (text, hint) => {
+  expect(() => parsePlace("--from", text, nowMs)).toThrow(hint);
 });
