@@ -1,6 +1,7 @@
 // The partitions of a cluster, or of one topic, with who leads them and who is in sync.
 
 import { ClusterError, type PartitionDescription, type Varve } from "@varve/client";
+import { offsetsTopicName } from "@varve/model";
 import { inPieces } from "./in-pieces.ts";
 
 export interface TopicPartitionDescription extends PartitionDescription {
@@ -16,7 +17,9 @@ export async function everyPartition(
   topic: string | undefined,
   signal: AbortSignal,
 ): Promise<readonly TopicPartitionDescription[]> {
-  const names = topic === undefined ? (await admin.listTopics({ signal })).map(({ name }) => name) : [topic];
+  const listed = topic === undefined ? await admin.listTopics({ signal }) : [];
+  // The offsets topic is not listed, but its replicas must be moved and verified like any others.
+  const names = [...new Set([...listed.map(({ name }) => name), topic ?? offsetsTopicName])];
   const found: TopicPartitionDescription[] = [];
   for (const outcome of await inPieces(names, topicsPerCall, (piece) => admin.describeTopics(piece, { signal }))) {
     if (outcome.kind === "ok") for (const partition of outcome.value.partitions) found.push({ topic: outcome.value.name, ...partition });

@@ -12,7 +12,7 @@ export const exitCodes = {
   partial: { code: 6, about: "A part was done: the output says what was not." },
   conditionNotMet: {
     code: 7,
-    about: "What was asked for is not the case: a cluster that is not well, or a destructive command that lacks --yes.",
+    about: "What was asked for is not the case: a cluster that is not well, lag above --max, or a destructive command that lacks --yes.",
   },
   interrupted: { code: 130, about: "Interrupted." },
 } as const;
@@ -23,10 +23,13 @@ const exitOfCode: Partial<Record<ErrorCode, Exit>> = {
   UNKNOWN_TOPIC_OR_PARTITION: "notFound",
   UNKNOWN_TOPIC_ID: "notFound",
   BROKER_ID_NOT_REGISTERED: "notFound",
+  GROUP_ID_NOT_FOUND: "notFound",
+  COORDINATOR_NOT_AVAILABLE: "unreachable",
   NETWORK_EXCEPTION: "unreachable",
   REQUEST_TIMED_OUT: "unreachable",
   BROKER_NOT_AVAILABLE: "unreachable",
   INVALID_CONFIG: "usage",
+  INVALID_GROUP_ID: "usage",
 };
 
 /** How a command ends that failed with `code`. */

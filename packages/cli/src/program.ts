@@ -123,7 +123,8 @@ async function call(command: Command, args: readonly string[], written: Readonly
   } catch (error) {
     const failure = failureOf(error, words);
     // What fails because it was told to end says nothing new.
-    if (signal.aborted && (error === signal.reason || failure !== undefined)) return exitCodes.interrupted.code;
+    const isAbort = error === signal.reason || (error instanceof Error && error.name === "AbortError");
+    if (signal.aborted && (isAbort || failure !== undefined)) return exitCodes.interrupted.code;
     if (failure === undefined) throw error;
     const { code, message, help } = failure;
     say(isJson ? JSON.stringify({ error: { code, message, help } }) : failureText(failure));

@@ -2,14 +2,25 @@
 
 /** Lines with aligned columns. Columns of numbers are aligned at their right. @param rows as many cells each as there are heads. */
 export function table(heads: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
-  const widths = heads.map((head, at) => Math.max(head.length, ...rows.map((row) => String(row[at]).length)));
+  const texts = rows.map((row) => row.map((cell) => printable(String(cell))));
+  const widths = heads.map((head, at) => texts.reduce((width, row) => Math.max(width, row[at]!.length), head.length));
   const isNumeric = heads.map((_, at) => rows.length > 0 && rows.every((row) => typeof row[at] === "number"));
-  const line = (cells: readonly (string | number)[]) =>
+  const line = (cells: readonly string[]) =>
     cells
-      .map((cell, at) => (isNumeric[at] ? String(cell).padStart(widths[at]!) : String(cell).padEnd(widths[at]!)))
+      .map((cell, at) => (isNumeric[at] ? cell.padStart(widths[at]!) : cell.padEnd(widths[at]!)))
       .join("  ")
       .trimEnd();
-  return [line(heads), ...rows.map(line)].join("\n");
+  return [line(heads), ...texts.map(line)].join("\n");
+}
+
+/** Escapes control characters, so that text chosen by a client cannot drive the terminal. */
+export function printable(text: string): string {
+  return text.replaceAll(/[\p{Cc}\p{Bidi_Control}]/gu, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+/** `1 member`, `2 members` */
+export function counted(count: number, noun: string): string {
+  return `${grouped(count)} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 /** `1,234,567` */

@@ -2,6 +2,7 @@
 
 import { type Command, command } from "./command.ts";
 import * as tables from "./flag-tables.ts";
+import { groupCommands } from "./group/commands.ts";
 import { serverSettingFlags } from "./server-flags.ts";
 
 const { formatFlags, bootstrapFlags, timeoutFlags } = tables;
@@ -210,6 +211,7 @@ export const tree: readonly Command[] = [
     example: "consume orders --from -2h --follow --format json",
     load: () => import("./commands/consume.ts"),
   }),
+  ...groupCommands,
   command({
     path: "log dump",
     about: "Show the record batches in segment files, of Varve or of Kafka, without a server",
@@ -251,6 +253,7 @@ export const tree: readonly Command[] = [
 export const groups: Readonly<Record<string, string>> = {
   cluster: "Look at a cluster, and take care of its nodes",
   topic: "Create, list, describe, change and delete topics",
+  group: "Inspect consumer groups, and move or delete their offsets",
   controller: "Change who agrees on the cluster's metadata",
   partition: "List partitions, move and compare their replicas, and elect their leaders",
   log: "Look into segment files",

@@ -18,6 +18,21 @@ From a clone: \`npm run -s varve -- COMMAND …\`, which is \`varve COMMAND …\
 - Bytes that are not UTF-8 are \`{"b64": "…"}\` in JSON, in both directions.
 - Destructive commands print what they would do, and do it with \`--yes\`.
 
+## Positions
+
+\`consume\`, \`group seek\` and \`replay\` take the same positions. Each applies to every selected partition.
+
+| position | meaning |
+|---|---|
+| \`start\`, \`end\` | the first retained record; after the last committed one |
+| \`@42\` | an offset |
+| \`2026-05-01\`, \`2026-05-01T12:00:00+02:00\`, \`"2026-05-01 12:00 UTC"\` | a time, in UTC unless it names a zone |
+| \`1777636800000\` | milliseconds since the Unix epoch |
+| \`now\`, \`-2h\`, \`-1h30m\` | a time relative to now; the units are \`ms\`, \`s\`, \`m\`, \`h\`, \`d\`, \`w\` |
+
+A time stands for the first record at or after it, or the end if there is none. It is not a filter: where timestamps are out of order, use
+[\`--where\`](replay.md#filters).
+
 ## Lines and records
 
 \`produce\` makes a record of each line, \`consume\` a line of each record. Three formats, the same words on both sides:

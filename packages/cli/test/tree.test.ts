@@ -65,7 +65,9 @@ describe.each(each)("varve %s", (words, command) => {
   });
 
   test("needs --yes when it destroys", () => {
-    expect(Object.hasOwn(command.flags, "yes")).toBe(["reset", "topic remove", "partition elect"].includes(words));
+    expect(Object.hasOwn(command.flags, "yes")).toBe(
+      ["reset", "topic remove", "group seek", "group import", "group remove", "partition elect"].includes(words),
+    );
   });
 });
 

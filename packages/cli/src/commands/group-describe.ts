@@ -1,0 +1,37 @@
+// `varve group desc`: shows a group's members, their partitions and its committed offsets.
+
+import { withCluster } from "../cluster.ts";
+import type { Invocation } from "../command.ts";
+import { assignmentText } from "../group/assignment-text.ts";
+import type { GroupFlags } from "../group/commands.ts";
+import { counted, printable, table } from "../table.ts";
+
+export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
+  const { args, flags, output, signal } = invocation;
+  const [{ groupId, state, groupEpoch, assignor, members }, offsets] = await withCluster(invocation, ({ admin: { groups } }) =>
+    Promise.all([groups.describe(args[0]!, { signal }), groups.offsets(args[0]!, { signal })]),
+  );
+  if (flags.format === "json") {
+    output.json({ groupId, state, groupEpoch, assignor, members, offsets });
+    return 0;
+  }
+  output.print(printable(`${groupId}  ${state}, ${counted(members.length, "member")}, epoch ${groupEpoch}, ${assignor} assignor`));
+  if (members.length > 0) {
+    const rows = members.map(({ memberId, memberEpoch, settings, assigned, revoking }) => {
+      const { clientId, instanceId = "-", topicNames, topicPattern } = settings;
+      const subscription = [...topicNames, ...(topicPattern === undefined ? [] : [`/${topicPattern}/`])].join(",");
+      return [memberId, clientId || "-", instanceId, memberEpoch, subscription, assignmentText(assigned), assignmentText(revoking)];
+    });
+    output.print(`\n${table(["MEMBER", "CLIENT", "INSTANCE", "EPOCH", "SUBSCRIPTION", "ASSIGNED", "REVOKING"], rows)}`);
+  }
+  if (offsets.length > 0) {
+    const rows = offsets.map(({ topic, partition, offset, commitTimeMs }) => [
+      topic,
+      partition,
+      offset,
+      new Date(commitTimeMs).toISOString(),
+    ]);
+    output.print(`\n${table(["TOPIC", "PARTITION", "COMMITTED", "AT"], rows)}`);
+  }
+  return 0;
+}

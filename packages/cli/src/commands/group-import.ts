@@ -1,0 +1,10 @@
+// `varve group import`: commits the offsets of a file, all or none.
+
+import type { Invocation } from "../command.ts";
+import type { ChangeFlags } from "../group/commands.ts";
+import { readOffsetsFile } from "../group/offsets-file.ts";
+import { runSeek } from "../group/run-seek.ts";
+
+export async function run(invocation: Invocation<ChangeFlags>): Promise<number> {
+  return runSeek(invocation, { offsets: await readOffsetsFile(invocation.args[1]!, invocation.signal) });
+}

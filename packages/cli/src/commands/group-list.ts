@@ -1,0 +1,16 @@
+// `varve group ls`: lists the consumer groups.
+
+import { withCluster } from "../cluster.ts";
+import type { Invocation } from "../command.ts";
+import type { GroupFlags } from "../group/commands.ts";
+import { table } from "../table.ts";
+
+export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
+  const { flags, output, say, signal } = invocation;
+  const groups = await withCluster(invocation, ({ admin }) => admin.groups.list({ signal }));
+  const rows = groups.map(({ groupId, state, memberCount }) => [groupId, state, memberCount]);
+  if (flags.format === "json") output.json(groups);
+  else if (groups.length === 0) say("no groups; `varve consume TOPIC -g GROUP` creates one");
+  else output.print(table(["GROUP", "STATE", "MEMBERS"], rows));
+  return 0;
+}
