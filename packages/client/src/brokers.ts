@@ -11,6 +11,7 @@ import { ClusterView } from "./cluster-view.ts";
 import { type Connection, Connections } from "./connections.ts";
 import { withDeadline } from "./deadline.ts";
 import { ChangeError } from "./errors.ts";
+import { HeartbeatConnections } from "./group/heartbeat-connections.ts";
 
 /** An attempt ends after this part of the whole time, so that one that hangs is not all that is waited for. */
 const attemptsMin = 3;
@@ -35,6 +36,7 @@ export type BrokerCall<T> = (connection: Connection, signal: AbortSignal) => Pro
 const nobody: ReadonlySet<string> = new Set();
 
 export class Brokers {
+  readonly heartbeatConnections: HeartbeatConnections;
   readonly #options: BrokersOptions;
   readonly #backoff: Backoff;
   readonly #closing = new AbortController();
@@ -52,6 +54,7 @@ export class Brokers {
     this.#options = options;
     this.#backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
     this.#connections = new Connections(clock, dial, this.#closing.signal);
+    this.heartbeatConnections = new HeartbeatConnections(dial);
     this.#current = bootstrap[entropy.u32() % bootstrap.length]!;
   }
 

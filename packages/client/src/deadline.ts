@@ -39,3 +39,21 @@ export function abandonable<T>(promise: Promise<T>, signal: AbortSignal | undefi
     promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
   });
 }
+
+/** Runs `work` without a time limit until `trigger` aborts, and for at most `graceMs` more. */
+export async function withGrace<T>(
+  clock: Clock,
+  trigger: AbortSignal,
+  graceMs: number,
+  what: string,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const controller = new AbortController();
+  const result = work(controller.signal);
+  try {
+    await abandonable(result, trigger).catch(() => {});
+    return await withDeadline(clock, graceMs, what, undefined, (signal) => abandonable(result, signal));
+  } finally {
+    controller.abort();
+  }
+}

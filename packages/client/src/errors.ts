@@ -1,6 +1,6 @@
 // What the SDK throws beyond `ClusterError` itself: the same class with what a sender or a reader needs to decide what to do next.
 
-import { ClusterError, type ErrorCode, type Offset } from "@varve/model";
+import { ClusterError, type ErrorCode, type Offset, toFailure } from "@varve/model";
 
 /**
  * Whether a failed write can still be in the log. `refused`: no attempt was stored, and none will be. `unknown`: an attempt ended without
@@ -77,4 +77,28 @@ export interface DamageFields {
   readonly from: Offset;
   readonly resumeAt: Offset;
   readonly cause?: unknown;
+}
+
+/** A loop body, handler or callback of a group member exceeded `processingTimeoutMs`. */
+export class ProcessingTimeoutError extends Error {
+  override readonly name = "ProcessingTimeoutError";
+
+  constructor(what: string, timeoutMs: number) {
+    super(`${what} took longer than processingTimeoutMs (${timeoutMs} ms)`);
+  }
+}
+
+/** `run` could neither handle a record nor dead-letter it. The record is not committed. */
+export class HandlerError extends Error {
+  override readonly name = "HandlerError";
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: Offset;
+
+  constructor({ topic, partition, offset }: Pick<HandlerError, "topic" | "partition" | "offset">, problem: string, cause: unknown) {
+    super(`${topic}-${partition} offset ${offset}: ${problem}: ${toFailure(cause).message}`, { cause });
+    this.topic = topic;
+    this.partition = partition;
+    this.offset = offset;
+  }
 }

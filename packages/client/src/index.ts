@@ -43,7 +43,24 @@ export { Consumer } from "./consumer/consumer.ts";
 export type { Assignment, ConsumerOptions, Until } from "./consumer/consumer-options.ts";
 export { ConsumerRecord } from "./consumer/consumer-record.ts";
 export type { Place } from "./consumer/locator.ts";
-export { ChangeError, ConnectError, DamagedRecordsError, DeliveryError, type DeliveryOutcome } from "./errors.ts";
+export {
+  ChangeError,
+  ConnectError,
+  DamagedRecordsError,
+  DeliveryError,
+  type DeliveryOutcome,
+  HandlerError,
+  ProcessingTimeoutError,
+} from "./errors.ts";
+export { type CommitOptions, type Committable, GroupConsumer } from "./group/group-consumer.ts";
+export type {
+  Checkpoint,
+  GroupConsumerOptions,
+  GroupOptions,
+  MemberIdentity,
+  RebalanceCallback,
+  Subscription,
+} from "./group/group-options.ts";
 export { GroupAdmin } from "./group-admin/group-admin.ts";
 export type { GroupLag, PartitionLag } from "./group-admin/lag.ts";
 export type { GroupOffset } from "./group-admin/queries.ts";
@@ -51,10 +68,11 @@ export type { PartitionSeek, SeekOptions, SeekPlan } from "./group-admin/seek-pl
 export type { SeekOffset, SeekTarget } from "./group-admin/seek-target.ts";
 export type { TopicPartition } from "./leader-calls.ts";
 export type { PartitionOffset, Position } from "./list-positions.ts";
-export { type Bounds, connectBounds, consumerBounds, producerBounds } from "./options.ts";
+export { type Bounds, connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options.ts";
 export { partitionOfKey } from "./producer/partitioner.ts";
 export type { Receipt, Settled } from "./producer/pending-batch.ts";
 export { Producer, type ProducerOptions, type SendOptions, type WaitOptions } from "./producer/producer.ts";
 export type { HeadersInput, ProducerRecord } from "./producer/producer-record.ts";
 export type { RawBatch, RawClient } from "./producer/raw-client.ts";
+export type { GroupRun, HandlerContext, RecordHandler, RetryOptions, RunOptions } from "./run/run-options.ts";
 export { Varve, type VarveSendOptions } from "./varve.ts";

@@ -1,6 +1,6 @@
 // What can be set, with defaults and bounds: one table for each kind of options. docs/sdk.md shows the tables; a test holds it to them.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, sessionTimeoutMsMax, sessionTimeoutMsMin } from "@varve/model";
 
 export interface Bounds {
   readonly default: number;
@@ -100,6 +100,43 @@ export const consumerBounds = {
   },
 } as const;
 consumerBounds satisfies BoundsTable;
+
+export const groupBounds = {
+  sessionTimeoutMs: {
+    default: 45_000,
+    min: sessionTimeoutMsMin as number,
+    max: sessionTimeoutMsMax as number,
+    about: "A member that sends no heartbeat for this long loses its partitions.",
+  },
+  disconnectTimeoutMs: {
+    default: 1_000,
+    min: 0,
+    max: sessionTimeoutMsMax as number,
+    about: "A dynamic member loses its partitions this long after its connection closes, unless it reconnects.",
+  },
+  processingTimeoutMs: { default: 300_000, min: 1, max: 86_400_000, about: "Time limit for one loop body, handler call or callback." },
+  commitIntervalMs: { default: 1_000, min: 0, max: 600_000, about: "Finished records are committed in the background after this delay." },
+  closeTimeoutMs: { default: 30_000, min: 0, max: 3_600_000, about: "How long closing waits for records in hand." },
+} as const;
+groupBounds satisfies BoundsTable;
+
+export const runBounds = {
+  concurrency: { default: 1, min: 1, max: 10_000, about: "Records handled at once, over all partitions." },
+  bufferBytes: {
+    default: 33_554_432,
+    min: 1_024,
+    max: 1_073_741_824,
+    about: "Limit for fetched batches that wait for a handler, and again for decoded records.",
+  },
+} as const;
+runBounds satisfies BoundsTable;
+
+export const retryBounds = {
+  attempts: { default: 3, min: 1, max: 1_000_000_000, about: "Handler calls for one record, including the first." },
+  backoffMs: { default: 200, min: 0, max: 3_600_000, about: "Delay before the first retry; it doubles each time, ± 20 %." },
+  backoffMsMax: { default: 30_000, min: 0, max: 3_600_000, about: "Longest delay between two attempts." },
+} as const;
+retryBounds satisfies BoundsTable;
 
 /** @throws {ClusterError} INVALID_CONFIG for the first value that is no integer within its bounds. */
 export function withDefaults<Table extends BoundsTable>(table: Table, given: Given<Table>): Values<Table> {

@@ -1,16 +1,22 @@
 // A cluster in the user's hands: producers, consumers, administration, and the end of them all.
 
 import type { Acks } from "@varve/api";
-import type { Codec } from "@varve/model";
+import { ClusterError, type Codec } from "@varve/model";
 import { Admin } from "./admin.ts";
 import { closedError } from "./brokers.ts";
 import type { ClientContext } from "./client-context.ts";
 import { Consumer } from "./consumer/consumer.ts";
 import type { Assignment, ConsumerOptions } from "./consumer/consumer-options.ts";
+import { abandonable } from "./deadline.ts";
+import { GroupConsumer } from "./group/group-consumer.ts";
+import type { GroupConsumerOptions, Subscription } from "./group/group-options.ts";
+import type { Member } from "./group/member.ts";
 import type { Receipt } from "./producer/pending-batch.ts";
 import { Producer, type ProducerOptions, type SendOptions, type WaitOptions } from "./producer/producer.ts";
 import type { ProducerRecord } from "./producer/producer-record.ts";
 import { RawClient } from "./producer/raw-client.ts";
+import { startRun } from "./run/dispatcher.ts";
+import type { GroupRun, RecordHandler, RunOptions } from "./run/run-options.ts";
 
 export interface VarveSendOptions extends SendOptions {
   /** As of a producer. */
@@ -27,6 +33,8 @@ export class Varve implements AsyncDisposable {
   readonly #senders = new Map<string, Producer>();
   readonly #producers = new Set<Producer>();
   readonly #consumers = new Set<Consumer>();
+  readonly #members = new Set<Member>();
+  #areProducersClosed = false;
   #closing: Promise<void> | undefined;
 
   /** Made by `connect`. */
@@ -62,12 +70,21 @@ export class Varve implements AsyncDisposable {
 
   /** A producer with settings, a buffer and an identity of its own. It ends with this handle, or by its own `close`. */
   producer(options: ProducerOptions = {}): Producer {
-    if (this.#closing !== undefined) throw closedError();
+    if (this.#areProducersClosed) throw closedError();
     const producer = new Producer(this.#context, options, (closed) => this.#forget(closed));
     this.#producers.add(producer);
     return producer;
   }
 
+  /**
+   * Joins a consumer group and reads the partitions assigned to this member, starting at the
+   * group's committed offsets. See docs/groups.md.
+   *
+   * ```ts
+   * for await (const record of varve.consume("orders", { group: "billing" })) await bill(record);
+   * ```
+   */
+  consume(topics: Subscription, options: GroupConsumerOptions): GroupConsumer;
   /**
    * Reads partitions: all of the named topics, or those that are assigned. Reading begins at once; leaving the loop ends it.
    *
@@ -75,11 +92,28 @@ export class Varve implements AsyncDisposable {
    * for await (const record of varve.consume("orders", { from: "earliest", signal })) console.log(record.offset, record.text());
    * ```
    */
-  consume(what: string | readonly string[] | readonly Assignment[], options: ConsumerOptions = {}): Consumer {
+  consume(what: string | readonly string[] | readonly Assignment[], options?: ConsumerOptions): Consumer;
+  consume(what: Subscription | readonly Assignment[], options: ConsumerOptions | GroupConsumerOptions = {}): Consumer | GroupConsumer {
     if (this.#closing !== undefined) throw closedError();
+    if ("group" in options && options.group !== undefined)
+      return new GroupConsumer(this.#context, what as Subscription, options, this.#members);
+    if (what instanceof RegExp) throw new ClusterError("INVALID_CONFIG", "a topic pattern needs the group option");
     const consumer = new Consumer(this.#context, what, options, (closed) => this.#consumers.delete(closed));
     this.#consumers.add(consumer);
     return consumer;
+  }
+
+  /**
+   * Joins a consumer group and calls `handler` for each record, with ordered concurrency, retries
+   * and an optional dead-letter topic. See docs/groups.md.
+   *
+   * ```ts
+   * await varve.run("orders", { group: "mailer", concurrency: 64, orderBy: "key" }, sendMail);
+   * ```
+   */
+  run(topics: Subscription, options: RunOptions, handler: RecordHandler): GroupRun {
+    if (this.#closing !== undefined) throw closedError();
+    return startRun(this.#context, topics, options, handler, this.#members);
   }
 
   /** Ends the consumers, the producers once they have flushed, and the connections. When the signal aborts, what is not sent fails. */
@@ -94,9 +128,23 @@ export class Varve implements AsyncDisposable {
 
   async #close(options: WaitOptions): Promise<void> {
     for (const consumer of [...this.#consumers]) consumer.close();
+    // Handlers that are finishing may still send.
+    if (this.#members.size > 0) await this.#closeMembers(options.signal);
+    this.#areProducersClosed = true;
     const ended = await Promise.allSettled([...this.#producers].map((producer) => producer.close(options)));
     await this.#context.brokers.close();
     for (const outcome of ended) if (outcome.status === "rejected") throw outcome.reason;
+  }
+
+  /** A member reports its own failure, through its loop or its run. */
+  async #closeMembers(signal: AbortSignal | undefined): Promise<void> {
+    const members = [...this.#members];
+    for (const member of members) member.close();
+    try {
+      await abandonable(Promise.allSettled(members.map(({ closed }) => closed)), signal);
+    } catch (reason) {
+      for (const member of members) member.abandon(reason);
+    }
   }
 
   #forget(producer: Producer): void {

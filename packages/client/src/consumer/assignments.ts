@@ -54,3 +54,14 @@ export function byLeader<Item extends TopicPartition>({ metadata }: ClientContex
   }
   return groups.values();
 }
+
+/** @throws {ClusterError} INVALID_REQUEST unless exactly one item matches. */
+export function findPartition<Item extends TopicPartition>(items: readonly Item[], partition: number | TopicPartition): Item {
+  const isThis = (item: Item) =>
+    typeof partition === "number" ? item.partition === partition : item.partition === partition.partition && item.topic === partition.topic;
+  const found = items.filter(isThis);
+  if (found.length === 1) return found[0]!;
+  const what = typeof partition === "number" ? `partition ${partition}` : `partition ${partition.topic}-${partition.partition}`;
+  const why = found.length === 0 ? "is not read here" : "is one of several topics: name the topic too";
+  throw new ClusterError("INVALID_REQUEST", `${what} ${why}`);
+}

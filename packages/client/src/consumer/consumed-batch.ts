@@ -2,8 +2,9 @@
 // Opening a batch is where lying counts and decompression bombs show; what is done about damage is the consumer's choice.
 
 import { ClusterError, type Compression, type Offset } from "@varve/model";
-import { attributesOf, baseOffsetOf, batchSize, isControl, lastOffsetOf, RecordReader } from "@varve/record";
+import { attributesOf, baseOffsetOf, batchSize, isControl, lastOffsetOf, leaderEpochOf, RecordReader } from "@varve/record";
 import { DamagedRecordsError } from "../errors.ts";
+import { epochAt } from "./answered.ts";
 import { ConsumerRecord } from "./consumer-record.ts";
 
 /** Told of damage inside a batch: returns to step over it, or throws. */
@@ -59,6 +60,16 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
     return this.#fields.bytes.length;
   }
 
+  /** The leader epoch of the offset before `nextOffset`, unless compaction has removed it. */
+  get leaderEpoch(): number | undefined {
+    return epochAt(this.#fields.bytes, (this.nextOffset - 1) as Offset);
+  }
+
+  /** A copy with its own bytes: holding it does not keep the whole fetch response in memory. */
+  copy(): ConsumedBatch {
+    return new ConsumedBatch({ ...this.#fields, bytes: new Uint8Array(this.#fields.bytes) });
+  }
+
   /** All records, decoded at the first call. @throws {DamagedRecordsError} when the consumer does not step over damage. */
   get records(): readonly ConsumerRecord[] {
     this.#records ??= [...this];
@@ -82,7 +93,10 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
       next: () => {
         if (!walk.next()) return { done: true, value: undefined };
         const { offset, timestamp, key, value } = walk.reader;
-        return { done: false, value: new ConsumerRecord(topic, partition, offset as Offset, timestamp, key, value, walk.reader.headers()) };
+        return {
+          done: false,
+          value: new ConsumerRecord(topic, partition, offset as Offset, timestamp, key, value, walk.reader.headers(), walk.leaderEpoch),
+        };
       },
     };
   }
@@ -91,6 +105,8 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
 /** Goes from record to record over all batches, leaving out what was not asked for. */
 class RecordWalk {
   readonly reader: RecordReader;
+  /** Of the open batch. */
+  leaderEpoch: number | undefined;
   readonly #fields: ConsumedBatchFields;
   /** Of the batch that is open, and of the one behind it. */
   #at = 0;
@@ -131,6 +147,7 @@ class RecordWalk {
       this.#first = baseOffsetOf(bytes, this.#at);
       if (isControl(attributesOf(bytes, this.#at))) continue;
       this.#isOpen = true;
+      this.leaderEpoch = leaderEpochOf(bytes, this.#at);
       this.reader.open(bytes, this.#at, { verify: false });
       return true;
     }

@@ -17,6 +17,7 @@ export class ConsumerRecord {
   readonly value: Uint8Array | null;
   /** In their order; keys may repeat. */
   readonly headers: readonly RecordHeader[];
+  readonly #leaderEpoch: number | undefined;
 
   constructor(
     topic: string,
@@ -26,6 +27,7 @@ export class ConsumerRecord {
     key: Uint8Array | null,
     value: Uint8Array | null,
     headers: readonly RecordHeader[],
+    leaderEpoch?: number,
   ) {
     this.topic = topic;
     this.partition = partition;
@@ -34,6 +36,12 @@ export class ConsumerRecord {
     this.key = key;
     this.value = value;
     this.headers = headers;
+    this.#leaderEpoch = leaderEpoch;
+  }
+
+  /** The leader epoch in which the record was written. */
+  get leaderEpoch(): number | undefined {
+    return this.#leaderEpoch;
   }
 
   /** The value as UTF-8; "" for null. */

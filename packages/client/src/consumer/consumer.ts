@@ -6,6 +6,7 @@ import type { CallOptions } from "../admin.ts";
 import type { ClientContext } from "../client-context.ts";
 import { abandonable } from "../deadline.ts";
 import type { TopicPartition } from "../leader-calls.ts";
+import { findPartition } from "./assignments.ts";
 import type { ConsumedBatch } from "./consumed-batch.ts";
 import type { Assignment, ConsumerOptions } from "./consumer-options.ts";
 import type { ConsumerRecord } from "./consumer-record.ts";
@@ -104,14 +105,6 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   }
 
   #position(partition: number | TopicPartition): PartitionPosition {
-    const isThis = (position: PartitionPosition) =>
-      typeof partition === "number"
-        ? position.partition === partition
-        : position.partition === partition.partition && position.topic === partition.topic;
-    const found = this.#reading.positions.filter(isThis);
-    if (found.length === 1) return found[0]!;
-    const what = typeof partition === "number" ? `partition ${partition}` : `partition ${partition.topic}-${partition.partition}`;
-    const why = found.length === 0 ? "is not read here" : "is one of several topics: name the topic too";
-    throw new ClusterError("INVALID_REQUEST", `${what} ${why}`);
+    return findPartition(this.#reading.positions, partition);
   }
 }

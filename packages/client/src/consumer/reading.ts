@@ -5,6 +5,7 @@ import { ClusterError, type Failure, type Offset } from "@varve/model";
 import { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
 import { DamagedRecordsError } from "../errors.ts";
+import type { TopicPartition } from "../leader-calls.ts";
 import { consumerBounds, withDefaults } from "../options.ts";
 import { Trouble } from "../trouble.ts";
 import type { CheckedBatches } from "./answered.ts";
@@ -23,12 +24,30 @@ interface Start extends PlacedPartition {
   readonly position: PartitionPosition;
 }
 
+/**
+ * Given instead of a list of partitions by a group member, which calls `add` and `remove`. The
+ * member also decides when reading ends, and learns of deleted topics from its coordinator.
+ */
+export interface GroupControl {
+  /** The log does not hold `position.fetchFrom`, and reading continues at `offset`. */
+  reset(position: PartitionPosition, offset: Offset): void;
+}
+
+export interface AddedPartition extends TopicPartition, Located {
+  /** Of the record before `offset`. The first fetch compares it to detect truncation (KIP-320). */
+  readonly leaderEpoch: number | undefined;
+  readonly end: Offset | undefined;
+}
+
+const nothingHeld: HeldAnswer = { hold: () => {}, release: () => {} };
+
 export class Reading implements BatchSource {
   readonly positions: PartitionPosition[] = [];
   /** Settles when every partition knows where it begins. */
   readonly started: Promise<void>;
   readonly #context: ClientContext;
   readonly #options: ConsumerOptions;
+  readonly #group: GroupControl | undefined;
   readonly #backoff: Backoff;
   readonly #fetcher: Fetcher;
   readonly #queue = new DeliveryQueue(() => this.#fetcher.kick());
@@ -42,12 +61,18 @@ export class Reading implements BatchSource {
   #loop: object | undefined;
 
   /** @throws {ClusterError} INVALID_CONFIG. @throws {RangeError} for an offset that cannot be. */
-  constructor(context: ClientContext, what: readonly string[] | readonly Assignment[], options: ConsumerOptions, onClosed: () => void) {
+  constructor(
+    context: ClientContext,
+    what: readonly string[] | readonly Assignment[] | GroupControl,
+    options: ConsumerOptions,
+    onClosed: () => void,
+  ) {
     this.#context = context;
     this.#options = options;
     this.#onClosed = onClosed;
     const settings = withDefaults(consumerBounds, options);
-    checkPlaces(what, options);
+    this.#group = "reset" in what ? what : undefined;
+    checkPlaces("reset" in what ? [] : what, options);
     this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     this.#fetcher = new Fetcher(context, settings, this.#backoff, {
       positions: this.positions,
@@ -59,10 +84,33 @@ export class Reading implements BatchSource {
     });
     this.#stopListening = context.metadata.onLookUp((names) => this.#lookedUp(names));
     options.signal?.addEventListener("abort", this.#abort, { once: true });
-    this.started = this.#start(what);
+    this.started = "reset" in what ? Promise.resolve() : this.#start(what);
     // Whoever iterates is told.
     this.started.catch((error: unknown) => this.#end({ kind: "failed", error }));
     if (options.signal?.aborted) this.#abort();
+  }
+
+  add({ topic, partition, topicId, offset, leaderEpoch, end }: AddedPartition): PartitionPosition {
+    const position = this.#newPosition(topic, partition);
+    position.topicId = topicId;
+    position.end = end;
+    position.startAt(offset);
+    if (leaderEpoch !== undefined && offset > 0) position.readEnd = { offset: (offset - 1) as Offset, leaderEpoch };
+    this.#fetcher.kick();
+    return position;
+  }
+
+  /** Stops reading the partition and drops what was fetched for it. */
+  remove(position: PartitionPosition): void {
+    this.positions.splice(this.positions.indexOf(position), 1);
+    this.#queue.drop(position);
+    position.restartAt(position.next);
+  }
+
+  /** Counts bytes that the caller buffers (or frees, if negative) against the partition's prefetch. */
+  addBuffered(position: PartitionPosition, bytes: number): void {
+    position.bufferedBytes += bytes;
+    if (bytes < 0) this.#fetcher.kick();
   }
 
   pause(position: PartitionPosition): void {
@@ -203,8 +251,15 @@ export class Reading implements BatchSource {
       this.#stop(position, error);
       return;
     }
-    position.fetchFrom = resumeAt;
     position.suspectAt = undefined;
+    this.#skipTo(position, resumeAt);
+  }
+
+  #skipTo(position: PartitionPosition, nextOffset: Offset): void {
+    // An empty batch moves the group's offset, in order behind the records that are still queued.
+    if (this.#group !== undefined)
+      this.#fetched(position, { bytes: new Uint8Array(), nextOffset, leaderEpoch: undefined, damage: undefined }, nothingHeld);
+    position.fetchFrom = nextOffset;
     this.#checkDone();
   }
 
@@ -216,19 +271,20 @@ export class Reading implements BatchSource {
   #outOfRange(position: PartitionPosition, failure: Failure, range: HeldRange): void {
     const { highWatermark } = range;
     if (highWatermark === undefined || highWatermark >= position.fetchFrom) this.#resetOrStop(position, failure, range);
-    else void this.#checkEnd(position, failure).catch((error: unknown) => this.#end({ kind: "failed", error }));
+    else void this.#checkEnd(position, failure, range).catch((error: unknown) => this.#end({ kind: "failed", error }));
   }
 
   /**
    * A leader that was just elected learns only by and by what is committed, so its log may seem to end before what was read from the one
    * before it. Where it really ends it says when it knows.
    */
-  async #checkEnd(position: PartitionPosition, failure: Failure): Promise<void> {
+  async #checkEnd(position: PartitionPosition, failure: Failure, range: HeldRange): Promise<void> {
     const { fetchFrom, topicId } = position;
     const latest = await this.#locate(position, "latest");
     if (latest === undefined) return;
     position.state = "reading";
-    if (latest.offset < fetchFrom && latest.topicId === topicId) this.#resetOrStop(position, failure, { highWatermark: latest.offset });
+    if (latest.offset < fetchFrom && latest.topicId === topicId)
+      this.#resetOrStop(position, failure, { ...range, highWatermark: latest.offset });
     this.#fetcher.kick();
   }
 
@@ -239,9 +295,12 @@ export class Reading implements BatchSource {
 
   /** The log does not hold what is to be read next, or not what was read before it. */
   #resetOrStop(position: PartitionPosition, { message }: Failure, { highWatermark, logStart }: HeldRange): void {
-    const { onOutOfRange = "throw" } = this.#options;
+    // A group that was idle for longer than the retention time must be able to start again.
+    const hasExpired = this.#group !== undefined && logStart !== undefined && logStart > position.fetchFrom;
+    const { onOutOfRange = hasExpired ? "earliest" : "throw" } = this.#options;
     if (onOutOfRange === "throw") {
-      this.#stop(position, new ClusterError("OFFSET_OUT_OF_RANGE", message));
+      const advice = this.#group === undefined ? "" : "; move the group with `varve group seek`, or set onOutOfRange";
+      this.#stop(position, new ClusterError("OFFSET_OUT_OF_RANGE", message + advice));
       return;
     }
     const offset = onOutOfRange === "earliest" ? logStart : highWatermark;
@@ -249,9 +308,12 @@ export class Reading implements BatchSource {
       void this.#relocate(position, onOutOfRange).catch((error: unknown) => this.#end({ kind: "failed", error }));
       return;
     }
-    position.fetchFrom = offset;
+    const { generation } = position;
+    this.#group?.reset(position, offset);
+    // The application's callback may have called seek or close.
+    if (position.generation !== generation) return;
+    this.#skipTo(position, offset);
     position.readEnd = undefined;
-    this.#checkDone();
   }
 
   /** The partition does not go on by itself; whoever iterates learns why once he has had what came before. */
@@ -266,12 +328,13 @@ export class Reading implements BatchSource {
       const topic = metadata.get(name);
       const read = this.positions.filter((position) => position.topic === name);
       if (read.length === 0) continue;
-      if (topic?.kind === "missing" && metadata.isGone(topic)) {
+      if (this.#group === undefined && topic?.kind === "missing" && metadata.isGone(topic)) {
         this.#end({ kind: "failed", error: new ClusterError(topic.failure.code, topic.failure.message) });
         return;
       }
       if (topic?.kind !== "known") continue;
       this.#fetcher.lookedUp(topic);
+      if (this.#group !== undefined) continue;
       for (const position of read) if (position.topicId !== undefined && position.topicId !== topic.topicId) this.#recreated(position);
       if (this.#followed.includes(name)) this.#addPartitions(name, topic.partitions.length, read);
     }
@@ -331,7 +394,7 @@ export class Reading implements BatchSource {
 
   /** Whether everything up to the end was fetched, and taken. */
   get #isDone(): boolean {
-    return this.#queue.isEmpty && this.positions.length > 0 && this.positions.every(({ isAtEnd }) => isAtEnd);
+    return this.#group === undefined && this.#queue.isEmpty && this.positions.length > 0 && this.positions.every(({ isAtEnd }) => isAtEnd);
   }
 
   #checkDone(): void {

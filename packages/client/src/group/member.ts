@@ -1,0 +1,207 @@
+// The lifetime of a group member: one session after another until it closes or fails. A group
+// consumer's loop and `run` both take their batches from here.
+
+import type { MemberSettings } from "@varve/api";
+import { ClusterError } from "@varve/model";
+import { sleep, type Timer, turn } from "@varve/runtime";
+import { Backoff } from "../backoff.ts";
+import type { ClientContext } from "../client-context.ts";
+import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
+import { persist } from "../consumer/locator.ts";
+import { type GroupControl, Reading } from "../consumer/reading.ts";
+import { abandonable, withGrace } from "../deadline.ts";
+import { ProcessingTimeoutError } from "../errors.ts";
+import { groupBounds, withDefaults } from "../options.ts";
+import { type GroupConsumerOptions, type GroupTimeouts, memberSettings, type Subscription } from "./group-options.ts";
+import type { OwnedPartition } from "./owned-partition.ts";
+import { Ownership, type OwnershipHost } from "./ownership.ts";
+import { isFencing } from "./session.ts";
+
+/** How long a closing member tries to leave. Failing that, its closed connection removes it. */
+const leaveMs = 2_000;
+/** Delivery yields to the event loop this often, so synchronous handlers do not starve heartbeats. */
+const yieldIntervalMs = 10;
+/** How often a member with an `until` position checks whether it is done. */
+const endCheckMs = 50;
+
+export interface AssignedBatch {
+  readonly batch: ConsumedBatch;
+  readonly partition: OwnedPartition;
+}
+
+export class Member implements OwnershipHost {
+  readonly context: ClientContext;
+  readonly options: GroupConsumerOptions;
+  readonly settings: MemberSettings;
+  readonly timeouts: GroupTimeouts;
+  readonly reading: Reading;
+  /** Settles after the member has left. Rejects with its first failure. */
+  readonly closed: Promise<void>;
+  /** Of the current session. */
+  ownership: Ownership | undefined;
+  isPaused = false;
+  /** Monotonic. From then on, `yield` must be awaited before the next record is delivered. */
+  yieldAtMs = 0;
+  readonly #closing = new AbortController();
+  readonly #abandoned = new AbortController();
+  readonly #ready = Promise.withResolvers<void>();
+  #failure: { readonly error: unknown } | undefined;
+  #closeTimer: Timer | undefined;
+
+  /**
+   * @param members The client's open members. This one is among them until it has closed.
+   * @param prepare Runs before the member joins.
+   * @throws {ClusterError} For invalid options.
+   */
+  constructor(
+    context: ClientContext,
+    topics: Subscription,
+    options: GroupConsumerOptions,
+    members: Set<Member>,
+    prepare?: (signal: AbortSignal) => Promise<void>,
+  ) {
+    this.context = context;
+    this.options = options;
+    this.timeouts = withDefaults(groupBounds, options);
+    this.settings = memberSettings(topics, options, this.timeouts);
+    const control: GroupControl = {
+      reset: ({ topic, partition, fetchFrom: from }, to) => void this.notify(() => options.onReset?.({ topic, partition, from, to })),
+    };
+    this.reading = new Reading(context, control, { ...options, signal: undefined }, () => {});
+    members.add(this);
+    this.closed = this.#run(prepare).finally(() => members.delete(this));
+    this.closed.then(this.#ready.resolve, this.#ready.reject);
+    this.#ready.promise.catch(() => {});
+  }
+
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  get abandoned(): AbortSignal {
+    return this.#abandoned.signal;
+  }
+
+  get partitions(): readonly OwnedPartition[] {
+    return this.ownership?.partitions ?? [];
+  }
+
+  ready(signal: AbortSignal | undefined): Promise<void> {
+    return abandonable(this.#ready.promise, signal);
+  }
+
+  assignmentStarted(): void {
+    this.#ready.resolve();
+  }
+
+  /** The next fetched batch, or undefined once the member is closing. */
+  async take(): Promise<AssignedBatch | undefined> {
+    try {
+      for (;;) {
+        const batch = await this.reading.take(undefined);
+        if (batch === undefined) return undefined;
+        const partition = this.ownership?.get(batch);
+        if (partition?.state === "active") return { batch, partition };
+      }
+    } catch (error) {
+      this.fail(error);
+      return undefined;
+    }
+  }
+
+  async yield(): Promise<void> {
+    const { clock } = this.context.ports;
+    await turn(clock);
+    // After a pause of the whole process, the session's timer may not have fired yet.
+    this.ownership?.session.checkExpiry();
+    this.yieldAtMs = clock.monotonicMs() + yieldIntervalMs;
+  }
+
+  async notify(callback: () => unknown): Promise<void> {
+    try {
+      await callback();
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** Stops delivery. The member then waits for work in hand, commits and leaves. */
+  close(): void {
+    if (this.closing.aborted) return;
+    const reason = new DOMException("the consumer is closed", "AbortError");
+    this.#closing.abort(reason);
+    this.#closeTimer = this.context.ports.clock.setTimer(this.timeouts.closeTimeoutMs, () => this.#abandoned.abort(reason));
+    void this.ownership?.stop();
+    this.reading.close();
+  }
+
+  /** As `close`, but aborts the handlers' signals, and `closed` rejects. */
+  fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.close();
+    for (const partition of this.partitions) partition.abort(error);
+  }
+
+  /** As `fail`, without waiting for work in hand. */
+  abandon(error: unknown): void {
+    this.fail(error);
+    this.#abandoned.abort(error);
+  }
+
+  async #run(prepare: ((signal: AbortSignal) => Promise<void>) | undefined): Promise<void> {
+    const { context, closing } = this;
+    const { signal } = this.options;
+    const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
+    const abort = () => this.fail(signal?.reason);
+    signal?.addEventListener("abort", abort, { once: true });
+    try {
+      signal?.throwIfAborted();
+      // The coordinator accepts unknown topics, so a mistyped name would wait silently forever.
+      await Promise.all(
+        this.settings.topicNames.map((name) => persist(context, backoff, closing, () => context.metadata.resolve(name, closing))),
+      );
+      await prepare?.(closing);
+      while (!closing.aborted) {
+        await this.#runSession();
+        await sleep(context.ports.clock, backoff.delayMs(1), closing);
+      }
+    } catch (error) {
+      if (!closing.aborted) this.fail(error);
+    }
+    signal?.removeEventListener("abort", abort);
+    this.#closeTimer?.cancel();
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+
+  async #runSession(): Promise<void> {
+    const ownership = new Ownership(this);
+    const { session } = ownership;
+    this.ownership = ownership;
+    const ended = AbortSignal.any([this.closing, session.signal]);
+    try {
+      await abandonable(this.#untilEnd(ownership, ended), ended);
+      this.close();
+    } catch (error) {
+      if (!this.closing.aborted && !isFencing(error)) this.fail(error);
+    }
+    await ownership.stop();
+    const isStuck = this.#failure?.error instanceof ProcessingTimeoutError;
+    const reason = isStuck ? "processingTimeoutMs exceeded" : this.#leaveReason;
+    try {
+      await withGrace(this.context.ports.clock, this.closing, leaveMs, "leaving", (signal) => session.leave(reason, !isStuck, signal));
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+    }
+  }
+
+  get #leaveReason(): string {
+    if (!this.closing.aborted) return "the session expired";
+    return this.#failure === undefined || this.options.signal?.aborted ? "the consumer closed" : "the consumer failed";
+  }
+
+  /** Resolves when the member has reached its `until` position; never, if it has none. */
+  async #untilEnd(ownership: Ownership, signal: AbortSignal): Promise<void> {
+    if ((this.options.until ?? "never") === "never") return new Promise(() => {});
+    while (!(await ownership.hasReachedEnd())) await sleep(this.context.ports.clock, endCheckMs, signal);
+  }
+}

@@ -1,0 +1,77 @@
+// Writes records that `run` has given up on to a dead-letter topic, with their origin in headers.
+
+import { ClusterError, toFailure, validateTopicName } from "@varve/model";
+import { Admin } from "../admin.ts";
+import { Backoff } from "../backoff.ts";
+import type { ClientContext } from "../client-context.ts";
+import type { ConsumerRecord } from "../consumer/consumer-record.ts";
+import { persist } from "../consumer/locator.ts";
+import type { Subscription } from "../group/group-options.ts";
+import { producerBounds } from "../options.ts";
+import { Producer } from "../producer/producer.ts";
+
+const headerPrefix = "varve.dlq.";
+const errorLengthMax = 1_000;
+/** A record that just fitted its source topic must still fit with the added headers. */
+const batchBytesMax = producerBounds.batchBytesMax.max;
+
+export class DeadLetterTopic {
+  readonly name: string;
+  readonly #context: ClientContext;
+  readonly #group: string;
+  #producer: Producer | undefined;
+
+  /** @throws {ClusterError} If the name is invalid, or `topics` includes it. */
+  constructor(context: ClientContext, name: string, group: string, topics: Subscription) {
+    if (typeof name !== "string") throw new ClusterError("INVALID_CONFIG", "deadLetter must be the name of a topic");
+    validateTopicName(name);
+    if (topics instanceof RegExp ? name.search(topics) >= 0 : [topics].flat().includes(name))
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        `the subscription includes the dead-letter topic ${name}, so failed records would loop forever`,
+      );
+    this.name = name;
+    this.#context = context;
+    this.#group = group;
+  }
+
+  async createIfMissing(signal: AbortSignal): Promise<void> {
+    const context = this.#context;
+    const admin = new Admin(context);
+    const [described] = await admin.describeTopics([this.name], { signal });
+    if (described!.kind === "ok") return;
+    const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
+    const spec = { name: this.name, config: { "max.message.bytes": batchBytesMax } };
+    try {
+      await persist(context, backoff, signal, () => admin.createTopic(spec, { signal }));
+    } catch (error) {
+      if (toFailure(error).code !== "TOPIC_ALREADY_EXISTS") throw error;
+    }
+  }
+
+  /** Resolves when all in-sync replicas have the record. */
+  async send(record: ConsumerRecord, error: unknown, attempts: number): Promise<void> {
+    const { topic, partition, offset, timestamp, key, value } = record;
+    const origin = {
+      topic,
+      partition,
+      offset,
+      timestamp,
+      group: this.#group,
+      attempts,
+      error: toFailure(error).message.slice(0, errorLengthMax),
+    };
+    const headers = [
+      // A dead letter that was replayed and fails again gets its origin replaced.
+      ...record.headers.filter((header) => !header.key.startsWith(headerPrefix)).map((header) => [header.key, header.value] as const),
+      ...Object.entries(origin).map(([name, field]) => [headerPrefix + name, String(field)] as const),
+    ];
+    this.#producer ??= new Producer(this.#context, { batchBytesMax }, () => {});
+    await this.#producer.send(this.name, { key, value, headers });
+  }
+
+  /** Drops unsent records. Their source records are not committed, so they are delivered again. */
+  async close(): Promise<void> {
+    await this.#producer?.close({ signal: AbortSignal.abort() }).catch(() => {});
+  }
+}

@@ -1,0 +1,46 @@
+// The public types of `varve.run`.
+
+import type { CallOptions } from "../admin.ts";
+import type { ConsumerRecord } from "../consumer/consumer-record.ts";
+import type { GroupOptions } from "../group/group-options.ts";
+
+/** Defaults and bounds are in `retryBounds`. */
+export interface RetryOptions {
+  /** Handler calls for one record, including the first. May be `Infinity`. */
+  readonly attempts?: number | undefined;
+  readonly backoffMs?: number | undefined;
+  readonly backoffMsMax?: number | undefined;
+  /** Return false for an error that no retry can fix. */
+  readonly when?: ((error: unknown) => boolean) | undefined;
+}
+
+/** Defaults and bounds of the numbers are in `runBounds`. */
+export interface RunOptions extends GroupOptions {
+  readonly concurrency?: number | undefined;
+  /** Which records are handled one at a time and in order. Default "partition". */
+  readonly orderBy?: "partition" | "key" | undefined;
+  readonly retry?: RetryOptions | undefined;
+  /** The topic for records whose last attempt failed. Without it such a record ends the run. */
+  readonly deadLetter?: string | undefined;
+  /** Called after every failed attempt. */
+  readonly onError?: ((error: unknown, record: ConsumerRecord, attempt: number) => void) | undefined;
+  readonly bufferBytes?: number | undefined;
+}
+
+export interface HandlerContext {
+  /** Aborts when the partition is revoked or lost, the run fails, or `processingTimeoutMs` passes. */
+  readonly signal: AbortSignal;
+  /** Counts from 1. */
+  readonly attempt: number;
+}
+
+/** Returning finishes the record, even after the signal has aborted. Throw to leave it unfinished. */
+export type RecordHandler = (record: ConsumerRecord, context: HandlerContext) => unknown;
+
+/** Settles after the member has committed and left its group. */
+export interface GroupRun extends Promise<void> {
+  /** As `GroupConsumer.ready`. */
+  ready(options?: CallOptions): Promise<void>;
+  /** Ends the run after the records in hand. It returns at once, so a handler may call it. */
+  close(): void;
+}
