@@ -60,6 +60,9 @@ catalogs:
     publint:
       specifier: 0.3.25
       version: 0.3.25
+    re2js:
+      specifier: 2.10.0
+      version: 2.10.0
     rolldown:
       specifier: 1.2.19
       version: 1.2.19
@@ -167,6 +170,12 @@ importers:
       '@varve/api':
         specifier: workspace:*
         version: link:../api
+      '@varve/coordinator':
+        specifier: workspace:*
+        version: link:../coordinator
+      '@varve/group':
+        specifier: workspace:*
+        version: link:../group
       '@varve/log':
         specifier: workspace:*
         version: link:../log
@@ -262,6 +271,47 @@ importers:
       '@varve/runtime':
         specifier: workspace:*
         version: link:../runtime
+    devDependencies:
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../sim
+
+  packages/coordinator:
+    dependencies:
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../model
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../record
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../runtime
+    devDependencies:
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../sim
+
+  packages/group:
+    dependencies:
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../api
+      '@varve/coordinator':
+        specifier: workspace:*
+        version: link:../coordinator
+      '@varve/metadata':
+        specifier: workspace:*
+        version: link:../metadata
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../model
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../runtime
+      re2js:
+        specifier: 'catalog:'
+        version: 2.10.0
     devDependencies:
       '@varve/sim':
         specifier: workspace:*
@@ -1953,6 +2003,10 @@ packages:
   quick-format-unescaped@4.0.4:
     resolution: {integrity: sha512-tYC1Q1hgyRuHgloV/YXs2w15unPVh8qfu/qCTfhTYamaw7fyhumKa2yGpdSo87vY32rIclj+4fWYQXUMs9EHvg==}
 
+  re2js@2.10.0:
+    resolution: {integrity: sha512-/P6FNnLbHjXJMRF1dPoZoVTyHvFcuVhbDpzml9DPMlbeErYlZ18GueAaG9GhYhAm/9AN7i7Y6crmDrLX0DeJ4Q==}
+    engines: {node: '>=20.0.0'}
+
   readable-stream@2.3.8:
     resolution: {integrity: sha512-8p0AUk4XODgIewSi0l8Epjs+EVnWiK7NoDIEGU0HhE7+ZyY8D1IMY7odu5lRrFXGg71L15KG8QrPmum45RTtdA==}
 
@@ -3414,6 +3468,8 @@ snapshots:
   pure-rand@8.4.2: {}
 
   quick-format-unescaped@4.0.4: {}
+
+  re2js@2.10.0: {}
 
   readable-stream@2.3.8:
     dependencies:

@@ -24,6 +24,7 @@ catalog:
   prom-client: 15.1.3
   protobufjs: 7.6.5
   publint: 0.3.25
+  re2js: 2.10.0
   rolldown: 1.2.19
   rolldown-plugin-dts: 0.30.2
   snappy: 7.4.3

@@ -1,6 +1,15 @@
 // One broker: a member of the cluster that holds partitions and answers clients. This file ties its parts together; what it does is theirs.
 
-import type { ClusterApi, FollowerMessage, LeaderMessage, LogBounds, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
+import type {
+  ClusterApi,
+  FollowerMessage,
+  GroupApi,
+  LeaderMessage,
+  LogBounds,
+  PeerIdentity,
+  PeerStream,
+  PeerStreamEvents,
+} from "@varve/api";
 import type { LogStore } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, InvariantError, type NodeId, type PartitionId, supportedFeatureLevels, type TopicId } from "@varve/model";
@@ -19,6 +28,8 @@ import { controllerLink } from "./controller-link/controller-link.ts";
 import { Controllers } from "./controller-link/controllers.ts";
 import { FetchRoom } from "./fetch-room.ts";
 import { logBounds } from "./group-lag/log-bounds.ts";
+import { groupApi } from "./groups/group-api.ts";
+import { GroupCoordinator, type GroupOptions } from "./groups/group-coordinator.ts";
 import { type DrainingParts, drain, waitForRelease } from "./membership/draining.ts";
 import { LeadWatch } from "./membership/lead-watch.ts";
 import { Membership } from "./membership/membership.ts";
@@ -38,11 +49,13 @@ export interface BrokerOptions {
   readonly heartbeatIntervalMs: number;
   /** A follower that has not caught up for so long leaves the in-sync set. */
   readonly lagTimeMaxMs: number;
+  readonly groups: GroupOptions;
 }
 
 export interface Broker {
   /** One for each client listener: what it says of addresses is what that listener's clients can use (`BrokerImage.addresses` by position). */
   api(listener: number): ClusterApi;
+  groupApi(listener: number): GroupApi;
   /**
    * Registers and follows the metadata; resolves when the image that holds the registration is in force here.
    * @param addresses where clients reach the broker, one for each listener. @param clusterAddress where other nodes do; empty when it is alone.
@@ -138,6 +151,7 @@ export function createBroker(
     producerIds: new ProducerIds(link, life.signal),
     metrics: brokerMetrics(metrics),
   };
+  const groups = new GroupCoordinator(context, logger, metrics, options.groups);
   const draining: DrainingParts = { clock, nodeId, membership, image: () => metadata.image, held: () => partitions.all() };
   metrics.gauge({ name: "varve_partitions", help: "Partitions on this broker." }, () => partitions.count);
   metrics.gauge(
@@ -171,6 +185,7 @@ export function createBroker(
 
   return {
     api: (listener) => clientApi(context, listener),
+    groupApi: (listener) => groupApi(context, groups, listener),
     get partitionCount() {
       return partitions.count;
     },
@@ -203,13 +218,19 @@ export function createBroker(
       if (cluster.connect !== undefined) leads.start();
       await firstLogs(signal);
       repairs?.start();
+      groups.start(metadata);
     },
     acceptReplication: (from, stream) => replication.accept(from, stream),
     logBounds: (ids) => logBounds(partitions, ids),
-    drain: (graceMs) => drain(draining, graceMs),
+    async drain(graceMs) {
+      await drain(draining, graceMs);
+      // The listener closes connections next, which must not count as members disconnecting.
+      groups.close();
+    },
     waitForRelease: () => waitForRelease(draining),
     close() {
       life.abort(new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down"));
+      groups.close();
       membership.close();
       leads.close();
       topics.close();

@@ -1,8 +1,9 @@
 // The cluster's operations as clients of one listener have them: each is a handler's, or the controller's.
 
-import type { ClusterApi } from "@varve/api";
+import type { ClusterApi, NewTopic } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { BrokerContext } from "./context.ts";
+import { checkInternalConfig, internalTopicFailure, isInternal, rejectInternal } from "./groups/internal-topic.ts";
 import { checksumRecords } from "./handlers/checksum-records.ts";
 import { deleteRecords } from "./handlers/delete-records.ts";
 import { setDraining } from "./handlers/draining.ts";
@@ -15,7 +16,7 @@ import { describeCluster, describeConfigs, describeTopics, listTopics } from "./
 
 /** @param listener which of a broker's addresses these clients can use. */
 export function clientApi(context: BrokerContext, listener: number): ClusterApi {
-  const { link, producerIds } = context;
+  const { link, metadata, producerIds } = context;
   return {
     produce: (request) => produce(context, request),
     fetch: (request, signal) => fetch(context, request, signal),
@@ -25,14 +26,27 @@ export function clientApi(context: BrokerContext, listener: number): ClusterApi 
     describeConfigs: async (topicName) => describeConfigs(context, topicName),
     createTopics: async (topics, validateOnly, signal) => {
       refuseWithoutRoom(context);
-      return link.createTopics(topics, validateOnly, signal);
+      const { image } = metadata;
+      const isReserved = ({ name }: NewTopic) => isInternal(image, name);
+      const outcomes = [
+        ...(await link.createTopics(
+          topics.filter((topic) => !isReserved(topic)),
+          validateOnly,
+          signal,
+        )),
+      ];
+      return topics.map((topic) => (isReserved(topic) ? { kind: "failed", failure: internalTopicFailure } : outcomes.shift()!));
     },
     deleteTopics: (topics, signal) => link.deleteTopics(topics, signal),
     createPartitions: async (name, count, validateOnly, signal) => {
       refuseWithoutRoom(context);
+      rejectInternal(metadata.image, name);
       return link.createPartitions(name, count, validateOnly, signal);
     },
-    alterConfigs: (change, signal) => link.alterConfigs(change, signal),
+    alterConfigs: async (change, signal) => {
+      checkInternalConfig(metadata.image, change);
+      return link.alterConfigs(change, signal);
+    },
     deleteRecords: (entries, signal) => deleteRecords(context, entries, signal),
     listOffsets: (entries, signal) => listOffsets(context, entries, signal),
     initProducerId: async () => ({ producerId: await producerIds.next(), producerEpoch: 0 }),

@@ -74,7 +74,17 @@ export async function withBroker<T>(
     const logs = await openLogStore(ports, { ...logOptions, ...overrides }, signal);
     const incarnation = uuidToText(entropy.bytes(16));
     const times = { heartbeatIntervalMs: 1_000, lagTimeMaxMs: 10_000 };
-    const broker = createBroker(ports, logs, cluster, { nodeId: brokerId, incarnation, rack: "", host: "", ...times, ...brokerOptions });
+    const topic = { partitionCount: 2, segmentBytes: 65_536, replicationFactor: 3 };
+    const groups = { groupSizeMax: 10, offsetsRetentionMs: 60_000, expiryIntervalMs: 60_000, topic };
+    const broker = createBroker(ports, logs, cluster, {
+      nodeId: brokerId,
+      incarnation,
+      rack: "",
+      host: "",
+      groups,
+      ...times,
+      ...brokerOptions,
+    });
     await broker.start(["broker-1:7070"], "broker-1:7071", signal);
     const sleep = (ms: number) => new Promise<void>((resolve) => clock.setTimer(ms, resolve));
     const commit = async (...records: MetadataRecord[]) => {

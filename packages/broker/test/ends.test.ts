@@ -3,7 +3,7 @@
 import type { ListOffsetsEntry } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { expect, test } from "vitest";
-import { leadershipDoubtMsMax } from "../src/handlers/list-offsets.ts";
+import { leadershipDoubtMsMax } from "../src/metadata/read-barrier.ts";
 import { machine, ordersPartition, partitionRecord, type Rig, signal, topicRecords, withBroker } from "./broker-rig.ts";
 import { FakeController } from "./fake-controller.ts";
 

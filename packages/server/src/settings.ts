@@ -61,6 +61,16 @@ export function brokerOptions(config: ServerConfig, { nodeId, incarnation }: Pee
     host: config["broker.host"],
     heartbeatIntervalMs: config["broker.heartbeat.interval.ms"],
     lagTimeMaxMs: config["replica.lag.time.max.ms"],
+    groups: {
+      groupSizeMax: config["group.consumer.max.size"],
+      offsetsRetentionMs: config["offsets.retention.minutes"] * 60_000,
+      expiryIntervalMs: config["offsets.retention.check.interval.ms"],
+      topic: {
+        partitionCount: config["offsets.topic.num.partitions"],
+        segmentBytes: config["offsets.topic.segment.bytes"],
+        replicationFactor: config["offsets.topic.replication.factor"],
+      },
+    },
   };
 }
 

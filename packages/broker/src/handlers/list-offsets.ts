@@ -6,20 +6,17 @@ import type { ListedOffset, ListOffsetsEntry, Outcome } from "@varve/api";
 import { type Compression, type Failure, failureOf, type Offset } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { baseOffsetOf, RecordReader } from "@varve/record";
-import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
+import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { Steps } from "../steps.ts";
 import { damageFailure, unreadable } from "./unreadable.ts";
-
-/** How long the controllers are asked for what they have committed. */
-export const leadershipDoubtMsMax = 10_000;
 
 export async function listOffsets(
   context: BrokerContext,
   entries: readonly ListOffsetsEntry[],
   signal: AbortSignal,
 ): Promise<readonly Outcome<ListedOffset>[]> {
-  const doubt = entries.some(asksForEnd) ? await doubtOfLeadership(context, signal) : undefined;
+  const doubt = entries.some(asksForEnd) ? await awaitCurrentMetadata(context, signal) : undefined;
   const outcomes: Outcome<ListedOffset>[] = [];
   for (const entry of entries) {
     const isDoubtful = doubt !== undefined && asksForEnd(entry);
@@ -31,17 +28,6 @@ export async function listOffsets(
 /** That there is no record of a time yet is a word about the end, too. */
 function asksForEnd({ position }: ListOffsetsEntry): boolean {
   return position.kind !== "earliest";
-}
-
-/** Resolves when the roles here are those of everything that was committed before this call; with the reason when nobody can say. */
-async function doubtOfLeadership({ clock, link, metadata }: BrokerContext, signal: AbortSignal): Promise<Failure | undefined> {
-  try {
-    await attempt(clock, leadershipDoubtMsMax, signal, async (within) => metadata.waitImage(await link.committedIndex(within), within));
-    return undefined;
-  } catch (error) {
-    if (signal.aborted) throw error;
-    return { code: "OFFSET_NOT_AVAILABLE", message: `no controller says whether this broker still leads: ${failureOf(error).message}` };
-  }
 }
 
 async function listOne(context: BrokerContext, entry: ListOffsetsEntry, signal: AbortSignal): Promise<Outcome<ListedOffset>> {

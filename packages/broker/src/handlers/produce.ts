@@ -7,6 +7,7 @@ import type { Leadership, Partition } from "@varve/partition";
 import { checkProducedBatch } from "@varve/record";
 import type { Waiting } from "../answer-deadlines.ts";
 import type { BrokerContext } from "../context.ts";
+import { internalTopicFailure, isInternal } from "../groups/internal-topic.ts";
 
 export function produce(context: BrokerContext, request: ProduceRequest): Promise<readonly ProduceResult[]> {
   return new Promise((resolve) => {
@@ -87,6 +88,7 @@ function write(context: BrokerContext, acks: Acks, entry: ProduceEntry, index: n
 function refusalOf(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | { readonly partition: Partition } {
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
   if (led.kind === "failed") return led.failure;
+  if (isInternal(context.metadata.image, led.partition.topicName)) return internalTopicFailure;
   const tooFew = acks === "all" ? led.leadership.tooFewInSync : undefined;
   const failure =
     context.logs.writeRefusal ??

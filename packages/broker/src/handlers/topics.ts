@@ -4,6 +4,7 @@ import type { ClusterDescription, ConfigEntry, Outcome, TopicDescription, TopicP
 import { type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
 import { ClusterError, type Failure, printValue, type TopicConfigKey, topicConfigTable } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
+import { isInternal } from "../groups/internal-topic.ts";
 
 /** Topics in one page of a listing, and what a request gets that does not say. */
 export const topicsPerPageMax = 1000;
@@ -27,6 +28,7 @@ export function listTopics({ metadata }: BrokerContext, after: string, limit: nu
   const { topicIds, topics } = metadata.image;
   const page: TopicPage["topics"][number][] = [];
   for (const [name, topicId] of topicIds.entriesAbove(after)) {
+    if (isInternal(metadata.image, name)) continue;
     if (page.length === pageLength) return { topics: page, more: true };
     const { partitions } = topics.get(topicId)!;
     page.push({ name, topicId, partitionCount: partitions.size, replicationFactor: partitions.get(0)?.replicas.length ?? 0 });

@@ -242,6 +242,14 @@ export const serverConfigTable = {
     restart: true,
     about: "Partitions of __consumer_offsets; applies when the first group creates the topic.",
   },
+  "offsets.topic.replication.factor": {
+    type: "count",
+    default: 3,
+    min: 1,
+    max: 32_767,
+    restart: true,
+    about: "Replicas of __consumer_offsets. With fewer brokers, replicas are added as brokers join.",
+  },
   "offsets.topic.segment.bytes": {
     type: "bytes",
     default: 16_777_216,

@@ -1,0 +1,68 @@
+// Presents one leadership of a local partition as the log of a coordinator.
+
+import type { CoordinatorLog } from "@varve/coordinator";
+import { ClusterError, type Failure, type Offset } from "@varve/model";
+import type { Leadership, Partition } from "@varve/partition";
+import type { BrokerContext } from "../context.ts";
+
+const readBytes = 1_048_576;
+
+/** @param signal aborts when the coordinator unloads; appends that are still queued are dropped. */
+export function coordinatorLog(
+  { clock, logs }: Pick<BrokerContext, "clock" | "logs">,
+  partition: Partition,
+  leadership: Leadership,
+  signal: AbortSignal,
+): CoordinatorLog {
+  /** Why this log is unusable. Once set it stays, so no batch can follow a failed one. */
+  let failure: Failure | undefined;
+
+  function check(): Failure | undefined {
+    const led = partition.led(leadership.leaderEpoch);
+    if (led.kind === "failed") failure ??= led.failure;
+    else if (led.leadership !== leadership || signal.aborted)
+      failure ??= { code: "NOT_COORDINATOR", message: "the coordinator has unloaded" };
+    return failure;
+  }
+
+  function throwIfFailed(found = check()): void {
+    if (found !== undefined) throw new ClusterError(found.code, found.message);
+  }
+
+  return {
+    get unwritable() {
+      return check() ?? logs.writeRefusal ?? leadership.tooFewInSync;
+    },
+
+    async *readAll() {
+      throwIfFailed();
+      // A new leader's high watermark can trail records that its predecessor acked.
+      const end = partition.log.logEnd;
+      throwIfFailed(await new Promise<Failure | undefined>((resolve) => leadership.whenCommitted(end, resolve)));
+      for (let from = partition.log.logStart; from < end; ) {
+        const result = await partition.read(leadership, from, readBytes);
+        throwIfFailed();
+        if (result.kind !== "batches" || result.nextOffset <= from) {
+          const why = result.kind === "damaged" ? result.error.message : "the log no longer has it";
+          throw new ClusterError("CORRUPT_MESSAGE", `cannot read offset ${from}: ${why}`);
+        }
+        yield* result.chunks;
+        from = result.nextOffset;
+      }
+    },
+
+    append(batch, done) {
+      const fail = (cause: Failure) => {
+        failure ??= cause;
+        done(failure);
+      };
+      const turn = partition.whenRoom(batch.length, () => {
+        if (check() !== undefined) return done(failure);
+        const result = leadership.append(batch, clock.wallMs());
+        if (result.kind === "refused") fail(result.failure);
+        else leadership.whenCommitted((result.lastOffset + 1) as Offset, done);
+      });
+      if (turn.kind === "refused") fail({ code: "THROTTLING_QUOTA_EXCEEDED", message: "too many appends are waiting for the disk" });
+    },
+  };
+}

@@ -1,0 +1,58 @@
+// Routes group requests to the shard that coordinates the group.
+
+import type { GroupApi } from "@varve/api";
+import { partitionForId } from "@varve/coordinator";
+import { type GroupShard, offsetsTopicOf } from "@varve/group";
+import { ClusterError, offsetsTopicName, validateGroupId } from "@varve/model";
+import type { BrokerContext } from "../context.ts";
+import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
+import type { GroupCoordinator } from "./group-coordinator.ts";
+
+/** @param listener selects which of a broker's addresses these clients can reach. */
+export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, listener: number): GroupApi {
+  const { metadata } = context;
+
+  function partitionOf(groupId: string): number {
+    validateGroupId(groupId);
+    const topic = offsetsTopicOf(metadata.image);
+    if (topic === undefined) throw new ClusterError("NOT_COORDINATOR", `broker ${context.nodeId} does not know ${offsetsTopicName}`);
+    return partitionForId(groupId, topic.partitions.size);
+  }
+
+  /**
+   * For requests that may respond without writing. A deposed coordinator cannot commit a write, but
+   * would serve stale offsets until it learns of its successor.
+   */
+  async function confirmed<T>(partition: number, signal: AbortSignal, request: (shard: GroupShard) => Promise<T>): Promise<T> {
+    const shard = coordinator.shard(partition);
+    const failure = await awaitCurrentMetadata(context, signal);
+    if (failure !== undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", failure.message);
+    return request(shard);
+  }
+
+  return {
+    async findCoordinator(groupId) {
+      validateGroupId(groupId);
+      const { partitions } = await coordinator.offsetsTopic();
+      const partition = partitionForId(groupId, partitions.size);
+      const nodeId = partitions.get(partition)!.leader;
+      const address = nodeId === undefined ? undefined : metadata.image.brokers.get(nodeId)?.addresses[listener];
+      if (nodeId !== undefined && address !== undefined) return { nodeId, address };
+      throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${offsetsTopicName}-${partition} has no leader on this listener`);
+    },
+    heartbeat: async (request, signal) => coordinator.shard(partitionOf(request.groupId)).heartbeat(request, signal),
+    async commitOffsets(request, signal) {
+      const partition = partitionOf(request.groupId);
+      const commit = (shard: GroupShard) => shard.commitOffsets(request);
+      // An administrative commit may name a topic that was created a moment ago.
+      return request.member === undefined ? confirmed(partition, signal, commit) : commit(coordinator.shard(partition));
+    },
+    fetchOffsets: async (groupId, topics, signal) =>
+      confirmed(partitionOf(groupId), signal, (shard) => shard.fetchOffsets(groupId, topics)),
+    deleteOffsets: async (groupId, topics, signal) =>
+      confirmed(partitionOf(groupId), signal, (shard) => shard.deleteOffsets(groupId, topics)),
+    listGroups: (partition, after, signal) => confirmed(partition, signal, (shard) => shard.listGroups(after)),
+    describeGroup: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.describeGroup(groupId)),
+    deleteGroup: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.deleteGroup(groupId)),
+  };
+}

@@ -1,0 +1,162 @@
+// A state machine loaded from its partition, for the duration of one leader epoch.
+//
+// Records are applied as soon as they are accepted, so decisions pipeline. Each response is held
+// until everything it could have observed is committed. There is no rollback: if a write fails,
+// the state is closed and its owner loads it again from the log.
+
+import { ClusterError, type Failure } from "@varve/model";
+import { BatchBuilder, batchHeaderBytes, batchSize, RecordReader, recordBytesBound } from "@varve/record";
+import { type Ports, stepBudgetMs, type Timer, turn } from "@varve/runtime";
+import type { CoordinatorLog, Decision, StateMachine, StoredRecord } from "./state-machine.ts";
+
+export type CoordinatorPorts = Pick<Ports, "clock" | "compression">;
+
+/** Decisions of one event loop turn share a batch up to this size. */
+const batchBytesTarget = 262_144;
+/** Largest atomic decision; it must fit into one replication message. */
+const batchBytesMax = 8_000_000;
+/** Backpressure: new writes are rejected while this much is uncommitted. */
+const uncommittedBytesMax = 16_777_216;
+/** Long enough for a stalled follower to leave the ISR. A slower commit closes the state. */
+export const commitTimeoutMs = 30_000;
+
+interface PendingBatch {
+  readonly outcome: PromiseWithResolvers<Failure | undefined>;
+  readonly timeout: Timer;
+}
+
+export class ReplicatedState<State, Record> {
+  /** Includes accepted records that are not yet committed. Changed only through `accept`. */
+  readonly state: State;
+  readonly #ports: CoordinatorPorts;
+  readonly #log: CoordinatorLog;
+  readonly #machine: StateMachine<State, Record>;
+  readonly #builder: BatchBuilder;
+  readonly #lifetime = new AbortController();
+  /** Uncommitted batches, oldest first. The last is still open if the builder has records. */
+  readonly #pending: PendingBatch[] = [];
+  #uncommittedBytes = 0;
+
+  private constructor(ports: CoordinatorPorts, log: CoordinatorLog, machine: StateMachine<State, Record>, state: State) {
+    this.#ports = ports;
+    this.#log = log;
+    this.#machine = machine;
+    this.state = state;
+    this.#builder = new BatchBuilder({ bytesTarget: batchBytesMax, bytesMax: batchBytesMax }, ports.compression);
+  }
+
+  /** Replays the log in short steps. @throws {ClusterError} if it cannot be read or decoded. */
+  static async load<State, Record>(
+    ports: CoordinatorPorts,
+    log: CoordinatorLog,
+    machine: StateMachine<State, Record>,
+  ): Promise<ReplicatedState<State, Record>> {
+    const { clock, compression } = ports;
+    const state = machine.initial();
+    const reader = new RecordReader(compression);
+    let stepEndMs = clock.monotonicMs() + stepBudgetMs;
+    for await (const chunk of log.readAll()) {
+      for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
+        reader.open(chunk, at);
+        while (reader.next()) {
+          const { key, value } = reader;
+          if (key === null) throw new ClusterError("INVALID_RECORD", `the record at offset ${reader.offset} has no key`);
+          machine.replay(state, machine.decode({ key, value }));
+        }
+        if (clock.monotonicMs() < stepEndMs) continue;
+        await turn(clock);
+        stepEndMs = clock.monotonicMs() + stepBudgetMs;
+      }
+    }
+    return new ReplicatedState(ports, log, machine, state);
+  }
+
+  /** Aborts with a NOT_COORDINATOR error when the state closes. */
+  get signal(): AbortSignal {
+    return this.#lifetime.signal;
+  }
+
+  /** Decides at once. The response, or the decision's error, is held until it is committed. */
+  async execute<Response>(decide: (state: State) => Decision<Record, Response>): Promise<Response> {
+    try {
+      const { records, response, canSplit } = decide(this.state);
+      this.accept(records, canSplit);
+      return response;
+    } finally {
+      await this.committed();
+    }
+  }
+
+  /** As `execute`, without writing. `query` must return a copy of any mutable state. */
+  read<Response>(query: (state: State) => Response): Promise<Response> {
+    return this.execute((state) => ({ records: [], response: query(state) }));
+  }
+
+  /**
+   * Applies records and queues them for the log.
+   * @throws {ClusterError} NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE or MESSAGE_TOO_LARGE; the
+   * state is then unchanged.
+   */
+  accept(records: readonly Record[], canSplit = false): void {
+    this.signal.throwIfAborted();
+    if (records.length === 0) return;
+    const problem = this.#uncommittedBytes > uncommittedBytesMax ? "too many writes are uncommitted" : this.#log.unwritable?.message;
+    if (problem !== undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `the coordinator cannot write: ${problem}`);
+    const stored = records.map((record) => this.#machine.encode(record));
+    const units = canSplit ? stored.map((record) => [record]) : [stored];
+    if (units.some((unit) => batchHeaderBytes + sizeOf(unit) > batchBytesMax)) {
+      throw new ClusterError("MESSAGE_TOO_LARGE", `the change does not fit into a batch of ${batchBytesMax} bytes`);
+    }
+    for (const record of records) this.#machine.replay(this.state, record);
+    for (const unit of units) this.#enqueue(unit);
+  }
+
+  /** Resolves when all records accepted so far are committed. @throws {ClusterError} NOT_COORDINATOR */
+  async committed(): Promise<void> {
+    this.signal.throwIfAborted();
+    const failure = await this.#pending.at(-1)?.outcome.promise;
+    if (failure !== undefined) throw failure;
+  }
+
+  /** Rejects all held responses. Their writes may still commit. */
+  close(reason: string): void {
+    if (this.signal.aborted) return;
+    const error = new ClusterError("NOT_COORDINATOR", reason);
+    for (const { outcome, timeout } of this.#pending.splice(0)) {
+      timeout.cancel();
+      outcome.resolve(error);
+    }
+    this.#lifetime.abort(error);
+  }
+
+  /** Adds records that must share a batch. */
+  #enqueue(records: readonly StoredRecord[]): void {
+    const { clock } = this.#ports;
+    if (this.#builder.sizeBytes + sizeOf(records) > batchBytesTarget) this.#flush();
+    this.signal.throwIfAborted();
+    if (this.#builder.recordCount === 0) {
+      const timeout = clock.setTimer(commitTimeoutMs, () => this.close(`a write did not commit within ${commitTimeoutMs} ms`));
+      this.#pending.push({ outcome: Promise.withResolvers(), timeout });
+      clock.defer(() => this.#flush());
+    }
+    const nowMs = clock.wallMs();
+    for (const { key, value } of records) this.#builder.append(nowMs, key, value);
+  }
+
+  #flush(): void {
+    if (this.signal.aborted || this.#builder.recordCount === 0) return;
+    const batch = this.#builder.finish();
+    this.#uncommittedBytes += batch.length;
+    this.#log.append(batch, (failure) => {
+      if (failure !== undefined) return this.close(failure.message);
+      this.#uncommittedBytes -= batch.length;
+      const committed = this.#pending.shift();
+      committed?.timeout.cancel();
+      committed?.outcome.resolve(undefined);
+    });
+  }
+}
+
+function sizeOf(records: readonly StoredRecord[]): number {
+  return records.reduce((sum, { key, value }) => sum + recordBytesBound(key, value), 0);
+}

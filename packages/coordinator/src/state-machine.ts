@@ -1,0 +1,41 @@
+// The two things a coordinator is built from: a state machine and the log that stores it.
+
+import type { Failure } from "@varve/model";
+
+/** A record of a compacted topic. A null value is a tombstone. */
+export interface StoredRecord {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | null;
+}
+
+export interface StateMachine<State, Record> {
+  initial(): State;
+  /** Applies a record in place. Must reach the same state after compaction drops superseded records. */
+  replay(state: State, record: Record): void;
+  encode(record: Record): StoredRecord;
+  /** @throws {ClusterError} if the record is malformed or of an unknown type. */
+  decode(stored: StoredRecord): Record;
+}
+
+export interface Decision<Record, Response> {
+  readonly records: readonly Record[];
+  readonly response: Response;
+  /** Records commit atomically unless this is set, which requires every prefix to be a valid state. */
+  readonly canSplit?: boolean;
+}
+
+/** One partition during one leader epoch. Every operation fails once the epoch has ended. */
+export interface CoordinatorLog {
+  /**
+   * Waits until the whole log is committed, then yields it in chunks of whole batches.
+   * @throws {ClusterError}
+   */
+  readAll(): AsyncIterable<Uint8Array>;
+  /** Why an append could not commit now, for example because the ISR is too small. */
+  readonly unwritable: Failure | undefined;
+  /**
+   * Appends in call order and calls `done` on commit. After a failure the batch may or may not be
+   * in the log, and no later batch is appended.
+   */
+  append(batch: Uint8Array, done: (failure: Failure | undefined) => void): void;
+}

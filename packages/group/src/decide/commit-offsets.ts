@@ -1,0 +1,61 @@
+// Commits offsets, fenced by partition ownership.
+
+import type { CommitOffsetsRequest, OffsetCommit, Outcome } from "@varve/api";
+import type { Decision } from "@varve/coordinator";
+import { ClusterError, commitOffsetsMax, type Failure, offsetMetadataBytesMax, partitionKey } from "@varve/model";
+import type { GroupRecord } from "../records/record.ts";
+import { type Group, type Groups, groupOfMember, groupOrNew, requireNoMembers } from "../state.ts";
+import type { DecisionContext } from "./context.ts";
+
+const encoder = new TextEncoder();
+
+export function commitOffsets(
+  groups: Groups,
+  request: CommitOffsetsRequest,
+  context: DecisionContext,
+): Decision<GroupRecord, Outcome<void>[]> {
+  const { groupId, member, offsets } = request;
+  if (offsets.length > commitOffsetsMax) {
+    throw new ClusterError("INVALID_COMMIT_OFFSET_SIZE", `the commit has ${offsets.length} offsets, the limit is ${commitOffsetsMax}`);
+  }
+  const group = member === undefined ? groupOrNew(groups, groupId) : groupOfMember(groups, groupId, member.memberId);
+  if (member === undefined) requireNoMembers(group);
+
+  const records: GroupRecord[] = [];
+  const response = offsets.map((commit): Outcome<void> => {
+    const failure = checkCommit(group, member, commit, context);
+    if (failure !== undefined) {
+      if (member === undefined) throw new ClusterError(failure.code, failure.message);
+      return { kind: "failed", failure };
+    }
+    const { id, offset, leaderEpoch, metadata } = commit;
+    const value = { topicId: id.topicId, offset, leaderEpoch, metadata, commitTimeMs: context.nowMs };
+    records.push({ kind: "offset", groupId, topicName: context.topics.get(id.topicId)!.name, partition: id.partition, value });
+    return { kind: "ok", value: undefined };
+  });
+  return { records, response };
+}
+
+function checkCommit(
+  group: Group,
+  member: CommitOffsetsRequest["member"],
+  { id, metadata }: OffsetCommit,
+  context: DecisionContext,
+): Failure | undefined {
+  const topic = context.topics.get(id.topicId);
+  if (topic === undefined) return { code: "UNKNOWN_TOPIC_ID", message: `no topic has the id ${id.topicId}` };
+  if (!topic.partitions.has(id.partition)) {
+    return { code: "UNKNOWN_TOPIC_OR_PARTITION", message: `topic ${topic.name} has no partition ${id.partition}` };
+  }
+  const name = `${topic.name}-${id.partition}`;
+  if (metadata !== "" && encoder.encode(metadata).length > offsetMetadataBytesMax) {
+    return { code: "OFFSET_METADATA_TOO_LARGE", message: `${name}: the metadata exceeds ${offsetMetadataBytesMax} bytes` };
+  }
+  if (member === undefined) return undefined;
+  // A commit may race with an epoch bump, but must not date from an earlier ownership.
+  const { memberId, memberEpoch } = member;
+  const owner = group.owners.get(partitionKey(id));
+  if (owner?.memberId === memberId && owner.sinceEpoch <= memberEpoch && memberEpoch <= group.current.get(memberId)!.epoch)
+    return undefined;
+  return { code: "STALE_MEMBER_EPOCH", message: `member ${memberId} has not owned ${name} since epoch ${memberEpoch}` };
+}

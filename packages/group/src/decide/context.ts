@@ -1,0 +1,11 @@
+// What a decision may consult besides the groups.
+
+import type { TopicCatalog } from "../topic-catalog.ts";
+
+export interface DecisionContext {
+  /** Wall clock. */
+  readonly nowMs: number;
+  readonly topics: TopicCatalog;
+  readonly groupSizeMax: number;
+  readonly offsetsRetentionMs: number;
+}

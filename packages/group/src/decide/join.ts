@@ -1,0 +1,103 @@
+// Admits the sender of a heartbeat: adds a new member, replaces a static one, or checks the epoch
+// of an existing one and applies its changed settings.
+
+import { type GroupHeartbeatRequest, joinEpoch, type MemberSettings, staticLeaveEpoch } from "@varve/api";
+import { ClusterError } from "@varve/model";
+import { groupTopicsMax } from "../limits.ts";
+import type { GroupRecord } from "../records/record.ts";
+import { type Group, type Groups, groupOfMember, groupOrNew } from "../state.ts";
+import type { DecisionContext } from "./context.ts";
+import { memberLabel, memberTombstones } from "./leave.ts";
+import { epochOf, rebalance } from "./rebalance.ts";
+import { topicIdsOf } from "./subscribed-topics.ts";
+
+/** @param isDisconnected whether the connection of another member is known to have closed. */
+export function admit(
+  groups: Groups,
+  request: GroupHeartbeatRequest,
+  isDisconnected: (memberId: string) => boolean,
+  context: DecisionContext,
+): GroupRecord[] {
+  const { groupId, memberId, memberEpoch, settings } = request;
+  if (memberEpoch !== joinEpoch || settings === undefined || groups.get(groupId)?.members.has(memberId)) {
+    const group = groupOfMember(groups, groupId, memberId);
+    checkEpoch(group, request);
+    return settings === undefined ? [] : updateSettings(group, memberId, settings, context);
+  }
+  const group = groupOrNew(groups, groupId);
+  const { instanceId } = settings;
+  const holder = instanceId === undefined ? undefined : group.members.keys().find((id) => group.members.get(id)!.instanceId === instanceId);
+  if (holder === undefined) return addMember(group, memberId, settings, context);
+  if (group.current.get(holder)!.epoch !== staticLeaveEpoch && !isDisconnected(holder)) {
+    throw new ClusterError("UNRELEASED_INSTANCE_ID", `instance id ${JSON.stringify(instanceId)} is in use by member ${holder}`);
+  }
+  return replaceStaticMember(group, holder, memberId, settings, context);
+}
+
+/** Any epoch since the join is valid, because the responses that raised it may have been lost. */
+function checkEpoch(group: Group, { memberId, memberEpoch, assignmentVersion }: GroupHeartbeatRequest): void {
+  const { epoch, joinedInEpoch, version } = group.current.get(memberId)!;
+  if (memberEpoch > epoch || assignmentVersion > version || (memberEpoch !== joinEpoch && memberEpoch < joinedInEpoch)) {
+    throw new ClusterError("FENCED_MEMBER_EPOCH", `member ${memberId} sent epoch ${memberEpoch}, but its epoch is ${epoch}`);
+  }
+}
+
+function addMember(group: Group, memberId: string, settings: MemberSettings, context: DecisionContext): GroupRecord[] {
+  if (group.members.size >= context.groupSizeMax) {
+    throw new ClusterError("GROUP_MAX_SIZE_REACHED", `group ${JSON.stringify(group.groupId)} already has ${group.members.size} members`);
+  }
+  const members = withMember(group, memberId, settings, context);
+  return [
+    ...newMemberRecords(group.groupId, memberId, settings, epochOf(group) + 1),
+    ...rebalance(group, members, "member-joined", `${memberLabel(memberId, settings)} joined`, context),
+  ];
+}
+
+/** The new member inherits the target, so the others see a rebalance only if the subscription differs. */
+function replaceStaticMember(
+  group: Group,
+  oldId: string,
+  memberId: string,
+  settings: MemberSettings,
+  context: DecisionContext,
+): GroupRecord[] {
+  const { groupId } = group;
+  const target = group.targets.get(oldId)!;
+  const members = new Map(group.members).set(memberId, group.members.get(oldId)!);
+  members.delete(oldId);
+  const replaced = { ...group, members, targets: new Map(group.targets).set(memberId, target) };
+  return [
+    ...memberTombstones(groupId, oldId),
+    ...newMemberRecords(groupId, memberId, settings, epochOf(group)),
+    { kind: "target", groupId, memberId, value: target },
+    ...updateSettings(replaced, memberId, settings, context),
+  ];
+}
+
+function newMemberRecords(groupId: string, memberId: string, settings: MemberSettings, epoch: number): GroupRecord[] {
+  return [
+    { kind: "member", groupId, memberId, value: settings },
+    { kind: "current", groupId, memberId, value: { epoch, joinedInEpoch: epoch, version: 1, assigned: [], revoking: [] } },
+  ];
+}
+
+function updateSettings(group: Group, memberId: string, settings: MemberSettings, context: DecisionContext): GroupRecord[] {
+  const before = group.members.get(memberId)!;
+  if (before.instanceId !== settings.instanceId) throw new ClusterError("INVALID_REQUEST", "a member cannot change its instance id");
+  const differs = (...keys: (keyof MemberSettings)[]) => keys.some((key) => before[key] !== settings[key]);
+  const record: GroupRecord = { kind: "member", groupId: group.groupId, memberId, value: settings };
+  if (differs("topicPattern", "assignor") || new Set(before.topicNames).symmetricDifference(new Set(settings.topicNames)).size > 0) {
+    const detail = `${memberLabel(memberId, settings)} changed its subscription`;
+    return [record, ...rebalance(group, withMember(group, memberId, settings, context), "subscription-changed", detail, context)];
+  }
+  return differs("clientId", "sessionTimeoutMs", "rebalanceTimeoutMs", "disconnectTimeoutMs") ? [record] : [];
+}
+
+function withMember(group: Group, memberId: string, settings: MemberSettings, context: DecisionContext): Map<string, MemberSettings> {
+  const members = new Map(group.members).set(memberId, settings);
+  const { size } = topicIdsOf(members.values(), context);
+  if (size > groupTopicsMax) {
+    throw new ClusterError("POLICY_VIOLATION", `the group would subscribe to ${size} topics, the limit is ${groupTopicsMax}`);
+  }
+  return members;
+}

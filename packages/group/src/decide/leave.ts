@@ -1,0 +1,50 @@
+// Removes members: at their own request, or when one of their timeouts expires.
+
+import { type GroupHeartbeatRequest, type MemberSettings, type RebalanceCause, staticLeaveEpoch } from "@varve/api";
+import type { GroupRecord } from "../records/record.ts";
+import type { Group, Groups } from "../state.ts";
+import type { DecisionContext } from "./context.ts";
+import { rebalance } from "./rebalance.ts";
+
+export type ExpiryCause = Extract<RebalanceCause, "session-timeout" | "rebalance-timeout" | "member-disconnected">;
+
+/** Idempotent: leaving a group that does not know the member succeeds. */
+export function leave(groups: Groups, request: GroupHeartbeatRequest, context: DecisionContext): GroupRecord[] {
+  const { groupId, memberId, memberEpoch, reason } = request;
+  const group = groups.get(groupId);
+  const settings = group?.members.get(memberId);
+  if (group === undefined || settings === undefined) return [];
+  if (memberEpoch !== staticLeaveEpoch || settings.instanceId === undefined) {
+    return remove(group, memberId, "member-left", reason ? `left: ${reason}` : "left", context);
+  }
+  // The target reserves its partitions. It holds none, so a rebalance need not wait for its return.
+  const value = { ...group.current.get(memberId)!, epoch: staticLeaveEpoch, assigned: [], revoking: [] };
+  return [{ kind: "current", groupId, memberId, value }];
+}
+
+export function expireMember(group: Group, memberId: string, cause: ExpiryCause, context: DecisionContext): GroupRecord[] {
+  const settings = group.members.get(memberId)!;
+  const details: Record<ExpiryCause, string> = {
+    "session-timeout": `sent no heartbeat for ${settings.sessionTimeoutMs} ms`,
+    "rebalance-timeout": `did not give up its revoked partitions within ${settings.rebalanceTimeoutMs} ms`,
+    "member-disconnected": `lost its connection and did not reconnect within ${settings.disconnectTimeoutMs} ms`,
+  };
+  return remove(group, memberId, cause, details[cause], context);
+}
+
+export function memberTombstones(groupId: string, memberId: string): GroupRecord[] {
+  return (["current", "target", "member"] as const).map((kind) => ({ kind, groupId, memberId, value: undefined }));
+}
+
+/** How the rebalance history names a member. */
+export function memberLabel(memberId: string, { instanceId, clientId }: MemberSettings): string {
+  const name = instanceId ?? clientId;
+  return name === "" ? `member ${memberId}` : `member ${memberId} (${name})`;
+}
+
+function remove(group: Group, memberId: string, cause: RebalanceCause, what: string, context: DecisionContext): GroupRecord[] {
+  const members = new Map(group.members);
+  members.delete(memberId);
+  const detail = `${memberLabel(memberId, group.members.get(memberId)!)} ${what}`;
+  return [...memberTombstones(group.groupId, memberId), ...rebalance(group, members, cause, detail, context)];
+}

@@ -1,0 +1,36 @@
+// Moves one member a step toward its target assignment (KIP-848). A member first gives up what it
+// must lose; it gains a partition only when no other member holds it.
+
+import type { GroupHeartbeatRequest } from "@varve/api";
+import { partitionKey } from "@varve/model";
+import { flatten, without } from "../assignment.ts";
+import type { CurrentAssignment, GroupRecord } from "../records/record.ts";
+import type { Group } from "../state.ts";
+import { epochOf } from "./rebalance.ts";
+
+/** @param request the member's latest heartbeat. */
+export function reconcile(group: Group, request: GroupHeartbeatRequest): GroupRecord[] {
+  const { groupId, memberId } = request;
+  const current = group.current.get(memberId)!;
+  if (current.revoking.length > 0 && !acksRevocation(current, request)) return [];
+  const update = (change: Partial<CurrentAssignment>): GroupRecord[] => [
+    { kind: "current", groupId, memberId, value: { ...current, ...change, version: current.version + 1 } },
+  ];
+
+  const target = group.targets.get(memberId)!;
+  const revoking = without(current.assigned, target);
+  if (revoking.length > 0) return update({ assigned: without(current.assigned, revoking), revoking });
+
+  const epoch = epochOf(group);
+  const gained = without(target, current.assigned)
+    .filter((id) => (group.owners.get(partitionKey(id))?.memberId ?? memberId) === memberId)
+    .map((id) => ({ ...id, sinceEpoch: epoch }));
+  // An unaffected member keeps its epoch, so a rebalance costs it no write and no response.
+  if (gained.length === 0 && current.revoking.length === 0) return [];
+  return update({ epoch, assigned: [...current.assigned, ...gained], revoking: [] });
+}
+
+function acksRevocation({ version, revoking }: CurrentAssignment, { assignmentVersion, owned }: GroupHeartbeatRequest): boolean {
+  // An older heartbeat may omit a partition only because its assignment was still in flight.
+  return assignmentVersion === version && owned !== undefined && without(revoking, flatten(owned)).length === revoking.length;
+}

@@ -1,0 +1,149 @@
+// The coordinator of the groups in one partition of the offsets topic, for one leader epoch.
+// Its request methods have the contracts of `GroupApi`.
+
+import type {
+  CommitOffsetsRequest,
+  CommittedOffset,
+  GroupDescription,
+  GroupHeartbeatRequest,
+  GroupHeartbeatResponse,
+  GroupPage,
+  Outcome,
+  TopicPartitions,
+} from "@varve/api";
+import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "@varve/coordinator";
+import { failureOf } from "@varve/model";
+import { sleep, stepBudgetMs, turn } from "@varve/runtime";
+import { commitOffsets } from "./decide/commit-offsets.ts";
+import type { DecisionContext } from "./decide/context.ts";
+import { deleteGroup, deleteOffsets, expireOffsets } from "./decide/delete.ts";
+import { Membership, type MembershipOptions, retryBackoffMs } from "./membership.ts";
+import { describeGroup, listGroups, offsetsOf } from "./queries.ts";
+import { decode, encode } from "./records/codec.ts";
+import type { GroupRecord } from "./records/record.ts";
+import { existingGroup, type Group, type Groups, replay } from "./state.ts";
+
+export interface GroupShardOptions extends CoordinatorPorts, Omit<DecisionContext, "nowMs">, Pick<MembershipOptions, "onRebalance"> {
+  readonly expiryIntervalMs: number;
+}
+
+export class GroupShard {
+  readonly #options: GroupShardOptions;
+  readonly #store: ReplicatedState<Groups, GroupRecord>;
+  readonly #membership: Membership;
+  #refresh: "idle" | "running" | "due" = "idle";
+
+  private constructor(options: GroupShardOptions, store: ReplicatedState<Groups, GroupRecord>) {
+    const { clock, onRebalance } = options;
+    this.#options = options;
+    this.#store = store;
+    this.#membership = new Membership({ clock, store, onRebalance, context: () => this.#context() });
+    this.#expirePeriodically().catch(failureOf);
+  }
+
+  /** @throws {ClusterError} if the log cannot be read. */
+  static async load(log: CoordinatorLog, options: GroupShardOptions): Promise<GroupShard> {
+    return new GroupShard(options, await ReplicatedState.load(options, log, { initial: (): Groups => new Map(), replay, encode, decode }));
+  }
+
+  /** Aborts when the shard closes, which a failed write also causes. */
+  get signal(): AbortSignal {
+    return this.#store.signal;
+  }
+
+  get groupCount(): number {
+    return this.#store.state.size;
+  }
+
+  heartbeat(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
+    return this.#membership.heartbeat(request, connection);
+  }
+
+  commitOffsets(request: CommitOffsetsRequest): Promise<readonly Outcome<void>[]> {
+    return this.#store.execute((groups) => commitOffsets(groups, request, this.#context()));
+  }
+
+  fetchOffsets(groupId: string, topics: readonly TopicPartitions[] | undefined): Promise<readonly CommittedOffset[]> {
+    return this.#store.read((groups) => offsetsOf(groups.get(groupId), this.#options.topics, topics));
+  }
+
+  deleteOffsets(groupId: string, topics: readonly TopicPartitions[]): Promise<void> {
+    return this.#delete(groupId, (group) => deleteOffsets(group, topics));
+  }
+
+  listGroups(after: string): Promise<GroupPage> {
+    return this.#store.read((groups) => listGroups(groups, after));
+  }
+
+  describeGroup(groupId: string): Promise<GroupDescription> {
+    return this.#store.read((groups) => describeGroup(existingGroup(groups, groupId)));
+  }
+
+  deleteGroup(groupId: string): Promise<void> {
+    return this.#delete(groupId, deleteGroup);
+  }
+
+  /** For metrics: includes commits that are still being replicated. */
+  *committedOffsets(): Iterable<CommittedOffset & { readonly groupId: string }> {
+    for (const [groupId, group] of this.#store.state) {
+      for (const offset of offsetsOf(group, this.#options.topics)) yield { groupId, ...offset };
+    }
+  }
+
+  /** Call after the load, and whenever topics were created, extended or deleted. */
+  topicsChanged(): void {
+    const wasIdle = this.#refresh === "idle";
+    this.#refresh = "due";
+    if (wasIdle) this.#refreshTopics().catch(failureOf);
+  }
+
+  close(reason: string): void {
+    this.#store.close(reason);
+  }
+
+  #context(): DecisionContext {
+    const { clock, topics, groupSizeMax, offsetsRetentionMs } = this.#options;
+    return { nowMs: clock.wallMs(), topics, groupSizeMax, offsetsRetentionMs };
+  }
+
+  #delete(groupId: string, decide: (group: Group) => GroupRecord[]): Promise<void> {
+    return this.#store.execute((groups) => ({ records: decide(existingGroup(groups, groupId)), response: undefined, canSplit: true }));
+  }
+
+  async #refreshTopics(): Promise<void> {
+    while (this.#refresh === "due") {
+      this.#refresh = "running";
+      while (!(await this.#forEachGroup((group) => this.#membership.refreshTopics(group)))) {
+        await sleep(this.#options.clock, retryBackoffMs, this.signal);
+      }
+    }
+    this.#refresh = "idle";
+  }
+
+  async #expirePeriodically(): Promise<void> {
+    for (;;) {
+      await sleep(this.#options.clock, this.#options.expiryIntervalMs, this.signal);
+      await this.#forEachGroup((group) => this.#store.accept(expireOffsets(group, this.#context()), true));
+    }
+  }
+
+  /** Runs in short steps. @returns false if a write was rejected. @throws once the shard is closed. */
+  async #forEachGroup(update: (group: Group) => void): Promise<boolean> {
+    const { clock } = this.#options;
+    let isComplete = true;
+    let stepEndMs = clock.monotonicMs() + stepBudgetMs;
+    for (const group of this.#store.state.values()) {
+      this.signal.throwIfAborted();
+      try {
+        update(group);
+      } catch (error) {
+        failureOf(error);
+        isComplete = false;
+      }
+      if (clock.monotonicMs() < stepEndMs) continue;
+      await turn(clock);
+      stepEndMs = clock.monotonicMs() + stepBudgetMs;
+    }
+    return isComplete;
+  }
+}

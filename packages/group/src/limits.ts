@@ -1,0 +1,14 @@
+// Bounds on the state that clients can create in a group coordinator.
+
+/** Groups in one partition of the offsets topic. */
+export const groupsPerShardMax = 25_000;
+/** Topics that one group subscribes to. */
+export const groupTopicsMax = 5_000;
+export const patternLengthMax = 1_000;
+/** Instructions of a compiled pattern; matching time grows with them. */
+export const patternProgramSizeMax = 2_000;
+export const rebalanceHistoryMax = 20;
+export const rebalanceDetailLengthMax = 400;
+export const groupsPerPageMax = 1_000;
+/** The longest delay that a timer supports. */
+export const timeoutMsMax = 2_147_483_647;

@@ -1,0 +1,161 @@
+// Serves heartbeats for one shard: runs the membership decisions, keeps a session for each member
+// and pushes assignment changes through held heartbeats.
+
+import { type GroupHeartbeatRequest, type GroupHeartbeatResponse, joinEpoch, type Rebalance, staticLeaveEpoch } from "@varve/api";
+import type { ReplicatedState } from "@varve/coordinator";
+import { ClusterError, failureOf } from "@varve/model";
+import type { Clock } from "@varve/runtime";
+import type { DecisionContext } from "./decide/context.ts";
+import { admit } from "./decide/join.ts";
+import { type ExpiryCause, expireMember, leave } from "./decide/leave.ts";
+import { refreshTopics } from "./decide/rebalance.ts";
+import { reconcile } from "./decide/reconcile.ts";
+import { validateHeartbeat } from "./decide/validate-heartbeat.ts";
+import { assignedTopics } from "./queries.ts";
+import type { GroupRecord } from "./records/record.ts";
+import { Session } from "./session.ts";
+import { type Group, type Groups, groupOfMember } from "./state.ts";
+
+/** Backoff for background writes while the offsets topic is not writable. */
+export const retryBackoffMs = 1_000;
+
+export interface MembershipOptions {
+  readonly clock: Clock;
+  readonly store: ReplicatedState<Groups, GroupRecord>;
+  readonly context: () => DecisionContext;
+  readonly onRebalance: (groupId: string, rebalance: Rebalance) => void;
+}
+
+export class Membership {
+  readonly #options: MembershipOptions;
+  /** By group id, then member id. Mirrors the members of the accepted state. */
+  readonly #sessions = new Map<string, Map<string, Session>>();
+  /** Groups whose held heartbeats are about to be reconsidered. */
+  readonly #changed = new Set<string>();
+
+  /** Every loaded member gets a full session timeout to find this coordinator. */
+  constructor(options: MembershipOptions) {
+    this.#options = options;
+    const { state, signal } = options.store;
+    for (const { groupId, members } of state.values()) for (const memberId of members.keys()) this.#syncSession(groupId, memberId);
+    signal.addEventListener("abort", () => {
+      for (const sessions of this.#sessions.values()) for (const session of sessions.values()) session.close();
+      this.#sessions.clear();
+    });
+  }
+
+  /** As `GroupApi.heartbeat`. */
+  async heartbeat(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
+    validateHeartbeat(request);
+    const { store } = this.#options;
+    const pending = request.memberEpoch < joinEpoch ? this.#leave(request) : this.#poll(request, connection);
+    const response = await pending.catch(async (error) => {
+      // A rejection can stem from uncommitted records too.
+      await store.committed();
+      throw error;
+    });
+    // "No change" reveals nothing uncommitted, so a slow follower does not delay heartbeats.
+    if (response.assignment !== undefined) await store.committed();
+    return response;
+  }
+
+  /** Rebalances the group if its topics changed. @throws {ClusterError} if that cannot be written. */
+  refreshTopics(group: Group): void {
+    this.#accept(group.groupId, refreshTopics(group, this.#options.context()));
+  }
+
+  async #leave(request: GroupHeartbeatRequest): Promise<GroupHeartbeatResponse> {
+    const { store, context } = this.#options;
+    this.#accept(request.groupId, leave(store.state, request, context()));
+    return { memberEpoch: request.memberEpoch, assignmentVersion: request.assignmentVersion, assignment: [] };
+  }
+
+  async #poll(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
+    const { store, context } = this.#options;
+    const { groupId, memberId } = request;
+    store.signal.throwIfAborted();
+    const sessionOf = (id: string) => this.#sessions.get(groupId)!.get(id)!;
+    const isDisconnected = (id: string) => sessionOf(id).isDisconnected;
+    this.#accept(groupId, admit(store.state, request, isDisconnected, context()));
+
+    const group = store.state.get(groupId)!;
+    const { sessionTimeoutMs, disconnectTimeoutMs, instanceId } = group.members.get(memberId)!;
+    const session = sessionOf(memberId);
+    session.release();
+    session.setDeadline("session-timeout", sessionTimeoutMs);
+    session.attach(connection, instanceId === undefined ? disconnectTimeoutMs : undefined);
+    this.#accept(groupId, reconcile(group, request));
+
+    if (group.current.get(memberId)!.version === request.assignmentVersion && request.waitMs > 0 && !connection.aborted) {
+      await session.hold(request, Math.min(request.waitMs, sessionTimeoutMs / 3));
+      store.signal.throwIfAborted();
+    }
+    return responseTo(request, store.state);
+  }
+
+  #accept(groupId: string, records: readonly GroupRecord[]): void {
+    const { store, clock, onRebalance } = this.#options;
+    store.accept(records);
+    for (const record of records) {
+      if (record.kind === "current") this.#syncSession(groupId, record.memberId);
+      if (record.kind === "group") onRebalance(groupId, record.value!.rebalances.at(-1)!);
+    }
+    if (records.length === 0 || this.#changed.has(groupId)) return;
+    this.#changed.add(groupId);
+    clock.defer(() => this.#reconcileHeld(groupId));
+  }
+
+  /** Creates, updates or closes a session after the member's current assignment changed. */
+  #syncSession(groupId: string, memberId: string): void {
+    const { store, clock } = this.#options;
+    const group = store.state.get(groupId)!;
+    const settings = group.members.get(memberId);
+    const sessions = this.#sessions.get(groupId) ?? new Map<string, Session>();
+    if (settings === undefined) {
+      sessions.get(memberId)?.close();
+      sessions.delete(memberId);
+      if (sessions.size === 0) this.#sessions.delete(groupId);
+      return;
+    }
+    const { epoch, revoking } = group.current.get(memberId)!;
+    const session = sessions.get(memberId) ?? new Session(clock, (cause) => this.#expire(groupId, memberId, cause));
+    if (!sessions.has(memberId) || epoch === staticLeaveEpoch) session.setDeadline("session-timeout", settings.sessionTimeoutMs);
+    session.setDeadline("rebalance-timeout", revoking.length > 0 ? settings.rebalanceTimeoutMs : undefined);
+    session.release();
+    this.#sessions.set(groupId, sessions.set(memberId, session));
+  }
+
+  #reconcileHeld(groupId: string): void {
+    for (const session of this.#sessions.get(groupId)?.values() ?? []) {
+      const request = session.heldRequest;
+      if (request === undefined) continue;
+      try {
+        this.#accept(groupId, reconcile(this.#options.store.state.get(groupId)!, request));
+      } catch (error) {
+        failureOf(error);
+        // The member's next heartbeat retries.
+        session.release();
+      }
+    }
+    // A held heartbeat acks no new revocation, so this pass freed nothing that needs another.
+    this.#changed.delete(groupId);
+  }
+
+  #expire(groupId: string, memberId: string, cause: ExpiryCause): void {
+    const { store, context } = this.#options;
+    try {
+      this.#accept(groupId, expireMember(store.state.get(groupId)!, memberId, cause, context()));
+    } catch (error) {
+      failureOf(error);
+      this.#sessions.get(groupId)?.get(memberId)?.setDeadline(cause, retryBackoffMs);
+    }
+  }
+}
+
+function responseTo({ groupId, memberId, assignmentVersion }: GroupHeartbeatRequest, groups: Groups): GroupHeartbeatResponse {
+  const group = groupOfMember(groups, groupId, memberId);
+  const { epoch, version, assigned } = group.current.get(memberId)!;
+  if (epoch === staticLeaveEpoch) throw new ClusterError("FENCED_MEMBER_EPOCH", `member ${memberId} has left the group`);
+  const assignment = version === assignmentVersion ? undefined : assignedTopics(group, assigned);
+  return { memberEpoch: epoch, assignmentVersion: version, assignment };
+}

@@ -1,0 +1,50 @@
+// The records of the offsets topic. Each replaces the previous one with its key; an undefined
+// value is a tombstone.
+
+import type { MemberSettings, Rebalance } from "@varve/api";
+import type { Offset, PartitionId, TopicId } from "@varve/model";
+import type { OwnedPartition } from "../assignment.ts";
+
+export interface StoredOffset {
+  /** Tells a recreated topic from its namesake. */
+  readonly topicId: TopicId;
+  readonly offset: Offset;
+  readonly leaderEpoch: number | undefined;
+  readonly metadata: string;
+  readonly commitTimeMs: number;
+}
+
+export interface GroupMetadata {
+  readonly epoch: number;
+  readonly rebalances: readonly Rebalance[];
+}
+
+/** A topic that the group subscribes to, or did within the offset retention time. */
+export interface GroupTopic {
+  readonly topicId: TopicId;
+  readonly topicName: string;
+  readonly partitionCount: number;
+  /** See `AssignedTopic.firstAddedPartition`. */
+  readonly firstAddedPartition: number;
+  /** When the last subscriber left; undefined while there is one. */
+  readonly unsubscribedAtMs: number | undefined;
+}
+
+/** What a member holds now, on its way to its target. */
+export interface CurrentAssignment {
+  /** `staticLeaveEpoch` while a static member is stopped. */
+  readonly epoch: number;
+  readonly joinedInEpoch: number;
+  readonly version: number;
+  readonly assigned: readonly OwnedPartition[];
+  readonly revoking: readonly OwnedPartition[];
+}
+
+export type GroupRecord = { readonly groupId: string } & (
+  | { readonly kind: "offset"; readonly topicName: string; readonly partition: number; readonly value: StoredOffset | undefined }
+  | { readonly kind: "group"; readonly value: GroupMetadata | undefined }
+  | { readonly kind: "topics"; readonly value: readonly GroupTopic[] | undefined }
+  | { readonly kind: "member"; readonly memberId: string; readonly value: MemberSettings | undefined }
+  | { readonly kind: "target"; readonly memberId: string; readonly value: readonly PartitionId[] | undefined }
+  | { readonly kind: "current"; readonly memberId: string; readonly value: CurrentAssignment | undefined }
+);

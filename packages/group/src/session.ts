@@ -1,0 +1,90 @@
+// The volatile side of a member: its deadlines, its connection and its held heartbeat.
+
+import type { GroupHeartbeatRequest } from "@varve/api";
+import type { Clock, Timer } from "@varve/runtime";
+import type { ExpiryCause } from "./decide/leave.ts";
+
+/** Shared by all shards, so that a connection's signal has one listener however many members use it. */
+const sessionsOfConnection = new WeakMap<AbortSignal, Set<Session>>();
+
+export class Session {
+  readonly #clock: Clock;
+  readonly #onExpired: (cause: ExpiryCause) => void;
+  readonly #deadlines = new Map<ExpiryCause, Timer>();
+  #connection: AbortSignal | undefined;
+  #disconnectTimeoutMs: number | undefined;
+  #held: { readonly request: GroupHeartbeatRequest; readonly timer: Timer; readonly resolve: () => void } | undefined;
+
+  constructor(clock: Clock, onExpired: (cause: ExpiryCause) => void) {
+    this.#clock = clock;
+    this.#onExpired = onExpired;
+  }
+
+  /** False for a member that this coordinator has loaded but not heard from. */
+  get isDisconnected(): boolean {
+    return this.#connection?.aborted ?? false;
+  }
+
+  get heldRequest(): GroupHeartbeatRequest | undefined {
+    return this.#held?.request;
+  }
+
+  /** Restarts a deadline, or clears it if `delayMs` is undefined. */
+  setDeadline(cause: ExpiryCause, delayMs: number | undefined): void {
+    this.#deadlines.get(cause)?.cancel();
+    if (delayMs === undefined) this.#deadlines.delete(cause);
+    else
+      this.#deadlines.set(
+        cause,
+        this.#clock.setTimer(delayMs, () => this.#onExpired(cause)),
+      );
+  }
+
+  /** @param disconnectTimeoutMs undefined if the member outlives its connection. */
+  attach(connection: AbortSignal, disconnectTimeoutMs: number | undefined): void {
+    this.#disconnectTimeoutMs = disconnectTimeoutMs;
+    if (connection === this.#connection) return;
+    this.#detach();
+    this.#connection = connection;
+    if (connection.aborted) return this.#disconnected();
+    this.setDeadline("member-disconnected", undefined);
+    if (!sessionsOfConnection.has(connection)) Session.#watch(connection);
+    sessionsOfConnection.get(connection)!.add(this);
+  }
+
+  /** Holds a heartbeat until `release` or for `waitMs`. The previous one must have been released. */
+  hold(request: GroupHeartbeatRequest, waitMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.#held = { request, resolve, timer: this.#clock.setTimer(waitMs, () => this.release()) };
+    });
+  }
+
+  release(): void {
+    this.#held?.timer.cancel();
+    this.#held?.resolve();
+    this.#held = undefined;
+  }
+
+  close(): void {
+    for (const timer of this.#deadlines.values()) timer.cancel();
+    this.#detach();
+    this.release();
+  }
+
+  static #watch(connection: AbortSignal): void {
+    const sessions = new Set<Session>();
+    sessionsOfConnection.set(connection, sessions);
+    connection.addEventListener("abort", () => {
+      for (const session of sessions) session.#disconnected();
+    });
+  }
+
+  #disconnected(): void {
+    this.release();
+    this.setDeadline("member-disconnected", this.#disconnectTimeoutMs);
+  }
+
+  #detach(): void {
+    if (this.#connection !== undefined) sessionsOfConnection.get(this.#connection)?.delete(this);
+  }
+}

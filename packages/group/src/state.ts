@@ -1,0 +1,107 @@
+// The groups of one partition of the offsets topic, and how records change them.
+//
+// Compaction drops superseded records, so during a load a member's records can arrive in any
+// order. Each kind of record therefore has its own map, and `replay` assumes nothing about the rest.
+
+import type { CommittedOffset, MemberSettings } from "@varve/api";
+import { ClusterError, type PartitionId, partitionKey, type TopicId } from "@varve/model";
+import { groupsPerShardMax } from "./limits.ts";
+import type { CurrentAssignment, GroupMetadata, GroupRecord, GroupTopic } from "./records/record.ts";
+
+export interface Group {
+  readonly groupId: string;
+  /** Undefined for a group that has offsets but never had a member. */
+  metadata: GroupMetadata | undefined;
+  topics: ReadonlyMap<TopicId, GroupTopic>;
+  readonly members: Map<string, MemberSettings>;
+  readonly targets: Map<string, readonly PartitionId[]>;
+  readonly current: Map<string, CurrentAssignment>;
+  /** Index of `current` by `partitionKey`. Includes partitions that are being revoked. */
+  readonly owners: Map<string, { readonly memberId: string; readonly sinceEpoch: number }>;
+  /** By topic name and partition, as the records are keyed. */
+  readonly offsets: Map<string, CommittedOffset>;
+}
+
+export type Groups = Map<string, Group>;
+
+function emptyGroup(groupId: string): Group {
+  const maps = { members: new Map(), targets: new Map(), current: new Map(), owners: new Map(), offsets: new Map() };
+  return { groupId, metadata: undefined, topics: new Map(), ...maps };
+}
+
+/** @throws {ClusterError} GROUP_ID_NOT_FOUND */
+export function existingGroup(groups: Groups, groupId: string): Group {
+  const group = groups.get(groupId);
+  if (group === undefined) throw new ClusterError("GROUP_ID_NOT_FOUND", `there is no group ${JSON.stringify(groupId)}`);
+  return group;
+}
+
+/** The group, or an empty one that is not stored yet. @throws {ClusterError} POLICY_VIOLATION */
+export function groupOrNew(groups: Groups, groupId: string): Group {
+  if (!groups.has(groupId) && groups.size >= groupsPerShardMax) {
+    const message = `a partition of the offsets topic holds at most ${groupsPerShardMax} groups; delete unused ones`;
+    throw new ClusterError("POLICY_VIOLATION", message);
+  }
+  return groups.get(groupId) ?? emptyGroup(groupId);
+}
+
+/** @throws {ClusterError} UNKNOWN_MEMBER_ID */
+export function groupOfMember(groups: Groups, groupId: string, memberId: string): Group {
+  const group = groups.get(groupId);
+  if (group?.members.has(memberId)) return group;
+  throw new ClusterError("UNKNOWN_MEMBER_ID", `group ${JSON.stringify(groupId)} has no member ${JSON.stringify(memberId.slice(0, 255))}`);
+}
+
+/** @throws {ClusterError} NON_EMPTY_GROUP */
+export function requireNoMembers({ groupId, members }: Group): void {
+  if (members.size === 0) return;
+  const count = members.size === 1 ? "1 active member" : `${members.size} active members`;
+  throw new ClusterError("NON_EMPTY_GROUP", `group ${JSON.stringify(groupId)} has ${count}`);
+}
+
+export function replay(groups: Groups, record: GroupRecord): void {
+  const group = groups.get(record.groupId) ?? emptyGroup(record.groupId);
+  switch (record.kind) {
+    case "offset":
+      put(group.offsets, `${record.topicName}/${record.partition}`, committedOffsetOf(record));
+      break;
+    case "group":
+      group.metadata = record.value;
+      break;
+    case "topics":
+      group.topics = new Map(record.value?.map((topic) => [topic.topicId, topic]));
+      break;
+    case "member":
+      put(group.members, record.memberId, record.value);
+      break;
+    case "target":
+      put(group.targets, record.memberId, record.value);
+      break;
+    case "current":
+      replayCurrent(group, record.memberId, record.value);
+      break;
+  }
+  const entries = group.offsets.size + group.topics.size + group.members.size + group.targets.size + group.current.size;
+  put(groups, record.groupId, entries === 0 && group.metadata === undefined ? undefined : group);
+}
+
+function committedOffsetOf({ topicName, partition, value }: Extract<GroupRecord, { kind: "offset" }>): CommittedOffset | undefined {
+  if (value === undefined) return undefined;
+  const { topicId, offset, leaderEpoch, metadata, commitTimeMs } = value;
+  return { id: { topicId, partition }, topicName, offset, leaderEpoch, metadata, commitTimeMs };
+}
+
+function replayCurrent({ current, owners }: Group, memberId: string, next: CurrentAssignment | undefined): void {
+  const held = (assignment: CurrentAssignment | undefined) => assignment?.assigned.concat(assignment.revoking) ?? [];
+  for (const key of held(current.get(memberId)).map(partitionKey)) {
+    // Compaction may have dropped the record that released the partition to its next owner.
+    if (owners.get(key)?.memberId === memberId) owners.delete(key);
+  }
+  for (const id of held(next)) owners.set(partitionKey(id), { memberId, sinceEpoch: id.sinceEpoch });
+  put(current, memberId, next);
+}
+
+function put<Value>(map: Map<string, Value>, key: string, value: Value | undefined): void {
+  if (value === undefined) map.delete(key);
+  else map.set(key, value);
+}

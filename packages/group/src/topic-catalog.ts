@@ -1,0 +1,74 @@
+// Resolves subscriptions to topics. Patterns run on RE2, in linear time, and their matches are
+// updated incrementally as topics come and go.
+
+import type { MemberSettings } from "@varve/api";
+import { emptyImage, type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
+import { ClusterError, offsetsTopicName, type TopicId } from "@varve/model";
+import { RE2JS } from "re2js";
+import { patternLengthMax, patternProgramSizeMax } from "./limits.ts";
+
+const cachedPatternsMax = 1_000;
+
+interface Matches {
+  readonly regex: RE2JS;
+  readonly names: Set<string>;
+  /** The topics that `names` was computed from. */
+  seen: MetadataImage["topicIds"];
+}
+
+/**
+ * The internal offsets topic, once it exists. Before groups existed a user could create a topic of
+ * that name, but not a compacted one; such a topic stays an ordinary topic.
+ */
+export function offsetsTopicOf(image: MetadataImage): TopicImage | undefined {
+  const topic = topicByName(image, offsetsTopicName);
+  return topic?.config["cleanup.policy"].includes("compact") ? topic : undefined;
+}
+
+export class TopicCatalog {
+  readonly #image: () => MetadataImage;
+  readonly #patterns = new Map<string, Matches>();
+
+  constructor(image: () => MetadataImage) {
+    this.#image = image;
+  }
+
+  get(topicId: TopicId): TopicImage | undefined {
+    return this.#image().topics.get(topicId);
+  }
+
+  /** The existing topics of a subscription. @throws {ClusterError} INVALID_REGULAR_EXPRESSION */
+  resolve({ topicNames, topicPattern }: MemberSettings): TopicImage[] {
+    const image = this.#image();
+    const names = new Set([...topicNames, ...(topicPattern === undefined ? [] : this.#match(topicPattern, image))]);
+    return [...names].flatMap((name) => topicByName(image, name) ?? []);
+  }
+
+  #match(pattern: string, { topicIds }: MetadataImage): ReadonlySet<string> {
+    let matches = this.#patterns.get(pattern);
+    if (matches === undefined) {
+      matches = { regex: compile(pattern), names: new Set(), seen: emptyImage.topicIds };
+      if (this.#patterns.size >= cachedPatternsMax) this.#patterns.clear();
+      this.#patterns.set(pattern, matches);
+    }
+    for (const { kind, key: name } of topicIds.changesSince(matches.seen)) {
+      if (kind === "removed") matches.names.delete(name);
+      else if (name !== offsetsTopicName && matches.regex.matches(name)) matches.names.add(name);
+    }
+    matches.seen = topicIds;
+    return matches.names;
+  }
+}
+
+function compile(pattern: string): RE2JS {
+  const invalid = (why: string) => new ClusterError("INVALID_REGULAR_EXPRESSION", `invalid topic pattern: ${why}`);
+  if (pattern.length > patternLengthMax) throw invalid(`it has ${pattern.length} characters, the limit is ${patternLengthMax}`);
+  let regex: RE2JS;
+  try {
+    regex = RE2JS.compile(pattern);
+  } catch (error) {
+    throw invalid(error instanceof Error ? error.message : String(error));
+  }
+  if (regex.programSize() > patternProgramSizeMax) throw invalid("it is too complex; use smaller repeat counts");
+  return regex;
+}
