@@ -313,6 +313,9 @@ importers:
         specifier: 'catalog:'
         version: 2.10.0
     devDependencies:
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../record
       '@varve/sim':
         specifier: workspace:*
         version: link:../sim

@@ -13,7 +13,7 @@ import type {
 } from "@varve/api";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "@varve/coordinator";
 import { failureOf } from "@varve/model";
-import { sleep, stepBudgetMs, turn } from "@varve/runtime";
+import { Steps, sleep } from "@varve/runtime";
 import { commitOffsets } from "./decide/commit-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { deleteGroup, deleteOffsets, expireOffsets } from "./decide/delete.ts";
@@ -131,7 +131,7 @@ export class GroupShard {
   async #forEachGroup(update: (group: Group) => void): Promise<boolean> {
     const { clock } = this.#options;
     let isComplete = true;
-    let stepEndMs = clock.monotonicMs() + stepBudgetMs;
+    const steps = new Steps(clock);
     for (const group of this.#store.state.values()) {
       this.signal.throwIfAborted();
       try {
@@ -140,9 +140,7 @@ export class GroupShard {
         failureOf(error);
         isComplete = false;
       }
-      if (clock.monotonicMs() < stepEndMs) continue;
-      await turn(clock);
-      stepEndMs = clock.monotonicMs() + stepBudgetMs;
+      if (steps.isOver) await steps.rest();
     }
     return isComplete;
   }

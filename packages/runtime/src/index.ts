@@ -8,3 +8,4 @@ export * from "./logger.ts";
 export * from "./metrics.ts";
 export * from "./network.ts";
 export * from "./ports.ts";
+export * from "./steps.ts";

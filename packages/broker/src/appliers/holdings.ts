@@ -9,8 +9,8 @@ import type { MetadataImage } from "@varve/metadata";
 import { type Failure, failureOf, type NodeId, type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import { Partition } from "@varve/partition";
 import type { Clock, Logger, Timer } from "@varve/runtime";
+import { Steps } from "@varve/runtime";
 import type { Partitions } from "../partitions.ts";
-import { Steps } from "../steps.ts";
 import { stateOf } from "./concerned.ts";
 import { Works } from "./works.ts";
 

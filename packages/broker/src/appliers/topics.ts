@@ -4,9 +4,9 @@
 import { deltaBetween, emptyImage, type MetadataDelta, type MetadataImage, type TopicImage } from "@varve/metadata";
 import type { PartitionId } from "@varve/model";
 import type { Partition } from "@varve/partition";
+import { Steps } from "@varve/runtime";
 import { promiseAll } from "../replication/promises.ts";
 import type { Replication } from "../replication/replication.ts";
-import { Steps } from "../steps.ts";
 import { concerned, stateOf } from "./concerned.ts";
 import { Holdings, type HoldingsParts } from "./holdings.ts";
 import type { Repairs } from "./repairs.ts";

@@ -3,7 +3,7 @@
 
 import { type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import { Steps } from "../steps.ts";
+import { Steps } from "@varve/runtime";
 
 export interface WorksParts {
   readonly clock: Clock;

@@ -2,8 +2,7 @@
 // background, so a scrape never waits for another broker.
 
 import { type PartitionId, partitionKey } from "@varve/model";
-import { type GaugeSeries, type Metrics, sleep } from "@varve/runtime";
-import { Steps } from "../steps.ts";
+import { type GaugeSeries, type Metrics, Steps, sleep } from "@varve/runtime";
 import { BoundsCache, type BoundsCacheOptions } from "./bounds-cache.ts";
 
 const refreshIntervalMs = 5_000;

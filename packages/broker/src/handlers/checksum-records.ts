@@ -3,8 +3,8 @@
 import type { RangeChecksum, ReplicaRange } from "@varve/api";
 import { ClusterError, type Compression, type NodeId, type Offset } from "@varve/model";
 import { batchHeaderBytes, batchSize, lastOffsetOf } from "@varve/record";
+import { Steps } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import { Steps } from "../steps.ts";
 import { unreadable } from "./unreadable.ts";
 
 /** Of one answer. Where it ends follows from the batches alone, so that it is the same on every replica. */

@@ -3,8 +3,8 @@
 import type { AffectedPartitions, ClusterHealth } from "@varve/api";
 import { effectiveMinInSync, type PartitionImage, type TopicImage } from "@varve/metadata";
 import { ClusterError, type PartitionId } from "@varve/model";
+import { Steps } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
-import { Steps } from "../steps.ts";
 
 /** Partitions that an answer names of each kind; the others are counted. */
 export const namedPartitionsMax = 100;

@@ -6,9 +6,9 @@ import type { ListedOffset, ListOffsetsEntry, Outcome } from "@varve/api";
 import { type Compression, type Failure, failureOf, type Offset } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { baseOffsetOf, RecordReader } from "@varve/record";
+import { Steps } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
-import { Steps } from "../steps.ts";
 import { damageFailure, unreadable } from "./unreadable.ts";
 
 export async function listOffsets(

@@ -5,8 +5,8 @@ import type { MetadataUpdate, PeerStreamEvents } from "@varve/api";
 import { decodeRecords, emptyImage, type MetadataImage, replay } from "@varve/metadata";
 import { ClusterError, failureOf } from "@varve/model";
 import type { Clock } from "@varve/runtime";
+import { Steps } from "@varve/runtime";
 import type { MetadataListener } from "../cluster.ts";
-import { Steps } from "../steps.ts";
 
 /** Metadata that has come and is not replayed yet. Who falls behind by more begins again with a snapshot, which is smaller. */
 export const waitingMetadataBytesMax = 67_108_864;

@@ -1,6 +1,6 @@
 // Long work in steps: what concerns thousands of partitions lets requests through whenever it has held the loop for its budget.
 
-import { type Clock, stepBudgetMs, turn } from "@varve/runtime";
+import { type Clock, stepBudgetMs, turn } from "./clock.ts";
 
 /** Several may work in the same steps: they share the budget, and rest together. */
 export class Steps {
