@@ -1,5 +1,6 @@
 // A listener over the real grpc-js on the loopback, with an api that the test plays.
 
+import type { GroupApi } from "@varve/api";
 import type { Logger, Metrics } from "@varve/runtime";
 import { nodeClock } from "@varve/runtime/node";
 import { type GrpcListener, Health, loadGrpcNetwork, serveGrpc } from "../src/index.ts";
@@ -17,13 +18,13 @@ export interface RealStage {
   readonly health: Health;
 }
 
-export async function onRealStage(play: (stage: RealStage) => Promise<void>): Promise<void> {
+export async function onRealStage(play: (stage: RealStage) => Promise<void>, groups?: GroupApi): Promise<void> {
   const network = await loadGrpcNetwork();
   const api = new PlayedApi(() => nodeClock.monotonicMs());
   const health = new Health();
   health.set(true);
   const ports = { clock: nodeClock, logger: silent, metrics: uncounted };
-  const listener = await serveGrpc({ network, api: api.api, address: "127.0.0.1:0", health, ...ports });
+  const listener = await serveGrpc({ network, api: api.api, groups, address: "127.0.0.1:0", health, ...ports });
   try {
     await play({ api, listener, health });
   } finally {

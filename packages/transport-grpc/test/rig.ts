@@ -1,6 +1,6 @@
 // A listener and whoever calls it, in a simulated world: an api that does as the test says, and streams that record what they are told.
 
-import type { ClusterApi, FetchRequest, FetchResult, ProduceRequest, ProduceResult } from "@varve/api";
+import type { ClusterApi, FetchRequest, FetchResult, GroupApi, ProduceRequest, ProduceResult } from "@varve/api";
 import { type Compression, type Offset, type TopicId, uuidToText } from "@varve/model";
 import type { MessageConnection, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import { createWorld, noFaults, type SimNode, soundNetwork, type World, type WorldFaults } from "@varve/sim";
@@ -121,6 +121,7 @@ export interface Stage {
 }
 
 export interface StageOptions {
+  readonly groups?: GroupApi;
   readonly limits?: Partial<GrpcLimits>;
   readonly faults?: WorldFaults;
   readonly seed?: number;
@@ -145,7 +146,17 @@ export async function onStage(play: (stage: Stage) => Promise<void>, options: St
   health.set(true);
   const { network, clock, logger, metrics } = server.boot();
   const limits = options.limits ?? {};
-  const listening = serveGrpc({ network, api: api.api, address: "server:9092", limits, health, clock, logger, metrics });
+  const listening = serveGrpc({
+    network,
+    api: api.api,
+    groups: options.groups,
+    address: "server:9092",
+    limits,
+    health,
+    clock,
+    logger,
+    metrics,
+  });
   const listener = await world.run(listening);
   client.boot();
   const connect = () => client.ports.network.connect(listener.address, { messageBytesMax });
