@@ -3,7 +3,7 @@
 
 export { type Command, flagVariable } from "./command.ts";
 export { exitCodes } from "./exit-codes.ts";
-export { failureOf, failureText } from "./failure.ts";
+export { CommandError, failureOf, failureText } from "./failure.ts";
 export { usageOf } from "./flags.ts";
 export { type LocalLayout, type LocalNode, nodeFolder } from "./local-cluster/layout.ts";
 export { LocalCluster, type LocalClusterOptions } from "./local-cluster/local-cluster.ts";

@@ -1,0 +1,84 @@
+// Checks --from and --until against the log, and splits the range into passes that each end.
+
+import { ClusterError, type Place, type Until, type Varve } from "@varve/client";
+import { UsageError } from "../command.ts";
+import type { bootstrapFlags, consumeFlags } from "../flag-tables.ts";
+import type { FlagValues } from "../flags.ts";
+import { parsePlace } from "../places.ts";
+
+export type ConsumeFlags = typeof bootstrapFlags & typeof consumeFlags;
+
+export interface Range {
+  readonly from: Place;
+  readonly until: Until;
+}
+
+/** The work of one consumer. */
+export interface Pass extends Range {
+  readonly partitions: readonly number[] | undefined;
+  /** Each partition also ends before this offset. */
+  readonly belowOffset?: number;
+  /** The pass ends at this wall-clock time, and each partition at its first record that is as new. */
+  readonly stopAtMs?: number;
+}
+
+/** @throws {UsageError} */
+export function parseRange(flags: FlagValues<ConsumeFlags>, nowMs: number): Range {
+  const from = parsePlace("--from", flags.from, nowMs);
+  if (flags.until === undefined) return { from, until: flags.follow ? "never" : "end" };
+  const until = parsePlace("--until", flags.until, nowMs);
+  if (until === "earliest") throw new UsageError(["--until start ends before it begins"]);
+  const isReversed = [offsetOf, timeOf].some((numberOf) => (numberOf(from) ?? -Infinity) > (numberOf(until) ?? Infinity));
+  if (isReversed) throw new UsageError([`the range is empty: --until ${flags.until} is before --from ${flags.from}`]);
+  return { from, until: until === "latest" ? "end" : until };
+}
+
+/** @throws {ClusterError} OFFSET_OUT_OF_RANGE if --from is past the end of every partition. */
+export async function planPasses(
+  varve: Varve,
+  topic: string,
+  range: Range,
+  flags: FlagValues<ConsumeFlags>,
+  signal: AbortSignal,
+): Promise<readonly Pass[]> {
+  const partitions = flags.partition === undefined ? undefined : [flags.partition];
+  const whole: Pass = { ...range, partitions };
+  const listEnds = () => varve.admin.listOffsets(topic, "latest", { partitions, signal });
+  const fromOffset = offsetOf(range.from);
+  if (fromOffset !== undefined && (await listEnds()).every(({ offset }) => offset! < fromOffset)) {
+    throw new ClusterError(
+      "OFFSET_OUT_OF_RANGE",
+      `--from ${flags.from} is past the end: ${await describeLog(varve, topic, flags.partition, signal)}`,
+    );
+  }
+  const stopAtMs = timeOf(range.until);
+  // A future time has no offset yet: follow until then, and read the remaining backlog afterwards.
+  if (flags.follow && stopAtMs !== undefined && stopAtMs > Date.now()) return [{ ...whole, until: "never", stopAtMs }, whole];
+  const belowOffset = offsetOf(range.until);
+  if (flags.follow || belowOffset === undefined) return [whole];
+  // A consumer would wait for an offset past the end, so shorter partitions stop at their end.
+  const { short, long } = Object.groupBy(await listEnds(), ({ offset }) => (offset! < belowOffset ? "short" : "long"));
+  if (short === undefined) return [whole];
+  const toEnd: Pass = { ...whole, until: "end", belowOffset };
+  if (long === undefined || flags.group !== undefined) return [toEnd];
+  return [
+    { ...whole, partitions: long.map(({ partition }) => partition) },
+    { ...toEnd, partitions: short.map(({ partition }) => partition) },
+  ];
+}
+
+/** `orders starts at offset 3 and ends at 5`, over all partitions or of one. */
+export async function describeLog({ admin }: Varve, topic: string, partition: number | undefined, signal: AbortSignal): Promise<string> {
+  const options = { partitions: partition === undefined ? undefined : [partition], signal };
+  const list = async (position: "earliest" | "latest") => (await admin.listOffsets(topic, position, options)).map(({ offset }) => offset!);
+  const name = partition === undefined ? topic : `${topic}-${partition}`;
+  return `${name} starts at offset ${Math.min(...(await list("earliest")))} and ends at ${Math.max(...(await list("latest")))}`;
+}
+
+function offsetOf(place: Place | Until): number | undefined {
+  return typeof place === "object" && "offset" in place ? place.offset : undefined;
+}
+
+function timeOf(place: Place | Until): number | undefined {
+  return typeof place === "object" && "timestamp" in place ? place.timestamp : undefined;
+}

@@ -1,0 +1,140 @@
+// Reads a topic and writes its records to standard output. In a group, an offset is committed only
+// after the operating system has accepted every record before it.
+
+import process from "node:process";
+import { ClusterError, type ConsumedBatch, type Consumer, type ConsumerOptions, GroupConsumer, type Varve } from "@varve/client";
+import type { RecordFilter } from "@varve/replay";
+import type { Invocation } from "../command.ts";
+import type { ConsumeFlags, Pass } from "./range.ts";
+import { recordWriter, type WriteRecord } from "./record-writer.ts";
+
+const stopCheckMs = 100;
+/** Bounds the last commit after Ctrl-C, in case the cluster is unreachable. */
+const closeTimeoutMs = 5_000;
+const lostPartitionCodes: readonly string[] = ["STALE_MEMBER_EPOCH", "UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"];
+
+export class TopicPrinter {
+  /** `scanned` includes records that the filter rejected. */
+  readonly totals = { scanned: 0, records: 0, bytes: 0 };
+  readonly #invocation: Invocation<ConsumeFlags>;
+  readonly #topic: string;
+  readonly #filter: RecordFilter | undefined;
+  readonly #write: WriteRecord;
+  /** The next offset per partition, kept by a pass with `stopAtMs` for the pass after it. */
+  #resumeAt: Map<number, number> | undefined;
+
+  constructor(invocation: Invocation<ConsumeFlags>, topic: string, filter: RecordFilter | undefined) {
+    const { flags, output } = invocation;
+    this.#invocation = invocation;
+    this.#topic = topic;
+    this.#filter = filter;
+    this.#write = recordWriter(flags.format, flags["key-separator"], topic, output);
+  }
+
+  /** Resolves at the end of the pass or at --count, after leaving the group. */
+  async print(varve: Varve, pass: Pass): Promise<void> {
+    if (this.#hasEnough) return;
+    const { flags, output } = this.#invocation;
+    const consumer = await this.#open(varve, pass);
+    const ended = new Set<number>();
+    for await (const batch of this.#batches(consumer, pass)) {
+      if (ended.has(batch.partition)) continue;
+      const next = this.#printBatch(batch, pass);
+      if (next < batch.nextOffset) ended.add(batch.partition);
+      this.#resumeAt?.set(batch.partition, next);
+      if (flags.follow || consumer instanceof GroupConsumer) await output.flush();
+      if (output.isFull) await output.ready();
+      if (consumer instanceof GroupConsumer) await this.#commit(consumer, batch, next);
+      if (this.#hasEnough) break;
+    }
+  }
+
+  get #hasEnough(): boolean {
+    return this.totals.records === this.#invocation.flags.count;
+  }
+
+  async #open(varve: Varve, { from, until, partitions, stopAtMs }: Pass): Promise<Consumer | GroupConsumer> {
+    const { flags, say, signal } = this.#invocation;
+    const topic = this.#topic;
+    const onDamaged: ConsumerOptions["onDamaged"] = (error) => {
+      if (!flags["skip-damaged"]) return "throw";
+      say(`varve: left out: ${error.message}`);
+      return "skip";
+    };
+    const options = { from, until, signal, onDamaged };
+    if (flags.group !== undefined) {
+      return varve.consume(topic, {
+        ...options,
+        group: flags.group,
+        commit: "manual",
+        clientId: `varve-cli-${process.pid}`,
+        closeTimeoutMs,
+        onReset: (reset) => say(`varve: ${topic}-${reset.partition} no longer has offset ${reset.from}; continuing at ${reset.to}`),
+      });
+    }
+    if (this.#resumeAt !== undefined) {
+      const assignments = [...this.#resumeAt].map(([partition, offset]) => ({ topic, partition, from: { offset } }));
+      return varve.consume(assignments, options);
+    }
+    const consumer = varve.consume(topic, { ...options, partitions });
+    if (stopAtMs !== undefined) {
+      await consumer.ready();
+      this.#resumeAt = new Map(consumer.assignment.map(({ partition }) => [partition, consumer.position(partition)]));
+    }
+    return consumer;
+  }
+
+  /** @throws {ClusterError} REQUEST_TIMED_OUT after --timeout without a batch, except with --follow. */
+  async *#batches(consumer: Consumer | GroupConsumer, { stopAtMs }: Pass): AsyncIterable<ConsumedBatch> {
+    const { follow, timeout } = this.#invocation.flags;
+    let isLate = false;
+    const giveUp = () => {
+      isLate = true;
+      consumer.close();
+    };
+    // Polled, since a timer neither follows the wall clock nor reaches past 24 days.
+    const stop = stopAtMs === undefined ? undefined : setInterval(() => Date.now() >= stopAtMs && consumer.close(), stopCheckMs);
+    let idle = follow ? undefined : setTimeout(giveUp, timeout);
+    try {
+      for await (const batch of consumer.batches()) {
+        clearTimeout(idle);
+        yield batch;
+        if (!follow) idle = setTimeout(giveUp, timeout);
+      }
+    } finally {
+      clearTimeout(idle);
+      clearInterval(stop);
+    }
+    if (isLate)
+      throw new ClusterError(
+        "REQUEST_TIMED_OUT",
+        `no records came for ${timeout} ms, and the end is not reached; --timeout waits for longer`,
+      );
+  }
+
+  /** @returns the first offset that was neither written nor rejected by the filter. */
+  #printBatch(batch: ConsumedBatch, { belowOffset = Infinity, stopAtMs = Infinity }: Pass): number {
+    const { totals } = this;
+    let stoppedAt: number | undefined;
+    batch.forEach((record) => {
+      if (this.#hasEnough || record.offset >= belowOffset || record.timestamp >= stopAtMs) stoppedAt ??= record.offset;
+      if (stoppedAt !== undefined) return;
+      totals.scanned += 1;
+      if (this.#filter?.matches(batch.partition, record) === false) return;
+      totals.records += 1;
+      totals.bytes += this.#write(batch.partition, record);
+    });
+    return stoppedAt ?? batch.nextOffset;
+  }
+
+  async #commit(consumer: GroupConsumer, batch: ConsumedBatch, offset: number): Promise<void> {
+    const { say } = this.#invocation;
+    const { topic, partition } = batch;
+    try {
+      await consumer.commit(offset === batch.nextOffset ? batch : { topic, partition, offset });
+    } catch (error) {
+      if (!(error instanceof ClusterError && lostPartitionCodes.includes(error.code))) throw error;
+      say(`varve: lost ${topic}-${partition} before committing; the group will read from offset ${batch.from} again`);
+    }
+  }
+}

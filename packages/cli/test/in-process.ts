@@ -1,0 +1,58 @@
+// Runs commands in this process, against a server that lives as long as the importing test file.
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { PassThrough, type Writable } from "node:stream";
+import { text } from "node:stream/consumers";
+import { loadServerConfig } from "@varve/server";
+import { startNodeServer } from "@varve/server/node";
+import { afterAll, beforeAll } from "vitest";
+import { Output } from "../src/output.ts";
+import { run } from "../src/program.ts";
+
+export const folder = mkdtempSync(join(tmpdir(), "varve-program-"));
+const { signal } = new AbortController();
+export let server: Awaited<ReturnType<typeof startNodeServer>>;
+
+beforeAll(async () => {
+  const settings = { "data.dir": folder, listener: "127.0.0.1:0", "http.listener": "", "log.level": "error" };
+  const loaded = loadServerConfig({ environment: new Map(), flags: new Map(Object.entries(settings)) });
+  if (loaded.kind === "problems") throw new Error(loaded.problems.join("\n"));
+  server = await startNodeServer({ config: loaded.config, pretty: false }, signal);
+});
+
+afterAll(async () => {
+  await server.stop();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+interface Ended {
+  readonly code: number;
+  readonly out: string;
+  readonly err: string;
+}
+
+export async function varve(...words: readonly string[]): Promise<Ended> {
+  const stream = new PassThrough();
+  const out = text(stream);
+  const ended = await varveInto(stream, words);
+  stream.end();
+  return { ...ended, out: await out };
+}
+
+/** Runs a command whose standard output is `stream`. */
+export async function varveInto(stream: Writable, words: readonly string[]): Promise<Omit<Ended, "out">> {
+  const failed = (error: Error) => {
+    throw error;
+  };
+  const output = new Output(stream as unknown as NodeJS.WriteStream, () => {}, failed);
+  let err = "";
+  const sayRaw = (text: string) => {
+    err += text;
+  };
+  const environment = new Map([["VARVE_BOOTSTRAP", server.address]]);
+  const code = await run(words, { output, sayRaw, environment, signal });
+  await output.flush();
+  return { code, err };
+}

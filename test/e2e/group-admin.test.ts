@@ -1,0 +1,73 @@
+// `varve.admin.groups` through coordinator failures, at scale, and across a recreated topic.
+
+import type { Varve } from "@varve/client";
+import { startCluster, type TestCluster } from "@varve/testing";
+import { expect, test } from "vitest";
+
+const topics = ["orders"];
+
+/** Group "billing" is at offset 4 of 10. One broker coordinates all groups. */
+async function withGroup(play: (varve: Varve, cluster: TestCluster) => Promise<void>): Promise<void> {
+  await using cluster = await startCluster({ clock: "virtual", seed: 1, config: { "offsets.topic.num.partitions": 1 } });
+  const run = async () => {
+    const varve = await cluster.connect();
+    await varve.admin.createTopic({ name: "orders", partitions: 1 });
+    await varve.send("orders", new Array(10).fill({ value: "x" }));
+    await varve.admin.groups.seek("billing", { offset: 4 }, { topics });
+    await play(varve, cluster);
+  };
+  await cluster.run(run());
+}
+
+test.each<[string, (cluster: TestCluster, node: number) => void]>([
+  ["killed", (cluster, node) => cluster.kill(node)],
+  ["stalled", (cluster, node) => cluster.pause(node, 60_000)],
+  [
+    "isolated",
+    (cluster, node) =>
+      cluster.partition(
+        [1, 2, 3].filter((other) => other !== node),
+        [node],
+      ),
+  ],
+])("calls outlast a coordinator that is %s", (_, fault) =>
+  withGroup(async ({ admin }, cluster) => {
+    const plan = await admin.groups.planSeek("billing", { shift: 2 });
+    fault(cluster, (await admin.describeTopic("__consumer_offsets")).partitions[0]!.leader!);
+    const [listed] = await Promise.all([admin.groups.list(), admin.groups.applySeek(plan)]);
+    expect(listed).toEqual([{ groupId: "billing", state: "empty", memberCount: 0 }]);
+    expect(await admin.groups.lag("billing")).toMatchObject({ lag: 4 });
+  }),
+);
+
+test("1,100 concurrent commits succeed, and the listing has every group", () =>
+  withGroup(async ({ admin: { groups } }) => {
+    const plan = await groups.planSeek("billing", "latest");
+    const ids = Array.from({ length: 1_100 }, (_, at) => `g${at}`);
+    await Promise.all(ids.map((groupId) => groups.applySeek({ ...plan, groupId })));
+    expect((await groups.list()).map(({ groupId }) => groupId)).toEqual(["billing", ...ids.sort()]);
+  }));
+
+test("lag is zero for an offset past the end", () =>
+  withGroup(async (varve) => {
+    await using member = varve.consume("orders", { group: "billing", commit: "manual" });
+    await member.ready();
+    await member.commit({ topic: "orders", partition: 0, offset: 99 });
+    expect(await varve.admin.groups.lag("billing")).toMatchObject({ lag: 0, partitions: [{ committed: 99, end: 10 }] });
+  }));
+
+test("a recreated topic inherits no offsets and rejects an older plan", () =>
+  withGroup(async ({ admin }) => {
+    const plan = await admin.groups.planSeek("billing", "latest");
+    await admin.deleteTopic("orders");
+    await admin.createTopic({ name: "orders", partitions: 1 });
+    expect(await admin.groups.offsets("billing")).toEqual([]);
+    await expect(admin.groups.applySeek(plan)).rejects.toMatchObject({ code: "UNKNOWN_TOPIC_ID" });
+  }));
+
+test("a malformed target is rejected", () =>
+  withGroup(async ({ admin: { groups } }) => {
+    for (const to of ["start", null, 4, { offset: "4" }, { offset: -1 }, { shift: 0.5 }, { timestamp: new Date() }, { offsets: [] }]) {
+      await expect(groups.seek("billing", to as never)).rejects.toMatchObject({ code: "INVALID_CONFIG" });
+    }
+  }));
