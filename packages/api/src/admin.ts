@@ -75,6 +75,11 @@ export interface RangeChecksum {
   /** Behind the last batch of it: a long range is answered in parts, which are the same everywhere. */
   readonly nextOffset: Offset;
   readonly byteLength: number;
+  /**
+   * Present if the range is compacted. Below it, `checksum` and `byteLength` cover the records
+   * other than tombstones. Checksums are comparable only if this is equal.
+   */
+  readonly cleanedOffset?: Offset;
 }
 
 export interface TopicSummary {

@@ -24,6 +24,7 @@ export type FollowerEntry =
       readonly logEnd: Offset;
       readonly durableEnd: Offset;
       readonly logStart?: Offset;
+      readonly cleanedOffset?: Offset;
     })
   /** How far its log has come, and how far its disk: nothing below is lost to a power cut. */
   | (ReplicationSubject & {
@@ -32,6 +33,8 @@ export type FollowerEntry =
       readonly durableEnd: Offset;
       /** Everything below it is deleted there for good; absent from who does not say it. */
       readonly logStart?: Offset;
+      /** Its log is compacted below this offset; absent if it never was. */
+      readonly cleanedOffset?: Offset;
     })
   /** It follows this partition here no longer. */
   | (ReplicationSubject & { readonly kind: "leave" });
@@ -49,6 +52,8 @@ export type LeaderEntry =
       /** Records below it are committed. */
       readonly highWatermark: Offset;
       readonly logStart: Offset;
+      /** The highest and lowest compaction progress among all replicas; absent if none has begun. */
+      readonly cleaning?: { readonly targetOffset: Offset; readonly cleanedByAll: Offset };
       /** Whole batches back to back. Shared memory at the leader: not to be changed. */
       readonly chunks: readonly Uint8Array[];
       readonly byteLength: number;

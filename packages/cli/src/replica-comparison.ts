@@ -57,10 +57,11 @@ export async function compareReplicas(
       else verdicts.set(nodeId, answer);
     }
     if (expected === undefined) break;
-    const { checksum, nextOffset, byteLength } = expected;
+    const { checksum, nextOffset, byteLength, cleanedOffset } = expected;
     const judge = async (nodeId: number) => {
       const answer = await ask(nodeId, from, nextOffset);
       if (!("checksum" in answer)) verdicts.set(nodeId, answer);
+      else if (answer.cleanedOffset !== cleanedOffset) verdicts.set(nodeId, { kind: "incomplete", why: "compaction is in progress" });
       else if (answer.nextOffset < nextOffset) verdicts.set(nodeId, missing(answer.nextOffset));
       else if (answer.checksum !== checksum) verdicts.set(nodeId, { kind: "differs", from, below: nextOffset, why: "other bytes" });
     };

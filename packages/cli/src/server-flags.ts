@@ -3,7 +3,7 @@
 import { type Property, printValue, serverConfigTable } from "@varve/model";
 import type { Flag } from "./flags.ts";
 
-const placeholders = { text: "text", list: "a,b", bytes: "size", ms: "duration", count: "n" } as const;
+const placeholders = { text: "text", list: "a,b", bytes: "size", ms: "duration", count: "n", ratio: "n" } as const;
 
 /** By name: `node-id`. */
 export const serverSettingFlags: Readonly<Record<string, Flag & { readonly setting: string }>> = Object.fromEntries(

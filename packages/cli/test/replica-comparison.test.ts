@@ -1,6 +1,6 @@
 // Replicas compared by what each says that it holds: a few of them in memory, with one thing wrong at a time.
 
-import { ClusterError, toOffset } from "@varve/client";
+import { ClusterError, type Offset, toOffset } from "@varve/client";
 import { expect, test } from "vitest";
 import { compareReplicas } from "../src/replica-comparison.ts";
 
@@ -10,7 +10,9 @@ const rangeMax = 10;
 const end = 25;
 
 /** What a replica says of the range that begins at this offset; undefined: what all should say. */
-type Strange = (from: number) => { readonly checksum: number } | { readonly endsAt: number } | ClusterError | undefined;
+type Strange = (
+  from: number,
+) => { readonly checksum: number; readonly cleanedOffset?: Offset } | { readonly endsAt: number } | ClusterError | undefined;
 
 function compare(strange: Readonly<Record<number, Strange>>) {
   const offset = (value: number) => [{ topic: "t", partition: 0, offset: toOffset(value), timestamp: undefined, leaderEpoch: 0 }];
@@ -39,6 +41,11 @@ function compare(strange: Readonly<Record<number, Strange>>) {
 
 const verdicts = async (strange: Readonly<Record<number, Strange>>) => (await compare(strange)).replicas.map(({ verdict }) => verdict);
 const same = { kind: "same" };
+
+test("a replica that is compacted to another offset is not reported as different", async () => {
+  const ahead = () => ({ checksum: 99, cleanedOffset: toOffset(20) });
+  expect(await verdicts({ 3: ahead })).toEqual([same, same, { kind: "incomplete", why: "compaction is in progress" }]);
+});
 
 test("replicas that say the same of every range are the same", async () => {
   expect(await compare({})).toMatchObject({

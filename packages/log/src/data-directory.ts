@@ -7,7 +7,9 @@ import type { LogStoreIdentity } from "./log.ts";
 
 export const identityFile = "meta.properties";
 /** Raised when an older program must not touch what a newer one wrote. */
-export const directoryFormat = 1;
+export const directoryFormat = 2;
+/** A directory keeps this format until it needs a newer one, so an upgrade can be rolled back. */
+const initialFormat = 1;
 
 export type DataDirectoryProblem = "locked" | "other-cluster" | "other-node" | "other-format" | "damaged";
 
@@ -57,7 +59,7 @@ export async function readIdentity(
     return found;
   };
   const format = value("version");
-  if (format !== String(directoryFormat)) {
+  if (format !== String(initialFormat) && format !== String(directoryFormat)) {
     throw new DataDirectoryError(
       "other-format",
       `this data directory has format ${format}, this program knows ${directoryFormat}; use the program that wrote it or a newer one`,
@@ -91,9 +93,21 @@ export function drawIdentity(
 }
 
 /** Written last, when all that a life needs is there: with it, the directory is in use. Durable when it resolves. */
-export async function writeIdentity(disk: Disk, { clusterId, nodeId, directoryId }: LogStoreIdentity): Promise<void> {
-  const lines = [`version=${directoryFormat}`, `cluster.id=${clusterId}`, `node.id=${nodeId}`, `directory.id=${directoryId}`];
+export async function writeIdentity(
+  disk: Disk,
+  { clusterId, nodeId, directoryId }: LogStoreIdentity,
+  format: number = initialFormat,
+): Promise<void> {
+  const lines = [`version=${format}`, `cluster.id=${clusterId}`, `node.id=${nodeId}`, `directory.id=${directoryId}`];
   await replaceTextFile(disk, identityFile, `${lines.join("\n")}\n`);
+}
+
+/** See `LogStore.raiseFormat`. */
+export async function raiseFormat(disk: Disk, identity: LogStoreIdentity): Promise<void> {
+  const isRaised = (await readTextFile(disk, identityFile))?.startsWith(`version=${directoryFormat}\n`);
+  // An earlier attempt may have failed between its rename and its sync.
+  if (isRaised) await disk.syncFolder("");
+  else await writeIdentity(disk, identity, directoryFormat);
 }
 
 /** Without an identity there must be no data: somebody's file was lost, or the directory is somebody else's. */

@@ -2,19 +2,21 @@
 // every moment. What a segment is: segments/; when rounds run: journal/; which logs there are: store.ts.
 
 import { ClusterError, type Failure, InvariantError, type Offset, type PartitionId, partitionKey, type TopicConfig } from "@varve/model";
-import { lastOffsetDeltaOf, stampBatch, stampLogAppendTime } from "@varve/record";
+import { checkKeys, lastOffsetDeltaOf, stampBatch, stampLogAppendTime } from "@varve/record";
 import { DiskError } from "@varve/runtime";
+import type { PassResources, PassResult } from "./compaction/pass.ts";
+import { isCompacted } from "./compaction/plan.ts";
 import { mayPass } from "./disk-verdict.ts";
 import { Endings } from "./endings.ts";
 import { Gates } from "./gate.ts";
 import { JournalPartition } from "./journal/journal-partition.ts";
 import type { JournaledLogOptions } from "./journaled-log-options.ts";
-import type { AppendResult, EpochEnd, PartitionLog, ReadResult } from "./log.ts";
+import type { AppendResult, CleaningProgress, EpochEnd, PartitionLog, ReadResult, ReplicaCleaning } from "./log.ts";
 import { PendingReads } from "./pending-reads.ts";
 import { Pins } from "./pins.ts";
 import type { LogPosition } from "./segments/position.ts";
 import type { SegmentedLog } from "./segments/segmented-log.ts";
-import { checkStamped } from "./stamped-batches.ts";
+import { checkStamped, trimLeadingGap } from "./stamped-batches.ts";
 
 /** Ended segments that a log keeps open until they are synced; the roll that would make it one more syncs them first. */
 export const sealedFilesMax = 4;
@@ -103,6 +105,8 @@ export class JournaledLog implements PartitionLog {
     if (refused !== undefined) return { kind: "refused", failure: refused };
     const check = this.segments.checkProducer(batch, this.#options.clock.monotonicMs());
     if (check.kind !== "new") return check;
+    const invalid = isCompacted(this.#config) ? checkKeys(batch, this.#options.compression) : undefined;
+    if (invalid !== undefined) return { kind: "refused", failure: invalid };
     const baseOffset = this.segments.logEnd;
     if (baseOffset + lastOffsetDeltaOf(batch, 0) >= Number.MAX_SAFE_INTEGER) return { kind: "refused", failure: this.#offsetsEnd() };
     stampBatch(batch, 0, baseOffset, leaderEpoch);
@@ -112,10 +116,11 @@ export class JournaledLog implements PartitionLog {
     return { kind: "appended", baseOffset, lastOffset: (this.segments.logEnd - 1) as Offset, appendTimeMs: nowMs };
   }
 
-  appendAsFollower(batches: Uint8Array): void {
+  appendAsFollower(received: Uint8Array): void {
     const refused = this.#refusal();
     if (refused !== undefined) throw new ClusterError(refused.code, refused.message);
     const { logEnd, latestEpoch } = this.segments;
+    const batches = trimLeadingGap(received, logEnd, this.#options.compression);
     checkStamped(batches, { name: partitionKey(this.id), end: logEnd, epoch: latestEpoch?.epoch ?? -1 }, this.#options.compression);
     const failure = this.#write(batches);
     if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
@@ -152,6 +157,8 @@ export class JournaledLog implements PartitionLog {
       const newEnd = await this.segments.cutEnd(end);
       // What is cut down to its start may begin in the middle of a batch: nothing of it is left to stand on, it begins again.
       if (newEnd <= this.segments.logStart) return this.#reset(newEnd);
+      const { sealedOffset, targetOffset } = this.segments.cleaner;
+      if (newEnd < Math.max(sealedOffset, targetOffset)) return this.#reset(this.segments.logStart);
       const { journal } = this.#options;
       // Without frames of its appends, all that recovery would keep below the new end is what a mark says.
       if (!this.partition.isJournaled) await journal.mark(this.partition);
@@ -180,6 +187,16 @@ export class JournaledLog implements PartitionLog {
 
   noteHighWatermark(highWatermark: Offset): void {
     if (highWatermark > this.#highWatermark) this.#highWatermark = highWatermark;
+    this.segments.cleaner.followReplicas(this.#highWatermark);
+  }
+
+  get cleaning(): CleaningProgress {
+    return this.segments.cleaner;
+  }
+
+  noteReplicaCleaning(replicas: ReplicaCleaning | undefined): void {
+    this.segments.cleaner.replicas = replicas;
+    this.segments.cleaner.followReplicas(this.#highWatermark);
   }
 
   onDurable(listener: (() => void) | undefined): void {
@@ -205,6 +222,24 @@ export class JournaledLog implements PartitionLog {
       if (start !== undefined) await this.#raise(start);
       // Also what the disk refused to remove the last time.
       return this.#deleteBelowStart();
+    });
+  }
+
+  /** Whether `compact` may have work. */
+  get isCleanable(): boolean {
+    return this.#offline === undefined && (isCompacted(this.#config) || this.cleaning.cleanedOffset < this.cleaning.targetOffset);
+  }
+
+  /** See `SegmentedLog.compact`. */
+  compact(resources: PassResources): Promise<PassResult | undefined> {
+    return this.segments.compact({
+      ...resources,
+      highWatermark: () => this.#highWatermark,
+      isOnline: () => this.#offline === undefined,
+      pinned: (work) => this.#pins.hold(work),
+      exclusive: (work) => this.#changeStart(work).then(() => this.#listener?.()),
+      roll: () => this.#rollIdle(),
+      advanceRecoveryPoint: () => this.#options.journal.mark(this.partition),
     });
   }
 
@@ -385,6 +420,17 @@ export class JournaledLog implements PartitionLog {
   async #reset(start: Offset): Promise<void> {
     await this.#options.journal.control(this.partition, { kind: "reset", start });
     await this.#endings.make(() => this.segments.reset(start));
+  }
+
+  /** Rolls without an append, so it also syncs: nothing else would close the old segment's file. */
+  async #rollIdle(): Promise<void> {
+    const { segments } = this;
+    // A failed append may have left bytes behind the end, which must not stay in a closed segment.
+    if (segments.hasResidue) await this.#change(() => segments.cut(segments.logEnd));
+    await this.#changeEnd(async () => {
+      if (!segments.hasResidue) await this.#roll();
+    });
+    await this.#changeStart(() => this.#options.journal.syncSegments(this.partition));
   }
 
   async #roll(): Promise<void> {

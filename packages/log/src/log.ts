@@ -25,6 +25,22 @@ export interface EpochEnd {
   readonly endOffset: Offset;
 }
 
+/** How far one replica is compacted. Both offsets are 0 for a log that never was. */
+export interface CleaningProgress {
+  /** No key has more than one record below it. Durable. */
+  readonly cleanedOffset: Offset;
+  /** Where `cleanedOffset` is heading. Below it, the bytes of two replicas may differ. */
+  readonly targetOffset: Offset;
+}
+
+/** How far all assigned replicas of a partition are compacted, as its leader knows. */
+export interface ReplicaCleaning {
+  /** The furthest that any replica has compacted or begun to; the others follow. */
+  readonly targetOffset: Offset;
+  /** The lowest cleaned offset. Tombstones may expire below it. */
+  readonly cleanedByAll: Offset;
+}
+
 /** One partition's log. Calls that return a promise and change the log run one after the other; an append never overtakes them. */
 export interface PartitionLog {
   readonly id: PartitionId;
@@ -78,7 +94,11 @@ export interface PartitionLog {
   /** Where `epoch`, or the largest one below it, ends here; undefined when the log knows none of these. Source: KIP-279. */
   endOfEpoch(epoch: number): EpochEnd | undefined;
 
-  /** Cuts off everything at and above `end`. Durable when it resolves; nothing that was cut comes back. A no-op at or above `logEnd`. */
+  /**
+   * Removes everything at and above `end`; a no-op at or above `logEnd`. Durable when it resolves.
+   * If `end` lies in the compacted range, which takes an unclean election, it empties the log:
+   * the remainder would lack the records that the truncated ones had superseded.
+   */
   truncateTo(end: Offset, leaderEpoch: number): Promise<void>;
   /** Empties the log and begins again at `start`. Durable when it resolves. */
   resetTo(start: Offset): Promise<void>;
@@ -88,7 +108,11 @@ export interface PartitionLog {
   /** Retention may delete whole segments below it, nothing else. Never falls. */
   noteHighWatermark(highWatermark: Offset): void;
 
-  /** Told, in the log's own turn, whenever `durableEnd` has risen; after all partitions of the round have moved. One listener; undefined removes it. */
+  readonly cleaning: CleaningProgress;
+  /** Replaces what the cleaner knows of the replicas. While it is undefined, no tombstone expires. */
+  noteReplicaCleaning(replicas: ReplicaCleaning | undefined): void;
+
+  /** Told, in the log's own turn, whenever `durableEnd` or `cleaning` has risen; after all partitions of the round have moved. One listener; undefined removes it. */
   onDurable(listener: (() => void) | undefined): void;
 
   /** Takes a changed configuration; resolves when a change of `durability` is in force. */
@@ -140,6 +164,11 @@ export interface LogStore {
   readonly syncStall: Failure | undefined;
   /** Tells whenever `syncStall` has changed. One listener. */
   onSyncStall(listener: () => void): void;
+  /**
+   * Marks the data directory as format 2, which releases without compaction do not open.
+   * Idempotent; durable when it resolves. @throws {DiskError}
+   */
+  raiseFormat(): Promise<void>;
   /** Clean shutdown: syncs everything, leaves the marker, frees the directory. */
   close(): Promise<void>;
 }
@@ -166,6 +195,8 @@ export interface LogStoreOptions {
   /** Appends are refused when less than this is free on the disk, and taken again above one and a half times it. */
   readonly diskFreeBytesMin: number;
   readonly retentionCheckMs: number;
+  /** Without it, no log is compacted. */
+  readonly cleaner?: { readonly backoffMs: number; readonly keyMapBytesMax: number };
   /** Producers that have not written for so long are forgotten. */
   readonly producerExpiryMs: number;
   /** Bytes per second that the background scrub reads; 0 is off. */

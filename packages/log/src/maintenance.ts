@@ -3,6 +3,7 @@
 
 import { ClusterError } from "@varve/model";
 import { type Clock, type Logger, stepBudgetMs, type Timer, turn } from "@varve/runtime";
+import type { LogCleaner } from "./compaction/log-cleaner.ts";
 import { mayPass } from "./disk-verdict.ts";
 import type { JournaledLog } from "./journaled-log.ts";
 import { isUnreadable } from "./persistent-reads.ts";
@@ -21,6 +22,7 @@ export interface MaintenanceOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly logs: () => Iterable<JournaledLog>;
+  readonly cleaner: LogCleaner | undefined;
   readonly retentionCheckMs: number;
   readonly scrubBytesPerSecond: number;
   readonly hasPeers?: boolean;
@@ -46,6 +48,8 @@ export class Maintenance {
 
   start(): void {
     this.#every(this.#options.retentionCheckMs, () => this.#retain());
+    const { cleaner } = this.#options;
+    if (cleaner !== undefined) this.#every(cleaner.backoffMs, () => cleaner.run());
     const firstMs = this.#options.hasPeers === true ? scrubFirstMs : scrubRestMs;
     if (this.#options.scrubBytesPerSecond > 0) this.#after(firstMs, () => this.#scrubAll());
   }

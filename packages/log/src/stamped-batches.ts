@@ -1,7 +1,16 @@
 // What a follower takes from its leader: batches as the leader has stamped them, which must continue the follower's log.
 
 import { ClusterError, type Compression } from "@varve/model";
-import { baseOffsetOf, batchSize, checkStoredBatch, lastOffsetOf, leaderEpochOf } from "@varve/record";
+import {
+  baseOffsetOf,
+  batchHeaderBytes,
+  batchSize,
+  buildGapBatch,
+  checkStoredBatch,
+  lastOffsetOf,
+  leaderEpochOf,
+  readBatchHeader,
+} from "@varve/record";
 
 /** Where a log ends. */
 export interface LogEnd {
@@ -10,6 +19,19 @@ export interface LogEnd {
   readonly end: number;
   /** Of its newest batch; -1 when it has none. */
   readonly epoch: number;
+}
+
+/**
+ * A follower's log may end inside a range that the leader has compacted into one gap batch.
+ * @returns `batches`, or a copy whose leading gap batch begins at `end`.
+ */
+export function trimLeadingGap(batches: Uint8Array, end: number, compression: Compression): Uint8Array {
+  if (baseOffsetOf(batches, 0) >= end || checkStoredBatch(batches, 0, compression) !== undefined) return batches;
+  const header = readBatchHeader(batches);
+  if (batchSize(batches, 0) !== batchHeaderBytes || header.lastOffset < end) return batches;
+  const trimmed = new Uint8Array(batches);
+  trimmed.set(buildGapBatch({ ...header, baseOffset: end }, compression));
+  return trimmed;
 }
 
 /** @throws {ClusterError} CORRUPT_MESSAGE unless the bytes are whole batches that continue the log. */

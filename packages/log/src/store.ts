@@ -5,6 +5,8 @@ import { ClusterError, type Compression, type Failure, type PartitionId, partiti
 import { type Clock, type Disk, DiskError, type DiskLock, type Entropy, type Logger, type Metrics, sleep } from "@varve/runtime";
 import { type LogStartPoint, writeLogStarts, writeRecoveryPoints } from "./checkpoint.ts";
 import { writeCleanMarker } from "./clean-marker.ts";
+import { LogCleaner } from "./compaction/log-cleaner.ts";
+import { raiseFormat } from "./data-directory.ts";
 import { allUnlessFailed, mayPass } from "./disk-verdict.ts";
 import type { Generation } from "./journal/frame.ts";
 import { Journal } from "./journal/journal.ts";
@@ -67,6 +69,7 @@ export class JournaledLogStore implements LogStore {
   readonly #making: Making;
   /** One after the other: each takes the next number. */
   #settingAside: Promise<void> = Promise.resolve();
+  #raisingFormat: Promise<void> | undefined;
   #lostLogs: readonly PartitionId[];
   /** While the store closes: what the disk says keeps it from bringing its work to an end. */
   #giveUp: ((error: DiskError) => void) | undefined;
@@ -90,7 +93,10 @@ export class JournaledLogStore implements LogStore {
     this.#lostLogs = opened.recovery.lost;
     this.#savedStarts = opened.starts;
     this.#space = new SpaceWatch({ ...ports, freeBytesMin: options.diskFreeBytesMin, onRoom: () => this.#makeRoom(), onFailure });
-    this.#maintenance = new Maintenance({ ...ports, ...options, logs: () => this.#logs.values(), onFailure });
+    const logs = () => this.#logs.values();
+    const cleaner =
+      options.cleaner && new LogCleaner({ ...ports, ...options, ...options.cleaner, logs, raiseFormat: () => this.raiseFormat() });
+    this.#maintenance = new Maintenance({ ...ports, ...options, cleaner, logs, onFailure });
   }
 
   /** Begins a life over what was opened: its checkpoint is durable when it resolves, and makes all frames of earlier lives void. */
@@ -220,6 +226,15 @@ export class JournaledLogStore implements LogStore {
     this.#onSyncStall = listener;
   }
 
+  raiseFormat(): Promise<void> {
+    this.#raisingFormat ??= raiseFormat(this.#opened.ports.disk, this.identity).catch((error: unknown) => {
+      this.#raisingFormat = undefined;
+      if (!mayPass(error)) this.#fail(error);
+      throw error;
+    });
+    return this.#raisingFormat;
+  }
+
   async close(): Promise<void> {
     if (this.#state !== "open") return;
     this.#state = "closing";
@@ -231,6 +246,7 @@ export class JournaledLogStore implements LogStore {
       if (mayPass(refusal)) await this.#breakOff(refusal);
       else this.#fail(refusal);
     }
+    await this.#raisingFormat?.catch(() => {});
     if (this.#failure !== undefined) throw this.#failure;
     this.#state = "closed";
     await this.#opened.lock.release();

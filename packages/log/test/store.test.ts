@@ -93,7 +93,7 @@ test("a directory of another cluster, another node, another format, or without i
   expect(await refusal({ nodeId: 2 })).toEqual(["other-node", expect.stringContaining("belongs to node 1, this is node 2")]);
   const identity = under.disk.contents("meta.properties");
   under.disk.overwrite("meta.properties", new TextDecoder().decode(identity).indexOf("version=") + 8, Uint8Array.of("9".charCodeAt(0)));
-  expect(await refusal({})).toEqual(["other-format", expect.stringContaining("format 9, this program knows 1")]);
+  expect(await refusal({})).toEqual(["other-format", expect.stringContaining("format 9, this program knows 2")]);
   await under.run(({ disk }) => disk.unlink("meta.properties"));
   expect(await refusal({})).toEqual(["damaged", expect.stringContaining("meta.properties is missing, yet there is data")]);
 });

@@ -1,6 +1,7 @@
 // What a follower of one epoch does with its replica: append what the leader sends, cut where the leader's log differs, learn what is committed.
 // It ends by `end`, after which it changes nothing; a new epoch is a new object. What is said to the leader, and when: replication/copy.ts.
 
+import type { ReplicaCleaning } from "@varve/log";
 import type { NodeId, Offset, PartitionId, TopicConfig } from "@varve/model";
 import { invariant, partitionKey } from "@varve/model";
 import { baseOffsetOf } from "@varve/record";
@@ -46,9 +47,10 @@ export class Followership {
     return this.#replica.highWatermark;
   }
 
-  get position(): FollowerPosition & ReplicaEnds & { readonly logStart: Offset } {
-    const { latestEpoch, logStart, logEnd, durableEnd } = this.#replica.log;
-    return { lastEpoch: logEnd === logStart ? undefined : latestEpoch?.epoch, logEnd, durableEnd, logStart };
+  get position(): FollowerPosition & ReplicaEnds & { readonly logStart: Offset; readonly cleanedOffset?: Offset } {
+    const { latestEpoch, logStart, logEnd, durableEnd, cleaning } = this.#replica.log;
+    const position = { lastEpoch: logEnd === logStart ? undefined : latestEpoch?.epoch, logEnd, durableEnd, logStart };
+    return cleaning.cleanedOffset === 0 ? position : { ...position, cleanedOffset: cleaning.cleanedOffset };
   }
 
   configure(config: TopicConfig): void {
@@ -80,6 +82,11 @@ export class Followership {
     invariant(!this.#isOver, `${partitionKey(this.id)}: an append of epoch ${this.leaderEpoch} after it ended`);
     this.#replica.log.appendAsFollower(batches);
     if (this.#config.durability === "replicated") this.#secured?.();
+  }
+
+  /** As `PartitionLog.noteReplicaCleaning`. */
+  learnCleaning(replicas: ReplicaCleaning | undefined): void {
+    this.#replica.log.noteReplicaCleaning(replicas);
   }
 
   /** Takes the leader's watermarks, as far as they concern what is here. @param pause see `Replica.deletedBelow`. */

@@ -1,14 +1,15 @@
 // What a leader of one epoch may do and promise: append, move the high watermark over the in-sync set, answer who waits for it.
 // It ends by `resign`, after which nothing of it has any effect; a new epoch is a new object.
 
-import type { AppendResult, PartitionLog } from "@varve/log";
+import type { AppendResult, PartitionLog, ReplicaCleaning } from "@varve/log";
 import { effectiveMinInSync } from "@varve/metadata";
 import type { Failure, NodeId, Offset, TopicConfig } from "@varve/model";
-import { invariant, partitionKey } from "@varve/model";
+import { invariant, offsetZero, partitionKey } from "@varve/model";
 import { type CommitCallback, type CommitWait, CommitWaiters } from "./commit-waiters.ts";
 import { leastSecuredEnd, type ReplicaEnds, securedEnd } from "./high-watermark.ts";
 import { inSyncSet, mayJoin } from "./in-sync-rule.ts";
 import { type InSyncAnswer, type InSyncRequest, InSyncSet } from "./in-sync-set.ts";
+import { summarizeCleaning } from "./replica-cleaning.ts";
 
 export interface LeaderState {
   /** This broker. */
@@ -27,6 +28,8 @@ export interface LeaderState {
 export interface FollowerEnds extends ReplicaEnds {
   /** Everything below it is deleted there for good. */
   readonly logStart?: Offset;
+  /** Absent until its log has been compacted. */
+  readonly cleanedOffset?: Offset;
 }
 
 /** What a follower has said of itself in this epoch, its log compared with the leader's. */
@@ -36,6 +39,7 @@ interface FollowerReport extends ReplicaEnds {
   durableEnd: Offset;
   /** Undefined when it does not say. */
   logStart: Offset | undefined;
+  cleanedOffset: number;
   /** Its stream is open, and on it this partition. */
   isCopying: boolean;
 }
@@ -50,7 +54,7 @@ interface AwaitedDeletion {
 export interface LeadershipListener {
   /** One batch was appended at [baseOffset, end). Its bytes are the log's, and never change. */
   appended(batch: Uint8Array, baseOffset: Offset, end: Offset): void;
-  /** The high watermark or the log's start has risen. */
+  /** The high watermark, the log start or `cleaning` has changed. */
   watermarksMoved(): void;
   /** The epoch is over here. */
   ended(): void;
@@ -84,6 +88,7 @@ export class Leadership {
   #tooFewInSync: Failure | undefined;
   /** Where the log began when the followers were told last. */
   #toldStart: Offset;
+  #cleaning: ReplicaCleaning | undefined;
   /** Why the leadership is over. */
   #resigned: Failure | undefined;
 
@@ -102,13 +107,22 @@ export class Leadership {
     this.#advanced = advanced;
     this.#highWatermark = Math.max(log.logStart, highWatermark) as Offset;
     this.#inSync = new InSyncSet(state.partitionEpoch, state.inSyncReplicas);
-    log.onDurable(() => this.#advance());
+    log.noteReplicaCleaning(undefined);
+    log.onDurable(() => {
+      this.#advance();
+      if (log.cleaning.targetOffset > 0) this.#updateCleaning();
+    });
     this.#setChanged();
   }
 
   /** Records below it are committed. Monotonic within the epoch. */
   get highWatermark(): Offset {
     return this.#highWatermark;
+  }
+
+  /** How far the replicas are compacted; a new object after each change. */
+  get cleaning(): ReplicaCleaning | undefined {
+    return this.#cleaning;
   }
 
   get waiting(): number {
@@ -202,21 +216,23 @@ export class Leadership {
    * Takes what a follower says of itself. It replaces what was known of that node: the caller lets nobody speak for an earlier stream or epoch.
    * @returns whether it could join the in-sync set.
    */
-  hear(follower: NodeId, incarnation: string, { logEnd, durableEnd, logStart }: FollowerEnds): boolean {
+  hear(follower: NodeId, incarnation: string, { logEnd, durableEnd, logStart, cleanedOffset = offsetZero }: FollowerEnds): boolean {
     if (this.#resigned !== undefined) return false;
     let report = this.#reports.get(follower);
     if (report?.incarnation === incarnation) {
       report.logEnd = logEnd;
       report.durableEnd = durableEnd;
       report.logStart = logStart;
+      report.cleanedOffset = cleanedOffset;
       report.isCopying = true;
     } else {
-      report = { incarnation, logEnd, durableEnd, logStart, isCopying: true };
+      report = { incarnation, logEnd, durableEnd, logStart, cleanedOffset, isCopying: true };
       this.#reports.set(follower, report);
       this.#await();
     }
     this.#advance();
     if (this.#deletions.size > 0) this.#settleDeletions();
+    if (cleanedOffset > 0 || this.#cleaning !== undefined) this.#updateCleaning();
     if (this.#inSync.maximal.includes(follower) || !this.#state.replicas.includes(follower)) return false;
     return this.#isCandidate(report) && mayJoin(this, securedEnd(report, this.#config.durability));
   }
@@ -225,6 +241,7 @@ export class Leadership {
   lost(follower: NodeId): void {
     const report = this.#reports.get(follower);
     if (report !== undefined) report.isCopying = false;
+    this.#updateCleaning();
   }
 
   /**
@@ -294,6 +311,17 @@ export class Leadership {
     this.#await();
     this.#advance();
     if (this.#deletions.size > 0) this.#settleDeletions();
+    this.#updateCleaning();
+  }
+
+  #updateCleaning(): void {
+    if (this.#resigned !== undefined) return;
+    const followers = this.#state.replicas.filter((node) => node !== this.#state.leader);
+    const next = summarizeCleaning(this.#log.cleaning, followers, this.#reports);
+    if (next?.targetOffset === this.#cleaning?.targetOffset && next?.cleanedByAll === this.#cleaning?.cleanedByAll) return;
+    this.#cleaning = next;
+    this.#log.noteReplicaCleaning(next);
+    for (const listener of this.#listeners) listener.watermarksMoved();
   }
 
   /** Whether a follower that is no member could be one: it copies, has synced what it must, and would not show deleted records again. */

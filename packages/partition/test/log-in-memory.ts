@@ -24,6 +24,7 @@ export class LogInMemory implements PartitionLog {
   /** What the next read of the disk waits for; every read is one while it is set. */
   disk: Promise<void> | undefined = undefined;
   reads = 0;
+  cleaning: PartitionLog["cleaning"] = { cleanedOffset: toOffset(0), targetOffset: toOffset(0) };
   highWatermark = 0;
   #batches: Uint8Array[] = [];
   #listener: (() => void) | undefined;
@@ -121,6 +122,8 @@ export class LogInMemory implements PartitionLog {
     this.#batches.splice(0, start - this.logStart);
     this.logStart = start;
   }
+
+  noteReplicaCleaning(): void {}
 
   noteHighWatermark(highWatermark: Offset): void {
     this.highWatermark = highWatermark;

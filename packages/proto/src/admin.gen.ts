@@ -4100,6 +4100,8 @@ const ChecksumRecordsResponseMessage: any = {
   w.uint32(16).int64(m.nextOffset)
   if(m.byteLength!=null&&Object.hasOwnProperty.call(m,"byteLength"))
   w.uint32(24).int64(m.byteLength)
+  if(m.cleanedOffset!=null&&Object.hasOwnProperty.call(m,"cleanedOffset"))
+  w.uint32(32).int64(m.cleanedOffset)
   return w
 },
   decode: function ChecksumRecordsResponse$decode(r,l,e,n){
@@ -4124,6 +4126,10 @@ const ChecksumRecordsResponseMessage: any = {
   }
   case 3: {
   m.byteLength=r.int64()
+  break
+  }
+  case 4: {
+  m.cleanedOffset=r.int64()
   break
   }
   default:
@@ -4152,6 +4158,11 @@ const ChecksumRecordsResponseMessage: any = {
   d.byteLength=o.longs===String?n.toString():o.longs===Number?n.toNumber():typeof BigInt!=="undefined"&&o.longs===BigInt?n.toBigInt():n
   }else
   d.byteLength=o.longs===String?"0":typeof BigInt!=="undefined"&&o.longs===BigInt?BigInt("0"):0
+  if(util.Long){
+  var n=new util.Long(0,0,false)
+  d.cleanedOffset=o.longs===String?n.toString():o.longs===Number?n.toNumber():typeof BigInt!=="undefined"&&o.longs===BigInt?n.toBigInt():n
+  }else
+  d.cleanedOffset=o.longs===String?"0":typeof BigInt!=="undefined"&&o.longs===BigInt?BigInt("0"):0
   }
   if(m.checksum!=null&&Object.hasOwnProperty.call(m,"checksum")){
   d.checksum=m.checksum
@@ -4171,6 +4182,14 @@ const ChecksumRecordsResponseMessage: any = {
   d.byteLength=o.longs===String?String(m.byteLength):m.byteLength
   else
   d.byteLength=o.longs===String?util.Long.prototype.toString.call(m.byteLength):o.longs===Number?new util.LongBits(m.byteLength.low>>>0,m.byteLength.high>>>0).toNumber():m.byteLength
+  }
+  if(m.cleanedOffset!=null&&Object.hasOwnProperty.call(m,"cleanedOffset")){
+  if(typeof BigInt!=="undefined"&&o.longs===BigInt)
+  d.cleanedOffset=typeof m.cleanedOffset==="number"?BigInt(m.cleanedOffset):util.Long.fromBits(m.cleanedOffset.low>>>0,m.cleanedOffset.high>>>0,false).toBigInt()
+  else if(typeof m.cleanedOffset==="number")
+  d.cleanedOffset=o.longs===String?String(m.cleanedOffset):m.cleanedOffset
+  else
+  d.cleanedOffset=o.longs===String?util.Long.prototype.toString.call(m.cleanedOffset):o.longs===Number?new util.LongBits(m.cleanedOffset.low>>>0,m.cleanedOffset.high>>>0).toNumber():m.cleanedOffset
   }
   return d
 },

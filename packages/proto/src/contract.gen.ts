@@ -181,6 +181,10 @@ export interface ChecksumRecordsResponseInput {
    */
   nextOffset?: number | undefined;
   byteLength?: number | undefined;
+  /**
+   * Nonzero if the range is compacted. Checksums are comparable only if this is equal.
+   */
+  cleanedOffset?: number | undefined;
 }
 
 export interface ChecksumRecordsResponse {
@@ -193,6 +197,10 @@ export interface ChecksumRecordsResponse {
    */
   nextOffset: number;
   byteLength: number;
+  /**
+   * Nonzero if the range is compacted. Checksums are comparable only if this is equal.
+   */
+  cleanedOffset: number;
 }
 
 export interface ConfigEntryInput {
@@ -1464,6 +1472,16 @@ export interface ReplicaBatchesInput {
    * Whole record batches back to back, which continue at the follower's log end; at most 8 MiB in one message.
    */
   batches?: Uint8Array | undefined;
+  /**
+   * The furthest that any replica has compacted or begun to; absent if none has.
+   */
+  cleanTarget?: number | undefined;
+  /**
+   * The lowest cleaned offset of all replicas. Tombstones may expire below it.
+   */
+  cleanedByAll?: number | undefined;
+  _cleanTarget?: "cleanTarget" | undefined;
+  _cleanedByAll?: "cleanedByAll" | undefined;
 }
 
 export interface ReplicaBatches {
@@ -1473,6 +1491,16 @@ export interface ReplicaBatches {
    * Whole record batches back to back, which continue at the follower's log end; at most 8 MiB in one message.
    */
   batches: Uint8Array;
+  /**
+   * The furthest that any replica has compacted or begun to; absent if none has.
+   */
+  cleanTarget?: number | undefined;
+  /**
+   * The lowest cleaned offset of all replicas. Tombstones may expire below it.
+   */
+  cleanedByAll?: number | undefined;
+  _cleanTarget?: "cleanTarget" | undefined;
+  _cleanedByAll?: "cleanedByAll" | undefined;
 }
 
 /**
@@ -1533,8 +1561,13 @@ export interface ReplicaPositionInput {
    * Everything below it is deleted there for good.
    */
   logStart?: number | undefined;
+  /**
+   * Its log is compacted below this offset; absent if it never was.
+   */
+  cleanedOffset?: number | undefined;
   _lastEpoch?: "lastEpoch" | undefined;
   _logStart?: "logStart" | undefined;
+  _cleanedOffset?: "cleanedOffset" | undefined;
 }
 
 /**
@@ -1551,22 +1584,31 @@ export interface ReplicaPosition {
    * Everything below it is deleted there for good.
    */
   logStart?: number | undefined;
+  /**
+   * Its log is compacted below this offset; absent if it never was.
+   */
+  cleanedOffset?: number | undefined;
   _lastEpoch?: "lastEpoch" | undefined;
   _logStart?: "logStart" | undefined;
+  _cleanedOffset?: "cleanedOffset" | undefined;
 }
 
 export interface ReplicaProgressInput {
   logEnd?: number | undefined;
   durableEnd?: number | undefined;
   logStart?: number | undefined;
+  cleanedOffset?: number | undefined;
   _logStart?: "logStart" | undefined;
+  _cleanedOffset?: "cleanedOffset" | undefined;
 }
 
 export interface ReplicaProgress {
   logEnd: number;
   durableEnd: number;
   logStart?: number | undefined;
+  cleanedOffset?: number | undefined;
   _logStart?: "logStart" | undefined;
+  _cleanedOffset?: "cleanedOffset" | undefined;
 }
 
 export interface ReportDamageRequestInput {

@@ -928,6 +928,10 @@ export const descriptor: object = {
         "byteLength": {
          "type": "int64",
          "id": 3
+        },
+        "cleanedOffset": {
+         "type": "int64",
+         "id": 4
         }
        }
       },
@@ -1577,6 +1581,11 @@ export const descriptor: object = {
          "oneof": [
           "logStart"
          ]
+        },
+        "_cleanedOffset": {
+         "oneof": [
+          "cleanedOffset"
+         ]
         }
        },
        "fields": {
@@ -1601,6 +1610,13 @@ export const descriptor: object = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "cleanedOffset": {
+         "type": "int64",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -1609,6 +1625,11 @@ export const descriptor: object = {
         "_logStart": {
          "oneof": [
           "logStart"
+         ]
+        },
+        "_cleanedOffset": {
+         "oneof": [
+          "cleanedOffset"
          ]
         }
        },
@@ -1624,6 +1645,13 @@ export const descriptor: object = {
         "logStart": {
          "type": "int64",
          "id": 3,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "cleanedOffset": {
+         "type": "int64",
+         "id": 4,
          "options": {
           "proto3_optional": true
          }
@@ -1689,6 +1717,18 @@ export const descriptor: object = {
        }
       },
       "ReplicaBatches": {
+       "oneofs": {
+        "_cleanTarget": {
+         "oneof": [
+          "cleanTarget"
+         ]
+        },
+        "_cleanedByAll": {
+         "oneof": [
+          "cleanedByAll"
+         ]
+        }
+       },
        "fields": {
         "highWatermark": {
          "type": "int64",
@@ -1701,6 +1741,20 @@ export const descriptor: object = {
         "batches": {
          "type": "bytes",
          "id": 3
+        },
+        "cleanTarget": {
+         "type": "int64",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "cleanedByAll": {
+         "type": "int64",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

@@ -8,6 +8,7 @@ export {
   type RecordField,
   recordBytesBound,
 } from "./batch-builder.ts";
+export { BatchFilter, buildGapBatch, checkKeys, emptyBatch, type Gap } from "./compacted-batch.ts";
 export {
   buildControlBatch,
   buildEndTransactionMarker,

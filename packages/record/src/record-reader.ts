@@ -41,6 +41,7 @@ export class RecordReader {
   timestamp = 0;
   readonly #compression: Compression;
   readonly #cursor = { bytes: noBytes as Uint8Array, at: 0, end: 0 };
+  #fieldsAt = 0;
   #keyAt = 0;
   #keyLength = -1;
   #valueAt = 0;
@@ -71,6 +72,16 @@ export class RecordReader {
   /** A view of the current record's value. */
   get value(): Uint8Array | null {
     return this.#valueLength < 0 ? null : this.#cursor.bytes.subarray(this.#valueAt, this.#valueAt + this.#valueLength);
+  }
+
+  /** Whether the current record's value is null. */
+  get isTombstone(): boolean {
+    return this.#valueLength < 0;
+  }
+
+  /** A view of the current record's offset delta, key, value and headers, as encoded. */
+  get encodedFields(): Uint8Array {
+    return this.#cursor.bytes.subarray(this.#fieldsAt, this.#cursor.end);
   }
 
   /** The current record's headers, decoded at every call; the values are views. */
@@ -119,9 +130,28 @@ export class RecordReader {
     }
     if (recordCount === 0 && records.length > 0) throw this.#invalid(`it claims no record in ${records.length} bytes`);
     this.#cursor.bytes = records;
+    this.#recordCount = recordCount;
+    this.rewind();
+  }
+
+  /** Opens a batch whose checksum was verified. @returns whether all of its records parse. */
+  tryOpen(batch: Uint8Array): boolean {
+    try {
+      this.open(batch, 0, { verify: false });
+      while (this.next());
+    } catch (error) {
+      if (error instanceof ClusterError) return false;
+      throw error;
+    }
+    this.rewind();
+    return true;
+  }
+
+  /** Goes back to before the first record, without decompressing again. */
+  rewind(): void {
     this.#cursor.at = 0;
     this.#cursor.end = 0;
-    this.#recordCount = recordCount;
+    this.#read = 0;
     this.offset = this.#baseOffset - 1;
   }
 
@@ -156,6 +186,7 @@ export class RecordReader {
     cursor.end = end;
     cursor.at += 1; // the attributes: no bit of theirs has a meaning
     const timestampDelta = readVarlong(cursor);
+    this.#fieldsAt = cursor.at;
     const offset = this.#baseOffset + readVarint(cursor);
     if (offset <= this.offset || offset > this.#lastOffset) {
       throw this.#broken(`its offset is ${offset}; it must lie behind ${this.offset} and not behind ${this.#lastOffset}`);

@@ -24,6 +24,7 @@ export function logStoreOptions(config: ServerConfig, onDiskFailure: (error: Err
     openFilesMax: config["open.files"],
     diskFreeBytesMin: config["disk.free.bytes"],
     retentionCheckMs: config["log.retention.check.interval.ms"],
+    cleaner: { backoffMs: config["log.cleaner.backoff.ms"], keyMapBytesMax: config["log.cleaner.dedupe.buffer.size"] },
     producerExpiryMs: config["producer.id.expiration.ms"],
     scrubBytesPerSecond: config["scrub.bytes.per.second"],
     onDiskFailure,

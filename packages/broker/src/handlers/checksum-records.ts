@@ -2,7 +2,7 @@
 
 import type { RangeChecksum, ReplicaRange } from "@varve/api";
 import { ClusterError, type Compression, type NodeId, type Offset } from "@varve/model";
-import { batchHeaderBytes, batchSize, lastOffsetOf } from "@varve/record";
+import { attributesOf, baseOffsetOf, batchHeaderBytes, batchSize, crc32c, isControl, lastOffsetOf, RecordReader } from "@varve/record";
 import { Steps } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { unreadable } from "./unreadable.ts";
@@ -23,11 +23,19 @@ export async function checksumRecords(
   const partition = partitions.get(id);
   if (partition === undefined) throw failed(partitions.missing(id));
   const name = `${partition.topicName}-${id.partition}`;
-  const sum = new HeaderSum(compression);
+  const { cleanedOffset } = partition.log.cleaning;
+  const summer = new Summer(compression);
   const steps = new Steps(clock);
+  let sum: Sum = { checksum: 0, byteLength: 0 };
+  let firstOffset = Number.POSITIVE_INFINITY;
   let nextOffset = from;
+  const result = (): RangeChecksum => {
+    const { targetOffset } = partition.log.cleaning;
+    if (firstOffset >= targetOffset) return { ...sum, nextOffset };
+    if (targetOffset === cleanedOffset) return { ...sum, nextOffset, cleanedOffset };
+    throw new ClusterError("OFFSET_NOT_AVAILABLE", `${name}: compaction is in progress`);
+  };
   while (nextOffset < below) {
-    if (steps.isOver) await steps.rest();
     signal.throwIfAborted();
     // What is in memory is what was written, whatever has become of it on the disk.
     const read = await partition.log.readStored(nextOffset, readBytes, below).catch(unreadable);
@@ -41,36 +49,56 @@ export async function checksumRecords(
     if (read.byteLength === 0) break;
     for (const chunk of read.chunks) {
       for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
-        const size = batchSize(chunk, at);
-        if (sum.byteLength > 0 && sum.byteLength + size > checksumBytesMax) return { ...sum.value, nextOffset };
-        sum.add(chunk.subarray(at, at + batchHeaderBytes), size);
-        nextOffset = (lastOffsetOf(chunk, at) + 1) as Offset;
+        const batch = chunk.subarray(at, at + batchSize(chunk, at));
+        firstOffset = Math.min(firstOffset, baseOffsetOf(batch, 0));
+        const next = baseOffsetOf(batch, 0) < cleanedOffset ? summer.addRecords(sum, batch, from) : summer.addHeader(sum, batch);
+        if (sum.byteLength > 0 && next.byteLength > Math.max(sum.byteLength, checksumBytesMax)) return result();
+        sum = next;
+        nextOffset = (lastOffsetOf(batch, 0) + 1) as Offset;
+        if (steps.isOver) await steps.rest();
       }
     }
   }
-  return { ...sum.value, nextOffset };
+  return result();
 }
 
-/** Each header is summed together with the checksum of those before it. */
-class HeaderSum {
+type Sum = Pick<RangeChecksum, "checksum" | "byteLength">;
+
+/** Chains checksums: each header or record is summed together with the checksum before it. */
+class Summer {
   readonly #compression: Compression;
+  readonly #reader: RecordReader;
   readonly #link = new Uint8Array(4 + batchHeaderBytes);
-  #checksum = 0;
-  byteLength = 0;
+  readonly #view = new DataView(this.#link.buffer);
 
   constructor(compression: Compression) {
     this.#compression = compression;
+    this.#reader = new RecordReader(compression);
   }
 
-  get value(): { readonly checksum: number; readonly byteLength: number } {
-    return { checksum: this.#checksum, byteLength: this.byteLength };
+  addHeader({ checksum, byteLength }: Sum, batch: Uint8Array): Sum {
+    this.#view.setUint32(0, checksum);
+    this.#link.set(batch.subarray(0, batchHeaderBytes), 4);
+    return { checksum: this.#compression.crc32c(this.#link), byteLength: byteLength + batch.length };
   }
 
-  add(header: Uint8Array, batchBytes: number): void {
-    new DataView(this.#link.buffer).setUint32(0, this.#checksum);
-    this.#link.set(header, 4);
-    this.#checksum = this.#compression.crc32c(this.#link);
-    this.byteLength += batchBytes;
+  /** For compacted batches: replicas differ in their empty batches and in when tombstones expire. */
+  addRecords(sum: Sum, batch: Uint8Array, from: Offset): Sum {
+    const reader = this.#reader;
+    if (isControl(attributesOf(batch, 0))) return sum;
+    if (!reader.tryOpen(batch)) return this.addHeader(sum, batch);
+    let { checksum, byteLength } = sum;
+    while (reader.next()) {
+      if (reader.isTombstone || reader.offset < from) continue;
+      const { encodedFields } = reader;
+      this.#view.setUint32(0, checksum);
+      this.#view.setUint32(4, crc32c(encodedFields, 0, encodedFields.length, this.#compression));
+      this.#view.setFloat64(8, reader.offset);
+      this.#view.setFloat64(16, reader.timestamp);
+      checksum = crc32c(this.#link, 0, 24, this.#compression);
+      byteLength += encodedFields.length;
+    }
+    return { checksum, byteLength };
   }
 }
 

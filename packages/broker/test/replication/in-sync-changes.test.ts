@@ -18,6 +18,8 @@ function idleLog(partition: number) {
     ...ends,
     onDurable: () => {},
     noteHighWatermark: () => {},
+    cleaning: { cleanedOffset: end, targetOffset: end },
+    noteReplicaCleaning: () => {},
   } as never;
 }
 

@@ -25,8 +25,18 @@ function linking() {
   })) as unknown as ConnectPeer;
   const link = new LeaderLink({ leader: 2, clock, logger, connect });
   const end = toOffset(0);
-  const log = { id: { topicId: toTopicId("AAAAAAAAAAAAAAAAAAAAAQ"), partition: 0 }, logStart: end, logEnd: end, durableEnd: end };
-  const partition = new Partition("orders", { ...log, onDurable: () => {} } as never, defaults(topicConfigTable));
+  const log = {
+    id: { topicId: toTopicId("AAAAAAAAAAAAAAAAAAAAAQ"), partition: 0 },
+    logStart: end,
+    logEnd: end,
+    durableEnd: end,
+    cleaning: { cleanedOffset: end, targetOffset: end },
+  };
+  const partition = new Partition(
+    "orders",
+    { ...log, onDurable: () => {}, noteReplicaCleaning: () => {} } as never,
+    defaults(topicConfigTable),
+  );
   const followership = partition.follow({ leader: 2, leaderEpoch: 1 })!;
   return { world, link, opened, followership };
 }

@@ -46,11 +46,13 @@ export async function cutLog(state: LogState, end: Offset): Promise<Offset> {
 /** See `SegmentedLog.reset`. */
 export async function resetLog(state: LogState, start: Offset): Promise<void> {
   await quiesce(state);
+  await state.cleaner.reset();
   const { disk, clock } = state.context.ports;
   const active = new ActiveSegment(state.folder, start, clock.wallMs());
   // First the new one: a folder without any segment says nothing of where the log begins, and a log without an open file is none.
   const file = await openOrCreate(disk, active.path);
-  const doomed = state.segments.filter(({ base }) => base !== start).map(({ base, bytes }) => ({ base, bytes }));
+  const merged = state.cleaner.obsolete.splice(0).map((base) => ({ base, bytes: 0 }));
+  const doomed = [...state.segments, ...merged].filter(({ base }) => base !== start).map(({ base, bytes }) => ({ base, bytes }));
   const handles = [state.file, ...state.unsynced.sealed];
   state.closed = [];
   state.closedBytes = 0;
@@ -74,7 +76,7 @@ export async function quiesce(state: LogState): Promise<void> {
 }
 
 /** Deletes a segment's files: what is worthless without its batches first. */
-export async function deleteSegment(state: LogState, base: Offset): Promise<void> {
+export async function deleteSegment(state: Pick<LogState, "context" | "folder">, base: Offset): Promise<void> {
   const { files, indexes, ports } = state.context;
   for (const suffix of ["timeindex", "index", "txnindex", "log"] as const) {
     const path = segmentPath(state.folder, base, suffix);

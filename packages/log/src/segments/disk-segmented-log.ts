@@ -2,6 +2,8 @@
 // same end of the log never overlap, and it says so when they do.
 
 import { invariant, type Offset, type TopicConfig } from "@varve/model";
+import type { CleanerState } from "../compaction/cleaner-state.ts";
+import { compactIfDue, type PassHost, type PassResult } from "../compaction/pass.ts";
 import type { EpochEnd, ReadResult } from "../log.ts";
 import { adoptTail } from "./adopt.ts";
 import { appendStamped } from "./append.ts";
@@ -11,7 +13,7 @@ import type { DamagedRange } from "./damage.ts";
 import { findByTime } from "./find-by-time.ts";
 import type { AdoptedTail, LogPosition } from "./position.ts";
 import type { ProducerCheck } from "./producers.ts";
-import { isOnDiskOnly, readLog, readStored } from "./read.ts";
+import { isOnDiskOnly, readFromMemory, readStored } from "./read.ts";
 import { deleteBelowStart, hasExpired, retentionStart } from "./retention.ts";
 import { mustRoll, roll } from "./roll.ts";
 import { type ScrubStep, scrubStep } from "./scrub.ts";
@@ -69,6 +71,9 @@ export class DiskSegmentedLog implements SegmentedLog {
   get damage(): readonly DamagedRange[] {
     return this.#state.damage.ranges;
   }
+  get cleaner(): CleanerState {
+    return this.#state.cleaner;
+  }
   get isDamaged(): boolean {
     return this.#state.isDamaged;
   }
@@ -91,11 +96,11 @@ export class DiskSegmentedLog implements SegmentedLog {
   }
 
   read(from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult> {
-    return readLog(this.#state, from, bytesMax, below);
+    return readFromMemory(this.#state, from, bytesMax, below) ?? this.readStored(from, bytesMax, below);
   }
 
   readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult> {
-    return readStored(this.#state, from, bytesMax, below);
+    return this.#state.swapLock.read(() => readStored(this.#state, from, bytesMax, below));
   }
 
   isOnDiskOnly(from: Offset): boolean {
@@ -103,7 +108,7 @@ export class DiskSegmentedLog implements SegmentedLog {
   }
 
   findByTime(timestampMs: number, below: Offset, from?: Offset): Promise<ReadResult | undefined> {
-    return findByTime(this.#state, timestampMs, below, from);
+    return this.#state.swapLock.read(() => findByTime(this.#state, timestampMs, below, from));
   }
 
   endOfEpoch(epoch: number): EpochEnd | undefined {
@@ -123,7 +128,11 @@ export class DiskSegmentedLog implements SegmentedLog {
   }
 
   scrubStep(bytesMax: number): Promise<ScrubStep> {
-    return scrubStep(this.#state, bytesMax);
+    return this.#state.swapLock.read(() => scrubStep(this.#state, bytesMax));
+  }
+
+  compact(host: PassHost): Promise<PassResult | undefined> {
+    return compactIfDue(this.#state, host);
   }
 
   expireProducers(nowMs: number): number {

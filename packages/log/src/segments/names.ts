@@ -6,6 +6,7 @@ import type { Offset } from "@varve/model";
 export type SegmentSuffix = "log" | "index" | "timeindex" | "txnindex" | "snapshot";
 
 export const epochCheckpointName = "leader-epoch-checkpoint";
+export const cleanerCheckpointName = "cleaner-checkpoint";
 /** A file that is being written to replace another; worthless after a crash. */
 export const temporarySuffix = ".tmp";
 

@@ -3,6 +3,7 @@
 
 import type { Offset, TopicConfig } from "@varve/model";
 import { baseOffsetOf, lastOffsetOf } from "@varve/record";
+import { outsideSealed } from "../compaction/recover.ts";
 import type { SegmentContext } from "./context.ts";
 import { collectEpochs, sameEpochs } from "./epoch-audit.ts";
 import { openOrCreate } from "./files.ts";
@@ -31,14 +32,16 @@ export async function openLog(
   context: SegmentContext,
   folder: string,
   config: TopicConfig,
-  trusted: Trusted,
+  recoveryPoint: Trusted,
   logStart: Offset,
 ): Promise<LogState> {
   const inventory = await takeInventory(context, folder);
+  const trusted = outsideSealed(recoveryPoint, inventory.cleaner.checkpoint);
   const home = chooseHome(inventory, trusted, logStart);
   const nowMs = context.ports.clock.wallMs();
   const file = await openOrCreate(context.ports.disk, segmentPath(folder, home.base, "log"));
   const state = new LogState(context, folder, config, logStart, new ActiveSegment(folder, home.base, nowMs), file);
+  state.cleaner = inventory.cleaner;
   state.snapshots = [...inventory.snapshots];
   // The end of a file, and names, may be as the life before left them in the page cache: from now on they are relied on.
   state.unsynced.active = trusted.kind !== "all";
@@ -59,6 +62,11 @@ export async function openLog(
     state.unsynced.active = true;
   }
   await takeEpochs(state, inventory);
+  if (state.active.base < state.cleaner.sealedOffset) {
+    // A reset is being redone, or the newest segments are lost.
+    state.unsynced.folder = true;
+    await state.cleaner.reset();
+  }
   return state;
 }
 

@@ -23,11 +23,12 @@ const segmentsAskedMax = 16;
 
 /** See `PartitionLog.read`. */
 export function readLog(state: LogState, from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult> {
-  return (
-    withoutReading(state, from, below) ??
-    state.tail.read(from, bytesMax, Math.min(below, state.active.end)) ??
-    readFromDisk(state, from, bytesMax, below)
-  );
+  return readFromMemory(state, from, bytesMax, below) ?? readFromDisk(state, from, bytesMax, below);
+}
+
+/** As `readLog`; undefined if the disk must be read. */
+export function readFromMemory(state: LogState, from: Offset, bytesMax: number, below: Offset): ReadResult | undefined {
+  return withoutReading(state, from, below) ?? state.tail.read(from, bytesMax, Math.min(below, state.active.end));
 }
 
 /** See `PartitionLog.readStored`. */

@@ -2,6 +2,8 @@
 // what may be believed after a crash, is its caller's business (journaled-log.ts, recovery.ts). Layout: docs/formats/segment.md.
 
 import type { Offset, TopicConfig } from "@varve/model";
+import type { CleanerState } from "../compaction/cleaner-state.ts";
+import type { PassHost, PassResult } from "../compaction/pass.ts";
 import type { EpochEnd, ReadResult } from "../log.ts";
 import type { SegmentContext } from "./context.ts";
 import type { DamagedRange } from "./damage.ts";
@@ -45,6 +47,7 @@ export interface SegmentedLog {
   readonly damage: readonly DamagedRange[];
   /** See `LogStore.isDamaged`. */
   readonly isDamaged: boolean;
+  readonly cleaner: CleanerState;
 
   /** Takes a changed configuration for all that comes. */
   configure(config: TopicConfig): void;
@@ -109,6 +112,12 @@ export interface SegmentedLog {
 
   /** The log start that retention wants: whole segments by age and size, never the active one, never above `highWatermark`. */
   retentionStart(nowMs: number, highWatermark: Offset): Promise<Offset | undefined>;
+  /**
+   * Runs one compaction pass if one is due. It may overlap with other calls; `host` does the locking.
+   * @returns undefined if none was due or it was aborted.
+   * @throws {DiskError | CorruptionError | ClusterError} and leaves the log usable.
+   */
+  compact(host: PassHost): Promise<PassResult | undefined>;
   /** Reads and checks up to about `bytesMax` on from where the last step stopped, for at most about `stepBudgetMs` a turn. */
   scrubStep(bytesMax: number): Promise<ScrubStep>;
   /** Forgets producers that have not written for `producerExpiryMs`. @param nowMs of the monotonic clock. @returns how many. */

@@ -3,6 +3,8 @@
 
 import type { Offset, TopicConfig } from "@varve/model";
 import type { DiskFile } from "@varve/runtime";
+import { CleanerState } from "../compaction/cleaner-state.ts";
+import { SwapLock } from "../compaction/swap-lock.ts";
 import type { SegmentContext } from "./context.ts";
 import { DamageList } from "./damage.ts";
 import { EpochCache } from "./epochs.ts";
@@ -87,6 +89,8 @@ export class LogState {
    */
   doubtfulEpochs: { readonly from: Offset; readonly to: Offset } | undefined;
   scrubFrom: Offset;
+  cleaner: CleanerState;
+  readonly swapLock: SwapLock = new SwapLock();
 
   constructor(context: SegmentContext, folder: string, config: TopicConfig, logStart: Offset, active: ActiveSegment, file: DiskFile) {
     this.context = context;
@@ -95,6 +99,7 @@ export class LogState {
     this.logStart = logStart;
     this.active = active;
     this.file = file;
+    this.cleaner = new CleanerState(context, folder);
     this.scrubFrom = logStart;
     this.producers = new ProducerTable(context.ports.compression);
     this.tail = new LogTail(context.tail);

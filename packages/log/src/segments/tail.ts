@@ -156,6 +156,11 @@ export class LogTail {
     this.#count -= 1;
   }
 
+  /** Drops the batches below `offset`, which compaction has rewritten. */
+  evictBelow(offset: number): void {
+    while (this.#count > 0 && this.#start < offset) this.evict(this.#positions[this.#head]!);
+  }
+
   /** Drops what lies at and above `end`, which is the end of a batch. */
   cut(end: number): void {
     while (this.#count > 0 && this.#ends[(this.#head + this.#count - 1) & (this.#ends.length - 1)]! > end) this.#count -= 1;

@@ -282,6 +282,14 @@ export const serverConfigTable = {
     restart: true,
     about: "Maximum number of members in one consumer group.",
   },
+  "feature.level.max": {
+    type: "count",
+    default: 32_767,
+    min: 1,
+    max: 32_767,
+    restart: true,
+    about: "The cluster's feature level is not raised above this. Set it to the current level during an upgrade to keep rollback possible.",
+  },
   "shutdown.grace.ms": {
     type: "ms",
     default: 30_000,

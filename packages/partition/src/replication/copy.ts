@@ -68,9 +68,10 @@ export class Copy {
   /** What the leader is told of how far it has come; undefined when there is nobody to tell. */
   takeProgress(): FollowerEntry | undefined {
     if (!this.#isHeard || this.followership.isOver) return undefined;
-    const { logEnd, durableEnd, logStart } = this.followership.position;
+    const { logEnd, durableEnd, logStart, cleanedOffset } = this.followership.position;
     this.#saidStart = logStart;
-    return { kind: "progress", ...this.#subject, logEnd, durableEnd, logStart };
+    const progress = { kind: "progress", ...this.#subject, logEnd, durableEnd, logStart } as const;
+    return cleanedOffset === undefined ? progress : { ...progress, cleanedOffset };
   }
 
   take(entry: LeaderEntry): void {
@@ -103,8 +104,7 @@ export class Copy {
     } else if (entry.byteLength > 0) this.#waiting.push(entry);
     else {
       // Watermarks take no credit, and come for as long as the log has no room: the newest are enough.
-      const { highWatermark, logStart } = entry;
-      this.#waiting[this.#waiting.length - 1] = { ...last, highWatermark, logStart };
+      this.#waiting[this.#waiting.length - 1] = { ...entry, chunks: last.chunks, byteLength: last.byteLength };
     }
   }
 
@@ -146,6 +146,7 @@ export class Copy {
       this.#patience?.cancel();
       this.#patience = undefined;
       this.#waiting.shift();
+      this.followership.learnCleaning(entry.cleaning);
       this.followership.learn(entry.highWatermark, entry.logStart, this.#pause);
       // It may have deleted by itself what the leader asks for.
       if (this.#saidStart < entry.logStart && this.followership.position.logStart >= entry.logStart) this.#stream.secured(this);

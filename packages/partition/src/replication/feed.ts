@@ -2,7 +2,7 @@
 // when a message leaves, and whose turn it is, is leader-stream.ts's.
 
 import type { LeaderEntry, ReplicationSubject } from "@varve/api";
-import type { ReadResult } from "@varve/log";
+import type { ReadResult, ReplicaCleaning } from "@varve/log";
 import type { Failure, Offset } from "@varve/model";
 import type { Leadership, LeadershipListener } from "../leadership.ts";
 import type { Partition } from "../partition.ts";
@@ -42,6 +42,7 @@ export class Feed implements LeadershipListener {
   readonly #stopListening: () => void;
   #sentHighWatermark = -1;
   #sentLogStart = -1;
+  #sentCleaning: ReplicaCleaning | undefined;
 
   /** @param next where the follower's log ends, which is the leader's up to there. */
   constructor(stream: FeedStream, subject: ReplicationSubject, partition: Partition, leadership: Leadership, next: Offset) {
@@ -70,21 +71,24 @@ export class Feed implements LeadershipListener {
 
   /** Whether the follower knows the watermarks as they are. */
   get isUpToDate(): boolean {
+    if (this.#sentCleaning !== this.leadership.cleaning) return false;
     return this.#sentHighWatermark === this.leadership.highWatermark && this.#sentLogStart === this.partition.log.logStart;
   }
 
   /** What was put since the last message, for the one that leaves now. */
   takeEntry(): LeaderEntry {
     const { chunks, byteLength } = this;
-    const { highWatermark } = this.leadership;
+    const { highWatermark, cleaning } = this.leadership;
     const { logStart } = this.partition.log;
     this.chunks = [];
     this.byteLength = 0;
     this.isInMessage = false;
     this.#sentHighWatermark = highWatermark;
     this.#sentLogStart = logStart;
+    this.#sentCleaning = cleaning;
     const { id, leaderEpoch, generation } = this.subject;
-    return { kind: "batches", id, leaderEpoch, generation, highWatermark, logStart, chunks, byteLength };
+    const entry: LeaderEntry = { kind: "batches", id, leaderEpoch, generation, highWatermark, logStart, chunks, byteLength };
+    return cleaning === undefined ? entry : { ...entry, cleaning };
   }
 
   end(): void {

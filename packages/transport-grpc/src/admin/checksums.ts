@@ -22,10 +22,11 @@ export const checksumRecords: AdminOperation<ChecksumRecordsRequest, RangeChecks
     fromOffset: from,
     belowOffset: below,
   }),
-  toResult: ({ checksum, nextOffset, byteLength }) => ({
+  toResult: ({ checksum, nextOffset, byteLength, cleanedOffset }) => ({
     checksum,
     nextOffset: toOffset(nextOffset, "next_offset"),
     byteLength: toSafeInteger(byteLength, "byte_length"),
+    ...(toOffset(cleanedOffset, "cleaned_offset") > 0 && { cleanedOffset: toOffset(cleanedOffset, "cleaned_offset") }),
   }),
   fromResult: (result) => result,
   call: (api, { brokerId, range }, signal) => api.checksumRecords(brokerId, range, signal),

@@ -13,8 +13,8 @@ import { malformed, readOffset, SubjectReader, subjectSize, writeSubject } from 
 /** Fields of each message: number * 8 + wire type. The first message's hello is read before this codec: see greeting.ts. */
 const messageTag = { failure: 18, entries: 26, creditBytes: 32 } as const;
 const entryTag = { position: 42, progress: 50, leave: 58 } as const;
-const positionTag = { lastEpoch: 8, logEnd: 16, durableEnd: 24, logStart: 32 } as const;
-const progressTag = { logEnd: 8, durableEnd: 16, logStart: 24 } as const;
+const positionTag = { lastEpoch: 8, logEnd: 16, durableEnd: 24, logStart: 32, cleanedOffset: 40 } as const;
+const progressTag = { logEnd: 8, durableEnd: 16, logStart: 24, cleanedOffset: 32 } as const;
 
 /** The message in as many parts as the bound of one message asks for; the first has the credit. */
 export function followerMessageParts(message: FollowerMessage): readonly FollowerMessage[] {
@@ -58,7 +58,8 @@ export function encodeFollowerMessage({ entries, creditBytes }: FollowerMessage,
 function bodySize(entry: FollowerEntry): number {
   if (entry.kind === "leave") return 0;
   const start = entry.logStart === undefined ? 0 : 1 + int64Size(entry.logStart);
-  const ends = start + 1 + int64Size(entry.logEnd) + 1 + int64Size(entry.durableEnd);
+  const cleaned = entry.cleanedOffset === undefined ? 0 : 1 + int64Size(entry.cleanedOffset);
+  const ends = start + cleaned + 1 + int64Size(entry.logEnd) + 1 + int64Size(entry.durableEnd);
   return entry.kind === "progress" || entry.lastEpoch === undefined ? ends : ends + 1 + int32Size(entry.lastEpoch);
 }
 
@@ -73,9 +74,14 @@ function writeBody(writer: WireWriter, entry: FollowerEntry): void {
   writer.int64(entry.logEnd);
   writer.tag(tags.durableEnd);
   writer.int64(entry.durableEnd);
-  if (entry.logStart === undefined) return;
-  writer.tag(tags.logStart);
-  writer.int64(entry.logStart);
+  if (entry.logStart !== undefined) {
+    writer.tag(tags.logStart);
+    writer.int64(entry.logStart);
+  }
+  if (entry.cleanedOffset !== undefined) {
+    writer.tag(tags.cleanedOffset);
+    writer.int64(entry.cleanedOffset);
+  }
 }
 
 /**
@@ -124,6 +130,7 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): FollowerEntry 
   let logEnd = 0 as Offset;
   let durableEnd = 0 as Offset;
   let logStart: Offset | undefined;
+  let cleanedOffset: Offset | undefined;
   while (reader.more) {
     const tag = reader.tag();
     if (subject.take(reader, tag)) continue;
@@ -140,6 +147,7 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): FollowerEntry 
       else if (field === tags.logEnd) logEnd = readOffset(reader, "log_end");
       else if (field === tags.durableEnd) durableEnd = readOffset(reader, "durable_end");
       else if (field === tags.logStart) logStart = readOffset(reader, "log_start");
+      else if (field === tags.cleanedOffset) cleanedOffset = readOffset(reader, "cleaned_offset");
       else if (kind === "position" && field === positionTag.lastEpoch) lastEpoch = reader.int32();
       else reader.skip(field);
     }
@@ -147,7 +155,12 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): FollowerEntry 
   }
   const id = subject.id();
   const { leaderEpoch, generation } = subject;
-  const ends = { logEnd, durableEnd, ...(logStart === undefined ? {} : { logStart }) };
+  const ends = {
+    logEnd,
+    durableEnd,
+    ...(logStart === undefined ? {} : { logStart }),
+    ...(cleanedOffset === undefined ? {} : { cleanedOffset }),
+  };
   switch (kind) {
     case "position":
       return { id, leaderEpoch, generation, kind, lastEpoch, ...ends };

@@ -13,7 +13,7 @@ import { malformed, readOffset, SubjectReader, subjectSize, writeSubject } from 
 /** Fields of each message: number * 8 + wire type. */
 const messageTag = { entries: 10 } as const;
 const entryTag = { batches: 42, diverging: 50, outOfRange: 58, refused: 66 } as const;
-const batchesTag = { highWatermark: 8, logStart: 16, batches: 26 } as const;
+const batchesTag = { highWatermark: 8, logStart: 16, batches: 26, cleanTarget: 32, cleanedByAll: 40 } as const;
 const divergingTag = { epoch: 8, endOffset: 16 } as const;
 const outOfRangeTag = { logStart: 8 } as const;
 
@@ -76,7 +76,9 @@ export function encodeLeaderEntries(entries: readonly LeaderEntry[], topicIds: T
 function bodySize(entry: LeaderEntry, texts: Uint8Array[]): number {
   switch (entry.kind) {
     case "batches": {
-      const marks = 1 + int64Size(entry.highWatermark) + 1 + int64Size(entry.logStart);
+      const { cleaning } = entry;
+      const cleaned = cleaning === undefined ? 0 : 2 + int64Size(cleaning.targetOffset) + int64Size(cleaning.cleanedByAll);
+      const marks = cleaned + 1 + int64Size(entry.highWatermark) + 1 + int64Size(entry.logStart);
       return entry.byteLength === 0 ? marks : marks + 1 + lengthSize(entry.byteLength);
     }
     case "diverging":
@@ -98,6 +100,12 @@ function writeBody(writer: WireWriter, entry: Exclude<LeaderEntry, { kind: "refu
       writer.int64(entry.highWatermark);
       writer.tag(batchesTag.logStart);
       writer.int64(entry.logStart);
+      if (entry.cleaning !== undefined) {
+        writer.tag(batchesTag.cleanTarget);
+        writer.int64(entry.cleaning.targetOffset);
+        writer.tag(batchesTag.cleanedByAll);
+        writer.int64(entry.cleaning.cleanedByAll);
+      }
       if (entry.byteLength === 0) return;
       writer.tag(batchesTag.batches);
       writer.uint32(entry.byteLength);
@@ -144,6 +152,8 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): LeaderEntry {
   let hasBatches = false;
   let highWatermark = 0 as Offset;
   let logStart = 0 as Offset;
+  let targetOffset = 0 as Offset;
+  let cleanedByAll = 0 as Offset;
   let batches: Uint8Array | undefined;
   while (reader.more) {
     const tag = reader.tag();
@@ -160,6 +170,8 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): LeaderEntry {
       if (field === batchesTag.highWatermark) highWatermark = readOffset(reader, "high_watermark");
       else if (field === batchesTag.logStart) logStart = readOffset(reader, "log_start_offset");
       else if (field === batchesTag.batches) batches = reader.bytes();
+      else if (field === batchesTag.cleanTarget) targetOffset = readOffset(reader, "clean_target");
+      else if (field === batchesTag.cleanedByAll) cleanedByAll = readOffset(reader, "cleaned_by_all");
       else reader.skip(field);
     }
     reader.leave(outer);
@@ -169,7 +181,9 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): LeaderEntry {
   if (rare !== undefined) return { id, leaderEpoch, generation, ...rare };
   if (!hasBatches) throw malformed("of no kind that is known here");
   const chunks = batches === undefined || batches.length === 0 ? [] : [batches];
-  return { id, leaderEpoch, generation, kind: "batches", highWatermark, logStart, chunks, byteLength: batches?.length ?? 0 };
+  const byteLength = batches?.length ?? 0;
+  const entry: LeaderEntry = { id, leaderEpoch, generation, kind: "batches", highWatermark, logStart, chunks, byteLength };
+  return targetOffset === 0 ? entry : { ...entry, cleaning: { targetOffset, cleanedByAll } };
 }
 
 /** @returns undefined for a field that says nothing here; it is skipped. */

@@ -1,0 +1,106 @@
+// Decides, batch by batch, which records survive a pass. No I/O. The rules are Kafka's, with the
+// delete horizons of KIP-534.
+
+import type { Compression } from "@varve/model";
+import {
+  attributesOf,
+  BatchFilter,
+  baseOffsetOf,
+  baseTimestampOf,
+  emptyBatch,
+  hasDeleteHorizon,
+  isControl,
+  isTransactional,
+  lastOffsetOf,
+  producerIdOf,
+  RecordReader,
+} from "@varve/record";
+import type { AbortedTransactions } from "./aborted-transactions.ts";
+import type { CleanerCheckpoint } from "./cleaner-state.ts";
+import type { KeyMap } from "./key-map.ts";
+
+export interface CleaningRules {
+  readonly keys: KeyMap;
+  /** `keys` covers the dirty records below this offset. Later records are left alone. */
+  readonly endOffset: number;
+  readonly aborted: AbortedTransactions;
+  readonly nowMs: number;
+  readonly deleteRetentionMs: number;
+  /** Expired tombstones and markers are removed below this offset only. */
+  readonly expireBelow: number;
+  /** Whether a replica needs this batch's header to rebuild the producer's state. */
+  readonly carriesProducerState: (producerId: number, lastOffset: number) => boolean;
+}
+
+/** Far in the future, and small enough that deltas to real timestamps are safe integers. */
+const horizonMsMax = 2 ** 52;
+
+export class BatchCleaner {
+  /** The earliest delete horizon that remains. */
+  expiry: CleanerCheckpoint["expiry"];
+  removedRecords = 0;
+  readonly #rules: CleaningRules;
+  readonly #compression: Compression;
+  readonly #reader: RecordReader;
+  readonly #filter: BatchFilter;
+  /** Producers with a batch since their last transaction marker; the next marker must stay. */
+  readonly #inTransaction = new Set<number>();
+
+  constructor(rules: CleaningRules, compression: Compression) {
+    this.#rules = rules;
+    this.#compression = compression;
+    this.#reader = new RecordReader(compression);
+    this.#filter = new BatchFilter(compression);
+  }
+
+  /**
+   * Takes verified batches in offset order.
+   * @returns what replaces `batch`, valid until the next call; undefined if nothing is left.
+   */
+  clean(batch: Uint8Array): Uint8Array | undefined {
+    if (baseOffsetOf(batch, 0) >= this.#rules.endOffset) return batch;
+    const attributes = attributesOf(batch, 0);
+    const producerId = producerIdOf(batch, 0);
+    if (isControl(attributes)) {
+      if (!isTransactional(attributes) || this.#inTransaction.delete(producerId)) return batch;
+    } else if (isTransactional(attributes)) this.#inTransaction.add(producerId);
+    // A producer may have stored unparsable records before the topic became compacted.
+    if (!this.#reader.tryOpen(batch)) return batch;
+    const filtered = this.#filterRecords(batch, attributes);
+    if (filtered !== undefined) return filtered;
+    return this.#rules.carriesProducerState(producerId, lastOffsetOf(batch, 0)) ? emptyBatch(batch, this.#compression) : undefined;
+  }
+
+  #filterRecords(batch: Uint8Array, attributes: number): Uint8Array | undefined {
+    const { keys, endOffset, aborted, nowMs, deleteRetentionMs, expireBelow } = this.#rules;
+    const reader = this.#reader;
+    const lastOffset = lastOffsetOf(batch, 0);
+    const isMarker = isControl(attributes);
+    const isAborted = aborted.includes(batch);
+    const isStamped = hasDeleteHorizon(attributes);
+    const horizonMs = isStamped ? baseTimestampOf(batch, 0) : Math.min(Math.floor(nowMs) + deleteRetentionMs, horizonMsMax);
+    const hasExpired = isStamped && horizonMs <= nowMs && lastOffset < expireBelow;
+    const keep = () => {
+      if (isMarker) return !hasExpired;
+      if (reader.offset >= endOffset) return true;
+      const { key } = reader;
+      return !isAborted && key !== null && keys.get(key) <= reader.offset && !(hasExpired && reader.isTombstone);
+    };
+    let kept = 0;
+    let hasTombstone = false;
+    let canStamp = lastOffset < endOffset;
+    while (reader.next()) {
+      if (!keep()) continue;
+      kept += 1;
+      hasTombstone ||= isMarker || reader.isTombstone;
+      canStamp &&= Number.isSafeInteger(reader.timestamp - horizonMs);
+    }
+    this.removedRecords += reader.recordCount - kept;
+    if (kept === 0) return undefined;
+    const expires = hasTombstone && canStamp;
+    if (expires && (this.expiry === undefined || horizonMs < this.expiry.timeMs)) this.expiry = { timeMs: horizonMs, offset: lastOffset };
+    if (kept === reader.recordCount && (isStamped || !expires)) return batch;
+    reader.rewind();
+    return this.#filter.filter(batch, reader, keep, expires ? horizonMs : undefined);
+  }
+}

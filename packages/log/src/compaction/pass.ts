@@ -1,0 +1,241 @@
+// One compaction pass over one log: map the dirty keys, then rewrite and swap the segments, oldest
+// first. Appends and reads continue throughout. Design: docs/decisions/0016-compaction.md.
+
+import { CorruptionError, type Offset } from "@varve/model";
+import { attributesOf, baseOffsetOf, batchSize, isControl, isTransactional, lastOffsetOf, RecordReader } from "@varve/record";
+import { stepBudgetMs, turn } from "@varve/runtime";
+import { epochProblem } from "../segments/epoch-audit.ts";
+import { createOrEmpty, unlinkIfThere } from "../segments/files.ts";
+import { temporarySuffix } from "../segments/names.ts";
+import { readStored } from "../segments/read.ts";
+import { newestSnapshot } from "../segments/restore-producers.ts";
+import { type BatchVisitor, scanBatches } from "../segments/scan.ts";
+import type { ActiveSegment, ClosedSegment } from "../segments/segment.ts";
+import type { LogState, SegmentView } from "../segments/state.ts";
+import { AbortedTransactions } from "./aborted-transactions.ts";
+import { BatchCleaner, type CleaningRules } from "./batch-cleaner.ts";
+import type { KeyMap } from "./key-map.ts";
+import { dueOffset, groupSegments, isCompacted, needsRoll } from "./plan.ts";
+import { SegmentWriter } from "./segment-writer.ts";
+import { deleteObsolete, swapSegments } from "./swap.ts";
+
+/** What the broker's cleaner lends to a pass. */
+export interface PassResources {
+  keyMap(): KeyMap;
+  /** Disk space that a pass must leave free. */
+  readonly freeBytesMin: number;
+}
+
+/** What a pass needs from the journaled log. `pinned` and `exclusive` must not nest. */
+export interface PassHost extends PassResources {
+  highWatermark(): Offset;
+  isOnline(): boolean;
+  /** Runs `work` while closing and deleting the log wait. */
+  pinned<Value>(work: () => Promise<Value>): Promise<Value>;
+  /** Runs `work` while truncation and retention wait too. */
+  exclusive(work: () => Promise<void>): Promise<void>;
+  roll(): Promise<void>;
+  /** Syncs the log and makes a recovery point at its end durable. Only within `exclusive`. */
+  advanceRecoveryPoint(): Promise<void>;
+}
+
+export interface PassResult {
+  readonly readBytes: number;
+  readonly writtenBytes: number;
+  readonly removedRecords: number;
+}
+
+/** The log was closed or reset, or lost the segments that the pass was working on. */
+class PassAborted extends Error {}
+
+/** See `SegmentedLog.compact`. */
+export async function compactIfDue(state: LogState, host: PassHost): Promise<PassResult | undefined> {
+  try {
+    return await new Pass(state, host).run();
+  } catch (error) {
+    if (error instanceof PassAborted) return undefined;
+    throw error;
+  }
+}
+
+class Pass {
+  readonly #state: LogState;
+  readonly #host: PassHost;
+  readonly #resets: number;
+  #readBytes = 0;
+  #writtenBytes = 0;
+
+  constructor(state: LogState, host: PassHost) {
+    this.#state = state;
+    this.#host = host;
+    this.#resets = state.cleaner.resets;
+  }
+
+  async run(): Promise<PassResult | undefined> {
+    const state = this.#state;
+    const host = this.#host;
+    const { clock, compression } = state.context.ports;
+    const nowMs = clock.wallMs();
+    if (needsRoll(state, nowMs, host.highWatermark())) await host.roll();
+    const { generation } = state;
+    const target = await this.#pinned(() => dueOffset(state, nowMs, host.highWatermark()));
+    if (target === undefined) return undefined;
+    await host.exclusive(() => this.#seal(target, generation));
+    const rules: CleaningRules = {
+      ...(await this.#pinned(() => this.#mapKeys(target))),
+      carriesProducerState: await this.#pinned(() => this.#producerRule()),
+      nowMs,
+      deleteRetentionMs: state.config["delete.retention.ms"],
+      expireBelow: isCompacted(state.config) ? state.cleaner.cleanedByAll : 0,
+    };
+    const batches = new BatchCleaner(rules, compression);
+    for (const group of await this.#pinned(() => groupSegments(state, rules.endOffset))) await this.#replace(group, batches);
+    await host.exclusive(() => {
+      this.#check();
+      return state.cleaner.save({ cleanedOffset: rules.endOffset as Offset, expiry: batches.expiry, merge: undefined });
+    });
+    return { readBytes: this.#readBytes, writtenBytes: this.#writtenBytes, removedRecords: batches.removedRecords };
+  }
+
+  /** Takes the segments below `target` out of the reach of journal redo and truncation. */
+  async #seal(target: Offset, plannedGeneration: number): Promise<void> {
+    const state = this.#state;
+    const { cleaner } = state;
+    if (state.generation !== plannedGeneration) throw new PassAborted();
+    // This also makes the renames of an interrupted pass durable.
+    state.unsynced.folder = true;
+    await this.#host.advanceRecoveryPoint();
+    await deleteObsolete(state);
+    cleaner.targetOffset = Math.max(cleaner.targetOffset, target) as Offset;
+    cleaner.sealedOffset = Math.max(cleaner.sealedOffset, state.segments.find(({ base }) => base >= target)!.base) as Offset;
+    await cleaner.save({ merge: undefined });
+  }
+
+  /** Maps the dirty keys below `target`, or as many as fit. */
+  async #mapKeys(target: Offset): Promise<Pick<CleaningRules, "keys" | "endOffset" | "aborted">> {
+    const state = this.#state;
+    const from = Math.min(target, Math.max(state.cleaner.cleanedOffset, state.logStart));
+    const reader = new RecordReader(state.context.ports.compression);
+    const keys = this.#host.keyMap();
+    keys.reset(from, target);
+    const range = { from, below: target as number };
+    let aborted: AbortedTransactions | undefined;
+    const map = (batch: Uint8Array) => {
+      if (isControl(attributesOf(batch, 0)) || aborted?.includes(batch) || !reader.tryOpen(batch)) return;
+      while (reader.next() && reader.offset < range.below) {
+        const { key, offset } = reader;
+        if (offset >= from && key !== null && !keys.put(key, offset)) range.below = offset;
+      }
+    };
+    await this.#scan([...state.closed], range, (batch) => {
+      if (aborted !== undefined || !isTransactional(attributesOf(batch, 0))) return map(batch);
+      return this.#findAborted(baseOffsetOf(batch, 0)).then((found) => {
+        aborted = found;
+        map(batch);
+      });
+    });
+    return { keys, endOffset: range.below, aborted: aborted ?? new AbortedTransactions() };
+  }
+
+  /** A transaction's marker may lie anywhere below the high watermark. */
+  async #findAborted(from: number): Promise<AbortedTransactions> {
+    const { segments, context } = this.#state;
+    const aborted = new AbortedTransactions();
+    await this.#scan(segments, { from, below: this.#host.highWatermark() }, (batch) => aborted.add(batch, context.ports.compression));
+    return aborted;
+  }
+
+  /** Goes by a committed snapshot: the batches in the live producer table may yet be truncated. */
+  async #producerRule(): Promise<CleaningRules["carriesProducerState"]> {
+    const state = this.#state;
+    const snapshot = await newestSnapshot(state, state.cleaner.sealedOffset);
+    const oldest = new Map(snapshot.producers.map(({ id, lastOffsets }) => [id, lastOffsets[0] ?? 0]));
+    return (id, lastOffset) => state.producers.get(id) !== undefined && lastOffset >= (oldest.get(id) ?? snapshot.offset);
+  }
+
+  async #replace(group: readonly ClosedSegment[], batches: BatchCleaner): Promise<void> {
+    const state = this.#state;
+    const path = group[0]!.path + temporarySuffix;
+    try {
+      const copy = await this.#pinned(() => this.#copy(group, batches, path));
+      await this.#host.exclusive(() => {
+        this.#check(group[0]);
+        return swapSegments(state, group, copy);
+      });
+      this.#writtenBytes += copy.bytes;
+    } catch (error) {
+      // If this fails too, the next pass or the next start removes the file.
+      if (this.#host.isOnline()) await this.#host.pinned(() => unlinkIfThere(state.context.ports.disk, path)).catch(() => {});
+      throw error;
+    }
+  }
+
+  async #copy(group: readonly ClosedSegment[], batches: BatchCleaner, path: string): Promise<ActiveSegment> {
+    const { base } = group[0]!;
+    const file = await createOrEmpty(this.#state.context.ports.disk, path);
+    try {
+      const writer = new SegmentWriter(this.#state, base, file, this.#host.freeBytesMin);
+      await this.#scan(group, { from: base, below: group.at(-1)!.end }, (batch) => {
+        const cleaned = batches.clean(batch);
+        return cleaned === undefined ? writer.remove(batch) : writer.keep(cleaned);
+      });
+      return await writer.finish();
+    } finally {
+      await file.close();
+    }
+  }
+
+  /**
+   * Visits the verified batches that overlap `range`, in steps. `visit` may lower `range.below`.
+   * @throws {CorruptionError} if a batch is corrupt or missing: a gap batch would hide the loss.
+   */
+  async #scan(
+    segments: readonly SegmentView[],
+    range: { readonly from: number; readonly below: number },
+    visit: (batch: Uint8Array) => void | Promise<void>,
+  ): Promise<void> {
+    const state = this.#state;
+    const { clock } = state.context.ports;
+    const verify: BatchVisitor = (bytes, at) => {
+      if (baseOffsetOf(bytes, at) >= range.below) return "stop-before";
+      const problem = epochProblem(state, bytes, at);
+      return problem === undefined ? "go-on" : { problem };
+    };
+    for (const segment of segments) {
+      const { base, end, path, bytes } = segment;
+      if (end <= range.from || base >= range.below) continue;
+      this.#check(segment);
+      const done = await scanBatches(state.context, path, { bytes: 0, offset: base }, bytes, verify, async (run) => {
+        let stepEndMs = clock.monotonicMs() + stepBudgetMs;
+        for (let at = 0; at < run.length && baseOffsetOf(run, at) < range.below; at += batchSize(run, at)) {
+          if (lastOffsetOf(run, at) < range.from) continue;
+          const pending = visit(run.subarray(at, at + batchSize(run, at)));
+          if (pending !== undefined) await pending;
+          if (clock.monotonicMs() < stepEndMs) continue;
+          await turn(clock);
+          stepEndMs = clock.monotonicMs() + stepBudgetMs;
+        }
+        this.#readBytes += run.length;
+        this.#check(segment);
+      });
+      const reached = done.offset as Offset;
+      if (reached >= Math.min(end, range.below) && reached <= end) continue;
+      this.#check(segment);
+      // A regular read reports the corruption, which starts a repair from the other replicas.
+      await readStored(state, reached, 1, end);
+      throw done.hole ?? new CorruptionError(path, done.bytes, done.problem || `the segment ends at offset ${reached}, not at ${end}`);
+    }
+  }
+
+  #pinned<Value>(work: () => Promise<Value>): Promise<Value> {
+    this.#check();
+    return this.#host.pinned(work);
+  }
+
+  /** @throws {PassAborted} */
+  #check(segment?: SegmentView): void {
+    const { cleaner, logStart } = this.#state;
+    const isDeleted = segment !== undefined && segment.end <= logStart;
+    if (isDeleted || cleaner.resets !== this.#resets || !this.#host.isOnline()) throw new PassAborted();
+  }
+}

@@ -1,0 +1,96 @@
+// Writes the compacted copy of adjacent segments and builds its indexes in memory. Runs of removed
+// batches become gap batches, so batch offsets stay contiguous.
+
+import type { Offset } from "@varve/model";
+import { baseOffsetOf, buildGapBatch, type Gap, lastOffsetOf, leaderEpochOf, maxTimestampOf } from "@varve/record";
+import { DiskError, type DiskFile } from "@varve/runtime";
+import { ActiveSegment } from "../segments/segment.ts";
+import { relativeOffsetMax } from "../segments/sparse-index.ts";
+import type { LogState } from "../segments/state.ts";
+
+/** Syncing as it goes keeps one large writeback from delaying the journal's group commits. */
+const unsyncedBytesMax = 16_777_216;
+const flushBytes = 262_144;
+
+export class SegmentWriter {
+  readonly #state: LogState;
+  readonly #file: DiskFile;
+  readonly #freeBytesMin: number;
+  readonly #segment: ActiveSegment;
+  #buffer = new Uint8Array(0);
+  #bufferedBytes = 0;
+  #syncedBytes = 0;
+  #gap: Gap | undefined;
+
+  /** @param file empty. @param freeBytesMin disk space that the copy must leave free. */
+  constructor(state: LogState, base: Offset, file: DiskFile, freeBytesMin: number) {
+    this.#state = state;
+    this.#file = file;
+    this.#freeBytesMin = freeBytesMin;
+    this.#segment = new ActiveSegment(state.folder, base, 0);
+  }
+
+  /** Copies `batch`. @returns a promise to await before the next call, if it writes to disk. */
+  keep(batch: Uint8Array): Promise<void> | undefined {
+    this.#endGap();
+    this.#add(batch);
+    return this.#bufferedBytes >= flushBytes ? this.#flush() : undefined;
+  }
+
+  /** Covers the offsets of `batch` with a gap. */
+  remove(batch: Uint8Array): void {
+    const leaderEpoch = leaderEpochOf(batch, 0);
+    const lastOffset = lastOffsetOf(batch, 0);
+    if (this.#gap?.leaderEpoch !== leaderEpoch || lastOffset - this.#gap.baseOffset > relativeOffsetMax) this.#endGap();
+    const maxTimestamp = Math.max(this.#gap?.maxTimestamp ?? -1, maxTimestampOf(batch, 0));
+    this.#gap = { baseOffset: this.#gap?.baseOffset ?? baseOffsetOf(batch, 0), lastOffset, leaderEpoch, maxTimestamp };
+  }
+
+  /** Resolves when the content is durable. */
+  async finish(): Promise<ActiveSegment> {
+    this.#endGap();
+    await this.#flush();
+    await this.#sync();
+    this.#segment.indexMaxTimestamp();
+    return this.#segment;
+  }
+
+  #endGap(): void {
+    if (this.#gap !== undefined) this.#add(buildGapBatch(this.#gap, this.#state.context.ports.compression));
+    this.#gap = undefined;
+  }
+
+  #add(batch: Uint8Array): void {
+    const end = this.#bufferedBytes + batch.length;
+    if (end > this.#buffer.length) {
+      const grown = new Uint8Array(Math.max(end, 2 * this.#buffer.length));
+      grown.set(this.#buffer);
+      this.#buffer = grown;
+    }
+    this.#buffer.set(batch, this.#bufferedBytes);
+    this.#bufferedBytes = end;
+    this.#segment.note(batch, 0, batch.length, this.#state.config["index.interval.bytes"]);
+  }
+
+  async #flush(): Promise<void> {
+    if (this.#bufferedBytes === 0) return;
+    const { freeBytes } = await this.#state.context.ports.disk.space();
+    if (freeBytes - this.#bufferedBytes < this.#freeBytesMin) {
+      throw new DiskError("no-space", this.#file.path, `${freeBytes} bytes are free, too few for a compacted copy of the segment`);
+    }
+    await this.#file.write(this.#buffer.subarray(0, this.#bufferedBytes), this.#segment.bytes - this.#bufferedBytes);
+    this.#bufferedBytes = 0;
+    if (this.#segment.bytes - this.#syncedBytes >= unsyncedBytesMax) await this.#sync();
+  }
+
+  async #sync(): Promise<void> {
+    try {
+      await this.#file.sync();
+    } catch (error) {
+      // Only this file is affected, and it will be discarded.
+      if (error instanceof DiskError && error.wantsRoom) throw new DiskError("no-space", this.#file.path, error.message, { cause: error });
+      throw error;
+    }
+    this.#syncedBytes = this.#segment.bytes;
+  }
+}

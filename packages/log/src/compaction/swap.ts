@@ -1,0 +1,45 @@
+// Replaces adjacent segments with their compacted copy. One rename is the commit point, and the
+// log stays usable whichever step the disk rejects. After a crash, recover.ts finishes the job.
+
+import { deleteSegment } from "../segments/cut.ts";
+import { replaceFile, unlinkIfThere } from "../segments/files.ts";
+import { temporarySuffix } from "../segments/names.ts";
+import type { ActiveSegment, ClosedSegment } from "../segments/segment.ts";
+import { dropSnapshots } from "../segments/side-files.ts";
+import type { LogState } from "../segments/state.ts";
+
+/**
+ * The caller keeps truncation and retention out.
+ * @param copy describes the synced temporary file, which covers exactly the offsets of `group`.
+ */
+export async function swapSegments(state: LogState, group: readonly ClosedSegment[], copy: ActiveSegment): Promise<void> {
+  const { files, indexes, ports } = state.context;
+  const { disk } = ports;
+  if (group.length > 1) await state.cleaner.save({ merge: { base: copy.base, end: copy.end } });
+  await state.swapLock.swap(async () => {
+    // A missing index is rebuilt on demand; a stale one must not survive the rename.
+    for (const { path } of [copy.offsets, copy.times]) {
+      indexes.drop(path);
+      await unlinkIfThere(disk, path);
+    }
+    await disk.syncFolder(state.folder);
+    await files.forget(copy.path);
+    await disk.rename(copy.path + temporarySuffix, copy.path);
+    state.closed.splice(state.closed.indexOf(group[0]!), group.length, copy.closed());
+    state.closedBytes += copy.bytes - group.reduce((sum, { bytes }) => sum + bytes, 0);
+    state.cleaner.obsolete = group.slice(1).map(({ base }) => base);
+    state.hints.clear();
+    state.tail.evictBelow(copy.end);
+    await disk.syncFolder(state.folder);
+    for (const index of [copy.offsets, copy.times]) await replaceFile(disk, index.path, index.pending, true);
+  });
+  await dropSnapshots(state, (offset) => offset > copy.base && offset < copy.end);
+  await deleteObsolete(state);
+}
+
+/** Deletes the files of merged segments, durably. The merge itself must be durable already. */
+export async function deleteObsolete(state: LogState): Promise<void> {
+  for (const base of state.cleaner.obsolete) await deleteSegment(state, base);
+  state.cleaner.obsolete = [];
+  await state.context.ports.disk.syncFolder(state.folder);
+}

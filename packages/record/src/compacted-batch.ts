@@ -1,0 +1,125 @@
+// The batches that compaction writes: filtered, emptied, and gap batches. The log cleaner decides
+// which records stay. Layout: docs/formats/segment.md, "Compacted segments".
+
+import { ClusterError, type Codec, type Compression, codecs, type Failure, failureOf, topicConfigTable } from "@varve/model";
+import { decompressedBytesCap } from "./decompressed-size.ts";
+import * as header from "./header.ts";
+import { writeInt16, writeInt32, writeInt64 } from "./integers.ts";
+import * as layout from "./layout.ts";
+import { RecordReader } from "./record-reader.ts";
+import { varlongSize, writeVarint, writeVarlong } from "./varint.ts";
+
+/** Length, attributes and timestamp delta of a record, at their largest. */
+const recordPrefixBytesMax = 16;
+
+/** Offsets of one leader epoch whose batches were removed. Spans at most 2^31 offsets. */
+export interface Gap {
+  readonly baseOffset: number;
+  readonly lastOffset: number;
+  readonly leaderEpoch: number;
+  /** Of the removed batches, so that time-based retention is unaffected. */
+  readonly maxTimestamp: number;
+}
+
+/** A batch without records or producer that covers `gap`. */
+export function buildGapBatch(gap: Gap, compression: Compression): Uint8Array {
+  const batch = new Uint8Array(layout.batchHeaderBytes);
+  batch[layout.magicAt] = layout.magicValue;
+  writeInt32(batch, layout.lastOffsetDeltaAt, gap.lastOffset - gap.baseOffset);
+  writeInt64(batch, layout.maxTimestampAt, gap.maxTimestamp);
+  header.writeProducer(batch, 0, undefined);
+  header.stampBatch(batch, 0, gap.baseOffset, gap.leaderEpoch);
+  return seal(batch, 0, layout.none, 0, compression);
+}
+
+/** The header of `batch` without its records; it still carries the producer's sequence. */
+export function emptyBatch(batch: Uint8Array, compression: Compression): Uint8Array {
+  const attributes = header.attributesOf(batch, 0) & ~(layout.codecMask | layout.deleteHorizonBit);
+  return seal(Uint8Array.from(batch.subarray(0, layout.batchHeaderBytes)), attributes, layout.none, 0, compression);
+}
+
+/** Rewrites batches with a subset of their records, reusing one buffer. */
+export class BatchFilter {
+  readonly #compression: Compression;
+  #buffer = new Uint8Array(layout.batchHeaderBytes);
+
+  constructor(compression: Compression) {
+    this.#compression = compression;
+  }
+
+  /**
+   * @param reader is open on `batch`, before its first record.
+   * @param keep is asked for the reader's current record; true for at least one.
+   * @param deleteHorizonMs becomes the base timestamp (KIP-534); undefined keeps the present one.
+   * @returns a batch that is valid until the next call.
+   * @throws {ClusterError} MESSAGE_TOO_LARGE if no codec yields a batch that can be replicated.
+   */
+  filter(batch: Uint8Array, reader: RecordReader, keep: () => boolean, deleteHorizonMs: number | undefined): Uint8Array {
+    const baseTimestamp = deleteHorizonMs ?? header.baseTimestampOf(batch, 0);
+    const attributes = header.attributesOf(batch, 0) | (deleteHorizonMs === undefined ? 0 : layout.deleteHorizonBit);
+    this.#buffer.set(batch.subarray(0, layout.recordsAt));
+    let end = layout.recordsAt;
+    let count = 0;
+    while (reader.next()) {
+      if (!keep()) continue;
+      const { encodedFields } = reader;
+      const delta = header.isLogAppendTime(attributes) ? 0 : reader.timestamp - baseTimestamp;
+      const buffer = this.#reserve(end + recordPrefixBytesMax + encodedFields.length);
+      end = writeVarint(buffer, end, 1 + varlongSize(delta) + encodedFields.length);
+      buffer[end] = 0;
+      end = writeVarlong(buffer, end + 1, delta);
+      buffer.set(encodedFields, end);
+      end += encodedFields.length;
+      count += 1;
+    }
+    const { codec, section } = this.#compress(batch, this.#buffer.subarray(layout.recordsAt, end));
+    end = layout.recordsAt + section.length;
+    if (codec !== "none") this.#reserve(end).set(section, layout.recordsAt);
+    const withCodec = (attributes & ~layout.codecMask) | codecs.indexOf(codec);
+    return seal(this.#buffer.subarray(0, end), withCodec, baseTimestamp, count, this.#compression);
+  }
+
+  /** Keeps the codec, unless the result would exceed the readers' ratio cap or the size limit. */
+  #compress(batch: Uint8Array, records: Uint8Array): { codec: Codec; section: Uint8Array } {
+    for (const codec of new Set([header.codecOf(header.attributesOf(batch, 0)), ...codecs])) {
+      const section = codec === "none" ? records : this.#compression.compress(codec, records);
+      const fits = layout.recordsAt + section.length <= topicConfigTable["max.message.bytes"].max;
+      if (fits && records.length <= decompressedBytesCap(section.length)) return { codec, section };
+    }
+    throw new ClusterError("MESSAGE_TOO_LARGE", `the batch at offset ${header.baseOffsetOf(batch, 0)} is too large to rewrite`);
+  }
+
+  #reserve(bytes: number): Uint8Array {
+    if (bytes > this.#buffer.length) {
+      const grown = new Uint8Array(Math.max(bytes, 2 * this.#buffer.length));
+      grown.set(this.#buffer);
+      this.#buffer = grown;
+    }
+    return this.#buffer;
+  }
+}
+
+/** Checks that every record of a produced batch parses and has a key. Its checksum is trusted. */
+export function checkKeys(batch: Uint8Array, compression: Compression): Failure | undefined {
+  const reader = new RecordReader(compression);
+  try {
+    reader.open(batch, 0, { verify: false });
+    for (let record = 1; reader.next(); record++) {
+      if (reader.key !== null) continue;
+      const message = `record ${record} of ${reader.recordCount} in the batch has no key; a topic with cleanup.policy=compact requires one`;
+      return { code: "INVALID_RECORD", message };
+    }
+    return undefined;
+  } catch (error) {
+    return failureOf(error);
+  }
+}
+
+function seal(batch: Uint8Array, attributes: number, baseTimestamp: number, count: number, compression: Compression): Uint8Array {
+  writeInt32(batch, layout.batchLengthAt, batch.length - layout.batchLengthOffsetBytes);
+  writeInt16(batch, layout.attributesAt, attributes);
+  writeInt64(batch, layout.baseTimestampAt, baseTimestamp);
+  writeInt32(batch, layout.recordCountAt, count);
+  header.stampChecksum(batch, 0, compression);
+  return batch;
+}
