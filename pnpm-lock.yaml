@@ -146,6 +146,9 @@ importers:
       '@varve/record':
         specifier: workspace:*
         version: link:../packages/record
+      '@varve/replay':
+        specifier: workspace:*
+        version: link:../packages/replay
       '@varve/runtime':
         specifier: workspace:*
         version: link:../packages/runtime
@@ -434,6 +437,16 @@ importers:
       '@varve/client':
         specifier: workspace:*
         version: link:../client
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../record
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../runtime
+    devDependencies:
+      '@varve/testing':
+        specifier: workspace:*
+        version: link:../testing
 
   packages/runtime:
     dependencies:

@@ -1,5 +1,5 @@
 // Packs what is published on npm, as tarballs in a folder; publishing them is somebody's own step: `npm run -s pack -- FOLDER`.
-// Each of the three packages is one bundle of our packages, with its types; libraries stay dependencies: docs/decisions/0013-published-packages.md.
+// Each package is one bundle of our packages, with its types; libraries stay dependencies: docs/decisions/0013-published-packages.md.
 
 import { execFileSync } from "node:child_process";
 import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -23,6 +23,7 @@ interface Published {
 const published: readonly Published[] = [
   { name: "@varve/client", folder: "packages/client", kind: "library", shares: [] },
   { name: "@varve/testing", folder: "packages/testing", kind: "library", shares: ["@varve/client"] },
+  { name: "@varve/replay", folder: "packages/replay", kind: "library", shares: ["@varve/client"] },
   { name: "varve", folder: "packages/cli", kind: "command", shares: [] },
 ];
 

@@ -1,3 +1,13 @@
-// Replays and compares ranges of topics.
+// Replays and compares ranges of topics. See docs/replay.md.
 
+export type { ReplayCounts } from "./checkpoint.ts";
+export type { ReplayOptions, ReplayPorts } from "./context.ts";
+export type { ReplayProgress } from "./copy-loop.ts";
+export { type DiffOptions, diffTopics } from "./diff/compare.ts";
+export type { Difference, DiffReport, RecordLocation } from "./diff/report.ts";
+export { ReplayError, type ReplayErrorKind } from "./error.ts";
 export { compileFilter, type FilterFailures, type RecordFilter } from "./filter.ts";
+export { planReplay, type ReplayPlan } from "./plan.ts";
+export { type ReplayResult, type RunOptions, runReplay } from "./run.ts";
+export type { Bound, Handler, ReplaySpec, ReplayTarget, Selection } from "./spec.ts";
+export { verifyReplay } from "./verify.ts";

@@ -1,0 +1,82 @@
+// A replay's checkpoint file, replaced atomically before each step is written to the target.
+// Layout: the header's hash and a newline, the JSON header and a newline, then the step's chunks.
+
+import type { Varve } from "@varve/client";
+import { type Directory, openExisting, openOrCreate } from "./context.ts";
+import { ReplayError } from "./error.ts";
+import { Hash } from "./hash.ts";
+import type { PartitionRange, TopicRange } from "./range.ts";
+import type { Step } from "./targets/target.ts";
+
+/** Totals over all runs of a replay. */
+export interface ReplayCounts {
+  written: number;
+  /** Bytes of the written keys and values. */
+  bytes: number;
+  /** Records that the filter left out, including those that it could not evaluate. */
+  filtered: number;
+  /** Offsets skipped because retention had deleted them. */
+  expired: number;
+}
+
+export interface Checkpoint {
+  /** Frozen by the first run. */
+  readonly range: TopicRange;
+  /** What is left to read after `step`. */
+  readonly remaining: readonly PartitionRange[];
+  readonly counts: ReplayCounts;
+  readonly isFinished: boolean;
+  /** The target may hold all, part or none of it. */
+  readonly step: Step;
+}
+
+interface Header extends Omit<Checkpoint, "step"> {
+  readonly version: number;
+  readonly target: unknown;
+  readonly chunks: readonly { readonly length: number; readonly crc: number }[];
+}
+
+const fileName = "checkpoint";
+const temporaryName = "checkpoint.tmp";
+const formatVersion = 1;
+const newline = 10;
+
+export async function saveCheckpoint(varve: Varve, directory: Directory, { step, ...rest }: Checkpoint): Promise<void> {
+  const chunks = step.chunks.map((chunk) => ({ length: chunk.length, crc: varve.raw.ports.compression.crc32c(chunk) }));
+  const header = JSON.stringify({ version: formatVersion, ...rest, target: step.state, chunks } satisfies Header);
+  const file = await openOrCreate(directory, temporaryName);
+  try {
+    if (file.size > 0) await file.truncate(0);
+    let position = 0;
+    for (const bytes of [new TextEncoder().encode(`${new Hash().text(header).value}\n${header}\n`), ...step.chunks]) {
+      await file.write(bytes, position);
+      position += bytes.length;
+    }
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  await directory.rename(temporaryName, fileName);
+  await directory.syncFolder("");
+}
+
+/** @param path names the directory in errors. @throws {ReplayError} "stale" if it is unusable. */
+export async function loadCheckpoint(varve: Varve, directory: Directory, path: string): Promise<Checkpoint | undefined> {
+  const file = await openExisting(directory, fileName, "read");
+  if (file === undefined) return undefined;
+  const bytes = new Uint8Array(file.size);
+  await file.read(bytes, 0).finally(() => file.close());
+  const unusable = (why: string) => new ReplayError("stale", `the checkpoint in ${path} ${why}`);
+  let position = bytes.indexOf(newline, bytes.indexOf(newline) + 1) + 1;
+  const [hash, header = ""] = new TextDecoder().decode(bytes.subarray(0, position)).split("\n");
+  if (hash !== String(new Hash().text(header).value)) throw unusable("is corrupt");
+  const { version, target, chunks: entries, ...rest } = JSON.parse(header) as Header;
+  if (version !== formatVersion) throw unusable("was written by a newer version of Varve");
+  const chunks = entries.map(({ length, crc }) => {
+    const chunk = bytes.subarray(position, position + length);
+    position += length;
+    if (varve.raw.ports.compression.crc32c(chunk) !== crc) throw unusable("is corrupt");
+    return chunk;
+  });
+  return { ...rest, step: { state: target, chunks } };
+}

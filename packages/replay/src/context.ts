@@ -1,0 +1,63 @@
+// What the parts of one call share, and the ports that a replay needs beyond the client's.
+
+import type { Varve } from "@varve/client";
+import { type Disk, DiskError, type DiskFile } from "@varve/runtime";
+
+export type Directory = Pick<Disk, "open" | "rename" | "syncFolder" | "lock">;
+
+export interface ReplayPorts {
+  /** @returns undefined if the directory does not exist. */
+  findDirectory(path: string): Directory | undefined;
+  /** Creates the directory and its parents if needed. */
+  makeDirectory(path: string): Directory;
+  /** Resolves the path of a regular file, which need not exist, in an existing directory. */
+  locateFile(path: string): { readonly path: string; readonly directory: Directory; readonly name: string };
+  readonly fetch: typeof fetch;
+}
+
+export interface ReplayOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Replaces the file system and HTTP, for a simulation. */
+  readonly ports?: ReplayPorts | undefined;
+}
+
+export interface Context {
+  readonly varve: Varve;
+  readonly signal: AbortSignal;
+}
+
+export function createContext(varve: Varve, { signal }: ReplayOptions): Context {
+  return { varve, signal: signal ?? new AbortController().signal };
+}
+
+/** @returns undefined if the file does not exist. */
+export async function openExisting(directory: Directory, name: string, mode: "read" | "write"): Promise<DiskFile | undefined> {
+  try {
+    return await directory.open(name, mode);
+  } catch (error) {
+    if (error instanceof DiskError && error.kind === "not-found") return undefined;
+    throw error;
+  }
+}
+
+export async function openOrCreate(directory: Directory, name: string): Promise<DiskFile> {
+  return (await openExisting(directory, name, "write")) ?? directory.open(name, "create");
+}
+
+/** Runs `work` with a signal that also aborts, with `timeoutError()`, after `timeoutMs`. */
+export async function withTimeout<T>(
+  { varve, signal }: Context,
+  timeoutMs: number,
+  timeoutError: () => Error,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  signal.throwIfAborted();
+  const call = new AbortController();
+  const forward = () => call.abort(signal.reason);
+  const timer = varve.raw.ports.clock.setTimer(timeoutMs, () => call.abort(timeoutError()));
+  signal.addEventListener("abort", forward);
+  return work(call.signal).finally(() => {
+    signal.removeEventListener("abort", forward);
+    timer.cancel();
+  });
+}

@@ -1,0 +1,163 @@
+// Reads, filters and paces records into a sink. One step is checkpointed and written while the
+// next is being filled, so memory holds at most two.
+
+import { ClusterError, type ConsumerRecord } from "@varve/client";
+import { type Clock, sleep } from "@varve/runtime";
+import { type Checkpoint, type ReplayCounts, saveCheckpoint } from "./checkpoint.ts";
+import type { Directory } from "./context.ts";
+import { Pacer } from "./pacer.ts";
+import { offsetCount, type PartitionRange, type TopicRange, withoutExpired } from "./range.ts";
+import { readByTimestamp, readRange, type Slice } from "./reader.ts";
+import type { Replay } from "./replay.ts";
+import type { Sink } from "./targets/target.ts";
+
+export interface ReplayProgress extends Readonly<ReplayCounts> {
+  /** Offsets in the range, and those not yet processed. */
+  readonly total: number;
+  readonly remaining: number;
+  /** Estimated from this run's average pace; undefined until it has one. */
+  readonly timeLeftMs: number | undefined;
+}
+
+interface CopyOptions {
+  readonly range: TopicRange;
+  readonly remaining: readonly PartitionRange[];
+  /** Updated in place. */
+  readonly counts: ReplayCounts;
+  readonly sink: Sink;
+  readonly directory: Directory | undefined;
+  /** Aborts the replay's signal, so that a failed write interrupts reading and pacing. */
+  readonly failure: AbortController;
+  readonly onProgress: ((progress: ReplayProgress) => void) | undefined;
+}
+
+const stepMsMax = 1_000;
+/** Each wait ends a step, so this bounds the checkpoints per second of a paced replay. */
+const waitMsMin = 10;
+/** Node's timers overflow at 2^31 ms. */
+const waitMsMax = 3_600_000;
+
+export class CopyLoop {
+  readonly #replay: Replay;
+  readonly #options: CopyOptions;
+  readonly #clock: Clock;
+  readonly #pacer: Pacer | undefined;
+  /** By partition: the first offset that the sink has not taken. */
+  readonly #next: number[] = [];
+  readonly #startedMs: number;
+  #sealedMs = 0;
+  /** The step being written. Once it has failed, no later step is sealed. */
+  #writing: Promise<void> = Promise.resolve();
+
+  constructor(replay: Replay, options: CopyOptions) {
+    this.#replay = replay;
+    this.#options = options;
+    this.#clock = replay.varve.raw.ports.clock;
+    this.#pacer = (replay.spec.rate ?? replay.spec.speed) === undefined ? undefined : new Pacer(replay.spec);
+    this.#startedMs = this.#clock.monotonicMs();
+    for (const { partition, from } of options.remaining) this.#next[partition] = from;
+  }
+
+  async run(): Promise<void> {
+    // Freezes the range before the first record is delivered.
+    await this.#flush();
+    try {
+      await this.#copyRange();
+    } finally {
+      // Also after an error, so that the next run starts at the record that failed.
+      await this.#flush();
+    }
+    await this.#flush(true);
+  }
+
+  get #remaining(): TopicRange {
+    const { range } = this.#options;
+    return { ...range, partitions: range.partitions.map((each) => ({ ...each, from: this.#next[each.partition]! })) };
+  }
+
+  async #copyRange(): Promise<void> {
+    const read = this.#replay.spec.speed === undefined ? readRange : readByTimestamp;
+    for (;;) {
+      try {
+        for await (const slice of read(this.#replay, this.#remaining)) await this.#copySlice(slice);
+        return;
+      } catch (error) {
+        const isOutOfRange = error instanceof ClusterError && error.code === "OFFSET_OUT_OF_RANGE";
+        if (!isOutOfRange || !(await this.#skipExpired())) throw error;
+      }
+    }
+  }
+
+  /** @returns whether anything was skipped. */
+  async #skipExpired(): Promise<boolean> {
+    const before = this.#remaining;
+    const { partitions } = await withoutExpired(this.#replay, before, this.#replay.spec.skipExpired);
+    for (const { partition, from } of partitions) this.#next[partition] = from;
+    const skipped = offsetCount(before.partitions) - offsetCount(partitions);
+    this.#options.counts.expired += skipped;
+    return skipped > 0;
+  }
+
+  async #copySlice({ partition, records, nextOffset }: Slice): Promise<void> {
+    const { sink, counts } = this.#options;
+    for (const record of records) {
+      if (record.offset >= nextOffset) break;
+      if (!this.#matches(record)) {
+        counts.filtered += 1;
+        this.#next[partition] = record.offset + 1;
+        continue;
+      }
+      if (this.#pacer !== undefined) await this.#waitUntil(this.#pacer.schedule(record.timestamp, this.#clock.monotonicMs()));
+      const delivery = sink.add(record);
+      if (delivery !== undefined) await delivery;
+      counts.written += 1;
+      counts.bytes += (record.key?.length ?? 0) + (record.value?.length ?? 0);
+      this.#next[partition] = record.offset + 1;
+      if (sink.isFull || delivery !== undefined) await this.#sealIfDue();
+    }
+    this.#next[partition] = nextOffset;
+    await this.#sealIfDue();
+  }
+
+  #matches({ partition, offset, timestamp, key, value, headers }: ConsumerRecord): boolean {
+    return this.#replay.filter?.matches(partition, { offset, timestamp, key, value, headers: () => headers }) ?? true;
+  }
+
+  async #waitUntil(dueMs: number): Promise<void> {
+    const leftMs = () => dueMs - this.#clock.monotonicMs();
+    if (leftMs() > 0) await this.#seal();
+    while (leftMs() > 0) await sleep(this.#clock, Math.min(Math.max(leftMs(), waitMsMin), waitMsMax), this.#replay.signal);
+  }
+
+  async #sealIfDue(): Promise<void> {
+    this.#replay.signal.throwIfAborted();
+    if (this.#options.sink.isFull) await this.#seal();
+    // Waits for the write, which a handler that never yields to I/O would otherwise starve.
+    else if (this.#clock.monotonicMs() - this.#sealedMs >= stepMsMax) await this.#flush();
+  }
+
+  /** Waits for the previous step, then starts writing the current one. */
+  async #seal(isFinished = false): Promise<void> {
+    await this.#writing;
+    const { range, counts, sink, failure } = this.#options;
+    this.#writing = this.#write({ range, remaining: this.#remaining.partitions, counts: { ...counts }, isFinished, step: sink.seal() });
+    this.#writing.catch((error: unknown) => failure.abort(error));
+    this.#sealedMs = this.#clock.monotonicMs();
+  }
+
+  async #flush(isFinished = false): Promise<void> {
+    await this.#seal(isFinished);
+    await this.#writing;
+    this.#sealedMs = this.#clock.monotonicMs();
+  }
+
+  async #write(checkpoint: Checkpoint): Promise<void> {
+    const { directory, sink, onProgress, range } = this.#options;
+    if (directory !== undefined) await saveCheckpoint(this.#replay.varve, directory, checkpoint);
+    await sink.write?.(checkpoint.step);
+    const remaining = offsetCount(checkpoint.remaining);
+    const done = offsetCount(this.#options.remaining) - remaining;
+    const timeLeftMs = done === 0 ? undefined : Math.round(((this.#clock.monotonicMs() - this.#startedMs) * remaining) / done);
+    onProgress?.({ ...checkpoint.counts, total: offsetCount(range.partitions), remaining, timeLeftMs });
+  }
+}

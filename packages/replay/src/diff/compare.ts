@@ -1,0 +1,119 @@
+// Compares two ranges in bounded memory. A first pass digests each bucket of records: a partition,
+// or a share of the keys if the partition counts differ. Only buckets that differ are read again.
+
+import type { Varve } from "@varve/client";
+import { type Context, createContext } from "../context.ts";
+import { compileFilter } from "../filter.ts";
+import { Hash } from "../hash.ts";
+import { resolveRange, withoutExpired } from "../range.ts";
+import { checkPositive, type Selection } from "../spec.ts";
+import { align, Lookahead } from "./align.ts";
+import { type Fingerprint, readFingerprints, type Side } from "./fingerprints.ts";
+import { classify, type DiffReport } from "./report.ts";
+
+export interface DiffOptions {
+  /** Whether timestamps must be equal too. Default false. */
+  readonly timestamps?: boolean | undefined;
+  /** Examples listed for each kind of difference. Default 10. */
+  readonly limit?: number | undefined;
+  /** Records of lookahead on each side, which bounds memory. Default 100,000. */
+  readonly window?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+const keyBuckets = 65_536;
+
+/** Compares keys, values, headers and order. Offsets need not be equal. */
+export async function diffTopics(varve: Varve, source: Selection, target: Selection, options: DiffOptions = {}): Promise<DiffReport> {
+  const context = createContext(varve, options);
+  const nowMs = varve.raw.ports.clock.wallMs();
+  const resolve = async (selection: Selection): Promise<Side> => {
+    const filter = selection.where === undefined ? undefined : await compileFilter(selection.where);
+    const description = await varve.admin.describeTopic(selection.topic, { signal: context.signal });
+    const range = await resolveRange(context, selection, description, nowMs);
+    return { range: await withoutExpired(context, range, selection.skipExpired), filter };
+  };
+  return compare(context, await resolve(source), await resolve(target), options);
+}
+
+export async function compare(context: Context, source: Side, target: Side, options: DiffOptions): Promise<DiffReport> {
+  const { timestamps = false, limit = 10 } = options;
+  const window = Math.ceil(options.window ?? 100_000);
+  checkPositive({ window });
+  const orderChecked = source.range.partitionCount === target.range.partitionCount;
+  const bucketCount = orderChecked ? source.range.partitionCount : keyBuckets;
+  const bucketOf = ({ partition, keyHash, hash }: Fingerprint) => (orderChecked ? partition : (keyHash ?? hash) % keyBuckets);
+
+  async function digest(side: Side): Promise<Digest> {
+    const [counts, hashes] = [new Float64Array(bucketCount), new Float64Array(bucketCount)];
+    for await (const records of readFingerprints(context, side, timestamps)) {
+      for (const record of records) {
+        const bucket = bucketOf(record);
+        // Summing is blind to order, unless each term includes the record's position.
+        const term = orderChecked ? new Hash().number(counts[bucket]!).number(record.hash).value : record.hash;
+        hashes[bucket] = (hashes[bucket]! + (term % 2 ** 52)) % 2 ** 52;
+        counts[bucket]! += 1;
+      }
+    }
+    return { counts, hashes };
+  }
+
+  async function* reread(side: Side, buckets: ReadonlySet<number>): AsyncGenerator<Fingerprint[]> {
+    const partitions = side.range.partitions.filter(({ partition }) => !orderChecked || buckets.has(partition));
+    for await (const records of readFingerprints(context, { ...side, range: { ...side.range, partitions } }, timestamps)) {
+      yield records.filter((record) => buckets.has(bucketOf(record)));
+    }
+  }
+
+  const [left, right] = [await digest(source), await digest(target)];
+  const groups = differingBuckets(left, right, orderChecked ? 0 : window);
+  const report: DiffReport = {
+    equal: groups.length === 0,
+    sourceRecords: recordCount(left),
+    targetRecords: recordCount(right),
+    missing: 0,
+    extra: 0,
+    changed: 0,
+    reordered: 0,
+    orderChecked,
+    differences: [],
+    notes: orderChecked ? [] : ["The partition counts differ, so order was not compared."],
+  };
+  for (const { range, filter } of [source, target]) {
+    const warning = filter?.warning();
+    if (warning !== undefined) report.notes.push(`In ${range.topic}, ${warning}.`);
+  }
+  for (const buckets of groups) {
+    await using sources = new Lookahead(reread(source, buckets), recordCount(left, buckets));
+    await using targets = new Lookahead(reread(target, buckets), recordCount(right, buckets));
+    for await (const unmatched of align(sources, targets, window)) classify(report, limit, ...unmatched);
+  }
+  return report;
+}
+
+/** Indexed by bucket. */
+interface Digest {
+  readonly counts: Float64Array;
+  readonly hashes: Float64Array;
+}
+
+function recordCount({ counts }: Digest, buckets: Iterable<number> = counts.keys()): number {
+  return [...buckets].reduce((sum, bucket) => sum + counts[bucket]!, 0);
+}
+
+/** Groups the buckets that differ; a group of several has at most `recordsMax` on either side. */
+function differingBuckets(left: Digest, right: Digest, recordsMax: number): Set<number>[] {
+  const groups: Set<number>[] = [];
+  let free = 0;
+  for (const [bucket, count] of left.counts.entries()) {
+    if (count === right.counts[bucket] && left.hashes[bucket] === right.hashes[bucket]) continue;
+    const size = Math.max(count, right.counts[bucket]!);
+    if (size > free) {
+      groups.push(new Set());
+      free = recordsMax;
+    }
+    groups.at(-1)!.add(bucket);
+    free -= size;
+  }
+  return groups;
+}

@@ -1,0 +1,62 @@
+// Reads one side of a comparison as fixed-size fingerprints, so no record is kept in memory.
+
+import { baseOffsetOf, lastOffsetOf } from "@varve/record";
+import type { Context } from "../context.ts";
+import type { RecordFilter } from "../filter.ts";
+import { Hash } from "../hash.ts";
+import type { TopicRange } from "../range.ts";
+import { batchesOfProducer, readRange } from "../reader.ts";
+
+export interface Side {
+  readonly range: TopicRange;
+  readonly filter?: RecordFilter | undefined;
+  /** Only this producer's records count. */
+  readonly producerId?: number;
+}
+
+export interface Fingerprint {
+  readonly partition: number;
+  readonly offset: number;
+  /** Of key, value, headers and, if they are compared, the timestamp. */
+  readonly hash: number;
+  /** Undefined for a null key. */
+  readonly keyHash: number | undefined;
+  /** The start of the key, for the report. */
+  readonly key: string | null;
+}
+
+const keyPreviewBytes = 64;
+const decoder = new TextDecoder();
+
+/** Yields the fingerprints of one fetch at a time. */
+export async function* readFingerprints(
+  context: Context,
+  { range, filter, producerId }: Side,
+  timestamps: boolean,
+): AsyncGenerator<Fingerprint[]> {
+  for await (const { partition, records, nextOffset } of readRange(context, range)) {
+    const isWanted = producerId === undefined ? undefined : writtenBy(records.bytes, producerId);
+    const fingerprints: Fingerprint[] = [];
+    records.forEach((record) => {
+      const { offset, key } = record;
+      if (offset >= nextOffset || isWanted?.(offset) === false || filter?.matches(partition, record) === false) return;
+      const hash = new Hash().bytes(key);
+      const keyHash = key === null ? undefined : hash.value;
+      hash.bytes(record.value);
+      for (const header of record.headers()) hash.text(header.key).bytes(header.value);
+      if (timestamps) hash.number(record.timestamp);
+      fingerprints.push({ partition, offset, hash: hash.value, keyHash, key: key && decoder.decode(key.subarray(0, keyPreviewBytes)) });
+    });
+    yield fingerprints;
+  }
+}
+
+/** @returns a test that must be called with rising offsets. */
+function writtenBy(bytes: Uint8Array, producerId: number): (offset: number) => boolean {
+  const batches = batchesOfProducer(bytes, producerId);
+  let batch = batches.next();
+  return (offset) => {
+    while (!batch.done && lastOffsetOf(bytes, batch.value) < offset) batch = batches.next();
+    return !batch.done && baseOffsetOf(bytes, batch.value) <= offset;
+  };
+}

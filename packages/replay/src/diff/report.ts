@@ -1,0 +1,75 @@
+// The result of a comparison, and the classification of records that did not line up.
+
+import type { Fingerprint } from "./fingerprints.ts";
+
+export interface RecordLocation {
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export interface Difference {
+  readonly kind: "missing" | "extra" | "changed" | "reordered";
+  /** The first 64 bytes of the key, as text. */
+  readonly key: string | null;
+  readonly source: RecordLocation | undefined;
+  readonly target: RecordLocation | undefined;
+}
+
+export interface DiffReport {
+  equal: boolean;
+  sourceRecords: number;
+  targetRecords: number;
+  /** Only in the source. */
+  missing: number;
+  /** Only in the target. */
+  extra: number;
+  /** Same key, other content. */
+  changed: number;
+  /** Same content, another position in the partition. */
+  reordered: number;
+  /** False if the topics have different partition counts. */
+  readonly orderChecked: boolean;
+  /** Examples of each kind, up to the limit. */
+  readonly differences: Difference[];
+  readonly notes: string[];
+}
+
+export interface Unmatched {
+  readonly record: Fingerprint;
+  /** Equal for records, on either side, that lie between the same two matches. */
+  readonly gap: number;
+}
+
+/** Pairs up unmatched records, by the strongest evidence first, and adds them to the report. */
+export function classify(report: DiffReport, limit: number, sources: readonly Unmatched[], targets: readonly Unmatched[]): void {
+  const [missing, extra] = [new Set(sources), new Set(targets)];
+
+  function count(kind: Difference["kind"], source: Fingerprint | undefined, target: Fingerprint | undefined): void {
+    if (kind === "reordered" && !report.orderChecked) return;
+    report[kind] += 1;
+    if (report[kind] <= limit)
+      report.differences.push({ kind, key: (source ?? target)!.key, source: locate(source), target: locate(target) });
+  }
+
+  function pair(kind: Difference["kind"], by: (entry: Unmatched) => unknown): void {
+    const candidates = Map.groupBy([...extra].reverse(), by);
+    candidates.delete(undefined);
+    for (const source of missing) {
+      const target = candidates.get(by(source))?.pop();
+      if (target === undefined) continue;
+      missing.delete(source);
+      extra.delete(target);
+      count(kind, source.record, target.record);
+    }
+  }
+
+  pair("reordered", ({ record }) => record.hash);
+  if (report.orderChecked) pair("changed", ({ record, gap }) => `${gap} ${record.keyHash}`);
+  pair("changed", ({ record }) => record.keyHash);
+  for (const { record } of missing) count("missing", record, undefined);
+  for (const { record } of extra) count("extra", undefined, record);
+}
+
+function locate(record: Fingerprint | undefined): RecordLocation | undefined {
+  return record && { partition: record.partition, offset: record.offset };
+}

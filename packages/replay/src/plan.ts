@@ -1,0 +1,62 @@
+// Works out what a run would do, without changing anything.
+
+import type { Varve } from "@varve/client";
+import type { Checkpoint } from "./checkpoint.ts";
+import { createContext, type ReplayOptions } from "./context.ts";
+import { offsetCount, type PartitionRange, resolveRange, type TopicRange, withoutExpired } from "./range.ts";
+import { findCheckpoint, identifyReplay, type Replay } from "./replay.ts";
+import type { ReplaySpec } from "./spec.ts";
+import type { Guarantee } from "./targets/target.ts";
+
+export interface ReplayPlan {
+  /** A run of a finished replay does nothing. */
+  readonly status: "new" | "unfinished" | "finished";
+  readonly source: string;
+  readonly target: string;
+  readonly guarantee: Guarantee;
+  readonly partitions: readonly (PartitionRange & { readonly next: number })[];
+  /** Offsets in the range. A filter or compaction leaves fewer records. */
+  readonly total: number;
+  readonly remaining: number;
+  /** The directory of the checkpoint. */
+  readonly checkpoint: string | undefined;
+  readonly notes: readonly string[];
+}
+
+export interface Prepared {
+  readonly plan: ReplayPlan;
+  readonly range: TopicRange;
+  readonly saved: Checkpoint | undefined;
+}
+
+/** @throws {ReplayError | ClusterError} what would stop `runReplay` from starting. */
+export async function planReplay(varve: Varve, spec: ReplaySpec, options: ReplayOptions = {}): Promise<ReplayPlan> {
+  return (await prepare(await identifyReplay(createContext(varve, options), spec, options))).plan;
+}
+
+export async function prepare(replay: Replay): Promise<Prepared> {
+  const { spec, target, statePath } = replay;
+  const saved = spec.restart ? undefined : await findCheckpoint(replay);
+  const range = saved?.range ?? (await resolveRange(replay, spec, replay.source, replay.varve.raw.ports.clock.wallMs()));
+  const remaining = saved?.remaining ?? range.partitions;
+  const readable = await withoutExpired(replay, { ...range, partitions: remaining }, spec.skipExpired);
+  const expired = offsetCount(remaining) - offsetCount(readable.partitions);
+  const targetPlan = await target.plan(range, saved?.step);
+  const notes = [...targetPlan.notes];
+  if (offsetCount(range.partitions) === 0) notes.push("The range is empty.");
+  if (expired > 0) notes.push(`${expired} offsets of the range have been deleted and will be skipped.`);
+  if (statePath === undefined) notes.push("No checkpoint is kept: another run starts from the beginning.");
+  else if (spec.restart) notes.push("This is a restart: records that an earlier run wrote are written again.");
+  const plan: ReplayPlan = {
+    status: saved === undefined ? "new" : saved.isFinished ? "finished" : "unfinished",
+    source: range.topic,
+    target: target.label,
+    guarantee: statePath === undefined ? "at least once" : targetPlan.guarantee,
+    partitions: range.partitions.map((partition, at) => ({ ...partition, next: remaining[at]!.from })),
+    total: offsetCount(range.partitions),
+    remaining: offsetCount(remaining),
+    checkpoint: statePath,
+    notes,
+  };
+  return { plan, range, saved };
+}

@@ -1,0 +1,140 @@
+// Resolves a selection's bounds to offsets. It reads a group's offsets and never joins or commits.
+
+import type { TopicDescription, TopicId } from "@varve/client";
+import type { Context } from "./context.ts";
+import { ReplayError } from "./error.ts";
+import type { Bound, Selection } from "./spec.ts";
+
+export interface PartitionRange {
+  readonly partition: number;
+  readonly from: number;
+  /** Exclusive. */
+  readonly until: number;
+}
+
+export interface TopicRange {
+  readonly topic: string;
+  readonly topicId: TopicId;
+  /** Of the whole topic, selected or not. */
+  readonly partitionCount: number;
+  readonly partitions: readonly PartitionRange[];
+}
+
+export function offsetCount(partitions: readonly PartitionRange[]): number {
+  return partitions.reduce((sum, { from, until }) => sum + until - from, 0);
+}
+
+/** @returns one offset for each of the partitions, in their order. */
+export async function logBounds(
+  { varve, signal }: Context,
+  topic: string,
+  end: "earliest" | "latest",
+  partitions: readonly number[],
+): Promise<number[]> {
+  return (await varve.admin.listOffsets(topic, end, { partitions, signal })).map(({ offset }) => offset!);
+}
+
+/** An offset or a group's position may lie below the log start: see `withoutExpired`. */
+export async function resolveRange(
+  context: Context,
+  selection: Selection,
+  description: TopicDescription,
+  nowMs: number,
+): Promise<TopicRange> {
+  const { topic } = selection;
+  const partitions = selectPartitions(selection, description);
+  const from = absolute("from", selection.from ?? "earliest", nowMs);
+  const until = absolute("until", selection.until ?? "latest", nowMs);
+  const starts = await logBounds(context, topic, "earliest", partitions);
+  const ends = await logBounds(context, topic, "latest", partitions);
+  const log = { topic, partitions, starts, ends };
+  const [froms, untils] = [await locate(context, log, from), await locate(context, log, until)];
+  if (froms.every((offset, at) => offset > ends[at]!)) {
+    throw new ReplayError("invalid", `the range starts at offset ${Math.min(...froms)}, but ${topic} ends at offset ${Math.max(...ends)}`);
+  }
+  const ranges = partitions.map((partition, at) => {
+    const end = Math.min(untils[at]!, ends[at]!);
+    return { partition, from: Math.min(froms[at]!, end), until: end };
+  });
+  const isEmpty = offsetCount(ranges) === 0;
+  const isReversed = froms.some((offset, at) => offset > untils[at]! && untils[at]! < ends[at]!);
+  if (timeOf(from) > timeOf(until) || (isEmpty && isReversed)) {
+    throw new ReplayError("invalid", "the range ends before it starts; are from and until swapped?");
+  }
+  if (isEmpty && timeOf(from) > nowMs) throw new ReplayError("invalid", "the range starts in the future");
+  return { topic, topicId: description.topicId, partitionCount: description.partitions.length, partitions: ranges };
+}
+
+/**
+ * Moves each partition's start past what retention has deleted.
+ * @throws {ReplayError} "expired" if that skips anything and `maySkip` is not set.
+ */
+export async function withoutExpired(context: Context, range: TopicRange, maySkip: boolean | undefined): Promise<TopicRange> {
+  const starts = await logBounds(
+    context,
+    range.topic,
+    "earliest",
+    range.partitions.map(({ partition }) => partition),
+  );
+  const partitions = range.partitions.map(({ partition, from, until }, at) => {
+    const start = Math.min(Math.max(from, starts[at]!), until);
+    if (start === from || maySkip) return { partition, from: start, until };
+    throw new ReplayError(
+      "expired",
+      `offsets ${from} to ${start - 1} of ${range.topic}-${partition} have been deleted, probably by retention`,
+    );
+  });
+  return { ...range, partitions };
+}
+
+function selectPartitions({ topic, partitions }: Selection, description: TopicDescription): readonly number[] {
+  const all = [...description.partitions.keys()];
+  if (partitions === undefined) return all;
+  if (partitions.length === 0) throw new ReplayError("invalid", "the list of partitions is empty");
+  const unknown = partitions.find((partition) => !all.includes(partition));
+  if (unknown !== undefined) throw new ReplayError("invalid", `${topic} has partitions 0 to ${all.length - 1}, not ${unknown}`);
+  return all.filter((partition) => partitions.includes(partition));
+}
+
+type AbsoluteBound = Exclude<Bound, { readonly agoMs: number }>;
+
+function absolute(name: string, bound: Bound, nowMs: number): AbsoluteBound {
+  if (bound === "earliest" || bound === "latest") return bound;
+  if (typeof bound === "object") {
+    if ("group" in bound) return bound;
+    const value = "agoMs" in bound ? bound.agoMs : "offset" in bound ? bound.offset : bound.timestamp;
+    if (Number.isSafeInteger(value) && value >= 0) return "agoMs" in bound ? { timestamp: Math.max(0, nowMs - value) } : bound;
+  }
+  const forms = '"earliest", "latest", { group }, or { offset }, { timestamp } or { agoMs } with a non-negative integer';
+  throw new ReplayError("invalid", `${name} must be ${forms}, not ${JSON.stringify(bound)}`);
+}
+
+/** NaN, which fails every comparison, if the bound is not a time. */
+function timeOf(bound: AbsoluteBound): number {
+  return typeof bound === "object" && "timestamp" in bound ? bound.timestamp : Number.NaN;
+}
+
+interface LogExtent {
+  readonly topic: string;
+  readonly partitions: readonly number[];
+  readonly starts: readonly number[];
+  readonly ends: readonly number[];
+}
+
+async function locate(
+  { varve, signal }: Context,
+  { topic, partitions, starts, ends }: LogExtent,
+  bound: AbsoluteBound,
+): Promise<readonly number[]> {
+  if (typeof bound === "string") return bound === "earliest" ? starts : ends;
+  if ("offset" in bound) return partitions.map(() => bound.offset);
+  if ("timestamp" in bound) {
+    const found = await varve.admin.listOffsets(topic, bound, { partitions, signal });
+    return ends.map((end, at) => Math.min(found[at]!.offset ?? end, end));
+  }
+  const commits = await varve.admin.groups.offsets(bound.group, { topics: [topic], signal });
+  if (commits.length === 0) throw new ReplayError("not-found", `group ${bound.group} has no committed offsets for ${topic}`);
+  const committed = new Map(commits.map(({ partition, offset }) => [partition, offset]));
+  // A live group may have moved past the ends that were read a moment ago.
+  return partitions.map((partition, at) => Math.min(committed.get(partition) ?? starts[at]!, ends[at]!));
+}

@@ -1,0 +1,115 @@
+// Reads a range of a topic, either in fetch order or merged across partitions by timestamp.
+
+import { ClusterError, type ConsumedBatch, type Consumer, type ConsumerRecord } from "@varve/client";
+import { batchSize, producerIdOf } from "@varve/record";
+import { type Context, withTimeout } from "./context.ts";
+import { ReplayError } from "./error.ts";
+import type { TopicRange } from "./range.ts";
+
+/** Consecutive records of one partition. */
+export interface Slice {
+  readonly partition: number;
+  /** May run past `nextOffset`; those records are outside the range. */
+  readonly records: Iterable<ConsumerRecord>;
+  /** Where the partition continues, past any offset gap that compaction left. */
+  readonly nextOffset: number;
+}
+
+interface FetchedSlice extends Slice {
+  readonly records: ConsumedBatch;
+}
+
+/** The merge holds one fetch per partition; together they stay near this size. */
+const mergeBytes = 16 * 1024 * 1024;
+
+export async function* readRange(context: Context, range: TopicRange): AsyncGenerator<FetchedSlice> {
+  const ends = endsOf(range);
+  if (ends.size === 0) return;
+  await using consumer = consume(context, range);
+  await checkTopicId(context, range, consumer);
+  while (ends.size > 0) yield await take(context, range, consumer, ends);
+}
+
+/** Yields the oldest record among the partitions' heads, so each partition keeps its order. */
+export async function* readByTimestamp(context: Context, range: TopicRange): AsyncGenerator<Slice> {
+  const ends = endsOf(range);
+  if (ends.size === 0) return;
+  await using consumer = consume(context, range, Math.ceil(mergeBytes / Math.max(16, ends.size)));
+  await checkTopicId(context, range, consumer);
+  /** Newest first. */
+  const heads: { record: ConsumerRecord; rest: Iterator<ConsumerRecord>; slice: Slice }[] = [];
+  let fetching = ends.size;
+
+  function* advance(slice: Slice, rest: Iterator<ConsumerRecord>): Generator<Slice> {
+    const { done, value: record } = rest.next();
+    if (!done && record.offset < slice.nextOffset) {
+      heads.splice(heads.findLastIndex((head) => head.record.timestamp >= record.timestamp) + 1, 0, { record, rest, slice });
+      return;
+    }
+    if (ends.has(slice.partition)) {
+      consumer.resume(slice.partition);
+      fetching += 1;
+    }
+    yield { ...slice, records: [] };
+  }
+
+  while (fetching > 0 || heads.length > 0) {
+    if (fetching > 0) {
+      const slice = await take(context, range, consumer, ends);
+      consumer.pause(slice.partition);
+      fetching -= 1;
+      yield* advance(slice, slice.records[Symbol.iterator]());
+    } else {
+      const { record, rest, slice } = heads.pop()!;
+      yield { partition: slice.partition, records: [record], nextOffset: record.offset + 1 };
+      yield* advance(slice, rest);
+    }
+  }
+}
+
+/** The byte positions, in `bytes`, of the batches that one producer wrote. */
+export function* batchesOfProducer(bytes: Uint8Array, producerId: number): Generator<number> {
+  for (let at = 0; at < bytes.length; at += batchSize(bytes, at)) if (producerIdOf(bytes, at) === producerId) yield at;
+}
+
+/** End offsets of the partitions that have something to read. */
+function endsOf({ partitions }: TopicRange): Map<number, number> {
+  return new Map(partitions.filter(({ from, until }) => from < until).map(({ partition, until }) => [partition, until]));
+}
+
+function consume({ varve }: Context, { topic, partitions }: TopicRange, partitionMaxBytes?: number): Consumer {
+  const assignments = partitions.flatMap(({ partition, from, until }) =>
+    from < until ? { topic, partition, from: { offset: from } } : [],
+  );
+  // The range is already committed, so a long poll would only delay a resumed partition.
+  return varve.consume(assignments, { partitionMaxBytes, maxWaitMs: 20 });
+}
+
+/** A started consumer detects a recreated topic itself; this covers the time before it started. */
+async function checkTopicId(context: Context, range: TopicRange, consumer: Consumer): Promise<void> {
+  await unlessStalled(context, range, (signal) => consumer.ready({ signal }));
+  const { topicId } = await context.varve.admin.describeTopic(range.topic, { signal: context.signal });
+  if (topicId !== range.topicId) throw new ReplayError("stale", `topic ${range.topic} was deleted and created again`);
+}
+
+/** Takes the next fetch, and removes its partition from `ends` if that completes it. */
+async function take(context: Context, range: TopicRange, consumer: Consumer, ends: Map<number, number>): Promise<FetchedSlice> {
+  for (;;) {
+    const records = await unlessStalled(context, range, (signal) => consumer.take({ signal }));
+    if (records === undefined) throw new ClusterError("INVALID_REQUEST", `the client was closed while reading ${range.topic}`);
+    const { partition } = records;
+    const end = ends.get(partition);
+    if (end === undefined) continue;
+    if (records.nextOffset >= end) {
+      ends.delete(partition);
+      consumer.pause(partition);
+    }
+    return { partition, records, nextOffset: Math.min(records.nextOffset, end) };
+  }
+}
+
+function unlessStalled<T>(context: Context, { topic }: TopicRange, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const { requestTimeoutMs } = context.varve.raw;
+  const stalled = () => new ClusterError("REQUEST_TIMED_OUT", `no records of ${topic} arrived for ${requestTimeoutMs} ms`);
+  return withTimeout(context, requestTimeoutMs, stalled, work);
+}

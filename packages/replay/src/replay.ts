@@ -1,0 +1,72 @@
+// Validates a spec and identifies the replay that it names, so that a rerun finds its checkpoint.
+
+import type { TopicDescription } from "@varve/client";
+import { type Checkpoint, loadCheckpoint } from "./checkpoint.ts";
+import type { Context, ReplayOptions, ReplayPorts } from "./context.ts";
+import { ReplayError } from "./error.ts";
+import { compileFilter, type RecordFilter } from "./filter.ts";
+import { Hash } from "./hash.ts";
+import { nodePorts } from "./node/ports.ts";
+import { checkPositive, type ReplaySpec } from "./spec.ts";
+import { fileTarget } from "./targets/file.ts";
+import { handlerTarget } from "./targets/handler.ts";
+import { httpTarget } from "./targets/http.ts";
+import { outputTarget } from "./targets/json-lines.ts";
+import type { Target } from "./targets/target.ts";
+import { topicTarget } from "./targets/topic.ts";
+
+export interface Replay extends Context {
+  readonly spec: ReplaySpec;
+  readonly ports: ReplayPorts;
+  readonly source: TopicDescription;
+  readonly filter: RecordFilter | undefined;
+  readonly target: Target;
+  /** The directory of its checkpoint, if it keeps one. */
+  readonly statePath: string | undefined;
+}
+
+export async function identifyReplay(context: Context, spec: ReplaySpec, options: ReplayOptions): Promise<Replay> {
+  const { varve, signal } = context;
+  const { topic, from = "earliest", until = "latest", where, stateDirectory } = spec;
+  checkPositive({ rate: spec.rate, speed: spec.speed });
+  if (stateDirectory === "") throw new ReplayError("invalid", "the state directory must not be an empty string");
+  const filter = where === undefined ? undefined : await compileFilter(where);
+  const ports = options.ports ?? nodePorts;
+  const source = await varve.admin.describeTopic(topic, { signal });
+  const target = createTarget(context, ports, spec, source);
+  const { clusterId } = await varve.admin.describeCluster({ signal });
+  const partitions = spec.partitions?.toSorted((one, other) => one - other);
+  // The bounds count as given, not as resolved: "two hours ago" names the same replay tomorrow.
+  const id = new Hash().text(JSON.stringify([clusterId, topic, from, until, partitions, where, target.identity])).value.toString(16);
+  const statePath = stateDirectory === undefined || "output" in spec.to ? undefined : `${stateDirectory}/${topic.slice(0, 100)}-${id}`;
+  return { ...context, spec, ports, source, filter, target, statePath };
+}
+
+/**
+ * A finished replay whose source or target has been deleted counts as never run.
+ * @throws {ReplayError} "stale" for an unfinished one.
+ */
+export async function findCheckpoint({ varve, ports, statePath, source, target }: Replay): Promise<Checkpoint | undefined> {
+  if (statePath === undefined) return undefined;
+  const directory = ports.findDirectory(statePath);
+  const saved = directory && (await loadCheckpoint(varve, directory, statePath));
+  if (saved === undefined) return undefined;
+  const isSourceGone = saved.range.topicId !== source.topicId;
+  if (!isSourceGone && !(await target.isGone?.(saved.step))) return saved;
+  if (saved.isFinished) return undefined;
+  throw new ReplayError("stale", `${isSourceGone ? `topic ${source.name}` : target.label} was deleted after this replay started`);
+}
+
+function createTarget(context: Context, ports: ReplayPorts, { to, stateDirectory }: ReplaySpec, source: TopicDescription): Target {
+  if (["topic", "file", "output", "url", "handler"].filter((kind) => kind in Object(to)).length !== 1) {
+    throw new ReplayError("invalid", "to must be one of { topic }, { file }, { output }, { url } or { handler }");
+  }
+  if ("topic" in to) return topicTarget(context, to);
+  if ("file" in to) return fileTarget(ports, to);
+  if ("output" in to) return outputTarget(to);
+  if ("url" in to) return httpTarget(context, ports, to, source.topicId);
+  if (to.name === undefined && stateDirectory !== undefined) {
+    throw new ReplayError("invalid", "a handler needs a name to keep a checkpoint: { handler, name }");
+  }
+  return handlerTarget(context, `handler ${to.name ?? "function"}`, to.handler);
+}

@@ -1,0 +1,67 @@
+// Starts or resumes a replay: takes its lock, opens the target and runs the copy loop.
+
+import type { Varve } from "@varve/client";
+import { DiskError, type DiskLock } from "@varve/runtime";
+import type { ReplayCounts } from "./checkpoint.ts";
+import type { Directory, ReplayOptions } from "./context.ts";
+import { CopyLoop, type ReplayProgress } from "./copy-loop.ts";
+import { ReplayError } from "./error.ts";
+import type { FilterFailures } from "./filter.ts";
+import { prepare, type ReplayPlan } from "./plan.ts";
+import { identifyReplay } from "./replay.ts";
+import type { ReplaySpec } from "./spec.ts";
+
+export interface RunOptions extends ReplayOptions {
+  /** Called once, before the target is touched. */
+  readonly onPlan?: ((plan: ReplayPlan) => void) | undefined;
+  /** Called after each step is written: at least once a second while records flow. */
+  readonly onProgress?: ((progress: ReplayProgress) => void) | undefined;
+}
+
+export interface ReplayResult extends Readonly<ReplayCounts> {
+  /** As of the start of this run. */
+  readonly plan: ReplayPlan;
+  /** Records that the filter could not evaluate in this run, as counts and as a sentence. */
+  readonly filterFailures: Readonly<FilterFailures> | undefined;
+  readonly filterWarning: string | undefined;
+}
+
+/**
+ * Resolves when the target has the whole range. With a `stateDirectory`, the same call resumes
+ * after an error, an abort or a crash, and does nothing once the replay has finished.
+ * @throws {ReplayError | ClusterError} or the signal's reason.
+ */
+export async function runReplay(varve: Varve, spec: ReplaySpec, options: RunOptions = {}): Promise<ReplayResult> {
+  const failure = new AbortController();
+  const signal = options.signal === undefined ? failure.signal : AbortSignal.any([failure.signal, options.signal]);
+  const replay = await identifyReplay({ varve, signal }, spec, options);
+  const { ports, statePath, filter, target } = replay;
+  await using cleanup = new AsyncDisposableStack();
+  let directory: Directory | undefined;
+  if (statePath !== undefined) {
+    // A bad range or target must not leave a state directory behind.
+    if (ports.findDirectory(statePath) === undefined) await prepare(replay);
+    directory = ports.makeDirectory(statePath);
+    cleanup.adopt(await lock(directory, statePath), (held) => held.release());
+    // A killed run may have renamed its checkpoint without syncing the directory.
+    await directory.syncFolder("");
+  }
+  const { plan, range, saved } = await prepare(replay);
+  options.onPlan?.(plan);
+  const counts = saved?.counts ?? { written: 0, bytes: 0, filtered: 0, expired: 0 };
+  if (plan.status !== "finished") {
+    const sink = cleanup.adopt(await target.open(range, saved?.step), (opened) => opened.close?.());
+    const remaining = saved?.remaining ?? range.partitions;
+    await new CopyLoop(replay, { range, remaining, counts, sink, directory, failure, onProgress: options.onProgress }).run();
+  }
+  return { ...counts, plan, filterFailures: filter?.failures, filterWarning: filter?.warning() };
+}
+
+async function lock(directory: Directory, path: string): Promise<DiskLock> {
+  try {
+    return await directory.lock();
+  } catch (cause) {
+    if (!(cause instanceof DiskError && cause.kind === "locked")) throw cause;
+    throw new ReplayError("locked", `the same replay is already running and holds the lock on ${path}`, { cause });
+  }
+}

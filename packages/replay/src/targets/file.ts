@@ -1,0 +1,87 @@
+// A file as target. A resumed run rewrites the checkpointed step at its recorded position, which
+// completes a torn line and doubles none. It never truncates, and it stops if the file has changed.
+
+import type { DiskFile } from "@varve/runtime";
+import { openExisting, openOrCreate, type ReplayPorts } from "../context.ts";
+import { ReplayError } from "../error.ts";
+import { Hash } from "../hash.ts";
+import type { FileTarget } from "../spec.ts";
+import { lineSink } from "./json-lines.ts";
+import type { Step, Target } from "./target.ts";
+
+/** The file before the step. */
+interface FileState {
+  readonly size: number;
+  /** Hash of its last `tailBytes`. */
+  readonly tail: number;
+}
+
+const tailBytes = 4096;
+
+export function fileTarget(ports: ReplayPorts, target: FileTarget): Target<FileState> {
+  const { path, directory, name } = ports.locateFile(target.file);
+  return {
+    label: `file ${path}`,
+    identity: `file ${path}`,
+
+    async isGone() {
+      const file = await openExisting(directory, name, "read");
+      await file?.close();
+      return file === undefined;
+    },
+
+    async plan(_source, saved) {
+      const file = await openExisting(directory, name, "write");
+      try {
+        const replaces = saved === undefined && file !== undefined && file.size > 0;
+        if (replaces && !target.overwrite) throw new ReplayError("exists", `${path} exists and is not empty`);
+        if (saved !== undefined && (file === undefined || !(await isUnchanged(file, saved)))) {
+          throw new ReplayError("stale", `${path} has changed since the replay last wrote to it`);
+        }
+        return { guarantee: "exactly once", notes: replaces ? [`${path} will be overwritten.`] : [] };
+      } finally {
+        await file?.close();
+      }
+    },
+
+    async open(_source, saved) {
+      const file = await openOrCreate(directory, name);
+      let state = saved?.state ?? (await stateAt(file, 0));
+      const append = async (lines: Uint8Array) => {
+        await file.write(lines, state.size);
+        await file.sync();
+        state = await stateAt(file, state.size + lines.length);
+      };
+      try {
+        if (saved === undefined) await file.truncate(0);
+        await append(saved?.chunks[0] ?? new Uint8Array());
+        await directory.syncFolder("");
+      } catch (error) {
+        await file.close();
+        throw error;
+      }
+      return lineSink(
+        () => state,
+        append,
+        () => file.close(),
+      );
+    },
+  };
+}
+
+async function read(file: DiskFile, from: number, until: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(until - from);
+  await file.read(bytes, from);
+  return bytes;
+}
+
+async function stateAt(file: DiskFile, size: number): Promise<FileState> {
+  return { size, tail: new Hash().bytes(await read(file, Math.max(0, size - tailBytes), size)).value };
+}
+
+async function isUnchanged(file: DiskFile, { state, chunks: [pending = new Uint8Array()] }: Step<FileState>): Promise<boolean> {
+  if (file.size < state.size || file.size > state.size + pending.length) return false;
+  if ((await stateAt(file, state.size)).tail !== state.tail) return false;
+  // After a power failure, pages that never reached the disk read as zeros.
+  return (await read(file, state.size, file.size)).every((byte, at) => byte === pending[at] || byte === 0);
+}

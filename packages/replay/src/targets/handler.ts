@@ -1,0 +1,25 @@
+// A function as target. Records are delivered before they are checkpointed, so at least once.
+
+import type { Context } from "../context.ts";
+import type { Handler } from "../spec.ts";
+import { rejected, type Target } from "./target.ts";
+
+export function handlerTarget({ signal }: Context, label: string, handler: Handler): Target<null> {
+  return {
+    label,
+    identity: label,
+    plan: async () => ({ guarantee: "at least once", notes: [] }),
+    open: async () => ({
+      isFull: false,
+      async add(record) {
+        try {
+          await handler(record, { signal });
+        } catch (error) {
+          signal.throwIfAborted();
+          throw rejected(record, `${label} failed: ${error instanceof Error ? error.message : String(error)}`, error);
+        }
+      },
+      seal: () => ({ state: null, chunks: [] }),
+    }),
+  };
+}

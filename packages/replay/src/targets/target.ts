@@ -1,0 +1,47 @@
+// The contract between the replay loop and its targets. The loop adds records to a sink, seals
+// them into a step, saves the step in the checkpoint, and only then has the sink write it.
+
+import type { ConsumerRecord } from "@varve/client";
+import { ReplayError } from "../error.ts";
+import type { TopicRange } from "../range.ts";
+
+export type Guarantee = "exactly once" | "at least once";
+
+export interface Step<State = unknown> {
+  /** JSON: what the target needs to finish this step in another process. */
+  readonly state: State;
+  readonly chunks: readonly Uint8Array[];
+}
+
+export interface TargetPlan {
+  readonly guarantee: Guarantee;
+  readonly notes: readonly string[];
+}
+
+export interface Target<State = unknown> {
+  /** For people; holds no secrets. */
+  readonly label: string;
+  /** Part of the replay's id. */
+  readonly identity: string;
+  /** Whether the topic or file that `saved` describes has been deleted. */
+  isGone?(saved: Step<State>): Promise<boolean>;
+  /** Checks the target without changing it. */
+  plan(source: TopicRange, saved: Step<State> | undefined): Promise<TargetPlan>;
+  /** Prepares the target, or completes the saved step. */
+  open(source: TopicRange, saved: Step<State> | undefined): Promise<Sink<State>>;
+}
+
+export interface Sink<State = unknown> {
+  /** Buffers or delivers a record, possibly during a `write`. If it throws, it took nothing. */
+  add(record: ConsumerRecord): Promise<void> | void;
+  /** The step must be sealed before the next `add`. */
+  readonly isFull: boolean;
+  /** Called only after the previous step was written. */
+  seal(): Step<State>;
+  write?(step: Step<State>): Promise<void>;
+  close?(): Promise<void>;
+}
+
+export function rejected({ topic, partition, offset }: ConsumerRecord, why: string, cause?: unknown): ReplayError {
+  return new ReplayError("rejected", `stopped at offset ${offset} of ${topic}-${partition}: ${why}`, { cause });
+}

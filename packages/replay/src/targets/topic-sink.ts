@@ -1,0 +1,174 @@
+// Writes each record to a topic once. Batches get their producer id and sequence before they are
+// checkpointed, so a resumed run resends identical batches and the leader drops the duplicates.
+// See docs/decisions/0017-replay.md.
+
+import { type Codec, type ConsumerRecord, partitionOfKey, type RawBatch, type TopicId } from "@varve/client";
+import { BatchBuilder, baseSequenceOf, lastOffsetDeltaOf, lastOffsetOf, sequencePlus } from "@varve/record";
+import type { Context } from "../context.ts";
+import { logBounds, withoutExpired } from "../range.ts";
+import { batchesOfProducer, readRange } from "../reader.ts";
+import { rejected, type Sink, type Step } from "./target.ts";
+
+interface PartitionState {
+  /** The replay's acknowledged batches lie in [start, end), among those of other writers. */
+  readonly start: number;
+  end: number;
+  /** Of the next batch to be built. */
+  sequence: number;
+}
+
+export interface TopicState {
+  readonly topicId: TopicId;
+  readonly producerId: number;
+  readonly producerEpoch: number;
+  readonly partitions: readonly PartitionState[];
+  /** The partition of each chunk of the step. */
+  readonly pending: readonly number[];
+}
+
+interface TopicSinkOptions {
+  readonly topic: string;
+  readonly compression: Codec;
+  readonly keepsPartitions: boolean;
+  readonly batchBytesMax: number;
+  readonly needsKeys: boolean;
+}
+
+const batchBytes = 1024 * 1024;
+const stepBytes = 4 * 1024 * 1024;
+const requestBytes = 4 * 1024 * 1024;
+/** Each open builder holds at least 64 KiB. */
+const buildersMax = 256;
+/**
+ * A leader recognises a producer's last five batches, so a step has at most five per partition.
+ * The `add` that finishes the fourth leaves one more, open or finished.
+ */
+const finishedBatchesMax = 4;
+
+export class TopicSink implements Sink<TopicState> {
+  readonly #context: Context;
+  readonly #state: TopicState;
+  readonly #options: TopicSinkOptions;
+  readonly #open = new Map<number, { readonly builder: BatchBuilder; readonly batches: Uint8Array[] }>();
+  #bytes = 0;
+  isFull = false;
+
+  constructor(context: Context, state: TopicState, options: TopicSinkOptions) {
+    this.#context = context;
+    this.#state = state;
+    this.#options = options;
+  }
+
+  add(record: ConsumerRecord): void {
+    const { timestamp, key, value, headers } = record;
+    const { topic, needsKeys, batchBytesMax, compression } = this.#options;
+    if (key === null && needsKeys) throw rejected(record, `the record has no key, and ${topic} is compacted`);
+    const partition = this.#partitionOf(record);
+    const { builder, batches } = this.#open.get(partition) ?? this.#begin(partition);
+    this.#bytes -= builder.sizeBytes;
+    if (!builder.append(timestamp, key, value, headers)) {
+      this.#finish(partition, compression);
+      builder.append(timestamp, key, value, headers);
+    }
+    // Only a lone record can exceed the limit. It may have fitted the source by being compressed.
+    if (builder.sizeBytes > batchBytesMax && !this.#finish(partition, compression === "none" ? "zstd" : compression)) {
+      throw rejected(record, `the record exceeds max.message.bytes=${batchBytesMax} of ${topic}, even compressed`);
+    }
+    this.#bytes += builder.sizeBytes;
+    this.isFull = this.#bytes >= stepBytes || batches.length >= finishedBatchesMax || this.#open.size >= buildersMax;
+  }
+
+  seal(): Step<TopicState> {
+    const pending: number[] = [];
+    const chunks: Uint8Array[] = [];
+    for (const [partition, { builder, batches }] of this.#open) {
+      if (builder.recordCount > 0) this.#finish(partition, this.#options.compression);
+      pending.push(...batches.map(() => partition));
+      chunks.push(...batches);
+    }
+    this.#open.clear();
+    this.#bytes = 0;
+    this.isFull = false;
+    return { state: { ...this.#state, partitions: this.#state.partitions.map((state) => ({ ...state })), pending }, chunks };
+  }
+
+  write(step: Step<TopicState>): Promise<void> {
+    return this.#send(this.#queues(step));
+  }
+
+  /**
+   * Completes a step that an earlier run may have written in part. Committed batches are found by
+   * reading the target, which works even after the leader has expired the producer id.
+   */
+  async recover(step: Step<TopicState>): Promise<void> {
+    const { topic } = this.#options;
+    const { topicId, producerId, partitions: states } = this.#state;
+    const queues = this.#queues(step);
+    const touched = [...queues.keys()];
+    const ends = await logBounds(this.#context, topic, "latest", touched);
+    for (const [index, partition] of touched.entries()) {
+      const queue = queues.get(partition)!;
+      const state = states[partition]!;
+      const tail = { topic, topicId, partitionCount: states.length, partitions: [{ partition, from: state.end, until: ends[index]! }] };
+      for await (const { records } of readRange(this.#context, await withoutExpired(this.#context, tail, true))) {
+        for (const at of batchesOfProducer(records.bytes, producerId)) {
+          queue.splice(0, queue.findIndex(({ batch }) => baseSequenceOf(batch, 0) === baseSequenceOf(records.bytes, at)) + 1);
+          state.end = lastOffsetOf(records.bytes, at) + 1;
+        }
+        if (queue.length === 0) break;
+      }
+    }
+    await this.#send(queues);
+  }
+
+  #partitionOf({ partition, key }: ConsumerRecord): number {
+    if (this.#options.keepsPartitions) return partition;
+    const count = this.#state.partitions.length;
+    return key === null ? partition % count : partitionOfKey(key, count);
+  }
+
+  #begin(partition: number): { builder: BatchBuilder; batches: Uint8Array[] } {
+    const limits = { bytesTarget: Math.min(batchBytes, this.#options.batchBytesMax), bytesMax: Number.MAX_SAFE_INTEGER };
+    const open = { builder: new BatchBuilder(limits, this.#context.varve.raw.ports.compression), batches: [] };
+    this.#open.set(partition, open);
+    return open;
+  }
+
+  /** @returns false if the batch is too large for the topic; it is dropped and uses no sequence. */
+  #finish(partition: number, codec: Codec): boolean {
+    const { builder, batches } = this.#open.get(partition)!;
+    const { recordCount } = builder;
+    const { producerId, producerEpoch, partitions } = this.#state;
+    const state = partitions[partition]!;
+    const batch = builder.finish({ codec, producer: { id: producerId, epoch: producerEpoch, baseSequence: state.sequence } });
+    if (batch.length > this.#options.batchBytesMax) return false;
+    state.sequence = sequencePlus(state.sequence, recordCount);
+    batches.push(batch);
+    this.#bytes += batch.length;
+    return true;
+  }
+
+  #queues({ state: { topicId, pending }, chunks }: Step<TopicState>): Map<number, RawBatch[]> {
+    const batches = chunks.map((batch, at) => ({ topic: this.#options.topic, topicId, partition: pending[at]!, batch }));
+    return Map.groupBy(batches, ({ partition }) => partition);
+  }
+
+  /** A partition has one batch in flight, so a failed batch is never overtaken and leaves no hole. */
+  async #send(queues: ReadonlyMap<number, RawBatch[]>): Promise<void> {
+    for (;;) {
+      const request: RawBatch[] = [];
+      let bytes = 0;
+      for (const queue of queues.values()) {
+        const size = queue[0]?.batch.length;
+        if (size === undefined || (bytes > 0 && bytes + size > requestBytes)) continue;
+        request.push(queue.shift()!);
+        bytes += size;
+      }
+      if (request.length === 0) return;
+      const offsets = await this.#context.varve.raw.append(request, this.#context.signal);
+      for (const [at, { partition, batch }] of request.entries()) {
+        this.#state.partitions[partition]!.end = offsets[at]! + lastOffsetDeltaOf(batch, 0) + 1;
+      }
+    }
+  }
+}

@@ -1,0 +1,138 @@
+// A topic as target: checks or creates it, and works out the guarantee. Writing is in topic-sink.ts.
+
+import { ClusterError, type TopicDescription, type TopicSpec } from "@varve/client";
+import type { Context } from "../context.ts";
+import { ReplayError } from "../error.ts";
+import { logBounds, type TopicRange } from "../range.ts";
+import type { TopicTarget } from "../spec.ts";
+import type { Target } from "./target.ts";
+import { TopicSink, type TopicState } from "./topic-sink.ts";
+
+type Config = Readonly<Record<string, string>>;
+
+export function topicTarget(context: Context, { topic, compression = "none" }: TopicTarget): Target<TopicState> {
+  const { varve, signal } = context;
+  if (topic.startsWith("__")) throw new ReplayError("invalid", `cannot replay into the internal topic ${topic}`);
+  return {
+    label: `topic ${topic}`,
+    identity: `topic ${topic}`,
+    isGone: async ({ state }) => (await findTopic(context, topic))?.topicId !== state.topicId,
+
+    async plan(source, saved) {
+      const existing = await findTopic(context, topic);
+      if (existing === undefined) await varve.admin.createTopic(await likeSource(context, source, topic), { validateOnly: true, signal });
+      const config = await readConfig(context, existing === undefined ? source.topic : topic);
+      const notes =
+        existing === undefined
+          ? [`${topic} will be created like ${source.topic}.`]
+          : saved === undefined
+            ? await describeExisting(context, source, existing, config)
+            : [];
+      const risks: string[] = [];
+      if (config["unclean.leader.election.enable"] === "true") {
+        risks.push(`${topic} allows unclean leader election, which can lose or repeat acknowledged records.`);
+      }
+      if (saved !== undefined && (await mayHaveDeletedPending(context, topic, saved.state, config))) {
+        risks.push(
+          `Retention or compaction may have removed the last batches from ${topic}. They repeat if the replay's producer id has expired.`,
+        );
+      }
+      return { guarantee: risks.length === 0 ? "exactly once" : "at least once", notes: [...notes, ...risks] };
+    },
+
+    async open(source, saved) {
+      const state = saved?.state ?? (await initialState(context, source, topic));
+      const config = await readConfig(context, topic);
+      const sink = new TopicSink(context, state, {
+        topic,
+        compression,
+        keepsPartitions: state.partitions.length === source.partitionCount,
+        batchBytesMax: Number(config["max.message.bytes"]),
+        needsKeys: isCompacted(config),
+      });
+      if (saved !== undefined) await sink.recover(saved);
+      return sink;
+    },
+  };
+}
+
+export async function readConfig({ varve, signal }: Context, topic: string): Promise<Config> {
+  return Object.fromEntries((await varve.admin.describeConfigs(topic, { signal })).map(({ key, value }) => [key, value]));
+}
+
+export function isCompacted(config: Config): boolean {
+  return config["cleanup.policy"]!.includes("compact");
+}
+
+async function findTopic({ varve, signal }: Context, topic: string): Promise<TopicDescription | undefined> {
+  try {
+    return await varve.admin.describeTopic(topic, { signal });
+  } catch (error) {
+    if (error instanceof ClusterError && error.code === "UNKNOWN_TOPIC_OR_PARTITION") return undefined;
+    throw error;
+  }
+}
+
+/** The source's layout and settings, except those that would reject or replace old timestamps. */
+async function likeSource({ varve, signal }: Context, source: TopicRange, name: string): Promise<TopicSpec> {
+  const { replicas, targetReplicas } = (await varve.admin.describeTopic(source.topic, { signal })).partitions[0]!;
+  const entries = await varve.admin.describeConfigs(source.topic, { signal });
+  const config = Object.fromEntries(entries.filter(({ isSet }) => isSet).map(({ key, value }) => [key, value]));
+  const keepTimestamps: Config = {
+    "message.timestamp.type": "CreateTime",
+    "message.timestamp.before.max.ms": String(Number.MAX_SAFE_INTEGER),
+  };
+  for (const { key, value } of entries) if (key in keepTimestamps && value !== keepTimestamps[key]) config[key] = keepTimestamps[key]!;
+  return { name, partitions: source.partitionCount, replicationFactor: targetReplicas.length || replicas.length, config };
+}
+
+async function initialState(context: Context, source: TopicRange, topic: string): Promise<TopicState> {
+  const { varve, signal } = context;
+  if ((await findTopic(context, topic)) === undefined) {
+    await varve.admin.createTopic(await likeSource(context, source, topic), { signal }).catch((error: unknown) => {
+      // The request of a killed run may have created it meanwhile.
+      if (!(error instanceof ClusterError && error.code === "TOPIC_ALREADY_EXISTS")) throw error;
+    });
+  }
+  const ends = await varve.admin.listOffsets(topic, "latest", { signal });
+  const { topicId } = await varve.admin.describeTopic(topic, { signal });
+  const partitions = ends.map(({ offset }) => ({ start: offset!, end: offset!, sequence: 0 }));
+  return { topicId, ...(await varve.raw.initProducerId(signal)), partitions, pending: [] };
+}
+
+async function describeExisting(
+  context: Context,
+  source: TopicRange,
+  { name, partitions }: TopicDescription,
+  config: Config,
+): Promise<string[]> {
+  const notes: string[] = [];
+  const ends = await logBounds(context, name, "latest", [...partitions.keys()]);
+  if (name === source.topic) notes.push("The target is the source: its consumers will see these records a second time.");
+  else if (ends.some((end) => end > 0)) notes.push(`${name} already has records; the replay appends to them.`);
+  if (partitions.length !== source.partitionCount) {
+    notes.push(`The partition count changes from ${source.partitionCount} to ${partitions.length}: records are partitioned by key.`);
+  }
+  if (config["message.timestamp.type"] === "LogAppendTime") notes.push(`${name} uses LogAppendTime and replaces the timestamps.`);
+  else if (retentionMs(config) < retentionMs(await readConfig(context, source.topic))) {
+    notes.push(`${name} has a shorter retention.ms than the source and may delete old records as soon as they arrive.`);
+  }
+  return notes;
+}
+
+function retentionMs(config: Config): number {
+  const isKeptForever = config["retention.ms"] === "-1" || !config["cleanup.policy"]!.includes("delete");
+  return isKeptForever ? Number.POSITIVE_INFINITY : Number(config["retention.ms"]);
+}
+
+/** Whether reading the target may fail to show that a pending batch was stored. */
+async function mayHaveDeletedPending(
+  context: Context,
+  topic: string,
+  { pending, partitions }: TopicState,
+  config: Config,
+): Promise<boolean> {
+  const touched = [...new Set(pending)];
+  const starts = await logBounds(context, topic, "earliest", touched);
+  return touched.some((partition, at) => isCompacted(config) || starts[at]! > partitions[partition]!.end);
+}

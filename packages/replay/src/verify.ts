@@ -1,0 +1,49 @@
+// Checks a replay into a topic: its frozen range against the records with its producer id.
+
+import type { Varve } from "@varve/client";
+import { createContext, type ReplayOptions } from "./context.ts";
+import { compare, type DiffOptions } from "./diff/compare.ts";
+import type { DiffReport } from "./diff/report.ts";
+import { ReplayError } from "./error.ts";
+import { logBounds, offsetCount, type TopicRange, withoutExpired } from "./range.ts";
+import { findCheckpoint, identifyReplay } from "./replay.ts";
+import type { ReplaySpec } from "./spec.ts";
+import { isCompacted, readConfig } from "./targets/topic.ts";
+import type { TopicState } from "./targets/topic-sink.ts";
+
+/**
+ * Ignores newer source records and other writers on the target. Timestamps are compared unless
+ * the target replaces them.
+ * @param spec as given to `runReplay`.
+ * @throws {ReplayError} "not-found" if it has no checkpoint.
+ */
+export async function verifyReplay(
+  varve: Varve,
+  spec: ReplaySpec,
+  options: ReplayOptions & Omit<DiffOptions, "timestamps"> = {},
+): Promise<DiffReport> {
+  const replay = await identifyReplay(createContext(varve, options), spec, options);
+  if (!("topic" in spec.to)) throw new ReplayError("invalid", "only a replay into a topic can be verified");
+  const { topic } = spec.to;
+  const config = await readConfig(replay, topic);
+  const saved = await findCheckpoint(replay);
+  if (saved === undefined) {
+    const advice = "give the same range, filter and state directory as for the run, or compare the topics with diff";
+    throw new ReplayError("not-found", `found no such replay of ${spec.topic} into ${topic}; ${advice}`);
+  }
+  const notes = saved.isFinished ? [] : ["The replay has not finished."];
+  const readable = async (range: TopicRange) => {
+    const kept = await withoutExpired(replay, range, true);
+    const expired = offsetCount(range.partitions) - offsetCount(kept.partitions);
+    if (expired > 0) notes.push(`${expired} offsets of ${range.topic} have been deleted and could not be compared.`);
+    if (isCompacted(await readConfig(replay, range.topic))) notes.push(`${range.topic} is compacted and may have dropped records since.`);
+    return kept;
+  };
+  const { topicId, producerId, partitions: states } = saved.step.state as TopicState;
+  const ends = await logBounds(replay, topic, "latest", [...states.keys()]);
+  const partitions = states.map(({ start }, partition) => ({ partition, from: start, until: ends[partition]! }));
+  const source = { range: await readable(saved.range), filter: replay.filter };
+  const target = { range: await readable({ topic, topicId, partitionCount: states.length, partitions }), producerId };
+  const report = await compare(replay, source, target, { ...options, timestamps: config["message.timestamp.type"] === "CreateTime" });
+  return { ...report, notes: [...notes, ...report.notes] };
+}

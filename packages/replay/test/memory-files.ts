@@ -1,0 +1,86 @@
+// A file system in memory that can fail at its nth change and lose what was not synced.
+
+import { DiskError, type DiskFile } from "@varve/runtime";
+import type { Directory, ReplayPorts } from "../src/context.ts";
+
+interface Inode {
+  bytes: Buffer;
+  synced: Buffer;
+}
+
+export class MemoryFiles implements ReplayPorts {
+  /** Changes that succeed before every further one throws. */
+  changesLeft: number = Number.POSITIVE_INFINITY;
+  files: Map<string, Inode> = new Map();
+  fetch: typeof fetch = () => Promise.reject(new Error("no endpoint"));
+  readonly directories: Set<string> = new Set();
+  readonly #syncedNames = new Map<string, Inode>();
+  readonly #locks = new Set<string>();
+
+  losePower(): void {
+    this.files = new Map(this.#syncedNames);
+    for (const inode of this.files.values()) inode.bytes = inode.synced;
+  }
+
+  findDirectory(path: string): Directory | undefined {
+    return this.directories.has(path) ? this.makeDirectory(path) : undefined;
+  }
+
+  locateFile(name: string): ReturnType<ReplayPorts["locateFile"]> {
+    return { path: `out/${name}`, directory: this.makeDirectory("out"), name };
+  }
+
+  makeDirectory(root: string): Directory {
+    this.directories.add(root);
+    return {
+      open: async (name, mode) => {
+        const path = `${root}/${name}`;
+        if (mode === "create") await this.#change(() => this.files.set(path, { bytes: Buffer.alloc(0), synced: Buffer.alloc(0) }));
+        return this.#open(path);
+      },
+      rename: (from, to) =>
+        this.#change(() => this.files.set(`${root}/${to}`, this.files.get(`${root}/${from}`)!).delete(`${root}/${from}`)),
+      syncFolder: () =>
+        this.#change(() => {
+          for (const path of this.#syncedNames.keys()) if (path.startsWith(root)) this.#syncedNames.delete(path);
+          for (const [path, inode] of this.files) if (path.startsWith(root)) this.#syncedNames.set(path, inode);
+        }),
+      lock: async () => {
+        if (this.#locks.has(root)) throw new DiskError("locked", root, "in use");
+        this.#locks.add(root);
+        return { release: async () => void this.#locks.delete(root) };
+      },
+    };
+  }
+
+  #open(path: string): DiskFile {
+    const inode = this.files.get(path);
+    if (inode === undefined) throw new DiskError("not-found", path, "no such file");
+    const writeSync = (bytes: Uint8Array, position: number) => {
+      inode.bytes = Buffer.concat([inode.bytes], Math.max(inode.bytes.length, position + bytes.length));
+      inode.bytes.set(bytes, position);
+    };
+    return {
+      path,
+      get size() {
+        return inode.bytes.length;
+      },
+      writeSync,
+      write: (bytes, position) => {
+        // The write that fails is torn.
+        if (this.changesLeft === 0) writeSync(bytes.subarray(0, bytes.length / 3), position);
+        return this.#change(() => writeSync(bytes, position));
+      },
+      read: async (into, position) => inode.bytes.copy(into, 0, position),
+      truncate: (length) => this.#change(() => Object.assign(inode, { bytes: inode.bytes.subarray(0, length) })),
+      sync: () => this.#change(() => Object.assign(inode, { synced: inode.bytes })),
+      close: async () => {},
+    };
+  }
+
+  async #change(apply: () => unknown): Promise<void> {
+    this.changesLeft -= 1;
+    if (this.changesLeft < 0) throw new Error("crashed");
+    apply();
+  }
+}
