@@ -3,6 +3,7 @@
 import { type Command, command } from "./command.ts";
 import * as tables from "./flag-tables.ts";
 import { groupCommands } from "./group/commands.ts";
+import { replayCommands } from "./replay/commands.ts";
 import { serverSettingFlags } from "./server-flags.ts";
 
 const { formatFlags, bootstrapFlags, timeoutFlags } = tables;
@@ -212,6 +213,7 @@ export const tree: readonly Command[] = [
     load: () => import("./commands/consume.ts"),
   }),
   ...groupCommands,
+  ...replayCommands,
   command({
     path: "log dump",
     about: "Show the record batches in segment files, of Varve or of Kafka, without a server",
@@ -256,5 +258,6 @@ export const groups: Readonly<Record<string, string>> = {
   group: "Inspect consumer groups, and move or delete their offsets",
   controller: "Change who agrees on the cluster's metadata",
   partition: "List partitions, move and compare their replicas, and elect their leaders",
+  replay: "Replay a range of a topic, and compare topics",
   log: "Look into segment files",
 };

@@ -1,0 +1,16 @@
+// `varve replay plan`: prints what `varve replay run` would do with the same flags.
+
+import { planReplay } from "@varve/replay";
+import { withCluster } from "../cluster.ts";
+import type { Invocation } from "../command.ts";
+import { exitCodes } from "../exit-codes.ts";
+import { rethrow } from "../replay/errors.ts";
+import type { PlanFlags } from "../replay/flags.ts";
+import { printPlan } from "../replay/print.ts";
+import { specOf } from "../replay/spec.ts";
+
+export async function run(invocation: Invocation<PlanFlags>): Promise<number> {
+  const spec = await specOf(invocation);
+  printPlan(invocation, await withCluster(invocation, (varve) => planReplay(varve, spec, { signal: invocation.signal })).catch(rethrow));
+  return exitCodes.ok.code;
+}

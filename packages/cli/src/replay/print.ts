@@ -1,0 +1,58 @@
+// Plans, progress and diff reports as text.
+
+import type { DiffReport, RecordLocation, ReplayPlan, ReplayProgress } from "@varve/replay";
+import type { Invocation } from "../command.ts";
+import { exitCodes } from "../exit-codes.ts";
+import type { formatFlags } from "../flag-tables.ts";
+import { grouped, sized, table } from "../table.ts";
+
+export function planSummary({ source, target, total, remaining, status, guarantee, checkpoint, notes }: ReplayPlan): string {
+  const state = {
+    new: "",
+    unfinished: `; resumes with ${grouped(remaining)} left`,
+    finished: "; already finished",
+  }[status];
+  return [
+    `Replay      ${source} -> ${target}`,
+    `Range       ${grouped(total)} offsets${state}`,
+    `Delivery    ${guarantee}`,
+    ...(checkpoint === undefined ? [] : [`Checkpoint  ${checkpoint}`]),
+    ...notes.map((note) => `Note        ${note}`),
+  ].join("\n");
+}
+
+export function printPlan({ flags, output }: Invocation<typeof formatFlags>, plan: ReplayPlan): void {
+  const rows = plan.partitions.map(({ partition, from, until, next }) => [partition, from, until, until - next]);
+  if (flags.format === "json") output.json(plan);
+  else output.print(`${planSummary(plan)}\n\n${table(["PARTITION", "FROM", "UNTIL", "LEFT"], rows)}`);
+}
+
+/** `42%, 1,000 records, 3.00 MB, 0:01:05 left` */
+export function progressLine({ total, remaining, written, bytes, timeLeftMs = 0 }: ReplayProgress): string {
+  const seconds = Math.ceil(timeLeftMs / 1000);
+  const twoDigits = (value: number) => String(Math.floor(value) % 60).padStart(2, "0");
+  const left = `${Math.floor(seconds / 3600)}:${twoDigits(seconds / 60)}:${twoDigits(seconds)}`;
+  return `${Math.floor((100 * (total - remaining)) / total)}%, ${grouped(written)} records, ${sized(bytes)}, ${left} left`;
+}
+
+/** @returns the exit code. */
+export function printReport({ flags, output }: Invocation<typeof formatFlags>, report: DiffReport): number {
+  if (flags.format === "json") output.json(report);
+  else for (const line of [...reportLines(report), ...report.notes]) output.print(line);
+  return exitCodes[report.equal ? "ok" : "conditionNotMet"].code;
+}
+
+function reportLines(report: DiffReport): readonly string[] {
+  const { equal, sourceRecords, targetRecords, differences } = report;
+  if (equal) return [`No differences in ${grouped(sourceRecords)} records.`];
+  const counts = (["missing", "extra", "changed", "reordered"] as const).map((kind) => `${grouped(report[kind])} ${kind}`);
+  const rows = differences.map(({ kind, source, target, key }) => [kind, located(source), located(target), JSON.stringify(key)]);
+  return [
+    ...(rows.length === 0 ? [] : [table(["KIND", "SOURCE", "TARGET", "KEY"], rows), ""]),
+    `${counts.join(", ")} (${grouped(sourceRecords)} source records, ${grouped(targetRecords)} target records)`,
+  ];
+}
+
+function located(location: RecordLocation | undefined): string {
+  return location === undefined ? "-" : `${location.partition}@${location.offset}`;
+}
