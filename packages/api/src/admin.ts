@@ -45,6 +45,8 @@ export interface ControllerHealth {
 /** How the cluster is, as one broker knows it. */
 export interface ClusterHealth {
   readonly clusterId: string;
+  /** Absent from a broker that predates feature levels, which implies level 1. */
+  readonly featureLevel?: number | undefined;
   /** The active controller; undefined while none answers. */
   readonly controllerId: NodeId | undefined;
   readonly controllers: readonly ControllerHealth[];

@@ -2709,6 +2709,8 @@ const DescribeHealthResponseMessage: any = {
   for(var i=0;i<m.controllers.length;++i)
   ControllerHealthMessage.encode(m.controllers[i],w.uint32(66).fork(),q+1).ldelim()
   }
+  if(m.featureLevel!=null&&Object.hasOwnProperty.call(m,"featureLevel"))
+  w.uint32(72).int32(m.featureLevel)
   return w
 },
   decode: function DescribeHealthResponse$decode(r,l,e,n){
@@ -2757,6 +2759,10 @@ const DescribeHealthResponseMessage: any = {
   if(!(m.controllers&&m.controllers.length))
   m.controllers=[]
   m.controllers.push(ControllerHealthMessage.decode(r,r.uint32(),undefined,n+1))
+  break
+  }
+  case 9: {
+  m.featureLevel=r.int32()
   break
   }
   default:
@@ -2815,6 +2821,11 @@ const DescribeHealthResponseMessage: any = {
   for(var j=0;j<m.controllers.length;++j){
   d.controllers[j]=ControllerHealthMessage.toObject(m.controllers[j],o,q+1)
   }
+  }
+  if(m.featureLevel!=null&&Object.hasOwnProperty.call(m,"featureLevel")){
+  d.featureLevel=m.featureLevel
+  if(o.oneofs)
+  d._featureLevel="featureLevel"
   }
   return d
 },

@@ -439,7 +439,12 @@ export interface DescribeHealthResponseInput {
    * All of the quorum.
    */
   controllers?: readonly ControllerHealthInput[] | undefined;
+  /**
+   * Absent from a broker that predates feature levels, which implies level 1.
+   */
+  featureLevel?: number | undefined;
   _controllerId?: "controllerId" | undefined;
+  _featureLevel?: "featureLevel" | undefined;
 }
 
 export interface DescribeHealthResponse {
@@ -466,7 +471,12 @@ export interface DescribeHealthResponse {
    * All of the quorum.
    */
   controllers: readonly ControllerHealth[];
+  /**
+   * Absent from a broker that predates feature levels, which implies level 1.
+   */
+  featureLevel?: number | undefined;
   _controllerId?: "controllerId" | undefined;
+  _featureLevel?: "featureLevel" | undefined;
 }
 
 export interface DescribeTopicsRequestInput {

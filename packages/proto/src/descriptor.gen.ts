@@ -638,6 +638,11 @@ export const descriptor: object = {
          "oneof": [
           "controllerId"
          ]
+        },
+        "_featureLevel": {
+         "oneof": [
+          "featureLevel"
+         ]
         }
        },
        "fields": {
@@ -677,6 +682,13 @@ export const descriptor: object = {
          "rule": "repeated",
          "type": "ControllerHealth",
          "id": 8
+        },
+        "featureLevel": {
+         "type": "int32",
+         "id": 9,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

@@ -14,7 +14,7 @@ export async function describeHealth(
   listener: number,
   signal: AbortSignal,
 ): Promise<ClusterHealth> {
-  const { clusterId, brokers, topicIds, topics, partitionCount } = metadata.image;
+  const { clusterId, featureLevel, brokers, topicIds, topics, partitionCount } = metadata.image;
   if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "the cluster's metadata is not there yet");
   const leaderless = new Affected();
   const underReplicated = new Affected();
@@ -33,6 +33,7 @@ export async function describeHealth(
   const { controllers, activeId } = await link.standing(signal);
   return {
     clusterId,
+    featureLevel,
     controllers,
     controllerId: activeId,
     brokers: [...brokers.values()].map(({ id, addresses, epoch, rack, host, isFenced, isDraining }) => {

@@ -1,5 +1,6 @@
 // `varve cluster info`: which cluster this is, who takes care of it, and how much there is of it.
 
+import { featureLevels } from "@varve/model";
 import { withCluster } from "../cluster.ts";
 import type { Invocation } from "../command.ts";
 import type { bootstrapFlags, formatFlags, timeoutFlags } from "../flag-tables.ts";
@@ -10,18 +11,19 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof boo
   const [health, topics] = await withCluster(invocation, ({ admin }) =>
     Promise.all([admin.describeHealth({ signal }), admin.listTopics({ signal })]),
   );
-  const { clusterId, controllerId, brokers, partitionCount } = health;
+  const { clusterId, controllerId, brokers, partitionCount, featureLevel = featureLevels.base } = health;
   const problems = problemsOf(health).length;
   const up = brokers.filter(({ isFenced }) => !isFenced).length;
   if (flags.format === "json") {
     const counts = { brokers: brokers.length, brokersUp: up, topics: topics.length, partitions: partitionCount };
-    output.json({ clusterId, controllerId: controllerId ?? null, ...counts, isHealthy: problems === 0 });
+    output.json({ clusterId, controllerId: controllerId ?? null, ...counts, featureLevel, isHealthy: problems === 0 });
     return 0;
   }
   output.print(`cluster     ${clusterId}`);
   output.print(`controller  ${controllerId === undefined ? "none is active" : `node ${controllerId}`}`);
   output.print(`brokers     ${up} of ${brokers.length} up`);
   output.print(`topics      ${topics.length}, with ${partitionCount} ${partitionCount === 1 ? "partition" : "partitions"}`);
+  output.print(`features    level ${featureLevel}`);
   output.print(`health      ${problems === 0 ? "well" : "`varve cluster health` says what is wrong"}`);
   return 0;
 }

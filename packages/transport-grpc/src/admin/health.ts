@@ -10,8 +10,9 @@ import { fromPartitionId, toPartitionId, toSafeInteger } from "./values.ts";
 export const describeHealth: AdminOperation<Nothing, ClusterHealth> = operation(adminMethods.DescribeHealth, {
   toRequest: () => ({}),
   fromRequest: () => ({}),
-  toResult: ({ clusterId, controllerId, controllers, brokers, partitionCount, ...affected }) => ({
+  toResult: ({ clusterId, featureLevel, controllerId, controllers, brokers, partitionCount, ...affected }) => ({
     clusterId,
+    featureLevel,
     controllerId,
     controllers,
     brokers: brokers.map((broker) => ({ ...broker, epoch: toSafeInteger(broker.epoch, "epoch") })),
