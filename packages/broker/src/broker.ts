@@ -27,6 +27,7 @@ import { type BrokerContext, brokerMetrics } from "./context.ts";
 import { controllerLink } from "./controller-link/controller-link.ts";
 import { Controllers } from "./controller-link/controllers.ts";
 import { FetchRoom } from "./fetch-room.ts";
+import { exportGroupLag } from "./group-lag/group-lag.ts";
 import { logBounds } from "./group-lag/log-bounds.ts";
 import { groupApi } from "./groups/group-api.ts";
 import { GroupCoordinator, type GroupOptions } from "./groups/group-coordinator.ts";
@@ -50,6 +51,8 @@ export interface BrokerOptions {
   /** A follower that has not caught up for so long leaves the in-sync set. */
   readonly lagTimeMaxMs: number;
   readonly groups: GroupOptions;
+  /** Called with each committed image, before it is applied. */
+  readonly onImage?: (image: MetadataImage) => void;
 }
 
 export interface Broker {
@@ -151,6 +154,7 @@ export function createBroker(
     producerIds: new ProducerIds(link, life.signal),
     metrics: brokerMetrics(metrics),
   };
+  const localBounds = (ids: readonly PartitionId[]) => logBounds(partitions, ids);
   const groups = new GroupCoordinator(context, logger, metrics, options.groups);
   const draining: DrainingParts = { clock, nodeId, membership, image: () => metadata.image, held: () => partitions.all() };
   metrics.gauge({ name: "varve_partitions", help: "Partitions on this broker." }, () => partitions.count);
@@ -200,6 +204,7 @@ export function createBroker(
       const signal = AbortSignal.any([startSignal, life.signal]);
       let isKnown = false;
       follow((image, index) => {
+        options.onImage?.(image);
         controllers.follow(image, index);
         // What was committed before speaks of the life before this one.
         isKnown ||= image.brokers.get(nodeId)?.incarnation === incarnation;
@@ -219,9 +224,11 @@ export function createBroker(
       await firstLogs(signal);
       repairs?.start();
       groups.start(metadata);
+      const bounds = { nodeId, clock, connect: cluster.connect, image: () => metadata.image, localBounds };
+      void exportGroupLag({ ...bounds, metrics, offsets: () => groups.committedOffsets() }, life.signal);
     },
     acceptReplication: (from, stream) => replication.accept(from, stream),
-    logBounds: (ids) => logBounds(partitions, ids),
+    logBounds: localBounds,
     async drain(graceMs) {
       await drain(draining, graceMs);
       // The listener closes connections next, which must not count as members disconnecting.

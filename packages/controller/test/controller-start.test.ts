@@ -58,7 +58,7 @@ test("after so many records the state is written out, at the index that it stand
         if (name !== "f") await controller.api.deleteTopics([{ name }], patient);
       }
       await rest();
-      // Three records before, three in each round of two entries: the 10th is in the 7th entry.
+      // Three records before, three in each round of two entries: the 10th is in the 8th entry.
       expect(log.snapshots.map(({ index, term }) => [index, term])).toEqual([[8, 1]]);
       const last = log.snapshots[0]!;
       const behind = new ScriptedLog();

@@ -5,11 +5,12 @@ import type { PeerIdentity } from "@varve/api";
 import { type Broker, createBroker } from "@varve/broker";
 import { type Controller, openQuorum, type Quorum, startController } from "@varve/controller";
 import { DataDirectoryError, type LogStore, openLogStore } from "@varve/log";
-import { type ServerConfig, supportedFeatureLevels, uuidToText } from "@varve/model";
+import { type ServerConfig, uuidToText } from "@varve/model";
 import { DiskError, type MessageNetwork, type Ports } from "@varve/runtime";
 import { connectPeers, type GrpcListener, Health, type PeerListener, type Peers, serveGrpc, servePeers } from "@varve/transport-grpc";
 import { votersOf } from "./config/voters.ts";
 import type { ExitReason } from "./exit-codes.ts";
+import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
 import type { HttpListener, Observed } from "./observed.ts";
 import { peerApi } from "./peer-api.ts";
 import { readinessChecks } from "./readiness.ts";
@@ -104,11 +105,20 @@ async function start(
   const quorum = config.roles.includes("controller")
     ? parts.add(await openQuorum(ports, quorumOptions(config, voters, peers?.connect)), closed)
     : undefined;
+  const featureLevelMax = reportedFeatureLevels(config).max;
   const controller =
     quorum &&
-    parts.add(startController(quorum, ports, { ...controllerOptions(config, peers?.connect), clusterId, onStorageFailure }), closed);
+    parts.add(
+      startController(quorum, ports, { ...controllerOptions(config, peers?.connect), clusterId, featureLevelMax, onStorageFailure }),
+      closed,
+    );
+  const onImage = watchFeatureLevel(ports, logs);
+  controller?.follow(onImage);
   const broker = config.roles.includes("broker")
-    ? parts.add(createBroker(ports, logs, clusterOf(controller, nodeId, voters, peers), brokerOptions(config, identity)), closed)
+    ? parts.add(
+        createBroker(ports, logs, clusterOf(controller, nodeId, voters, peers), { ...brokerOptions(config, identity), onImage }),
+        closed,
+      )
     : undefined;
   const clusterListener =
     peers && parts.add(await listenForPeers(config, ports, identity, { quorum, controller, broker }), (listener) => listener.close(0));
@@ -224,7 +234,7 @@ async function listenForPeers(
   offered: { readonly quorum: Quorum | undefined; readonly controller: Controller | undefined; readonly broker: Broker | undefined },
 ): Promise<PeerListener> {
   const address = config["cluster.listener"];
-  const api = peerApi(offered, { incarnation: identity.incarnation, featureLevels: supportedFeatureLevels });
+  const api = peerApi(offered, { incarnation: identity.incarnation, featureLevels: reportedFeatureLevels(config) });
   return servePeers({ network: await loadNetwork(), clock, logger, metrics, identity, address, api });
 }
 
