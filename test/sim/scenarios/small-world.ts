@@ -47,7 +47,7 @@ export async function inSmallWorld(
   faults: WorldFaults = noFaults,
 ): Promise<void> {
   const plan: ServerPlan = { name: "broker", config: { ...settings, listener: ["broker:7070"] } };
-  await tell(seed, [plan], faults, async ({ servers, ...small }) => {
+  await inPlannedCluster(seed, [plan], faults, async ({ servers, ...small }) => {
     const server = servers[0] as SupervisedServer;
     await story({ ...small, server, broker: server.node });
   });
@@ -63,10 +63,11 @@ export async function inSmallCluster(
 ): Promise<void> {
   const shape = Array.from({ length: serverCount + joinerCount }, () => bothRoles);
   const plans = planServers(shape, clusterId, () => settings, joinerCount);
-  await tell(seed, plans, faults, story, joinerCount);
+  await inPlannedCluster(seed, plans, faults, story, joinerCount);
 }
 
-async function tell(
+/** Runs `story` with servers of any roles and settings. */
+export async function inPlannedCluster(
   seed: number,
   plans: readonly ServerPlan[],
   faults: WorldFaults,

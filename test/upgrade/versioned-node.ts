@@ -1,0 +1,56 @@
+// A server process that can be restarted on the same data with another version of `varve`.
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { bareEnvironment } from "../cli/server-process.ts";
+
+/** Server flags, without the leading dashes. */
+export type Flags = Readonly<Record<string, string | number>>;
+
+const small: Flags = { "journal-files": 2, "journal-file-bytes": 65_536, "disk-free-bytes": 0, "http-listener": "" };
+
+export class VersionedNode {
+  readonly #flags: Flags;
+  #child: ChildProcess | undefined;
+  #closed: Promise<unknown> | undefined;
+
+  constructor(flags: Flags) {
+    this.#flags = { ...small, ...flags };
+  }
+
+  /** Resolves with the client address. @throws with the exit code and the log when the process exits instead. */
+  start(cli: string, extra: Flags = {}): Promise<string> {
+    const flags = Object.entries({ ...this.#flags, ...extra }).map(([name, value]) => `--${name}=${value}`);
+    const child = spawn(process.execPath, [cli, "server", "--format=json", ...flags], { env: bareEnvironment() });
+    this.#child = child;
+    this.#closed = once(child, "close");
+    let log = "";
+    child.stderr.on("data", (piece) => (log += piece));
+    return new Promise((resolve, reject) => {
+      child.stdout.once("data", (line) => resolve((JSON.parse(String(line)) as { address: string }).address));
+      child.once("close", (code) => reject(new Error(`exit code ${code}: ${log}`)));
+    });
+  }
+
+  async stop(signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+    this.#child?.kill(signal);
+    await this.#closed;
+  }
+}
+
+/** Free loopback addresses below the ephemeral range, where no outgoing connection takes them during a restart. */
+export async function freeAddresses(count: number): Promise<readonly string[]> {
+  const addresses: string[] = [];
+  for (let port = 20_000 + (process.pid % 500) * 20; addresses.length < count; port += 1) {
+    const server = createServer().listen(port, "127.0.0.1");
+    try {
+      await once(server, "listening");
+      addresses.push(`127.0.0.1:${port}`);
+      await once(server.close(), "close");
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
+    }
+  }
+  return addresses;
+}
