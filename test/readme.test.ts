@@ -11,8 +11,7 @@ const root = join(import.meta.dirname, "..");
 // Below test/, so that the packages are found as a user of the workspace finds them.
 const folder = join(import.meta.dirname, ".cache", "readme");
 const file = join(folder, "example.ts");
-// A test that uses @varve/testing has what that package has.
-const testingFolder = join(root, "packages/testing/test/.cache/examples");
+const testingFolder = join(import.meta.dirname, ".cache", "examples");
 
 let server: ServerProcess;
 

@@ -8,6 +8,7 @@ import { manyPartitions } from "./many-partitions.ts";
 import { partitions100, rounds100 } from "./partitions.ts";
 import { idle, restart, start } from "./process.ts";
 import { openLoop, produce16k, produce128k, produceFsync } from "./produce.ts";
+import { replay } from "./replay.ts";
 import { replicated, replicatedFsync, replicatedLatency } from "./replicated.ts";
 import { encoder, oneInFlight, sdkProduce } from "./sdk.ts";
 
@@ -25,6 +26,7 @@ export const rows: readonly Row[] = [
   restart,
   openLoop,
   sdkProduce,
+  replay,
   replicated,
   replicatedFsync,
   replicatedLatency,

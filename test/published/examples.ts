@@ -13,7 +13,12 @@ export function examplesOf(page: string): readonly string[] {
 }
 
 /** Pages whose examples bring their own cluster. */
-export const selfContainedPages: readonly string[] = ["docs/testing.md", "packages/testing/README.md"];
+export const selfContainedPages: readonly string[] = [
+  "docs/testing.md",
+  "packages/testing/README.md",
+  "docs/replay.md",
+  "packages/replay/README.md",
+];
 
 /** Pages with one example, which wants a broker at `exampleAddress`. */
 export const clientPages: readonly string[] = ["README.md", "packages/client/README.md"];

@@ -144,6 +144,13 @@ async function runAgainstServer(node: string, folder: string): Promise<void> {
       if (!exampleOutput.test(output)) throw new Error(`${page} wrote:\n${output}`);
     }
     const varve = join(folder, "node_modules/.bin/varve");
+    // The filter library is loaded on first use, so only a filtered replay shows that it was installed.
+    const replayed = await run(
+      node,
+      [varve, "replay", "run", "orders-0", "--where", "value.total > 1", "--to-stdout", "-b", server.address],
+      folder,
+    );
+    if (!replayed.includes('"key":"c42"')) throw new Error(`varve replay wrote ${replayed}`);
     const version = await run(node, [varve, "version"], folder);
     const { version: packed } = manifestIn(join(folder, "node_modules/varve"));
     if (!version.startsWith(`varve ${packed} on Node `)) throw new Error(`varve version says ${version}`);

@@ -10,7 +10,7 @@ import { rethrow } from "../replay/errors.ts";
 import type { PlanFlags, runFlags } from "../replay/flags.ts";
 import { planSummary, progressLine } from "../replay/print.ts";
 import { specOf } from "../replay/spec.ts";
-import { grouped, sized } from "../table.ts";
+import { counted, grouped, sized } from "../table.ts";
 import { run as showPlan } from "./replay-plan.ts";
 
 type Flags = PlanFlags & typeof runFlags;
@@ -67,7 +67,7 @@ async function runWithProgress({ flags, output, say, signal }: Invocation<Flags>
 }
 
 function resultLine({ plan, written, bytes, filtered, expired }: ReplayResult): string {
-  const records = `${grouped(written)} ${written === 1 ? "record" : "records"}`;
+  const records = counted(written, "record");
   if (plan.status === "finished") return `Nothing written: this replay already finished with ${records}. --restart runs it again.`;
   const parts = [`Replayed ${records} (${sized(bytes)}) to ${plan.target}`];
   if (filtered > 0) parts.push(`${grouped(filtered)} filtered out`);

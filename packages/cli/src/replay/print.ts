@@ -4,7 +4,7 @@ import type { DiffReport, RecordLocation, ReplayPlan, ReplayProgress } from "@va
 import type { Invocation } from "../command.ts";
 import { exitCodes } from "../exit-codes.ts";
 import type { formatFlags } from "../flag-tables.ts";
-import { grouped, sized, table } from "../table.ts";
+import { counted, grouped, sized, table } from "../table.ts";
 
 export function planSummary({ source, target, total, remaining, status, guarantee, checkpoint, notes }: ReplayPlan): string {
   const state = {
@@ -14,7 +14,7 @@ export function planSummary({ source, target, total, remaining, status, guarante
   }[status];
   return [
     `Replay      ${source} -> ${target}`,
-    `Range       ${grouped(total)} offsets${state}`,
+    `Range       ${counted(total, "offset")}${state}`,
     `Delivery    ${guarantee}`,
     ...(checkpoint === undefined ? [] : [`Checkpoint  ${checkpoint}`]),
     ...notes.map((note) => `Note        ${note}`),
@@ -32,7 +32,7 @@ export function progressLine({ total, remaining, written, bytes, timeLeftMs = 0 
   const seconds = Math.ceil(timeLeftMs / 1000);
   const twoDigits = (value: number) => String(Math.floor(value) % 60).padStart(2, "0");
   const left = `${Math.floor(seconds / 3600)}:${twoDigits(seconds / 60)}:${twoDigits(seconds)}`;
-  return `${Math.floor((100 * (total - remaining)) / total)}%, ${grouped(written)} records, ${sized(bytes)}, ${left} left`;
+  return `${Math.floor((100 * (total - remaining)) / total)}%, ${counted(written, "record")}, ${sized(bytes)}, ${left} left`;
 }
 
 /** @returns the exit code. */
@@ -44,12 +44,12 @@ export function printReport({ flags, output }: Invocation<typeof formatFlags>, r
 
 function reportLines(report: DiffReport): readonly string[] {
   const { equal, sourceRecords, targetRecords, differences } = report;
-  if (equal) return [`No differences in ${grouped(sourceRecords)} records.`];
+  if (equal) return [`No differences in ${counted(sourceRecords, "record")}.`];
   const counts = (["missing", "extra", "changed", "reordered"] as const).map((kind) => `${grouped(report[kind])} ${kind}`);
   const rows = differences.map(({ kind, source, target, key }) => [kind, located(source), located(target), JSON.stringify(key)]);
   return [
     ...(rows.length === 0 ? [] : [table(["KIND", "SOURCE", "TARGET", "KEY"], rows), ""]),
-    `${counts.join(", ")} (${grouped(sourceRecords)} source records, ${grouped(targetRecords)} target records)`,
+    `${counts.join(", ")} (${counted(sourceRecords, "source record")}, ${counted(targetRecords, "target record")})`,
   ];
 }
 
