@@ -82,6 +82,19 @@ describe("log", () => {
     ]);
   });
 
+  test("segments left behind by an interrupted compaction are skipped", async () => {
+    const merged = join(folder, "merged-0");
+    mkdirSync(merged);
+    const names = ["00000000000000000000.log", "00000000000000000047.log"];
+    const contents = names.map((name) => readFileSync(join(kafkaFolder, name)));
+    writeFileSync(join(merged, names[0]!), Buffer.concat(contents));
+    writeFileSync(join(merged, names[1]!), contents[1]!);
+    expect((await run(["log", "verify", merged])).code).toBe(1);
+    writeFileSync(join(merged, "cleaner-checkpoint"), JSON.stringify({ merge: { base: 0, end: 92 } }));
+    expect((await run(["log", "verify", merged])).code).toBe(0);
+    expect((await run(["log", "dump", merged])).out).not.toContain(names[1]);
+  });
+
   test("a folder of the broker that is running is whole", async () => {
     await run(["topic", "create", "own"]);
     await run(["produce", "own", "--compression", "zstd"], { input: "a line\n".repeat(1000) });

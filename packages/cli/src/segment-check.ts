@@ -37,7 +37,10 @@ export interface Checked {
 export async function checkSegments(segments: readonly SegmentFile[], signal: AbortSignal): Promise<Checked> {
   const check = new Check();
   const summaries: SegmentSummary[] = [];
-  for (const segment of segments) summaries.push(await check.segment(segment, segment === segments.at(-1), signal));
+  for (const segment of segments) {
+    if (segment.isBeingMerged && segment.baseOffset <= (summaries.at(-1)?.lastOffset ?? -1)) continue;
+    summaries.push(await check.segment(segment, segment === segments.at(-1), signal));
+  }
   return { segments: summaries, problems: check.problems, tornTail: check.tornTail };
 }
 

@@ -1,7 +1,7 @@
 // Segment files read without a server, batch by batch and never more than one window at a time. It says what stands there; what is wrong
 // with it is segment-check.ts's to judge.
 
-import { type FileHandle, open, readdir, stat } from "node:fs/promises";
+import { type FileHandle, open, readdir, readFile, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { batchHeaderBytes, batchSize, walkBatches } from "@varve/record";
 import { CommandError } from "./failure.ts";
@@ -10,6 +10,8 @@ export interface SegmentFile {
   readonly path: string;
   readonly name: string;
   readonly baseOffset: number;
+  /** Compaction was merging it into an earlier segment; it is obsolete if that one reaches into it. */
+  readonly isBeingMerged: boolean;
 }
 
 /** Whole batches are read in pieces of this size. */
@@ -23,9 +25,12 @@ const segmentName = /^(\d{20})\.log$/;
 export async function findSegments(path: string): Promise<readonly SegmentFile[]> {
   const isFolder = (await stat(path)).isDirectory();
   const [folder, names] = isFolder ? [path, (await readdir(path)).sort()] : [dirname(path), [basename(path)]];
+  const merge = names.includes(cleanerCheckpoint) ? await pendingMerge(folder) : undefined;
   const segments = names.flatMap((name): SegmentFile[] => {
     const digits = segmentName.exec(name)?.[1];
-    return digits === undefined ? [] : [{ path: join(folder, name), name, baseOffset: Number(digits) }];
+    const baseOffset = Number(digits);
+    const isBeingMerged = merge !== undefined && merge.base < baseOffset && baseOffset < merge.end;
+    return digits === undefined ? [] : [{ path: join(folder, name), name, baseOffset, isBeingMerged }];
   });
   if (segments.length > 0) return segments;
   const wanted = "segments are named for their first offset, as in 00000000000000000000.log";
@@ -33,6 +38,13 @@ export async function findSegments(path: string): Promise<readonly SegmentFile[]
     "notFound",
     isFolder ? `${path}: no segment files lie there; ${wanted}` : `${path}: that is no segment file; ${wanted}`,
   );
+}
+
+const cleanerCheckpoint = "cleaner-checkpoint";
+
+async function pendingMerge(directory: string): Promise<{ base: number; end: number } | undefined> {
+  const match = /"merge":\{"base":(\d+),"end":(\d+)\}/.exec(await readFile(join(directory, cleanerCheckpoint), "utf8"));
+  return match === null ? undefined : { base: Number(match[1]), end: Number(match[2]) };
 }
 
 export interface FoundBatch {

@@ -28,7 +28,9 @@ type Fields = Readonly<Record<string, unknown>>;
 export async function run({ args, flags, output, say, signal }: Invocation<Flags>): Promise<number> {
   let left = flags.count ?? Number.POSITIVE_INFINITY;
   let problems = 0;
+  let lastOffset = -1;
   for (const segment of await findSegments(args[0]!)) {
+    if (segment.isBeingMerged && segment.baseOffset <= lastOffset) continue;
     const stream = readSegment(segment);
     for (let step = await stream.next(); left > 0; step = await stream.next()) {
       signal.throwIfAborted();
@@ -38,7 +40,8 @@ export async function run({ args, flags, output, say, signal }: Invocation<Flags
         say(`varve: ${segment.path}: ${step.value.message}`);
         break;
       }
-      if (lastOffsetOf(step.value.bytes, 0) < (flags.from ?? 0)) continue;
+      lastOffset = lastOffsetOf(step.value.bytes, 0);
+      if (lastOffset < (flags.from ?? 0)) continue;
       left -= 1;
       const { batch, records } = describe(segment, step.value, flags.records);
       if (batch.problem !== null) problems += 1;
