@@ -1,7 +1,7 @@
 // The broker's log cleaner: compacts the logs that are due, one at a time, with one key map.
 
 import { ClusterError, CorruptionError, partitionKey } from "@varve/model";
-import { type Counter, type Ports, stepBudgetMs, turn } from "@varve/runtime";
+import { type Counter, type Ports, Steps } from "@varve/runtime";
 import { mayPass } from "../disk-verdict.ts";
 import type { JournaledLog } from "../journaled-log.ts";
 import { KeyMap } from "./key-map.ts";
@@ -56,15 +56,13 @@ export class LogCleaner {
       // Half of the reserve is available, so compaction can free space while writes are rejected.
       freeBytesMin: diskFreeBytesMin / 2,
     };
-    let stepEndMs = clock.monotonicMs() + stepBudgetMs;
+    const steps = new Steps(clock);
     for (let hasMore = true; hasMore; ) {
       hasMore = false;
       for (const log of [...logs()]) {
         if (!log.isCleanable) continue;
         if (await this.#clean(log, resources)) hasMore = true;
-        if (clock.monotonicMs() < stepEndMs) continue;
-        await turn(clock);
-        stepEndMs = clock.monotonicMs() + stepBudgetMs;
+        if (steps.isOver) await steps.rest();
       }
     }
   }

@@ -3,7 +3,7 @@
 
 import { CorruptionError, type Offset } from "@varve/model";
 import { attributesOf, baseOffsetOf, batchSize, isControl, isTransactional, lastOffsetOf, RecordReader } from "@varve/record";
-import { stepBudgetMs, turn } from "@varve/runtime";
+import { Steps } from "@varve/runtime";
 import { epochProblem } from "../segments/epoch-audit.ts";
 import { createOrEmpty, unlinkIfThere } from "../segments/files.ts";
 import { temporarySuffix } from "../segments/names.ts";
@@ -206,14 +206,12 @@ class Pass {
       if (end <= range.from || base >= range.below) continue;
       this.#check(segment);
       const done = await scanBatches(state.context, path, { bytes: 0, offset: base }, bytes, verify, async (run) => {
-        let stepEndMs = clock.monotonicMs() + stepBudgetMs;
+        const steps = new Steps(clock);
         for (let at = 0; at < run.length && baseOffsetOf(run, at) < range.below; at += batchSize(run, at)) {
           if (lastOffsetOf(run, at) < range.from) continue;
           const pending = visit(run.subarray(at, at + batchSize(run, at)));
           if (pending !== undefined) await pending;
-          if (clock.monotonicMs() < stepEndMs) continue;
-          await turn(clock);
-          stepEndMs = clock.monotonicMs() + stepBudgetMs;
+          if (steps.isOver) await steps.rest();
         }
         this.#readBytes += run.length;
         this.#check(segment);
