@@ -64,5 +64,6 @@ export function toClusterError(error: unknown): ClusterError {
 export function fromStatus(status: StreamStatus, where: string): ClusterError {
   const named = status.error !== undefined && Object.hasOwn(errorTable, status.error) ? (status.error as ErrorCode) : undefined;
   const code = named ?? errorCodes[status.status] ?? "NETWORK_EXCEPTION";
-  return new ClusterError(code, `${where}: ${status.message === "" ? `the stream ended with ${status.status}` : status.message}`);
+  const hint = named === undefined && status.status === "UNIMPLEMENTED" ? "; if this node runs an older version of Varve, upgrade it" : "";
+  return new ClusterError(code, `${where}: ${status.message === "" ? `the stream ended with ${status.status}` : status.message}${hint}`);
 }
