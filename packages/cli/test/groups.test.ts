@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Writable } from "node:stream";
-import { connect, toOffset, type Varve } from "@varve/client";
+import { connect, type GroupConsumer, toOffset, type Varve } from "@varve/client";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { folder, server, varve, varveInto } from "./in-process.ts";
 
@@ -64,6 +64,15 @@ describe("consume", () => {
     released.resolve();
     await running;
     expect(await offsets("blocked")).toEqual([8, 4]);
+  });
+
+  test("-g also reads the partitions of a member that disappears just after its own share", async () => {
+    let assignments = 0;
+    // The second assignment returns the command's share, after it has left.
+    const onAssigned = () => void (++assignments === 2 && other.close());
+    const other: GroupConsumer = client.consume("orders", { group: "shared", from: "earliest", onAssigned });
+    await other.ready();
+    expect(await read("orders -g shared")).toHaveLength(12);
   });
 
   test("--where counts only matches, and a group moves past the rest", async () => {

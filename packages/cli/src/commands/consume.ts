@@ -18,7 +18,7 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
   const printer = new TopicPrinter(invocation, topic, filter);
   const { totals } = printer;
   return withCluster(invocation, async (varve) => {
-    await varve.admin.describeTopic(topic, { signal });
+    const { partitions } = await varve.admin.describeTopic(topic, { signal });
     const passes = await planPasses(varve, topic, range, flags, signal);
     if (group !== undefined && range.from !== "earliest" && !quiet) {
       const offsets = await varve.admin.groups.offsets(group, { topics: [topic], signal });
@@ -27,6 +27,7 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
     const progress = new Progress(!quiet && !output.isTerminal, () => totals);
     try {
       for (const pass of passes) await printer.print(varve, pass);
+      if (group !== undefined && printer.everAssigned.size < partitions.length) await printer.printAbandoned(varve, group, passes.at(-1)!);
     } finally {
       progress.end();
       await output.flush();

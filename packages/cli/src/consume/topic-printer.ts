@@ -5,17 +5,24 @@ import process from "node:process";
 import { ClusterError, type ConsumedBatch, type Consumer, type ConsumerOptions, GroupConsumer, type Varve } from "@varve/client";
 import type { RecordFilter } from "@varve/replay";
 import type { Invocation } from "../command.ts";
+import { lookUntil } from "../polling.ts";
+import { counted } from "../table.ts";
 import type { ConsumeFlags, Pass } from "./range.ts";
 import { recordWriter, type WriteRecord } from "./record-writer.ts";
 
 const stopCheckMs = 100;
+const commitIntervalMs = 100;
 /** Bounds the last commit after Ctrl-C, in case the cluster is unreachable. */
 const closeTimeoutMs = 5_000;
+/** Twice the default time after which the coordinator removes a disconnected member. */
+const takeoverWaitMs = 2_000;
 const lostPartitionCodes: readonly string[] = ["STALE_MEMBER_EPOCH", "UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"];
 
 export class TopicPrinter {
   /** `scanned` includes records that the filter rejected. */
   readonly totals = { scanned: 0, records: 0, bytes: 0 };
+  /** The partitions that the group has assigned to this process at some time. */
+  readonly everAssigned: Set<number> = new Set();
   readonly #invocation: Invocation<ConsumeFlags>;
   readonly #topic: string;
   readonly #filter: RecordFilter | undefined;
@@ -44,16 +51,41 @@ export class TopicPrinter {
       this.#resumeAt?.set(batch.partition, next);
       if (flags.follow || consumer instanceof GroupConsumer) await output.flush();
       if (output.isFull) await output.ready();
-      if (consumer instanceof GroupConsumer) await this.#commit(consumer, batch, next);
+      // Leaving the loop does not commit the batch in hand.
+      if (consumer instanceof GroupConsumer && (this.#hasEnough || skipsRecords(pass))) await this.#commit(consumer, batch, next);
       if (this.#hasEnough) break;
     }
+  }
+
+  /**
+   * Repeats the pass if the owner of the remaining backlog disappears. A run that starts right after
+   * a killed one would otherwise end with only its share of the partitions.
+   */
+  async printAbandoned(varve: Varve, group: string, pass: Pass): Promise<void> {
+    if (this.#hasEnough) return;
+    const { flags, say, signal } = this.#invocation;
+    const listUnread = async () => {
+      const { state, partitions } = await varve.admin.groups.lag(group, { signal });
+      const unread = partitions.filter(
+        ({ topic, partition, lag }) => topic === this.#topic && lag > 0 && !this.everAssigned.has(partition),
+      );
+      return { count: unread.length, hasMembers: state !== "empty" };
+    };
+    const { count, hasMembers } = await lookUntil(listUnread, (seen) => seen.count === 0 || !seen.hasMembers, {
+      timeoutMs: takeoverWaitMs,
+      signal,
+    });
+    if (count === 0) return;
+    if (!hasMembers) await this.print(varve, pass);
+    else if (!flags.quiet) say(`varve: other members of group ${group} have yet to finish ${counted(count, "partition")}`);
   }
 
   get #hasEnough(): boolean {
     return this.totals.records === this.#invocation.flags.count;
   }
 
-  async #open(varve: Varve, { from, until, partitions, stopAtMs }: Pass): Promise<Consumer | GroupConsumer> {
+  async #open(varve: Varve, pass: Pass): Promise<Consumer | GroupConsumer> {
+    const { from, until, partitions, stopAtMs } = pass;
     const { flags, say, signal } = this.#invocation;
     const topic = this.#topic;
     const onDamaged: ConsumerOptions["onDamaged"] = (error) => {
@@ -66,9 +98,13 @@ export class TopicPrinter {
       return varve.consume(topic, {
         ...options,
         group: flags.group,
-        commit: "manual",
+        commit: skipsRecords(pass) ? "manual" : "after",
+        commitIntervalMs,
         clientId: `varve-cli-${process.pid}`,
         closeTimeoutMs,
+        onAssigned: (assigned) => {
+          for (const { partition } of assigned) this.everAssigned.add(partition);
+        },
         onReset: (reset) => say(`varve: ${topic}-${reset.partition} no longer has offset ${reset.from}; continuing at ${reset.to}`),
       });
     }
@@ -137,4 +173,9 @@ export class TopicPrinter {
       say(`varve: lost ${topic}-${partition} before committing; the group will read from offset ${batch.from} again`);
     }
   }
+}
+
+/** Whether the consumer delivers records past the range, which an automatic commit would lose. */
+function skipsRecords({ belowOffset, stopAtMs }: Pass): boolean {
+  return belowOffset !== undefined || stopAtMs !== undefined;
 }

@@ -47,6 +47,6 @@ function planText({ groupId, isNewGroup, partitions }: SeekPlan, applied: boolea
 
 function effect({ committed, requested, offset, start }: PartitionSeek): string {
   const distance = offset - Math.max(start, committed ?? offset);
-  const move = distance === 0 ? "-" : `${distance < 0 ? "rereads" : "skips"} ${Math.abs(distance)}`;
+  const move = distance === 0 ? "none" : `${distance < 0 ? "rereads" : "skips"} ${Math.abs(distance)}`;
   return requested === offset ? move : `${move} (${requested} is ${requested < offset ? "before the start" : "past the end"})`;
 }
