@@ -1,13 +1,17 @@
-// `npm start`: a cluster of three nodes, a topic with a replica on each, real input through it and back, and in the middle of it the loss of a
-// leader. Everything is checked, and the addresses to go on with are printed. In a terminal it stays up until Ctrl-C and keeps its data in .data;
-// elsewhere it works in a temporary folder, shuts down and exits.
+// `npm start`: writes real input to a three-node cluster while a leader is killed, reads it with a
+// consumer group while a member is killed, and replays it into a second topic. Each step is checked.
+// In a terminal the cluster stays up until Ctrl-C and keeps its data in .data; elsewhere it uses a
+// temporary directory and exits.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { exitCodes, failureOf, failureText, grouped, LocalCluster, NodeLines, sized } from "../packages/cli/src/index.ts";
-import { type Assignment, ClusterError, connect, type Producer, type Varve } from "../packages/client/src/index.ts";
+import { ClusterError, connect, type PartitionOffset, type Producer, type Varve } from "../packages/client/src/index.ts";
+import { diffTopics, runReplay } from "../packages/replay/src/index.ts";
+import { ConsumerPair, groupId } from "./consumer-pair.ts";
+import { bold, dim, isTerminal, partitionList, report, say, watch } from "./demo-report.ts";
 import { inventory } from "./inventory.ts";
 import { LeaderLoss } from "./leader-loss.ts";
 import { programOf } from "./program.mjs";
@@ -15,32 +19,14 @@ import { Sums } from "./sums.ts";
 
 const brokers = 3;
 const topic = "inventory";
+const copyTopic = "inventory.copy";
 const partitions = 3;
+/** Written after the consumer is killed, so that the other one has work to take over. */
+const recordsAfterKill = 300;
 /** The leader is killed when so many records have been handed over: about a third. */
 const recordsBeforeLoss = 3_000;
 const stopMsMax = 60_000;
 const root = join(import.meta.dirname, "..");
-const isTerminal = process.stdout.isTTY === true;
-const renewMs = 100;
-
-const bold = (text: string) => (isTerminal && process.env.NO_COLOR === undefined ? `\u001b[1m${text}\u001b[22m` : text);
-const dim = (text: string) => (isTerminal && process.env.NO_COLOR === undefined ? `\u001b[2m${text}\u001b[22m` : text);
-
-function say(text: string): void {
-  process.stdout.write(`${text}\n`);
-}
-
-/** One line of the report: what, and what came of it. */
-function report(what: string, outcome: string): void {
-  say(`${isTerminal ? "\r\u001b[K" : ""}  ${bold(what.padEnd(9))} ${outcome}`);
-}
-
-/** Shows how far something has come, where a person is watching. */
-function watch(what: string, outcome: () => string): () => void {
-  if (!isTerminal) return () => undefined;
-  const timer = setInterval(() => process.stdout.write(`\r\u001b[K  ${bold(what.padEnd(9))} ${outcome()} …`), renewMs);
-  return () => clearInterval(timer);
-}
 
 const seconds = (sinceMs: number) => (performance.now() - sinceMs) / 1000;
 
@@ -93,7 +79,7 @@ class Nodes {
 }
 
 /** Makes the topic unless an earlier start did. @returns where each partition ends. */
-async function prepareTopic({ admin }: Varve): Promise<readonly Assignment[]> {
+async function prepareTopic({ admin }: Varve): Promise<readonly PartitionOffset[]> {
   try {
     await admin.createTopic({ name: topic, partitions, replicationFactor: brokers });
   } catch (error) {
@@ -103,7 +89,7 @@ async function prepareTopic({ admin }: Varve): Promise<readonly Assignment[]> {
   const held = ends.reduce((sum, { offset }) => sum + (offset ?? 0), 0);
   const what = `${topic}, ${ends.length} partitions, each on ${brokers} nodes`;
   report("topic", `${what}${held > 0 ? `, with ${grouped(held)} records of earlier starts` : ""}`);
-  return ends.map(({ partition, offset }) => ({ topic, partition, from: { offset: offset ?? 0 } }));
+  return ends;
 }
 
 async function writeInventory(producer: Producer, loss: LeaderLoss, ending: AbortSignal): Promise<Sums> {
@@ -137,10 +123,9 @@ async function writeInventory(producer: Producer, loss: LeaderLoss, ending: Abor
     unwatch();
   }
   const { nodeId, partitions: led } = await killing;
-  const which = `${led.length === 1 ? "partition" : "partitions"} ${led.join(" and ")}`;
   report(
     "killed",
-    `node ${nodeId}, leader of ${which}, by SIGKILL in the middle: others led on after ${bold(`${grouped(loss.gapMs)} ms`)}`,
+    `node ${nodeId}, leader of ${partitionList(led)}, by SIGKILL in the middle: others led on after ${bold(`${grouped(loss.gapMs)} ms`)}`,
   );
   ackMs.sort((one, other) => one - other);
   const quantile = (part: number) => `${(ackMs[Math.min(ackMs.length - 1, Math.floor(part * ackMs.length))] ?? 0).toFixed(1)} ms`;
@@ -154,7 +139,8 @@ async function writeInventory(producer: Producer, loss: LeaderLoss, ending: Abor
   return sums;
 }
 
-async function readBack(varve: Varve, from: readonly Assignment[], ending: AbortSignal): Promise<Sums> {
+async function readBack(varve: Varve, starts: readonly PartitionOffset[], ending: AbortSignal): Promise<Sums> {
+  const from = starts.map(({ partition, offset }) => ({ topic, partition, from: { offset: offset ?? 0 } }));
   const sums = new Sums();
   const startedMs = performance.now();
   const decoder = new TextDecoder();
@@ -180,18 +166,65 @@ function check(written: Sums, read: Sums): boolean {
   return isSame;
 }
 
-/** All of it. @returns whether what came out is what went in. */
-async function demonstrate(cluster: LocalCluster, ending: AbortSignal): Promise<boolean> {
-  const varve = await connect(cluster.bootstrap, { signal: ending });
-  const ends = await prepareTopic(varve);
-  const loss = new LeaderLoss(cluster, varve, topic);
-  const written = await writeInventory(varve.producer({ lingerMs: 5 }), loss, ending);
+async function showTakeover(varve: Varve, consumers: ConsumerPair, signal: AbortSignal): Promise<void> {
+  const { victim, survivor } = consumers;
+  await consumers.untilCaughtUp();
+  const [a, b] = [victim, survivor].map((member) => `${grouped(member.records)} records of ${partitionList(member.partitions)}`);
+  report("shared", `consumer A read ${a}, consumer B ${b}`);
+  const records = [];
+  for await (const { value } of inventory(join(root, "node_modules"))) {
+    if (records.push({ value, partition: records.length % partitions }) === recordsAfterKill) break;
+  }
+  const killedMs = performance.now();
+  await consumers.killVictim();
+  await varve.send(topic, records, { signal });
+  await consumers.untilCaughtUp();
+  const took = bold(`${grouped(performance.now() - killedMs)} ms`);
+  report(
+    "killed",
+    `consumer A by SIGKILL, then wrote ${records.length} more records: B took over ${partitionList(victim.partitions)} after ${took}`,
+  );
+  report(
+    "consumed",
+    `all ${grouped(consumers.distinctRecords)} records, ${grouped(consumers.duplicates)} of them twice; the group's lag is 0`,
+  );
+}
+
+/** Replays this run's records. They keep their timestamps, so one time selects them in both topics. */
+async function showReplay(varve: Varve, sinceMs: number, signal: AbortSignal): Promise<boolean> {
+  const from = { timestamp: sinceMs };
   const startedMs = performance.now();
-  await loss.bringBack(ending);
-  report("back", `the node is up, and its replicas are in sync ${dim(`(${grouped(performance.now() - startedMs)} ms)`)}`);
-  const isSame = check(written, await readBack(varve, ends, ending));
+  const { written } = await runReplay(varve, { topic, from, to: { topic: copyTopic } }, { signal });
+  report("replayed", `${grouped(written)} records into ${copyTopic} ${dim(`(${grouped(performance.now() - startedMs)} ms)`)}`);
+  const { equal, missing, extra, changed, reordered } = await diffTopics(varve, { topic, from }, { topic: copyTopic, from }, { signal });
+  report("diff", `${equal ? bold("empty") : "NOT empty"}: ${missing} missing, ${extra} extra, ${changed} changed, ${reordered} reordered`);
+  return equal;
+}
+
+/** @returns whether every check passed. */
+async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<boolean> {
+  const { bootstrap } = cluster;
+  const sinceMs = Date.now();
+  const varve = await connect(bootstrap, { signal });
+  const starts = await prepareTopic(varve);
+  const program = { file: process.execPath, ...programOf(root, "varve") };
+  const consumers = new ConsumerPair({ program, bootstrap, varve, topic, starts, signal });
+  try {
+    await consumers.untilSharing();
+    report("group", `${groupId}, with consumers A and B, a process each`);
+    const loss = new LeaderLoss(cluster, varve, topic);
+    const written = await writeInventory(varve.producer({ lingerMs: 5 }), loss, signal);
+    const startedMs = performance.now();
+    await loss.bringBack(signal);
+    report("back", `the node is up, and its replicas are in sync ${dim(`(${grouped(performance.now() - startedMs)} ms)`)}`);
+    if (!check(written, await readBack(varve, starts, signal))) return false;
+    await showTakeover(varve, consumers, signal);
+  } finally {
+    await consumers.stop();
+  }
+  const isEqual = await showReplay(varve, sinceMs, signal);
   await varve.close();
-  return isSame;
+  return isEqual;
 }
 
 function sayWhatNext({ bootstrap, supervisor }: LocalCluster): void {
@@ -200,6 +233,7 @@ function sayWhatNext({ bootstrap, supervisor }: LocalCluster): void {
   say("\n  In a second terminal:");
   say(`    npm run -s varve -- topic desc ${topic}${to}`);
   say(`    npm run -s varve -- consume ${topic} --count 3 --format json${to}`);
+  say(`    npm run -s varve -- group why ${groupId}${to}`);
   say(`    npm run -s varve -- topic create notes${to} && echo hello | npm run -s varve -- produce notes${to}`);
   say(`    kill -9 ${supervisor.pidOf(supervisor.nodeIds[0]!)}    # a node; it is started again`);
   say("\n  Ctrl-C ends it.");
