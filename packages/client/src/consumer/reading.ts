@@ -96,6 +96,11 @@ export class Reading implements BatchSource {
     position.end = end;
     position.startAt(offset);
     if (leaderEpoch !== undefined && offset > 0) position.readEnd = { offset: (offset - 1) as Offset, leaderEpoch };
+    // A position past its end is never fetched, so no response would report it as out of range.
+    if (this.#options.until === "end" && offset > end!) {
+      const message = `${position.name}: offset ${offset} is beyond the end of the log, ${end}`;
+      this.#outOfRange(position, { code: "OFFSET_OUT_OF_RANGE", message }, { highWatermark: end! });
+    }
     this.#fetcher.kick();
     return position;
   }
@@ -271,20 +276,19 @@ export class Reading implements BatchSource {
   #outOfRange(position: PartitionPosition, failure: Failure, range: HeldRange): void {
     const { highWatermark } = range;
     if (highWatermark === undefined || highWatermark >= position.fetchFrom) this.#resetOrStop(position, failure, range);
-    else void this.#checkEnd(position, failure, range).catch((error: unknown) => this.#end({ kind: "failed", error }));
+    else void this.#checkEnd(position, failure).catch((error: unknown) => this.#end({ kind: "failed", error }));
   }
 
   /**
    * A leader that was just elected learns only by and by what is committed, so its log may seem to end before what was read from the one
    * before it. Where it really ends it says when it knows.
    */
-  async #checkEnd(position: PartitionPosition, failure: Failure, range: HeldRange): Promise<void> {
+  async #checkEnd(position: PartitionPosition, failure: Failure): Promise<void> {
     const { fetchFrom, topicId } = position;
     const latest = await this.#locate(position, "latest");
     if (latest === undefined) return;
     position.state = "reading";
-    if (latest.offset < fetchFrom && latest.topicId === topicId)
-      this.#resetOrStop(position, failure, { ...range, highWatermark: latest.offset });
+    if (latest.offset < fetchFrom && latest.topicId === topicId) this.#resetOrStop(position, failure, { highWatermark: latest.offset });
     this.#fetcher.kick();
   }
 
@@ -304,10 +308,20 @@ export class Reading implements BatchSource {
       return;
     }
     const offset = onOutOfRange === "earliest" ? logStart : highWatermark;
-    if (offset === undefined) {
-      void this.#relocate(position, onOutOfRange).catch((error: unknown) => this.#end({ kind: "failed", error }));
-      return;
-    }
+    if (offset !== undefined) this.#resetTo(position, offset);
+    else void this.#locateAndReset(position, onOutOfRange).catch((error: unknown) => this.#end({ kind: "failed", error }));
+  }
+
+  async #locateAndReset(position: PartitionPosition, place: Place): Promise<void> {
+    if (this.#group === undefined) return this.#relocate(position, place);
+    const located = await this.#locate(position, place);
+    if (located === undefined || located.topicId !== position.topicId) return;
+    position.state = "reading";
+    this.#resetTo(position, located.offset);
+    this.#fetcher.kick();
+  }
+
+  #resetTo(position: PartitionPosition, offset: Offset): void {
     const { generation } = position;
     this.#group?.reset(position, offset);
     // The application's callback may have called seek or close.

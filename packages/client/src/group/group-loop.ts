@@ -40,6 +40,7 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
   #open: OpenBatch<Item> | undefined;
   #inHand: Item | undefined;
   #isWaiting = false;
+  #hasEnded = false;
 
   constructor(member: Member, granularity: Granularity<Item>) {
     const { commit = "after" } = member.options;
@@ -69,7 +70,11 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
   async return(): Promise<IteratorResult<Item, undefined>> {
     this.#putDown(false);
     this.#member.close();
-    await this.#member.closed;
+    // A failure is thrown once, as by a generator: Array.fromAsync calls `return` until it succeeds.
+    if (!this.#hasEnded)
+      await this.#member.closed.finally(() => {
+        this.#hasEnded = true;
+      });
     return { done: true, value: undefined };
   }
 

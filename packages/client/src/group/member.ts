@@ -46,6 +46,7 @@ export class Member implements OwnershipHost {
   readonly #abandoned = new AbortController();
   readonly #ready = Promise.withResolvers<void>();
   #failure: { readonly error: unknown } | undefined;
+  #yielding: Promise<void> | undefined;
   #closeTimer: Timer | undefined;
 
   /**
@@ -109,12 +110,16 @@ export class Member implements OwnershipHost {
     }
   }
 
-  async yield(): Promise<void> {
+  /** Concurrent callers share one turn of the event loop, and must check `yieldAtMs` again. */
+  yield(): Promise<void> {
     const { clock } = this.context.ports;
-    await turn(clock);
-    // After a pause of the whole process, the session's timer may not have fired yet.
-    this.ownership?.session.checkExpiry();
-    this.yieldAtMs = clock.monotonicMs() + yieldIntervalMs;
+    this.#yielding ??= turn(clock).then(() => {
+      this.#yielding = undefined;
+      // After a pause of the whole process, the session's timer may not have fired yet.
+      this.ownership?.session.checkExpiry();
+      this.yieldAtMs = clock.monotonicMs() + yieldIntervalMs;
+    });
+    return this.#yielding;
   }
 
   async notify(callback: () => unknown): Promise<void> {

@@ -170,7 +170,10 @@ export class Ownership {
     const { id, topic, next, leaderEpoch, pendingSeek } = partition;
     partition.position = reading.add({ ...id, topic, offset: next!, leaderEpoch, end });
     if (partition.isPaused) reading.pause(partition.position);
-    if (pendingSeek !== undefined) this.seek(partition, pendingSeek).catch((error: unknown) => this.#host.fail(error));
+    if (pendingSeek === undefined) return;
+    this.seek(partition, pendingSeek).catch((error: unknown) => {
+      if (partition.state === "active") this.#host.fail(error);
+    });
   }
 
   #release(partitions: readonly OwnedPartition[]): void {

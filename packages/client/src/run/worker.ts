@@ -62,7 +62,7 @@ export class Worker {
     const { member, options, handler, attempts, backoff } = this.#shared;
     const { clock } = member.context.ports;
     for (let attempt = 1; ; attempt += 1) {
-      if (clock.monotonicMs() >= member.yieldAtMs) await member.yield();
+      while (clock.monotonicMs() >= member.yieldAtMs) await member.yield();
       if (partition.state !== "active") return false;
       const running: Running = { record, partition, context: new Attempt(attempt), timeout: undefined };
       let error: unknown;
