@@ -15,6 +15,7 @@ import {
   type TopicPlan,
 } from "./configuration.ts";
 import { clusterFaultKinds, lostDataFaultKinds, serverFaultKinds } from "./faults/kinds.ts";
+import { drawGroupSettings, drawGroupsPlan } from "./groups/plan.ts";
 import { bootstrapOf, bothRoles, planServers, type Roles } from "./server-plans.ts";
 
 const span: Span = { busyMs: 75_000, faultsFromMs: 6_000, faultsUntilMs: 46_000, restMs: 15_000 };
@@ -47,6 +48,7 @@ export function drawClusterConfiguration(random: Random): Configuration {
     topics: topics.map((topic, at) => ({ ...topic, name: `t${at}`, isRemade: at > 0 && random.chance(0.15) })),
     producers: drawProducers(random.stream("producers"), random.integer(2, 3), pace),
     consumers: draw(random.stream("consumers"), random.integer(1, 3), (own) => drawConsumer(own, pace)),
+    groups: drawGroupsPlan(random.stream("groups")),
     adminPauseMs: random.pick([500, 1_500]),
     faults: drawFaults(random),
     provesSyncs: random.chance(0.1),
@@ -67,6 +69,7 @@ function drawServers(random: Random): readonly ServerPlan[] {
   const clusterId = uuidToText(Uint8Array.from({ length: 16 }, () => random.below(256)));
   const sessionMs = random.pick([1_000, 2_000, 6_000]);
   const shared: Partial<ServerConfig> = {
+    ...drawGroupSettings(random.stream("groups")),
     "broker.session.timeout.ms": sessionMs,
     "broker.heartbeat.interval.ms": sessionMs / random.pick([4, 10]),
     "controller.quorum.election.timeout.ms": random.pick([200, 500, 1_000]),

@@ -1,6 +1,7 @@
-// Ways that a cluster takes when something has gone wrong, as two states of its committed metadata show them: by the counter that each leaves.
+// Counters for the paths that cluster seeds must take, and how metadata changes reveal some of them.
 
 import type { MetadataImage, PartitionImage } from "@varve/metadata";
+import { offsetsTopicName } from "@varve/model";
 import { partitionsThatChanged } from "./changed-partitions.ts";
 
 /** What each counter counts. */
@@ -13,12 +14,33 @@ export const clusterPaths = {
   "cluster.joined-in-sync-set": "replica that has come into an in-sync set again",
   "cluster.broker-fenced": "broker that was fenced",
   "cluster.broker-back": "broker that has come back",
+  "cluster.coordinator-failover": "coordinator failover",
+  "compaction.table": "replica of a user topic compacted",
+  "compaction.offsets": "replica of the offsets topic compacted",
+  "compaction.tombstone-dropped": "replica that dropped a tombstone",
+  "compaction.copied": "follower that copied compacted batches",
+  "group.partition-moved": "partition moved to another member",
+  "group.static-return": "partition kept by a restarted static member",
+  "group.revoked": "revocation",
+  "group.lost": "member fenced",
+  "group.zombie": "partition reassigned before its owner noticed",
+  "group.redelivered": "record redelivered",
+  "group.commit-acked": "commit acked",
+  "group.commit-rejected": "stale commit rejected",
+  "group.add-partition.ok": "partition added to a subscribed topic",
+  "group.converged": "groups converged",
 } as const;
 
 export type ClusterPath = keyof typeof clusterPaths;
 
 export function* pathsBetween(before: MetadataImage, after: MetadataImage): Iterable<ClusterPath> {
-  for (const { partition, previous } of partitionsThatChanged(before, after)) if (previous !== undefined) yield* taken(previous, partition);
+  for (const { topic, partition, previous } of partitionsThatChanged(before, after)) {
+    if (previous === undefined) continue;
+    for (const path of taken(previous, partition)) {
+      yield path;
+      if (path === "cluster.led-by-another" && topic.name === offsetsTopicName) yield "cluster.coordinator-failover";
+    }
+  }
   for (const change of after.brokers.changesSince(before.brokers)) {
     if (change.kind !== "changed") continue;
     const { before: was, after: is } = change;

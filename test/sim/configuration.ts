@@ -7,6 +7,7 @@ import { drawDiskFaults, drawNetworkFaults, type Random, soundDisk, soundNetwork
 import type { Value } from "../workload/history.ts";
 import { type ConsumerPlan, draw, drawConsumer, drawProducers, type ProducerPlan } from "./client-plans.ts";
 import { type FaultKind, serverFaultKinds } from "./faults/kinds.ts";
+import type { GroupsPlan } from "./groups/plan.ts";
 
 export interface ServerPlan {
   /** Its host's, too. */
@@ -63,6 +64,8 @@ export interface Configuration {
   readonly topics: readonly TopicPlan[];
   readonly producers: readonly ProducerPlan[];
   readonly consumers: readonly ConsumerPlan[];
+  /** Cluster seeds only. */
+  readonly groups?: GroupsPlan;
   readonly adminPauseMs: number;
   readonly faults: FaultPlan;
   /** Whether each acknowledgement is compared with the syncs of the disks: costs time, so not in every seed. */

@@ -3,12 +3,13 @@
 
 import { clusterPaths } from "./cluster-paths.ts";
 import { clusterFaultKinds, type FaultKind, lostDataFaultKinds, serverFaultKinds } from "./faults/kinds.ts";
+import { type GroupFaultKind, groupFaultKinds } from "./groups/faults.ts";
 import type { SeedKind } from "./run-seed.ts";
 
 /** What is done on purpose in a seed of each kind. */
-const faultKinds: Readonly<Record<SeedKind, readonly FaultKind[]>> = {
+const faultKinds: Readonly<Record<SeedKind, readonly (FaultKind | GroupFaultKind)[]>> = {
   broker: serverFaultKinds,
-  cluster: [...serverFaultKinds, ...clusterFaultKinds, ...lostDataFaultKinds],
+  cluster: [...serverFaultKinds, ...clusterFaultKinds, ...lostDataFaultKinds, ...groupFaultKinds],
 };
 
 /** What disks and networks do by themselves, or because of a deed. */

@@ -1,9 +1,11 @@
 // What happens in a seed, in its order: servers and clients begin, faults come and are healed, one folder may stand still, the cluster comes to
 // rest, clients come to their end, the servers die or stop once more, everything is read, and nothing is left behind.
 
+import { offsetsTopicName } from "@varve/model";
 import { acknowledgedMin } from "../workload/checker/void.ts";
 import { Finale } from "./clients/finale.ts";
 import { scheduleFaults } from "./faults/schedule.ts";
+import { groupTopics } from "./groups/plan.ts";
 import type { Stage } from "./stage.ts";
 import { standStill } from "./still-folder.ts";
 import { differenceBetweenReplicas } from "./wholeness.ts";
@@ -22,12 +24,14 @@ export async function play(stage: Stage): Promise<void> {
   const { busyMs, faultsUntilMs, restMs } = configuration.span;
   for (const server of servers) server.start();
   for (const client of clients) client.start();
+  stage.groups?.start();
   let isHealed = false;
   scheduleFaults(stage.faultContext, configuration, () => {
     isHealed = true;
   });
   await world.runUntil(() => isHealed && world.nowMs >= faultsUntilMs + restMs);
   await stage.whole(recoveryMsMax);
+  await stage.groups?.converge();
   await standStill(stage);
   await stage.rest(recoveryMsMax);
   const isEnough = () => stage.operations >= operationsMin && stage.acknowledged >= acknowledgedMin;
@@ -37,11 +41,21 @@ export async function play(stage: Stage): Promise<void> {
   // What acks=none was sent with is on its way when its client has ended.
   await world.runFor(underWayMs);
   await lastEnd(stage);
-  await stage.becomes("equal", () => differenceBetweenReplicas(stage.sight, (id) => stage.isDamaged(id)), settleMsMax);
-  stage.invariants.readLogs();
+  await stage.becomes(
+    "equal",
+    () =>
+      differenceBetweenReplicas(
+        stage.sight,
+        (id) => stage.isDamaged(id),
+        (id) => stage.invariants.compactedEnd(id),
+      ),
+    settleMsMax,
+  );
+  stage.invariants.readLogs({ isFinal: true });
   const finale = new Finale(world, stage.shared);
   finale.start();
   await stage.within("not everything could be read at the end", () => finale.isDone);
+  await stage.groups?.audit();
   await leave(stage);
 }
 
@@ -50,7 +64,16 @@ async function lastEnd(stage: Stage): Promise<void> {
   const { world, servers } = stage;
   const end = world.random.stream("last").pick(["none", "clean", "process", "power", "power"] as const);
   // What acks=leader was answered for is not committed yet; nothing more is sent, so soon it is.
-  await stage.becomes("equal", () => differenceBetweenReplicas(stage.sight, (id) => stage.isDamaged(id)), settleMsMax);
+  await stage.becomes(
+    "equal",
+    () =>
+      differenceBetweenReplicas(
+        stage.sight,
+        (id) => stage.isDamaged(id),
+        (id) => stage.invariants.compactedEnd(id),
+      ),
+    settleMsMax,
+  );
   if (end === "none") return;
   for (const server of servers) {
     if (end === "clean") server.stop();
@@ -79,6 +102,7 @@ async function leave(stage: Stage): Promise<void> {
 /** Nothing of a topic that was deleted is left on a disk. */
 function checkFolders(stage: Stage): void {
   const topicIds = new Set<string | undefined>(stage.topics.all.map(({ topicId }) => topicId));
+  for (const name of [...groupTopics, offsetsTopicName]) topicIds.add(stage.sight.topic(name)?.topicId);
   for (const { name, node } of stage.servers) {
     for (const folder of node.disk.root.names()) {
       const topicId = /^(.{22})-\d+$/.exec(folder)?.[1];

@@ -24,6 +24,14 @@ test("a seed has at least a thousand operations, lasts five virtual minutes, and
   expect(history.some((event) => event.f === "poll" && event.isFinal && event.value.some(({ reads }) => reads.length > 0))).toBe(true);
 });
 
+test("a cluster seed rebalances groups, compacts both kinds of topic and is deterministic", async () => {
+  const { outcome } = await runSeed(6, "cluster");
+  expect(outcome.violations).toEqual([]);
+  const paths = ["group.partition-moved", "group.converged", "compaction.table", "compaction.offsets"];
+  expect(Object.keys(outcome.counts)).toEqual(expect.arrayContaining(paths));
+  expect((await runSeed(6, "cluster")).outcome.hash).toBe(outcome.hash);
+});
+
 const outcome: SeedOutcome = { seed: 1, hash: "a", violations: [], events: 10, virtualMs: 1_000, operations: 5, counts: {}, tail: [] };
 
 test("a batch of seeds without a violation is good, and its last line says so", () => {

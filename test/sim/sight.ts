@@ -1,7 +1,7 @@
 // What the servers of a seed show of themselves, put together: the newest metadata that is committed, who decides, who leads. For faults that
 // look for a victim, and for those who judge.
 
-import type { MetadataImage, PartitionImage } from "@varve/metadata";
+import type { MetadataImage, PartitionImage, TopicImage } from "@varve/metadata";
 import type { NodeId, PartitionId } from "@varve/model";
 import type { MetadataView, ServerView } from "@varve/server";
 import type { Random } from "@varve/sim";
@@ -18,14 +18,14 @@ export interface Election {
 export class Sight {
   readonly servers: readonly SupervisedServer[];
   readonly #byNodeId: ReadonlyMap<NodeId, SupervisedServer>;
-  readonly #count: (path: ClusterPath) => void;
+  readonly count: (path: ClusterPath) => void;
   #committed: MetadataView | undefined;
   #atElection: ((election: Election) => void) | undefined;
 
   /** @param count told of each way that the cluster takes. */
   constructor(servers: readonly SupervisedServer[], count: (path: ClusterPath) => void) {
     this.servers = servers;
-    this.#count = count;
+    this.count = count;
     this.#byNodeId = new Map(servers.map((server) => [server.nodeId, server]));
   }
 
@@ -36,7 +36,7 @@ export class Sight {
     const before = this.#committed?.image;
     this.#committed = { image: controller.image, index: controller.index };
     if (before === undefined || before === controller.image) return true;
-    for (const path of pathsBetween(before, controller.image)) this.#count(path);
+    for (const path of pathsBetween(before, controller.image)) this.count(path);
     if (this.#atElection !== undefined) this.#tellOfElection(before, controller.image);
     return true;
   }
@@ -44,6 +44,11 @@ export class Sight {
   /** The newest that any controller has shown. */
   get committed(): MetadataView | undefined {
     return this.#committed;
+  }
+
+  /** From the committed metadata. */
+  topic(name: string): TopicImage | undefined {
+    return [...(this.#committed?.image.topics.values() ?? [])].find((topic) => topic.name === name);
   }
 
   /** Of a server that serves. */

@@ -17,6 +17,7 @@ import type { Configuration } from "./configuration.ts";
 import { Excuses } from "./excuses.ts";
 import type { FaultContext } from "./faults/deeds.ts";
 import { Rot } from "./faults/rot.ts";
+import { GroupWorkload } from "./groups/workload.ts";
 import { Invariants } from "./invariants/invariants.ts";
 import { Losses } from "./losses.ts";
 import { SupervisedServer } from "./server.ts";
@@ -45,6 +46,7 @@ export class Stage implements Disposable {
   readonly excuses: Excuses;
   readonly shared: Shared;
   readonly clients: readonly SimClient[];
+  readonly groups: GroupWorkload | undefined;
   /** What has gone wrong so far. */
   readonly violations: string[] = [];
   /** Clients that may die. */
@@ -108,6 +110,7 @@ export class Stage implements Disposable {
       ...configuration.consumers.map((plan, at) => client(`consumer-${at}`, consuming(plan))),
     ];
     this.clients = [administrator, ...this.#mortals, client("operator", accepting)];
+    this.groups = configuration.groups && new GroupWorkload(this, configuration.groups);
   }
 
   [Symbol.dispose](): void {
@@ -138,7 +141,7 @@ export class Stage implements Disposable {
       history: this.history,
       servers: this.servers,
       sight: this.sight,
-      clients: this.#mortals,
+      clients: [...this.#mortals, ...(this.groups?.members ?? [])],
       rot: this.#rot,
       losses: this.#losses,
       capacityBytes,

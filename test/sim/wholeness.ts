@@ -54,14 +54,18 @@ function missingReplica(sight: Sight, id: PartitionId, image: PartitionImage, is
 }
 
 /** The first replica that is not as its leader is, in words. To be asked when nobody writes any more. */
-export function differenceBetweenReplicas(sight: Sight, isDamaged: Tells): string | undefined {
+export function differenceBetweenReplicas(
+  sight: Sight,
+  isDamaged: Tells,
+  compactedEnd: (id: PartitionId) => number = () => 0,
+): string | undefined {
   const topics = sight.committed?.image.topics ?? SortedMap.empty<string, TopicImage>();
   for (const { topicId, name, partitions } of topics.values()) {
     for (const [partition, { leader, replicas }] of partitions) {
       const id = { topicId, partition };
       if (leader === undefined || isDamaged(id)) continue;
       for (const nodeId of replicas) {
-        const difference = differenceOf(sight.server(leader), sight.server(nodeId), id);
+        const difference = differenceOf(sight.server(leader), sight.server(nodeId), id, compactedEnd(id));
         if (difference !== undefined) return `${name}-${partition} on node ${nodeId} is not as on its leader ${leader}: ${difference}`;
       }
     }
@@ -69,7 +73,12 @@ export function differenceBetweenReplicas(sight: Sight, isDamaged: Tells): strin
   return undefined;
 }
 
-function differenceOf(leading: SupervisedServer | undefined, following: SupervisedServer | undefined, id: PartitionId): string | undefined {
+function differenceOf(
+  leading: SupervisedServer | undefined,
+  following: SupervisedServer | undefined,
+  id: PartitionId,
+  compactedEnd: number,
+): string | undefined {
   const leader = replicaOf(leading, id);
   const follower = replicaOf(following, id);
   if (leading === undefined || following === undefined || leader === undefined || follower === undefined) return "one of them is not there";
@@ -80,7 +89,8 @@ function differenceOf(leading: SupervisedServer | undefined, following: Supervis
   if (leading === following) return undefined;
   if (follower.highWatermark !== logEnd) return `it knows the high watermark ${follower.highWatermark} of ${logEnd}`;
   // Each deletes old segments by itself: what the younger one has is compared.
-  const start = Math.max(leader.log.logStart, follower.log.logStart);
+  // Compacted ranges are compared record by record in invariants/compaction.ts.
+  const start = Math.max(leader.log.logStart, follower.log.logStart, compactedEnd);
   const [some, others] = [leading, following].map(({ node }) => new StoredBatches(node.disk, partitionKey(id))) as [
     StoredBatches,
     StoredBatches,

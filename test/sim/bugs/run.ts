@@ -30,6 +30,9 @@ const isSound = (name: string) => name.endsWith("nothing.patch");
 const firstOfClusters = 70;
 const seedKindOf = (name: string) => (Number.parseInt(name, 10) >= firstOfClusters ? "cluster" : "broker");
 
+/** Group and compaction bugs, numbered from 110, must be found by cluster seeds alone. */
+const isForParts = (name: string) => Number.parseInt(name, 10) < 110;
+
 interface Finding {
   readonly by: "seeds" | Part;
   readonly count: number;
@@ -121,7 +124,7 @@ async function hunt(
   const running = new Set<ChildProcess>();
   const kind = seedKindOf(name);
   let first: Finding | undefined;
-  const patched = (Object.keys(parts) as Part[]).filter((part) => parts[part].patched.test(patch));
+  const patched = (Object.keys(parts) as Part[]).filter((part) => isForParts(name) && parts[part].patched.test(patch));
   const searches = patched.map((part) => huntByHistories(copy, part, Math.min(histories, parts[part].countMax), running));
   // Seeds see what becomes of a log beneath a server, and whatever has no histories of its own.
   if (searches.length === 0 || patched.includes("logs") || isSound(name)) searches.push(huntBySeeds(copy, kind, seeds, running));

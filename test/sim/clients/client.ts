@@ -1,7 +1,7 @@
 // One client of a simulation: a node on which one process runs a loop of operations, life after life. What the loop does is its kind's.
 
 import type { ClientPorts } from "@varve/client";
-import type { Random, SimNode, World } from "@varve/sim";
+import type { Death, Random, SimNode, World } from "@varve/sim";
 import type { ClientNode } from "../faults/deeds.ts";
 import type { Shared } from "./shared.ts";
 
@@ -53,9 +53,9 @@ export class SimClient implements ClientNode {
     );
   }
 
-  replace(): void {
+  replace(death: Death = "process"): void {
     if (this.#isDone) return;
-    this.node.kill("process");
+    this.node.kill(death);
     this.start();
   }
 }

@@ -44,8 +44,13 @@ export class Operator {
     const { random } = this.#life;
     const { topicId, keys, plan } = topic;
     if (topicId === undefined) return;
-    const id = { topicId, partition: random.below(keys.length) };
-    const replicas = random.shuffle([...this.#brokers]).slice(0, plan.replicationFactor);
+    await this.movePartition({ topicId, partition: random.below(keys.length) }, plan.replicationFactor);
+  }
+
+  /** Reassigns the partition, or runs a preferred leader election. */
+  async movePartition(id: PartitionId, replicationFactor: number): Promise<void> {
+    const { random } = this.#life;
+    const replicas = random.shuffle([...this.#brokers]).slice(0, replicationFactor);
     if (random.chance(0.5))
       await this.#ask("reassign-partitions", ({ admin }, signal) => admin.reassignPartitions([{ id, replicas }], signal));
     else await this.#ask("elect-leaders", ({ admin }, signal) => admin.electLeaders([], "preferred", signal));

@@ -22,7 +22,7 @@ function divide(context: FaultContext, groups: readonly (readonly string[])[]): 
   });
 }
 
-function isolate(context: FaultContext, name: string): void {
+export function isolate(context: FaultContext, name: string): void {
   const others = context.servers.filter((server) => server.name !== name);
   divide(context, [[name], others.map((server) => server.name)]);
 }

@@ -30,7 +30,7 @@ export interface ClientNode {
   readonly name: string;
   readonly node: SimNode;
   /** The process dies, and another one takes its place. */
-  replace(): void;
+  replace(death?: Death): void;
 }
 
 export interface Aimed extends FaultContext {

@@ -3,18 +3,20 @@
 
 import type { MetadataImage } from "@varve/metadata";
 import { emptyImage } from "@varve/metadata";
-import { type PartitionId, partitionKey } from "@varve/model";
+import { offsetsTopicName, type PartitionId, partitionKey } from "@varve/model";
 import type { PartitionView, ServerView } from "@varve/server";
 import { partitionsThatChanged } from "../changed-partitions.ts";
 import type { Losses } from "../losses.ts";
 import type { SupervisedServer } from "../server.ts";
 import type { Sight } from "../sight.ts";
+import { CompactedHistory, readRange } from "./compaction.ts";
 import { LeadershipInvariants } from "./leadership.ts";
 import { LogMatchingInvariants } from "./log-matching.ts";
 import { MetadataInvariants } from "./metadata.ts";
 import { ReplicaBoundsInvariants } from "./replica-bounds.ts";
 import { isSame, type ReplicaState, stateOf, surroundingsOf } from "./replicas.ts";
 import { StoredBatches } from "./stored-batches.ts";
+import { broken } from "./table.ts";
 
 /** Between two looks into the logs, in events of servers. */
 const eventsPerReading = 1_000;
@@ -25,6 +27,10 @@ interface Known {
   readonly stored: StoredBatches;
   /** Up to where its batches were read. */
   readTo: number;
+  /** Undefined unless the topic is compacted. */
+  readonly history: CompactedHistory | undefined;
+  /** The replica's cleaned offset when it was last compared with `history`; -1 if that is due. */
+  checkedAt: number;
 }
 
 export class Invariants {
@@ -37,6 +43,7 @@ export class Invariants {
   readonly #logs = new LogMatchingInvariants();
   /** By the log of the view, which lives as long as its process. */
   readonly #replicas = new WeakMap<object, Known>();
+  readonly #histories = new Map<string, CompactedHistory>();
   #image: MetadataImage = emptyImage;
   #events = 0;
 
@@ -64,8 +71,18 @@ export class Invariants {
     this.#bounds.acknowledged(id, offset, this.#surroundings(id));
   }
 
-  /** P3 and P4, of all that is new in the logs. */
-  readLogs(): void {
+  /** The highest high watermark that the partition has had. */
+  committedEnd(id: PartitionId): number {
+    return this.#bounds.committedEnd(id);
+  }
+
+  /** Replicas may differ in their bytes below this offset. 0 unless the topic is compacted. */
+  compactedEnd(id: PartitionId): number {
+    return this.#histories.get(partitionKey(id))?.compactedEnd ?? 0;
+  }
+
+  /** P3, P4 and C1 to C3, of what has changed in the logs. The final call rereads all compacted logs. */
+  readLogs({ isFinal = false } = {}): void {
     for (const { view } of this.#sight.servers) {
       for (const { id, highWatermark, log } of view?.broker?.partitions() ?? []) {
         const { topic, partition } = this.#surroundings(id);
@@ -75,6 +92,20 @@ export class Invariants {
         const { nodeId } = view as ServerView;
         const isInSync = partition.inSyncReplicas.includes(nodeId);
         const end = isInSync ? this.#bounds.committedEnd(id) : Math.min(highWatermark, log.logEnd);
+        if (known.history !== undefined) {
+          const { cleanedOffset } = log.cleaning;
+          if (isFinal || known.checkedAt !== cleanedOffset) {
+            const range = readRange(known.stored, log.logStart, Math.min(end, known.history.end));
+            const name = `${topic.name}-${id.partition} on node ${nodeId}`;
+            if (isFinal && (range.start > 0 || range.end < end))
+              broken("C1", `${name} holds only ${range.start} to ${range.end} of ${end}`);
+            if (known.history.check(name, range)) this.#sight.count("compaction.tombstone-dropped");
+            if (range.records.length < range.end - range.start)
+              this.#sight.count(topic.name === offsetsTopicName ? "compaction.offsets" : "compaction.table");
+            known.checkedAt = cleanedOffset;
+          }
+          known.stored.seek(Math.max(known.readTo, known.history.compactedEnd));
+        }
         if (end <= known.readTo) continue;
         known.readTo = end;
         this.#logs.read({ nodeId, id, stored: known.stored, end, rule: isInSync ? "P3" : "P4" });
@@ -91,16 +122,30 @@ export class Invariants {
     for (const { id } of partitionsThatChanged(before, this.#image)) this.#bounds.committed(id, this.#surroundings(id));
   }
 
-  #lookAt(server: SupervisedServer, { nodeId, incarnation }: ServerView, replica: PartitionView): void {
+  #lookAt(server: SupervisedServer, { nodeId, incarnation, broker }: ServerView, replica: PartitionView): void {
     const { id, log } = replica;
     const known = this.#replicas.get(log);
+    if (known?.history !== undefined) this.#trackCompaction(replica, known, known.history);
     if (known !== undefined && isSame(known.state, replica)) return;
     const change = { nodeId, incarnation, id, before: known?.state, after: stateOf(replica) };
     if (known === undefined) {
-      this.#replicas.set(log, { state: change.after, stored: new StoredBatches(server.node.disk, partitionKey(id)), readTo: 0 });
+      const isCompacted = broker?.metadata.image.topics.get(id.topicId)?.config["cleanup.policy"].includes("compact");
+      const history = isCompacted ? this.#histories.getOrInsertComputed(partitionKey(id), () => new CompactedHistory()) : undefined;
+      const stored = new StoredBatches(server.node.disk, partitionKey(id));
+      this.#replicas.set(log, { state: change.after, stored, readTo: 0, history, checkedAt: -1 });
     } else known.state = change.after;
     this.#leadership.changed(change);
     this.#bounds.changed(change, this.#surroundings(id));
+  }
+
+  #trackCompaction({ highWatermark, log }: PartitionView, known: Known, history: CompactedHistory): void {
+    const end = Math.min(highWatermark, log.logEnd);
+    if (end > history.end) history.append(readRange(known.stored, history.end, end));
+    history.compactedEnd = Math.max(history.compactedEnd, log.cleaning.targetOffset);
+    if (known.state.logEnd < Math.min(log.logEnd, history.compactedEnd)) {
+      this.#sight.count("compaction.copied");
+      known.checkedAt = -1;
+    }
   }
 
   #surroundings(id: PartitionId): ReturnType<typeof surroundingsOf> {

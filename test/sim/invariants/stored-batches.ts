@@ -29,6 +29,14 @@ export class StoredBatches {
     this.#folder = folder;
   }
 
+  /** Moves to the batch that holds `offset`. Needed after compaction, which replaces files. */
+  seek(offset: number): void {
+    const names = this.#look(() => this.#disk.folder(this.#folder).names()) ?? [];
+    this.#segment = names.findLast((name) => name.endsWith(".log") && Number.parseInt(name, 10) <= offset) ?? "";
+    this.#position = 0;
+    while (this.next(offset) !== undefined);
+  }
+
   /** The next batch, when it ends below `end`; undefined while there is none. */
   next(end: number): StoredBatch | undefined {
     for (;;) {

@@ -19,7 +19,9 @@ const whole = "test/sim/wholeness.ts";
 const raft = "packages/raft/test/quorum.ts";
 const histories = "test/workload/checker/check.ts";
 const logHistories = "packages/log/test/history/driver.ts";
-const groups = "consumer groups";
+const groups = "test/sim/groups/group-checker.ts";
+const groupWorkload = "test/sim/groups/workload.ts";
+const compaction = "test/sim/invariants/compaction.ts";
 const transactions = "transactions";
 
 export const invariantTable = {
@@ -110,9 +112,14 @@ export const invariantTable = {
     checkedBy: [bounds, histories],
     provenBy: ["35-retention-of-the-active-segment"],
   },
-  CG1: { says: "No partition has two owners in one generation.", checkedBy: [], provenBy: [], waitsFor: groups },
-  CG2: { says: "Committed offsets rise, and stale commits are refused.", checkedBy: [], provenBy: [], waitsFor: groups },
-  CG3: { says: "At rest all partitions are assigned.", checkedBy: [], provenBy: [], waitsFor: groups },
+  CG1: { says: "A partition has one owner in a group, apart from fenced members.", checkedBy: [groups], provenBy: [] },
+  CG2: { says: "Committed offsets rise, and stale commits are rejected.", checkedBy: [groups], provenBy: [] },
+  CG3: { says: "At rest all partitions are assigned.", checkedBy: [groupWorkload], provenBy: [] },
+  CG4: { says: "No acknowledged commit is lost.", checkedBy: [groups], provenBy: [] },
+  CG5: { says: "A group skips no record.", checkedBy: [groups], provenBy: [] },
+  C1: { says: "Compaction keeps the latest value of each key.", checkedBy: [compaction], provenBy: [] },
+  C2: { says: "A deleted key never comes back.", checkedBy: [compaction], provenBy: [] },
+  C3: { says: "Compaction does not change the records that it keeps.", checkedBy: [compaction], provenBy: [] },
   S1: {
     says: "What was acknowledged can be read after any crash.",
     checkedBy: [histories],
@@ -128,7 +135,7 @@ export const invariantTable = {
   L1: { says: "Every partition has a leader soon after the faults.", checkedBy: [whole], provenBy: [] },
   L2: { says: "Every partition takes writes then.", checkedBy: ["test/sim/healed.ts"], provenBy: [] },
   L3: { says: "Everything acknowledged reaches every replica.", checkedBy: [whole], provenBy: [] },
-  L4: { says: "Groups converge.", checkedBy: [], provenBy: [], waitsFor: groups },
+  L4: { says: "Groups converge.", checkedBy: [groupWorkload], provenBy: [] },
   L5: { says: "No transaction is stuck.", checkedBy: [], provenBy: [], waitsFor: transactions },
   L6: { says: "With nobody there, nothing is held.", checkedBy: ["test/sim/play.ts"], provenBy: [] },
 } as const satisfies Readonly<Record<string, Invariant>>;
@@ -137,5 +144,9 @@ export type InvariantId = keyof typeof invariantTable;
 
 /** @throws always: the run ends with it. */
 export function broken(id: InvariantId, what: string): never {
-  throw new Error(`${id} does not hold (${invariantTable[id].says}): ${what}`);
+  throw new Error(describeViolation(id, what));
+}
+
+export function describeViolation(id: InvariantId, what: string): string {
+  return `${id} does not hold (${invariantTable[id].says}): ${what}`;
 }

@@ -1,0 +1,35 @@
+// Faults aimed at group members and coordinators. They have their own schedule, on top of the
+// seed's other faults.
+
+import { offsetsTopicName } from "@varve/model";
+import { isolate } from "../faults/cuts.ts";
+import { type ClientNode, type FaultContext, later } from "../faults/deeds.ts";
+import type { SupervisedServer } from "../server.ts";
+
+export const groupFaults = {
+  "member-kill": (_, member) => member.replace(),
+  // No connection is closed, so the coordinator has to wait for the session timeout.
+  "member-power-cut": (_, member) => member.replace("power"),
+  "member-pause": ({ random }, member) => member.node.pause(random.integer(500, 12_000)),
+  "member-isolated": (context, member) => {
+    const { world, servers, random } = context;
+    // A member cut off from its coordinator alone can still fetch.
+    const unreachable = random.chance(0.5) ? servers : [someCoordinator(context)];
+    for (const { name } of unreachable) world.network.cut(member.name, name);
+    later(context, () => {
+      for (const { name } of unreachable) world.network.mend(member.name, name);
+    });
+  },
+  "coordinator-crash": (context) => someCoordinator(context).doom(context.random.integer(1, 60), context.random.pick(["process", "power"])),
+  "coordinator-isolated": (context) => isolate(context, someCoordinator(context).name),
+} as const satisfies Record<string, (context: FaultContext, member: ClientNode) => void>;
+
+export type GroupFaultKind = keyof typeof groupFaults;
+export const groupFaultKinds = Object.keys(groupFaults) as readonly GroupFaultKind[];
+
+/** Falls back to any server while the offsets topic has no leader. */
+function someCoordinator({ sight, servers, random }: FaultContext): SupervisedServer {
+  const leaders = [...(sight.topic(offsetsTopicName)?.partitions.values() ?? [])].map(({ leader }) => leader);
+  const coordinators = servers.filter(({ nodeId }) => leaders.includes(nodeId));
+  return random.pick(coordinators.length > 0 ? coordinators : servers);
+}
