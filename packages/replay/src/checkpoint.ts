@@ -2,7 +2,7 @@
 // Layout: the header's hash and a newline, the JSON header and a newline, then the step's chunks.
 
 import type { Varve } from "@varve/client";
-import { type Directory, openExisting, openOrCreate } from "./context.ts";
+import { type Directory, openExisting, openOrCreate, writeAt } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import { Hash } from "./hash.ts";
 import type { PartitionRange, TopicRange } from "./range.ts";
@@ -41,7 +41,8 @@ const temporaryName = "checkpoint.tmp";
 const formatVersion = 1;
 const newline = 10;
 
-export async function saveCheckpoint(varve: Varve, directory: Directory, { step, ...rest }: Checkpoint): Promise<void> {
+/** Writes the next checkpoint beside the current one, which stays in force. */
+export async function stageCheckpoint(varve: Varve, directory: Directory, { step, ...rest }: Checkpoint): Promise<void> {
   const chunks = step.chunks.map((chunk) => ({ length: chunk.length, crc: varve.raw.ports.compression.crc32c(chunk) }));
   const header = JSON.stringify({ version: formatVersion, ...rest, target: step.state, chunks } satisfies Header);
   const file = await openOrCreate(directory, temporaryName);
@@ -49,13 +50,17 @@ export async function saveCheckpoint(varve: Varve, directory: Directory, { step,
     if (file.size > 0) await file.truncate(0);
     let position = 0;
     for (const bytes of [new TextEncoder().encode(`${new Hash().text(header).value}\n${header}\n`), ...step.chunks]) {
-      await file.write(bytes, position);
+      writeAt(file, bytes, position);
       position += bytes.length;
     }
     await file.sync();
   } finally {
     await file.close();
   }
+}
+
+/** Durably replaces the current checkpoint with the staged one. */
+export async function commitCheckpoint(directory: Directory): Promise<void> {
   await directory.rename(temporaryName, fileName);
   await directory.syncFolder("");
 }

@@ -1,7 +1,7 @@
 // What the parts of one call share, and the ports that a replay needs beyond the client's.
 
 import type { Varve } from "@varve/client";
-import { type Disk, DiskError, type DiskFile } from "@varve/runtime";
+import { type Disk, DiskError, type DiskFile, syncWriteBytesMax } from "@varve/runtime";
 
 export type Directory = Pick<Disk, "open" | "rename" | "syncFolder" | "lock">;
 
@@ -42,6 +42,11 @@ export async function openExisting(directory: Directory, name: string, mode: "re
 
 export async function openOrCreate(directory: Directory, name: string): Promise<DiskFile> {
   return (await openExisting(directory, name, "write")) ?? directory.open(name, "create");
+}
+
+/** Writes to the page cache directly; `file.write` would visit the thread pool for every piece. */
+export function writeAt(file: DiskFile, bytes: Uint8Array, position: number): void {
+  for (let at = 0; at < bytes.length; at += syncWriteBytesMax) file.writeSync(bytes.subarray(at, at + syncWriteBytesMax), position + at);
 }
 
 /** Runs `work` with a signal that also aborts, with `timeoutError()`, after `timeoutMs`. */

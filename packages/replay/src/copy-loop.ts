@@ -1,9 +1,9 @@
-// Reads, filters and paces records into a sink. One step is checkpointed and written while the
-// next is being filled, so memory holds at most two.
+// Reads, filters and paces records into a sink. Three steps overlap: one is being written to the
+// target, the next is being staged as a checkpoint, and a third is being filled.
 
 import { ClusterError, type ConsumerRecord } from "@varve/client";
 import { type Clock, sleep } from "@varve/runtime";
-import { type Checkpoint, type ReplayCounts, saveCheckpoint } from "./checkpoint.ts";
+import { type Checkpoint, commitCheckpoint, type ReplayCounts, stageCheckpoint } from "./checkpoint.ts";
 import type { Directory } from "./context.ts";
 import { Pacer } from "./pacer.ts";
 import { offsetCount, type PartitionRange, type TopicRange, withoutExpired } from "./range.ts";
@@ -46,7 +46,8 @@ export class CopyLoop {
   readonly #next: number[] = [];
   readonly #startedMs: number;
   #sealedMs = 0;
-  /** The step being written. Once it has failed, no later step is sealed. */
+  /** The last sealed step's checkpoint and write. A failure carries over to every later step. */
+  #saving: Promise<void> = Promise.resolve();
   #writing: Promise<void> = Promise.resolve();
 
   constructor(replay: Replay, options: CopyOptions) {
@@ -136,11 +137,13 @@ export class CopyLoop {
     else if (this.#clock.monotonicMs() - this.#sealedMs >= stepMsMax) await this.#flush();
   }
 
-  /** Waits for the previous step, then starts writing the current one. */
+  /** Waits for the previous step's checkpoint, then starts saving and writing the current one. */
   async #seal(isFinished = false): Promise<void> {
-    await this.#writing;
+    await this.#saving;
     const { range, counts, sink, failure } = this.#options;
-    this.#writing = this.#write({ range, remaining: this.#remaining.partitions, counts: { ...counts }, isFinished, step: sink.seal() });
+    const checkpoint = { range, remaining: this.#remaining.partitions, counts: { ...counts }, isFinished, step: sink.seal() };
+    this.#saving = this.#save(checkpoint, this.#writing);
+    this.#writing = this.#saving.then(() => this.#write(checkpoint));
     this.#writing.catch((error: unknown) => failure.abort(error));
     this.#sealedMs = this.#clock.monotonicMs();
   }
@@ -151,9 +154,20 @@ export class CopyLoop {
     this.#sealedMs = this.#clock.monotonicMs();
   }
 
+  /** The previous checkpoint holds the only copy of its step, so it stays until that is written. */
+  async #save(checkpoint: Checkpoint, previousWrite: Promise<void>): Promise<void> {
+    const { directory } = this.#options;
+    if (directory === undefined) return previousWrite;
+    try {
+      await stageCheckpoint(this.#replay.varve, directory, checkpoint);
+    } finally {
+      await previousWrite;
+    }
+    await commitCheckpoint(directory);
+  }
+
   async #write(checkpoint: Checkpoint): Promise<void> {
-    const { directory, sink, onProgress, range } = this.#options;
-    if (directory !== undefined) await saveCheckpoint(this.#replay.varve, directory, checkpoint);
+    const { sink, onProgress, range } = this.#options;
     await sink.write?.(checkpoint.step);
     const remaining = offsetCount(checkpoint.remaining);
     const done = offsetCount(this.#options.remaining) - remaining;

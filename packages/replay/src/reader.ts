@@ -22,10 +22,10 @@ interface FetchedSlice extends Slice {
 /** The merge holds one fetch per partition; together they stay near this size. */
 const mergeBytes = 16 * 1024 * 1024;
 
-export async function* readRange(context: Context, range: TopicRange): AsyncGenerator<FetchedSlice> {
+export async function* readRange(context: Context, range: TopicRange, partitionMaxBytes?: number): AsyncGenerator<FetchedSlice> {
   const ends = endsOf(range);
   if (ends.size === 0) return;
-  await using consumer = consume(context, range);
+  await using consumer = consume(context, range, partitionMaxBytes);
   await checkTopicId(context, range, consumer);
   while (ends.size > 0) yield await take(context, range, consumer, ends);
 }

@@ -56,9 +56,15 @@ export class MemoryFiles implements ReplayPorts {
   #open(path: string): DiskFile {
     const inode = this.files.get(path);
     if (inode === undefined) throw new DiskError("not-found", path, "no such file");
-    const writeSync = (bytes: Uint8Array, position: number) => {
+    const put = (bytes: Uint8Array, position: number) => {
       inode.bytes = Buffer.concat([inode.bytes], Math.max(inode.bytes.length, position + bytes.length));
       inode.bytes.set(bytes, position);
+    };
+    const writeSync = (bytes: Uint8Array, position: number) => {
+      // The write that fails is torn.
+      if (this.changesLeft === 0) put(bytes.subarray(0, bytes.length / 3), position);
+      this.#countChange();
+      put(bytes, position);
     };
     return {
       path,
@@ -66,11 +72,7 @@ export class MemoryFiles implements ReplayPorts {
         return inode.bytes.length;
       },
       writeSync,
-      write: (bytes, position) => {
-        // The write that fails is torn.
-        if (this.changesLeft === 0) writeSync(bytes.subarray(0, bytes.length / 3), position);
-        return this.#change(() => writeSync(bytes, position));
-      },
+      write: async (bytes, position) => writeSync(bytes, position),
       read: async (into, position) => inode.bytes.copy(into, 0, position),
       truncate: (length) => this.#change(() => Object.assign(inode, { bytes: inode.bytes.subarray(0, length) })),
       sync: () => this.#change(() => Object.assign(inode, { synced: inode.bytes })),
@@ -79,8 +81,12 @@ export class MemoryFiles implements ReplayPorts {
   }
 
   async #change(apply: () => unknown): Promise<void> {
+    this.#countChange();
+    apply();
+  }
+
+  #countChange(): void {
     this.changesLeft -= 1;
     if (this.changesLeft < 0) throw new Error("crashed");
-    apply();
   }
 }

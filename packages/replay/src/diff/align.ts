@@ -55,13 +55,14 @@ export async function* align(source: Lookahead, target: Lookahead, window: numbe
   let unmatched: [Unmatched[], Unmatched[]] = [[], []];
   let gap = 0;
   for (;;) {
-    for (const side of sides) if (side.lacks(window)) await side.fill(1.25 * window);
+    for (const side of sides) if (side.lacks(1)) await side.fill(1);
     if (source.peek(0) === target.peek(0)) {
       if (source.peek(0) === undefined) break;
       for (const side of sides) side.take(1);
       gap += 1;
       continue;
     }
+    for (const side of sides) if (side.lacks(window)) await side.fill(1.25 * window);
     const skips = nearestMatch(source, target, window) ?? blindSkip(source, target, window);
     for (const [at, side] of sides.entries()) for (const record of side.take(skips[at]!)) unmatched[at]!.push({ record, gap });
     if (unmatched.some(({ length }) => length > window)) {

@@ -16,7 +16,7 @@ export interface DiffOptions {
   readonly timestamps?: boolean | undefined;
   /** Examples listed for each kind of difference. Default 10. */
   readonly limit?: number | undefined;
-  /** Records of lookahead on each side, which bounds memory. Default 100,000. */
+  /** Records of lookahead on each side, which bounds memory. Default 50,000. */
   readonly window?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -38,7 +38,7 @@ export async function diffTopics(varve: Varve, source: Selection, target: Select
 
 export async function compare(context: Context, source: Side, target: Side, options: DiffOptions): Promise<DiffReport> {
   const { timestamps = false, limit = 10 } = options;
-  const window = Math.ceil(options.window ?? 100_000);
+  const window = Math.ceil(options.window ?? 50_000);
   checkPositive({ window });
   const orderChecked = source.range.partitionCount === target.range.partitionCount;
   const bucketCount = orderChecked ? source.range.partitionCount : keyBuckets;

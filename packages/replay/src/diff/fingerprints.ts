@@ -26,6 +26,8 @@ export interface Fingerprint {
 }
 
 const keyPreviewBytes = 64;
+/** Fingerprints of small records take several times the size of their fetch. */
+const fetchBytes = 256 * 1024;
 const decoder = new TextDecoder();
 
 /** Yields the fingerprints of one fetch at a time. */
@@ -34,7 +36,7 @@ export async function* readFingerprints(
   { range, filter, producerId }: Side,
   timestamps: boolean,
 ): AsyncGenerator<Fingerprint[]> {
-  for await (const { partition, records, nextOffset } of readRange(context, range)) {
+  for await (const { partition, records, nextOffset } of readRange(context, range, fetchBytes)) {
     const isWanted = producerId === undefined ? undefined : writtenBy(records.bytes, producerId);
     const fingerprints: Fingerprint[] = [];
     records.forEach((record) => {

@@ -2,7 +2,7 @@
 // completes a torn line and doubles none. It never truncates, and it stops if the file has changed.
 
 import type { DiskFile } from "@varve/runtime";
-import { openExisting, openOrCreate, type ReplayPorts } from "../context.ts";
+import { openExisting, openOrCreate, type ReplayPorts, writeAt } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { Hash } from "../hash.ts";
 import type { FileTarget } from "../spec.ts";
@@ -46,25 +46,32 @@ export function fileTarget(ports: ReplayPorts, target: FileTarget): Target<FileS
 
     async open(_source, saved) {
       const file = await openOrCreate(directory, name);
-      let state = saved?.state ?? (await stateAt(file, 0));
-      const append = async (lines: Uint8Array) => {
-        await file.write(lines, state.size);
-        await file.sync();
-        state = await stateAt(file, state.size + lines.length);
+      const write = (lines: Uint8Array, { size }: FileState) => {
+        writeAt(file, lines, size);
+        return file.sync();
       };
+      let size: number;
+      let tail: Uint8Array;
       try {
         if (saved === undefined) await file.truncate(0);
-        await append(saved?.chunks[0] ?? new Uint8Array());
+        else for (const lines of saved.chunks) writeAt(file, lines, saved.state.size);
+        await file.sync();
+        size = file.size;
+        tail = await readTail(file, size);
         await directory.syncFolder("");
       } catch (error) {
         await file.close();
         throw error;
       }
-      return lineSink(
-        () => state,
-        append,
-        () => file.close(),
-      );
+      const reserve = (chunks: readonly Uint8Array[]): FileState => {
+        const before = { size, tail: new Hash().bytes(tail).value };
+        for (const lines of chunks) {
+          size += lines.length;
+          tail = new Uint8Array([...tail, ...lines.subarray(-tailBytes)]).subarray(-tailBytes);
+        }
+        return before;
+      };
+      return lineSink(reserve, write, () => file.close());
     },
   };
 }
@@ -75,13 +82,13 @@ async function read(file: DiskFile, from: number, until: number): Promise<Uint8A
   return bytes;
 }
 
-async function stateAt(file: DiskFile, size: number): Promise<FileState> {
-  return { size, tail: new Hash().bytes(await read(file, Math.max(0, size - tailBytes), size)).value };
+function readTail(file: DiskFile, size: number): Promise<Uint8Array> {
+  return read(file, Math.max(0, size - tailBytes), size);
 }
 
 async function isUnchanged(file: DiskFile, { state, chunks: [pending = new Uint8Array()] }: Step<FileState>): Promise<boolean> {
   if (file.size < state.size || file.size > state.size + pending.length) return false;
-  if ((await stateAt(file, state.size)).tail !== state.tail) return false;
+  if (new Hash().bytes(await readTail(file, state.size)).value !== state.tail) return false;
   // After a power failure, pages that never reached the disk read as zeros.
   return (await read(file, state.size, file.size)).every((byte, at) => byte === pending[at] || byte === 0);
 }

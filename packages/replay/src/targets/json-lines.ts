@@ -9,8 +9,8 @@ const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** A sink whose steps have one chunk of lines, or none. */
 export function lineSink<State>(
-  state: () => State,
-  write: (lines: Uint8Array) => unknown,
+  stateOf: (chunks: readonly Uint8Array[]) => State,
+  write: (lines: Uint8Array, state: State) => unknown,
   close: () => Promise<void> = async () => {},
 ): Sink<State> {
   let lines = "";
@@ -24,10 +24,10 @@ export function lineSink<State>(
     seal() {
       const chunks = lines === "" ? [] : [new TextEncoder().encode(lines)];
       lines = "";
-      return { state: state(), chunks };
+      return { state: stateOf(chunks), chunks };
     },
-    async write({ chunks }) {
-      for (const chunk of chunks) await write(chunk);
+    async write({ state, chunks }) {
+      for (const chunk of chunks) await write(chunk, state);
     },
     close,
   };
@@ -38,7 +38,11 @@ export function outputTarget({ output }: OutputTarget): Target<null> {
     label: "output stream",
     identity: "output",
     plan: async () => ({ guarantee: "at least once", notes: [] }),
-    open: async () => lineSink(() => null, output),
+    open: async () =>
+      lineSink(
+        () => null,
+        (lines) => output(lines),
+      ),
   };
 }
 

@@ -36,7 +36,7 @@ export interface Sink<State = unknown> {
   add(record: ConsumerRecord): Promise<void> | void;
   /** The step must be sealed before the next `add`. */
   readonly isFull: boolean;
-  /** Called only after the previous step was written. */
+  /** May be called while the previous step is being written. */
   seal(): Step<State>;
   write?(step: Step<State>): Promise<void>;
   close?(): Promise<void>;

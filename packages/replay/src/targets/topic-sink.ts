@@ -10,8 +10,9 @@ import { batchesOfProducer, readRange } from "../reader.ts";
 import { rejected, type Sink, type Step } from "./target.ts";
 
 interface PartitionState {
-  /** The replay's acknowledged batches lie in [start, end), among those of other writers. */
+  /** The log end before the replay wrote anything. */
   readonly start: number;
+  /** Follows an acknowledged batch; no pending batch can lie below it. */
   end: number;
   /** Of the next batch to be built. */
   sequence: number;
@@ -37,8 +38,8 @@ interface TopicSinkOptions {
 const batchBytes = 1024 * 1024;
 const stepBytes = 4 * 1024 * 1024;
 const requestBytes = 4 * 1024 * 1024;
-/** Each open builder holds at least 64 KiB. */
-const buildersMax = 256;
+/** A builder starts small, because a step may touch thousands of partitions. */
+const smallBatchBytes = 8 * 1024;
 /**
  * A leader recognises a producer's last five batches, so a step has at most five per partition.
  * The `add` that finishes the fourth leaves one more, open or finished.
@@ -51,6 +52,7 @@ export class TopicSink implements Sink<TopicState> {
   readonly #options: TopicSinkOptions;
   readonly #open = new Map<number, { readonly builder: BatchBuilder; readonly batches: Uint8Array[] }>();
   #bytes = 0;
+  #wasFull = false;
   isFull = false;
 
   constructor(context: Context, state: TopicState, options: TopicSinkOptions) {
@@ -75,7 +77,7 @@ export class TopicSink implements Sink<TopicState> {
       throw rejected(record, `the record exceeds max.message.bytes=${batchBytesMax} of ${topic}, even compressed`);
     }
     this.#bytes += builder.sizeBytes;
-    this.isFull = this.#bytes >= stepBytes || batches.length >= finishedBatchesMax || this.#open.size >= buildersMax;
+    this.isFull = this.#bytes >= stepBytes || batches.length >= finishedBatchesMax;
   }
 
   seal(): Step<TopicState> {
@@ -88,6 +90,7 @@ export class TopicSink implements Sink<TopicState> {
     }
     this.#open.clear();
     this.#bytes = 0;
+    this.#wasFull = this.isFull;
     this.isFull = false;
     return { state: { ...this.#state, partitions: this.#state.partitions.map((state) => ({ ...state })), pending }, chunks };
   }
@@ -130,6 +133,9 @@ export class TopicSink implements Sink<TopicState> {
   #begin(partition: number): { builder: BatchBuilder; batches: Uint8Array[] } {
     const limits = { bytesTarget: Math.min(batchBytes, this.#options.batchBytesMax), bytesMax: Number.MAX_SAFE_INTEGER };
     const open = { builder: new BatchBuilder(limits, this.#context.varve.raw.ports.compression), batches: [] };
+    // At full speed the batch will fill up, and growing to that size would copy it repeatedly.
+    const willFill = this.#wasFull && this.#open.size <= stepBytes / batchBytes;
+    open.builder.provide(new Uint8Array(willFill ? limits.bytesTarget : smallBatchBytes));
     this.#open.set(partition, open);
     return open;
   }
