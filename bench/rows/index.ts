@@ -4,6 +4,7 @@ import type { Row } from "../row.ts";
 import { clusterStart } from "./cluster-start.ts";
 import { gapKill, gapStop } from "./failover.ts";
 import { fetch1m } from "./fetch.ts";
+import { groupConsume, groupTakeover, idleGroups } from "./groups.ts";
 import { manyPartitions } from "./many-partitions.ts";
 import { partitions100, rounds100 } from "./partitions.ts";
 import { idle, restart, start } from "./process.ts";
@@ -34,4 +35,7 @@ export const rows: readonly Row[] = [
   gapStop,
   clusterStart,
   manyPartitions,
+  groupConsume,
+  groupTakeover,
+  idleGroups,
 ];
