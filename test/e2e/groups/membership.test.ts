@@ -162,3 +162,18 @@ test("one client runs 120 group consumers", () =>
     expect(new Set(await Promise.all(members.map(({ ended }) => ended)))).toEqual(new Set([undefined]));
     expect(total()).toBe(600);
   }));
+
+test("a coordinator outage does not use up a static member's wait for its instance id", () =>
+  scenario({}, async ({ cluster, join }) => {
+    const options = { instanceId: "a", sessionTimeoutMs: 6_000 };
+    const old = join(options);
+    await old.consumer.ready();
+    const successor = join(options);
+    await cluster.pass(1_000);
+    cluster.kill(1);
+    old.consumer.close();
+    await cluster.pass(20_000);
+    await cluster.restart(1);
+    await successor.consumer.ready();
+    expect(successor.events).toEqual(["assigned 0"]);
+  }));

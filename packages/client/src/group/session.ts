@@ -44,7 +44,6 @@ export class Session {
   readonly #settings: MemberSettings;
   readonly #owner: SessionOwner;
   readonly #memberId: string;
-  readonly #startedMs: number;
   readonly #ended = new AbortController();
   readonly #expiry: Alarm;
   #memberEpoch = joinEpoch;
@@ -54,6 +53,7 @@ export class Session {
   /** Numbers the heartbeats. Only the latest one schedules its successor. */
   #sequence = 0;
   #failures = 0;
+  #unreleasedSinceMs: number | undefined;
   #timer: Timer | undefined;
   #lease: HeartbeatLease | undefined;
   /** Of the last successful heartbeat. Stays open until the coordinator has seen its replacement. */
@@ -67,7 +67,6 @@ export class Session {
     this.#settings = settings;
     this.#owner = owner;
     this.#memberId = uuidToText(entropy.bytes(16));
-    this.#startedMs = clock.monotonicMs();
     this.#expiry = new Alarm(clock, () => this.checkExpiry());
   }
 
@@ -150,6 +149,7 @@ export class Session {
     const { sessionTimeoutMs } = this.#settings;
     const address = await coordinators.find(this.groupId, this.signal);
     if (sequence !== this.#sequence) return;
+    if (address !== this.#lease?.connection.address) this.#unreleasedSinceMs = undefined;
     const lease = brokers.heartbeatConnections.acquire(address);
     if (this.#lease !== this.#provenLease) this.#lease?.release();
     this.#lease = lease;
@@ -183,7 +183,7 @@ export class Session {
 
   #failed(error: unknown): void {
     const { coordinators, ports } = this.#context;
-    if (!mayPass(error) && !this.#awaitsPredecessor(error)) return this.end(error);
+    if (!this.#awaitsPredecessor(error) && !mayPass(error)) return this.end(error);
     if (this.#lease !== undefined) coordinators.forget(this.groupId, this.#lease.connection.address);
     if (error.code === "NETWORK_EXCEPTION" || error.code === "REQUEST_TIMED_OUT") this.#lease?.retire();
     this.#failures += 1;
@@ -191,9 +191,17 @@ export class Session {
     this.#timer = ports.clock.setTimer(this.backoff.delayMs(this.#failures), () => this.heartbeat());
   }
 
-  /** A static member whose machine failed holds its instance id until its session times out. */
+  /**
+   * A static member whose machine failed holds its instance id until its session times out. Any
+   * other failure restarts the wait, because a new coordinator restarts that session.
+   */
   #awaitsPredecessor(error: unknown): error is ClusterError {
-    const waitedMs = this.#context.ports.clock.monotonicMs() - this.#startedMs;
-    return error instanceof ClusterError && error.code === "UNRELEASED_INSTANCE_ID" && waitedMs < 1.5 * this.#settings.sessionTimeoutMs;
+    if (!(error instanceof ClusterError) || error.code !== "UNRELEASED_INSTANCE_ID") {
+      this.#unreleasedSinceMs = undefined;
+      return false;
+    }
+    const nowMs = this.#context.ports.clock.monotonicMs();
+    this.#unreleasedSinceMs ??= nowMs;
+    return nowMs - this.#unreleasedSinceMs < 1.5 * this.#settings.sessionTimeoutMs;
   }
 }
