@@ -1,6 +1,6 @@
 // `varve up` as people use it, and its nodes under load while they are killed and made to stand still.
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { LocalCluster } from "@varve/cli";
@@ -63,6 +63,32 @@ test("a cluster in the background is one, goes on with its data after a stop, an
   expect((await runCommand(["reset", "--yes", "--data-dir", folder])).code).toBe(0);
   expect(again.nodes.map(({ pid }) => isThere(pid!))).toEqual(nodes.map(() => false));
   expect((await runCommand(["down", "--data-dir", folder])).code).toBe(3);
+});
+
+/** Runs `up --detach` with nodes that exit before they serve. */
+function upWithFailingNodes(nodeIds: string, exitCode: number) {
+  const preload = join(folder, "fail.cjs");
+  const isChosen = `process.argv.some((word) => /node-[${nodeIds}]$/.test(word))`;
+  writeFileSync(preload, `if (${isChosen}) { console.error("planted failure"); process.exit(${exitCode}); }`);
+  const environment = { NODE_OPTIONS: `--require "${preload}"` };
+  return runCommand(["up", "--detach", "--data-dir", folder, "--port", "0"], { environment });
+}
+
+test.each([
+  ["every node keeps crashing", "123", 1],
+  ["one node of a new cluster keeps crashing", "3", 1],
+])("up --detach fails with the cause and leaves no supervisor when %s", async (_, nodeIds, exitCode) => {
+  const { code, err } = await upWithFailingNodes(nodeIds, exitCode);
+  expect(code).toBe(1);
+  expect(err).toMatch(/no controller quorum.*planted failure/s);
+  expect(existsSync(join(folder, "processes.json"))).toBe(false);
+});
+
+test("up --detach restarts a cluster with a majority of its nodes, and fails without one", async () => {
+  expect((await runCommand(["up", "--detach", "--data-dir", folder, "--port", "0"])).code).toBe(0);
+  await runCommand(["down", "--data-dir", folder]);
+  expect(await upWithFailingNodes("12", 78)).toMatchObject({ code: 1, err: expect.stringContaining("node 1, node 2 failed") });
+  expect(await upWithFailingNodes("3", 1)).toMatchObject({ code: 0, out: expect.stringContaining("2 of 3 nodes are up") });
 });
 
 test("nothing acknowledged is lost, doubled or out of order while leaders are killed and stand still", { timeout: 600_000 }, async () => {

@@ -23,7 +23,7 @@ export async function run({ args, flags, output }: Invocation<typeof formatFlags
   }
   const row = rows.find(({ name, code }) => name === asked.toUpperCase() || String(code) === asked);
   if (row === undefined)
-    throw new CommandError("notFound", `there is no error ${asked}${nearest(asked, rows)}; \`varve errors\` lists all`);
+    throw new CommandError("notFound", `there is no error ${asked}${nearest(asked, rows)}`, { help: "`varve errors` lists every error." });
   if (flags.format === "json") output.json(row);
   else output.print(`${row.name} (${row.code}), ${row.retriable ? "retriable" : "not retriable"}\n${row.about}`);
   return 0;

@@ -8,6 +8,7 @@ import { sayWithinBounds, startInBackground } from "../local-cluster/background.
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { NodeLines } from "../local-cluster/node-lines.ts";
 import { reportOf, reportText } from "../local-cluster/report.ts";
+import { Startup } from "../local-cluster/startup.ts";
 
 type Flags = typeof formatFlags & typeof dataDirFlags & typeof upFlags;
 
@@ -35,6 +36,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
 
   const isTerminal = process.stderr.isTTY === true;
   let lines: NodeLines | undefined;
+  const startup = new Startup();
   const cluster = await LocalCluster.open({
     folder,
     brokers: flags.nodes,
@@ -46,7 +48,10 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
       environment: { VARVE_SHUTDOWN_GRACE_MS: shutdownGrace, ...(process.env as Record<string, string>) },
     },
     isPretty: isTerminal,
-    tell: (nodeId, event) => lines?.tell(nodeId, event),
+    tell: (nodeId, event) => {
+      startup.observe(nodeId, event);
+      lines?.tell(nodeId, event);
+    },
     say,
   });
   const { supervisor, layout } = cluster;
@@ -55,12 +60,9 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   process.once("exit", () => supervisor.killAll());
   try {
     supervisor.start();
-    await supervisor.until((states) => states.every(({ kind }) => kind === "serving" || kind === "down"), signal);
-    const isAnyUp = () => supervisor.nodeIds.some((nodeId) => supervisor.stateOf(nodeId).kind !== "down");
-    if (isAnyUp()) {
-      await tell(reportOf(folder, layout, supervisor), `Ctrl-C ends it, and \`varve up${where}\` goes on with the data.`);
-      await supervisor.until((states) => states.every(({ kind }) => kind === "down"), signal);
-    }
+    await startup.wait(cluster, signal);
+    await tell(reportOf(folder, layout, supervisor), `Ctrl-C ends it, and \`varve up${where}\` goes on with the data.`);
+    await supervisor.until((states) => states.every(({ kind }) => kind === "down"), signal);
   } catch (error) {
     if (!signal.aborted) throw error;
     say(`varve: stopping the nodes; again, and they are killed`);

@@ -13,6 +13,9 @@ export const logFile = "up.log";
 const logBytesMax = 67_108_864;
 /** Between two looks at whether it is up. */
 const lookMs = 50;
+/** A slow start may be a long recovery or a wait for disk space, so it is reported and not ended. */
+const progressIntervalMs = 20_000;
+const tailLines = 20;
 
 /** Resolves when it is up. @throws {CommandError} with what it said when it is not. The signal's reason, when the process has ended. */
 export async function startInBackground(folder: string, say: (line: string) => void, signal: AbortSignal): Promise<ClusterReport> {
@@ -30,6 +33,7 @@ export async function startInBackground(folder: string, say: (line: string) => v
   const child = spawn(process.execPath, [...process.execArgv, process.argv[1]!, ...words, "--format", "json"], {
     stdio: ["ignore", log, log],
     detached: true,
+    windowsHide: true,
     env: environment,
   });
   closeSync(log);
@@ -37,12 +41,18 @@ export async function startInBackground(folder: string, say: (line: string) => v
   say(`varve: starting; its log is ${path}`);
   const end = () => void child.kill("SIGTERM");
   signal.addEventListener("abort", end, { once: true });
+  let progressAtMs = performance.now() + progressIntervalMs;
   try {
     for (;;) {
       const isOver = child.pid === undefined || child.exitCode !== null || child.signalCode !== null;
-      const report = /^\{"clusterId".*$/m.exec(readFileSync(path, "utf8"))?.[0];
-      if (isOver) throw signal.aborted ? signal.reason : new CommandError("failed", lastWords(path));
+      const text = readFileSync(path, "utf8");
+      const report = /^\{"clusterId".*$/m.exec(text)?.[0];
+      if (isOver) throw signal.aborted ? signal.reason : startFailure(text, path);
       if (report !== undefined && !signal.aborted) return JSON.parse(report) as ClusterReport;
+      if (performance.now() >= progressAtMs) {
+        progressAtMs += progressIntervalMs;
+        say(["varve: still starting; Ctrl-C stops it", ...tail(text).slice(-3)].join("\n"));
+      }
       await new Promise((resolve) => setTimeout(resolve, lookMs));
     }
   } finally {
@@ -50,14 +60,21 @@ export async function startInBackground(folder: string, say: (line: string) => v
   }
 }
 
-/** What it failed with, as `--format json` writes it; else all that it wrote. */
-function lastWords(path: string): string {
-  const text = readFileSync(path, "utf8").trimEnd();
+/** The last distinct lines of the log, without stack frames. */
+function tail(log: string): string[] {
+  return [...new Set(log.split("\n").filter((line) => !/^(?:n\d+ +│)?(?:\s+at .*|\s*)$/.test(line)))].slice(-tailLines);
+}
+
+/** The supervisor's own error, which `--format json` makes its last line, and the output before it. */
+function startFailure(log: string, path: string): CommandError {
+  const lines = tail(log);
   try {
-    return (JSON.parse(text.split("\n").at(-1)!) as { error: { message: string } }).error.message;
+    lines.unshift((JSON.parse(lines.at(-1)!) as { error: { message: string } }).error.message);
+    lines.pop();
   } catch {
-    return text;
+    lines.unshift("the cluster's supervisor exited during startup");
   }
+  return new CommandError("failed", lines.join("\n"), { help: `The whole log is in ${path}.` });
 }
 
 /** How a process says something whose standard error may be the log of a cluster in the background. */

@@ -12,7 +12,15 @@ import { drawClusterId } from "./cluster-id.ts";
 import { claimFolder, endLeftovers } from "./folder-lock.ts";
 import { freePort, isFree } from "./free-ports.ts";
 import { bootstrapOf, type LocalLayout, type LocalNode, rolesOf, serverArguments } from "./layout.ts";
-import { readLayout, readProcesses, removeProcesses, writeLayout, writeProcesses } from "./state-files.ts";
+import {
+  markNewCluster,
+  readLayout,
+  readProcesses,
+  removeProcesses,
+  unmarkNewCluster,
+  writeLayout,
+  writeProcesses,
+} from "./state-files.ts";
 
 export interface LocalClusterOptions {
   /** Made when missing. */
@@ -49,6 +57,7 @@ export class LocalCluster {
     const nodes = layout.nodes.map((node) => ({ nodeId: node.nodeId, args: [...serverArguments(folder, layout, node), ...extra] }));
     this.supervisor = new Supervisor(program, nodes, (nodeId, event) => {
       if (event.kind === "started" || event.kind === "serving") this.#writeProcesses();
+      if (event.kind === "serving") unmarkNewCluster(folder);
       tell(nodeId, event);
     });
   }
@@ -65,6 +74,7 @@ export class LocalCluster {
       if (found !== undefined) await endLeftovers(folder, found, say);
       const layout = found === undefined ? await newLayout(options) : await layoutAgain(found, options);
       writeLayout(folder, layout);
+      if (found === undefined) markNewCluster(folder);
       return new LocalCluster(options, layout, lock);
     } catch (error) {
       await lock.release();

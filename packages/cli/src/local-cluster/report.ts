@@ -7,7 +7,7 @@ import { addressOf, bootstrapOf, type LocalLayout } from "./layout.ts";
 export interface NodeReport {
   readonly nodeId: NodeId;
   readonly roles: readonly string[];
-  /** Null when it stays down. */
+  /** Null when the node is not serving. */
   readonly pid: number | null;
   /** Null for a node that is no broker. */
   readonly address: string | null;
@@ -25,7 +25,7 @@ export function reportOf(folder: string, layout: LocalLayout, supervisor: Superv
   const nodes = layout.nodes.map(({ nodeId, roles, ports }) => ({
     nodeId,
     roles,
-    pid: supervisor.pidOf(nodeId) ?? null,
+    pid: supervisor.stateOf(nodeId).kind === "serving" ? supervisor.pidOf(nodeId)! : null,
     address: ports.client === undefined ? null : addressOf(ports.client),
     httpAddress: addressOf(ports.http),
   }));

@@ -1,7 +1,7 @@
 // What a cluster on one machine keeps beside the data of its nodes: `cluster.json`, what it is, for as long as its data; `processes.json`, who
 // runs it, for as long as that.
 
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeId } from "@varve/model";
 import { CommandError } from "../failure.ts";
@@ -9,6 +9,8 @@ import type { LocalLayout } from "./layout.ts";
 
 const layoutFile = "cluster.json";
 const processesFile = "processes.json";
+/** Exists from the creation of a cluster until one of its nodes has served. */
+const newClusterFile = "new-cluster";
 /** Of `cluster.json`. */
 const version = 1;
 
@@ -36,6 +38,8 @@ export function writeLayout(folder: string, layout: LocalLayout): void {
   const path = join(folder, layoutFile);
   writeFileSync(`${path}.new`, `${JSON.stringify({ version, ...layout }, undefined, 2)}\n`, { flush: true });
   renameSync(`${path}.new`, path);
+  // Windows rejects fsync on a directory with EPERM.
+  if (process.platform === "win32") return;
   const descriptor = openSync(folder, "r");
   try {
     fsyncSync(descriptor);
@@ -60,7 +64,20 @@ export function removeProcesses(folder: string): void {
   rmSync(join(folder, processesFile), { force: true });
 }
 
+export function isNewCluster(folder: string): boolean {
+  return existsSync(join(folder, newClusterFile));
+}
+
+export function markNewCluster(folder: string): void {
+  writeFileSync(join(folder, newClusterFile), "");
+}
+
+export function unmarkNewCluster(folder: string): void {
+  rmSync(join(folder, newClusterFile), { force: true });
+}
+
 export function removeLayout(folder: string): void {
+  unmarkNewCluster(folder);
   rmSync(join(folder, layoutFile), { force: true });
 }
 

@@ -35,6 +35,7 @@ export class NodeProcess {
     this.#child = spawn(program.file, [...program.args, ...args], {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       detached: true,
+      windowsHide: true,
       env: program.environment,
     });
     let isServing = false;
