@@ -1,10 +1,9 @@
 // Parses positions in a log, for `consume`, `group seek` and `replay`.
 
 import type { Place } from "@varve/client";
+import { parseDuration } from "@varve/model";
 import { UsageError } from "./command.ts";
 
-const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 };
-const durationPart = /(\d+(?:\.\d+)?) *(ms|s|m|h|d|w)/gy;
 const dateTime = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)?)?(?: ?(?:Z|UTC|GMT)|(?<=:.*) ?([+-]\d\d)(?::?(\d\d))?)?$/i;
 
 /**
@@ -29,11 +28,6 @@ function parseTime(text: string, nowMs: number): number | undefined {
   if (!text.startsWith("-")) return parseDateTime(text);
   const agoMs = parseDuration(text.slice(1).trim());
   return agoMs === undefined ? undefined : Math.max(0, nowMs - agoMs);
-}
-
-function parseDuration(text: string): number | undefined {
-  if (text === "" || text.replaceAll(durationPart, "") !== "") return undefined;
-  return Math.round([...text.matchAll(durationPart)].reduce((sum, [, count, unit]) => sum + Number(count) * unitMs[unit!]!, 0));
 }
 
 function parseDateTime(text: string): number | undefined {

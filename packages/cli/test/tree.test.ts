@@ -97,7 +97,11 @@ test("the server takes a flag for each of its settings, with the variable that i
 
 test.each([
   ["timeout", "30s", { value: 30_000 }],
-  ["timeout", "30 seconds", { problem: '--timeout is a whole number, with or without one of ms, s, m, h, d, not "30 seconds"' }],
+  [
+    "timeout",
+    "30 seconds",
+    { problem: '--timeout is a whole number of milliseconds or a duration such as 30s, 1h30m or 7d, not "30 seconds"' },
+  ],
   ["acks", "most", { problem: '--acks is one of all, leader, none, not "most"' }],
   ["batch-bytes", "64KiB", { value: 65_536 }],
   ["header", ["a=1", "b=2"], { value: ["a=1", "b=2"] }],

@@ -123,7 +123,7 @@ test("all problems of a configuration come in one answer, and a hundred of them 
   ]);
   const [, message] = refusal(alone, newTopic("a", { config: two })) as [string, string];
   expect(message).toContain('"retention" is not a topic configuration');
-  expect(message).toContain('segment.ms is a whole number, with or without one of ms, s, m, h, d, not "soon"');
+  expect(message).toContain('segment.ms is a whole number of milliseconds or a duration such as 30s, 1h30m or 7d, not "soon"');
 
   const hundred = new Map(Array.from({ length: 100 }, (_, at) => [`segment.ms.${at}`, "1"]));
   const [, long] = refusal(alone, newTopic("a", { config: hundred })) as [string, string];

@@ -1,5 +1,7 @@
 // What one configuration property is: a row of a table of literals. Types, parser, help and the reference page derive from it.
 
+import { parseDuration, parseSize } from "./units.ts";
+
 interface Common {
   /** A sentence for the operator. */
   readonly about: string;
@@ -38,10 +40,10 @@ export function defaults<T extends Table>(table: T): Values<T> {
   return Object.fromEntries(Object.entries(table).map(([key, property]) => [key, property.default])) as Values<T>;
 }
 
-const units: Readonly<Record<string, Readonly<Record<string, number>>>> = {
-  bytes: { "": 1, B: 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3, TiB: 1024 ** 4 },
-  ms: { "": 1, ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 },
-  count: { "": 1 },
+const quantities = {
+  bytes: { parse: parseSize, forms: "a whole number of bytes or a size such as 64KiB, 1.5GiB or 1GB" },
+  ms: { parse: parseDuration, forms: "a whole number of milliseconds or a duration such as 30s, 1h30m or 7d" },
+  count: { parse: () => undefined, forms: "a whole number" },
 };
 
 /** One value from its text ("64MiB", "7d", "true", "a,b"). @returns the value, or a sentence that says what is wrong. */
@@ -68,17 +70,15 @@ export function parseValue(key: string, property: Property, text: string): { val
       return { problem: `${key} is a decimal number from ${property.min} to ${property.max}, not "${text}"` };
     }
     default: {
-      const match = /^(-?[0-9]+)([a-zA-Z]*)$/.exec(text);
-      const unit = match === null ? undefined : units[property.type]![match[2]!];
-      if (match === null || unit === undefined) {
-        const names = Object.keys(units[property.type]!).filter((name) => name !== "");
-        return {
-          problem: `${key} is a whole number${names.length > 0 ? `, with or without one of ${names.join(", ")}` : ""}, not "${text}"`,
-        };
-      }
-      const value = Number(match[1]) * unit;
-      // `-0` would print and compare oddly further on.
-      return checkNumber(key, property, value === 0 ? 0 : value);
+      const { parse, forms } = quantities[property.type];
+      const unsigned = text.replace(/^-/, "");
+      const magnitude = /^\d+$/.test(unsigned) ? Number(unsigned) : parse(unsigned);
+      if (magnitude === undefined) return { problem: `${key} is ${forms}, not "${text}"` };
+      // Subtracting avoids -0.
+      const value = unsigned === text ? magnitude : 0 - magnitude;
+      // Kafka configurations write "unlimited" as Long.MAX_VALUE.
+      const isUnlimited = property.max === Number.MAX_SAFE_INTEGER && value > property.max && value <= 2 ** 63;
+      return checkNumber(key, property, isUnlimited ? property.max : value);
     }
   }
 }
