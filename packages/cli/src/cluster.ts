@@ -4,7 +4,7 @@ import process from "node:process";
 import type { Varve } from "@varve/client";
 
 interface Call {
-  readonly flags: { readonly bootstrap: string; readonly timeout: number };
+  readonly flags: { readonly bootstrap: string; readonly timeout: number; readonly format?: string };
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
 }
@@ -13,7 +13,9 @@ interface Call {
 export async function withCluster<T>({ flags, say, signal }: Call, work: (varve: Varve) => Promise<T>): Promise<T> {
   const { connect } = await import("@varve/client");
   const tell = () => {
-    if (process.stderr.isTTY === true) say(`varve: no answer from ${flags.bootstrap} yet; still trying`);
+    // With --format json, a script parses standard error as one JSON object.
+    if (flags.format === "json" && process.stderr.isTTY !== true) return;
+    say(`varve: no response from ${flags.bootstrap} yet; still trying. Is a broker running there?`);
   };
   const slow = setTimeout(tell, patienceMs);
   const requestTimeoutMs = Math.min(flags.timeout, requestMsMax);
@@ -28,5 +30,5 @@ export async function withCluster<T>({ flags, say, signal }: Call, work: (varve:
 
 /** The client's bound. */
 const requestMsMax = 600_000;
-/** A person who waits for longer is told what for; a script is told how it ends. */
+/** After this long without a connection, the command says what it is waiting for. */
 const patienceMs = 1_500;

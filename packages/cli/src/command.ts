@@ -7,6 +7,8 @@ export interface Argument {
   /** `<topic>`: needed, `[file]`: may be missing, `<topic...>`: one or more. */
   readonly usage: string;
   readonly about: string;
+  /** The value goes through `parsePath`. */
+  readonly isPath?: boolean;
 }
 
 /** One call of a command. */

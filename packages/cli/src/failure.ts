@@ -83,3 +83,9 @@ export function failureText({ code, message, help }: Failure): string {
   if (help !== undefined) lines.push(`       ${code === undefined ? "" : `${code}: `}${help}`);
   return lines.join("\n");
 }
+
+/** Always has a code and help: where the failure has none, those of its exit code, such as NOT_FOUND. */
+export function failureJson({ exitCode, code, message, help }: Failure): string {
+  const [exit, { about }] = Object.entries(exitCodes).find(([, row]) => row.code === exitCode)!;
+  return JSON.stringify({ error: { code: code ?? exit.replaceAll(/[A-Z]/g, "_$&").toUpperCase(), message, help: help ?? about } });
+}

@@ -10,7 +10,14 @@ formatFlags satisfies FlagTable;
 
 /** Every command that talks to a cluster has these, and a `timeout` of its own. */
 export const bootstrapFlags = {
-  bootstrap: { kind: "text", short: "b", value: "host:port,…", default: "127.0.0.1:7070", about: "Brokers to connect to; one is enough" },
+  bootstrap: {
+    kind: "text",
+    short: "b",
+    value: "host:port,…",
+    isList: true,
+    default: "127.0.0.1:7070",
+    about: "Brokers to connect to; one is enough",
+  },
 } as const;
 bootstrapFlags satisfies FlagTable;
 
@@ -21,14 +28,20 @@ export const timeoutFlags = {
 timeoutFlags satisfies FlagTable;
 
 export const serverFlags = {
-  config: { kind: "text", short: "c", value: "file", about: "Settings as YAML or JSON, under the names that the settings below have" },
+  config: {
+    kind: "text",
+    short: "c",
+    value: "file",
+    isPath: true,
+    about: "Settings as YAML or JSON, under the names that the settings below have",
+  },
   pretty: { kind: "switch", about: "Log lines for a person, also where standard error is no terminal" },
 } as const;
 serverFlags satisfies FlagTable;
 
 /** Of the commands for a cluster on this machine. */
 export const dataDirFlags = {
-  "data-dir": { kind: "text", value: "folder", default: ".data", about: "Where the cluster keeps its data" },
+  "data-dir": { kind: "text", value: "folder", isPath: true, default: ".data", about: "Where the cluster keeps its data" },
 } as const;
 dataDirFlags satisfies FlagTable;
 
@@ -172,7 +185,7 @@ export const consumeFlags = {
   where: { kind: "text", short: "w", value: "expression", about: "Only records that match this CEL expression, as in 'value.total > 100'" },
   follow: { kind: "switch", short: "f", about: "Wait for new records instead of stopping at the end" },
   count: { kind: "count", short: "n", value: "n", min: 1, max: 9_007_199_254_740_991, about: "Stop after so many records" },
-  partition: { kind: "count", short: "p", value: "n", min: 0, max: 2_147_483_647, about: "Only this one" },
+  partition: { kind: "text", short: "p", value: "n,…", many: true, about: "Only these partitions; may be repeated" },
   timeout: {
     kind: "ms",
     value: "duration",

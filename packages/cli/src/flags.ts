@@ -8,6 +8,10 @@ export type Flag = {
   readonly short?: string;
   /** The server's setting that it gives: the server's own loader reads the variable, knows the default and judges the value. */
   readonly setting?: string;
+  /** The value goes through `parsePath`. */
+  readonly isPath?: boolean;
+  /** The value is a comma-separated list, and repeating the flag extends it. */
+  readonly isList?: boolean;
 } & (
   | { readonly kind: "switch" }
   /** `many`: given several times, it is a list. `value` is the placeholder in the help. */

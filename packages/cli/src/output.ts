@@ -2,6 +2,7 @@
 
 import { Buffer } from "node:buffer";
 import { fstatSync, writeSync } from "node:fs";
+import { printable } from "./table.ts";
 
 /** Written out when so much has gathered. */
 const gatheredBytesMax = 262_144;
@@ -42,8 +43,9 @@ export class Output {
     return this.#stream.isTTY === true;
   }
 
-  /** Takes a copy of the bytes. Call `ready` now and then. */
-  write(bytes: Uint8Array): void {
+  /** Takes a copy of the bytes. Call `ready` now and then. A terminal gets control characters escaped. */
+  write(data: Uint8Array): void {
+    const bytes = this.isTerminal ? escapeForTerminal(data) : data;
     if (this.#used + bytes.length > gatheredBytesMax) this.#flush();
     if (bytes.length > gatheredBytesMax) {
       this.#send(Buffer.from(bytes));
@@ -104,4 +106,10 @@ export class Output {
       this.#failed(error as Error);
     }
   }
+}
+
+/** Keeps tabs and line ends. Invalid UTF-8, which includes 8-bit control codes, becomes U+FFFD. */
+function escapeForTerminal(bytes: Uint8Array): Buffer {
+  const text = Buffer.from(bytes).toString();
+  return Buffer.from(text.replaceAll(/[^\t\r\n]+|\r(?!\n)/g, printable));
 }

@@ -4,8 +4,14 @@ import { UsageError } from "./command.ts";
 
 /** @throws {UsageError} */
 export function partitionOf(text: string): number {
-  if (/^\d{1,9}$/.test(text)) return Number(text);
+  if (/^\d+$/.test(text) && Number(text) < 2 ** 31) return Number(text);
   throw new UsageError([`a partition is a number from 0 on, not "${text}"`]);
+}
+
+/** The partitions of `-p 0,1 -p 2`, or undefined for all. @throws {UsageError} */
+export function partitionsOf(lists: readonly string[]): readonly number[] | undefined {
+  if (lists.length === 0) return undefined;
+  return [...new Set(lists.flatMap((list) => list.split(",")).map((text) => partitionOf(text.trim())))];
 }
 
 /** @throws {UsageError} */

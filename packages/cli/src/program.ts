@@ -4,9 +4,10 @@
 import { type Command as CommanderCommand, CommanderError, Command as Program } from "commander";
 import { type Command, flagVariable, type Invocation, UsageError } from "./command.ts";
 import { exitCodes } from "./exit-codes.ts";
-import { failureOf, failureText } from "./failure.ts";
-import { defaultOf, type FlagTable, parseFlag, usageOf, type Written } from "./flags.ts";
+import { failureJson, failureOf, failureText } from "./failure.ts";
+import { defaultOf, type Flag, type FlagTable, parseFlag, usageOf, type Written } from "./flags.ts";
 import type { Output } from "./output.ts";
+import { type PathContext, parsePath } from "./paths.ts";
 import { groups, tree } from "./tree.ts";
 
 export interface World {
@@ -86,9 +87,8 @@ function add(parent: Program, name: string, command: Command, action: Action): v
     const preset = defaultOf(flag);
     const isTold = preset !== undefined && preset !== false && !(Array.isArray(preset) && preset.length === 0);
     const about = `${flag.about} (${isTold ? `default ${String(preset)}, ` : ""}env ${flagVariable(command, flagName)})`;
-    if (flag.kind === "text" && flag.many === true)
-      added.option(usageOf(flagName, flag), about, (text: string, all: string[] = []) => [...all, text]);
-    else added.option(usageOf(flagName, flag), about);
+    if (flag.kind === "switch") added.option(usageOf(flagName, flag), about);
+    else added.option(usageOf(flagName, flag), about, (text: string, all: string[] = []) => [...all, text]);
   }
   added
     .addHelpText("after", `\nExample:\n  varve ${command.example}`)
@@ -107,13 +107,13 @@ async function call(command: Command, args: readonly string[], written: Readonly
   const words = command.path.join(" ");
   const { output, sayRaw, environment, signal } = world;
   const say = (line: string) => sayRaw(`${line}\n`);
-  let isJson = written.format === "json";
+  let isJson = [written.format].flat().at(-1) === "json";
   try {
-    const flags = readFlags(command, written, environment);
+    const flags = readFlags(command, written, { environment, say });
     isJson = flags.format === "json";
     const runCommand = await command.load();
     return await runCommand({
-      args,
+      args: args.map((text, at) => (command.arguments[at]?.isPath ? parsePath("the path", text, { environment, say }) : text)),
       flags: flags as Invocation<FlagTable>["flags"],
       output,
       say,
@@ -126,38 +126,42 @@ async function call(command: Command, args: readonly string[], written: Readonly
     const isAbort = error === signal.reason || (error instanceof Error && error.name === "AbortError");
     if (signal.aborted && (isAbort || failure !== undefined)) return exitCodes.interrupted.code;
     if (failure === undefined) throw error;
-    const { code, message, help } = failure;
-    say(isJson ? JSON.stringify({ error: { code, message, help } }) : failureText(failure));
+    say(isJson ? failureJson(failure) : failureText(failure));
     return failure.exitCode;
   }
 }
 
 /** @throws {UsageError} with every problem. */
-function readFlags(
-  command: Command,
-  written: Readonly<Record<string, unknown>>,
-  environment: ReadonlyMap<string, string>,
-): Record<string, unknown> {
+function readFlags(command: Command, written: Readonly<Record<string, unknown>>, context: PathContext): Record<string, unknown> {
   const values: Record<string, unknown> = {};
   const problems: string[] = [];
   for (const [name, flag] of Object.entries(command.flags)) {
-    const onLine = written[camelCase(name)] as Written | undefined;
+    const onLine = mergeRepeats(name, flag, written[camelCase(name)] as Written | undefined, context.say);
     if (flag.setting !== undefined) {
       values[name] = onLine;
       continue;
     }
     const variable = flagVariable(command, name);
-    const text = onLine ?? environment.get(variable);
+    const text = onLine ?? context.environment.get(variable);
     if (text === undefined) {
       values[name] = defaultOf(flag);
       continue;
     }
-    const parsed = parseFlag(onLine === undefined ? variable : `--${name}`, flag, text);
+    const source = onLine === undefined ? variable : `--${name}`;
+    const parsed = parseFlag(source, flag, flag.isPath ? parsePath(source, String(text), context) : text);
     if ("problem" in parsed) problems.push(parsed.problem);
     else values[name] = parsed.value;
   }
   if (problems.length > 0) throw new UsageError(problems);
   return values;
+}
+
+/** A flag with a single value takes the last one, so that a command line can override an alias. */
+function mergeRepeats(name: string, flag: Flag, written: Written | undefined, say: (line: string) => void): Written | undefined {
+  if (typeof written !== "object" || (flag.kind === "text" && flag.many)) return written;
+  if (flag.isList) return written.join(",");
+  if (new Set(written).size > 1) say(`varve: warning: --${name} is given ${written.length} times; only the last value counts`);
+  return written.at(-1);
 }
 
 /** What is no flag's of another command: the server refuses variables of ours that it does not know. */

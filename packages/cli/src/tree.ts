@@ -10,7 +10,7 @@ const { formatFlags, bootstrapFlags, timeoutFlags } = tables;
 /** Flags that mean the same in every command. */
 const shared = ["format", "bootstrap", "timeout"];
 const topic = { usage: "<topic>", about: "Its name" };
-const segments = { usage: "<path>", about: "A partition's folder, or one of its .log files" };
+const segments = { usage: "<path>", isPath: true, about: "A partition's folder, or one of its .log files" };
 
 export const tree: readonly Command[] = [
   command({
@@ -197,7 +197,7 @@ export const tree: readonly Command[] = [
   command({
     path: "produce",
     about: "Store lines as records, from a file or a pipe",
-    arguments: [topic, { usage: "[file]", about: "Where the lines come from; standard input when not given" }],
+    arguments: [topic, { usage: "[file]", isPath: true, about: "Where the lines come from; standard input when not given" }],
     flags: { ...formatFlags, ...bootstrapFlags, ...tables.produceFlags },
     shared,
     example: "produce orders orders.csv --key-separator ,",

@@ -1,6 +1,8 @@
 // Runs commands in this process, against a server that lives as long as the importing test file.
 
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough, type Writable } from "node:stream";
@@ -26,6 +28,13 @@ afterAll(async () => {
   await server.stop();
   rmSync(folder, { recursive: true, force: true });
 });
+
+/** A loopback address on which nothing listens. */
+export async function closedAddress(): Promise<string> {
+  await using listener = createServer().listen(0, "127.0.0.1");
+  await once(listener, "listening");
+  return `127.0.0.1:${(listener.address() as AddressInfo).port}`;
+}
 
 interface Ended {
   readonly code: number;

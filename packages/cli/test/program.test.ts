@@ -38,3 +38,8 @@ test.each([
 ])("varve %j ends with %i", async (words, code, message) => {
   expect(await varve(...words)).toMatchObject({ code, err: expect.stringContaining(message) });
 });
+
+test("a JSON error has a code and help even if it is not the cluster's", async () => {
+  const { err } = await varve("log", "dump", `${folder}/missing`, "--format", "json");
+  expect(JSON.parse(err)).toMatchObject({ error: { code: "NOT_FOUND", help: expect.any(String) } });
+});

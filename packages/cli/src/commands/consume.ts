@@ -11,7 +11,7 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
   const { args, flags, output, say, signal } = invocation;
   const { group, partition, quiet } = flags;
   const topic = args[0]!;
-  if (group !== undefined && partition !== undefined)
+  if (group !== undefined && partition.length > 0)
     throw new UsageError(["--partition cannot be combined with --group, which assigns the partitions"]);
   const range = parseRange(flags, Date.now());
   const filter = flags.where === undefined ? undefined : await (await import("@varve/replay")).compileFilter(flags.where);
@@ -36,7 +36,7 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
     }
     if (quiet) return 0;
     if (totals.scanned === 0 && flags.until !== undefined && group === undefined) {
-      say(`varve: no records lie between ${flags.from} and ${flags.until}: ${await describeLog(varve, topic, partition, signal)}`);
+      say(`varve: no records lie between ${flags.from} and ${flags.until}: ${await describeLog(varve, topic, range.partitions, signal)}`);
     }
     say(`${progress.describe(totals)}${filter === undefined ? "" : `, out of ${grouped(totals.scanned)} read`}`);
     return 0;

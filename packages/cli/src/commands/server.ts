@@ -1,15 +1,14 @@
 // `varve server`: one broker in this process. Settings come from file, environment and flags; the first signal drains, the second ends at once.
 
-import { readFile } from "node:fs/promises";
 import process from "node:process";
 import { DataDirectoryError } from "@varve/log";
-import { CorruptionError } from "@varve/model";
+import { CorruptionError, type ServerConfig } from "@varve/model";
 import { DiskError } from "@varve/runtime";
 import { type ExitReason, exitCodes, loadServerConfig } from "@varve/server";
-import type { Invocation } from "../command.ts";
-import { refuseFolder } from "../failure.ts";
+import { type Invocation, UsageError } from "../command.ts";
 import type { formatFlags, serverFlags } from "../flag-tables.ts";
 import { variableOf } from "../flags.ts";
+import { parsePath } from "../paths.ts";
 import { serverSettingFlags } from "../server-flags.ts";
 
 /** With the settings beside them. */
@@ -17,13 +16,15 @@ type Flags = typeof formatFlags & typeof serverFlags;
 
 const prettyVariable = variableOf("server", "pretty");
 
-export async function run({ flags, output, say, environment, signal }: Invocation<Flags>): Promise<number> {
-  const file = flags.config === undefined ? undefined : await readSettings(flags.config);
-  if (file !== undefined && "problem" in file) return refused([file.problem], say);
-  const settings = { environment: withoutOwn(environment), flags: settingsOf(flags) };
-  const loaded = loadServerConfig({ ...settings, ...(file === undefined ? {} : { file }) });
-  if (loaded.kind === "problems") return refused(loaded.problems, say);
-  const { config } = loaded;
+export async function run(invocation: Invocation<Flags>): Promise<number> {
+  const { flags, output, say, signal } = invocation;
+  let config: ServerConfig;
+  try {
+    config = await loadConfig(invocation);
+  } catch (error) {
+    if (error instanceof UsageError) return refused(error.problems, say);
+    throw error;
+  }
   const { startNodeServer } = await import("@varve/server/node");
   try {
     const server = await startNodeServer({ config, pretty: flags.pretty || process.stderr.isTTY === true }, signal);
@@ -68,28 +69,15 @@ function refused(problems: readonly string[], say: (line: string) => void): numb
   return exitCodes.config.code;
 }
 
-interface SettingsFile {
-  readonly name: string;
-  readonly values: ReadonlyMap<string, unknown>;
-}
-
-async function readSettings(path: string): Promise<SettingsFile | { readonly problem: string }> {
-  await refuseFolder(path);
-  const text = await readFile(path, "utf8");
-  const { parse } = await import("yaml");
-  let content: unknown;
-  try {
-    content = parse(text);
-  } catch (error) {
-    return { problem: `${path} is neither YAML nor JSON: ${error instanceof Error ? error.message.split("\n")[0] : String(error)}` };
-  }
-  if (content === null) return { name: path, values: new Map() };
-  if (typeof content !== "object" || Array.isArray(content))
-    return { problem: `${path} holds no settings: write one a line, as in "node.id: 2"` };
-  const nested = Object.entries(content).find(([, value]) => typeof value === "object" && value !== null && !Array.isArray(value));
-  if (nested !== undefined)
-    return { problem: `${path}: ${nested[0]} holds further settings; write them with their whole names, as in "node.id: 2"` };
-  return { name: path, values: new Map(Object.entries(content).map(([key, value]) => [key, value ?? ""])) };
+/** @throws {UsageError} */
+async function loadConfig(invocation: Invocation<Flags>): Promise<ServerConfig> {
+  const { flags, environment } = invocation;
+  const name = flags.config;
+  const file = name === undefined ? {} : { file: { name, values: await (await import("../settings-file.ts")).readSettingsFile(name) } };
+  const loaded = loadServerConfig({ ...file, environment: withoutOwn(environment), flags: settingsOf(flags) });
+  if (loaded.kind === "problems") throw new UsageError(loaded.problems);
+  const { config, sourceOf } = loaded;
+  return { ...config, "data.dir": parsePath(`${sourceOf.get("data.dir")}: data.dir`, config["data.dir"], invocation) };
 }
 
 function reasonOf(error: unknown): ExitReason | undefined {

@@ -4,6 +4,7 @@ import { ClusterError, type Place, type Until, type Varve } from "@varve/client"
 import { UsageError } from "../command.ts";
 import type { bootstrapFlags, consumeFlags } from "../flag-tables.ts";
 import type { FlagValues } from "../flags.ts";
+import { partitionsOf } from "../partition-argument.ts";
 import { parsePlace } from "../places.ts";
 
 export type ConsumeFlags = typeof bootstrapFlags & typeof consumeFlags;
@@ -11,11 +12,12 @@ export type ConsumeFlags = typeof bootstrapFlags & typeof consumeFlags;
 export interface Range {
   readonly from: Place;
   readonly until: Until;
+  /** Undefined selects all. */
+  readonly partitions: readonly number[] | undefined;
 }
 
 /** The work of one consumer. */
 export interface Pass extends Range {
-  readonly partitions: readonly number[] | undefined;
   /** Each partition also ends before this offset. */
   readonly belowOffset?: number;
   /** The pass ends at this wall-clock time, and each partition at its first record that is as new. */
@@ -25,12 +27,13 @@ export interface Pass extends Range {
 /** @throws {UsageError} */
 export function parseRange(flags: FlagValues<ConsumeFlags>, nowMs: number): Range {
   const from = parsePlace("--from", flags.from, nowMs);
-  if (flags.until === undefined) return { from, until: flags.follow ? "never" : "end" };
+  const partitions = partitionsOf(flags.partition);
+  if (flags.until === undefined) return { partitions, from, until: flags.follow ? "never" : "end" };
   const until = parsePlace("--until", flags.until, nowMs);
   if (until === "earliest") throw new UsageError(["--until start ends before it begins"]);
   const isReversed = [offsetOf, timeOf].some((numberOf) => (numberOf(from) ?? -Infinity) > (numberOf(until) ?? Infinity));
   if (isReversed) throw new UsageError([`the range is empty: --until ${flags.until} is before --from ${flags.from}`]);
-  return { from, until: until === "latest" ? "end" : until };
+  return { partitions, from, until: until === "latest" ? "end" : until };
 }
 
 /** @throws {ClusterError} OFFSET_OUT_OF_RANGE if --from is past the end of every partition. */
@@ -41,37 +44,36 @@ export async function planPasses(
   flags: FlagValues<ConsumeFlags>,
   signal: AbortSignal,
 ): Promise<readonly Pass[]> {
-  const partitions = flags.partition === undefined ? undefined : [flags.partition];
-  const whole: Pass = { ...range, partitions };
+  const { partitions } = range;
   const listEnds = () => varve.admin.listOffsets(topic, "latest", { partitions, signal });
   const fromOffset = offsetOf(range.from);
   if (fromOffset !== undefined && (await listEnds()).every(({ offset }) => offset! < fromOffset)) {
     throw new ClusterError(
       "OFFSET_OUT_OF_RANGE",
-      `--from ${flags.from} is past the end: ${await describeLog(varve, topic, flags.partition, signal)}`,
+      `--from ${flags.from} is past the end: ${await describeLog(varve, topic, partitions, signal)}`,
     );
   }
   const stopAtMs = timeOf(range.until);
   // A future time has no offset yet: follow until then, and read the remaining backlog afterwards.
-  if (flags.follow && stopAtMs !== undefined && stopAtMs > Date.now()) return [{ ...whole, until: "never", stopAtMs }, whole];
+  if (flags.follow && stopAtMs !== undefined && stopAtMs > Date.now()) return [{ ...range, until: "never", stopAtMs }, range];
   const belowOffset = offsetOf(range.until);
-  if (flags.follow || belowOffset === undefined) return [whole];
+  if (flags.follow || belowOffset === undefined) return [range];
   // A consumer would wait for an offset past the end, so shorter partitions stop at their end.
   const { short, long } = Object.groupBy(await listEnds(), ({ offset }) => (offset! < belowOffset ? "short" : "long"));
-  if (short === undefined) return [whole];
-  const toEnd: Pass = { ...whole, until: "end", belowOffset };
+  if (short === undefined) return [range];
+  const toEnd: Pass = { ...range, until: "end", belowOffset };
   if (long === undefined || flags.group !== undefined) return [toEnd];
   return [
-    { ...whole, partitions: long.map(({ partition }) => partition) },
+    { ...range, partitions: long.map(({ partition }) => partition) },
     { ...toEnd, partitions: short.map(({ partition }) => partition) },
   ];
 }
 
-/** `orders starts at offset 3 and ends at 5`, over all partitions or of one. */
-export async function describeLog({ admin }: Varve, topic: string, partition: number | undefined, signal: AbortSignal): Promise<string> {
-  const options = { partitions: partition === undefined ? undefined : [partition], signal };
+/** `orders starts at offset 3 and ends at 5`, over the selected partitions. */
+export async function describeLog({ admin }: Varve, topic: string, partitions: Range["partitions"], signal: AbortSignal): Promise<string> {
+  const options = { partitions, signal };
   const list = async (position: "earliest" | "latest") => (await admin.listOffsets(topic, position, options)).map(({ offset }) => offset!);
-  const name = partition === undefined ? topic : `${topic}-${partition}`;
+  const name = partitions === undefined ? topic : `${topic}-${partitions.join(",")}`;
   return `${name} starts at offset ${Math.min(...(await list("earliest")))} and ends at ${Math.max(...(await list("latest")))}`;
 }
 

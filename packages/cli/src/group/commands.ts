@@ -94,7 +94,10 @@ export const groupCommands: readonly Command[] = [
   command({
     path: "group import",
     about: "Commit offsets from a file for a group that has no members",
-    arguments: [group, { usage: "<file>", about: "Output of group export, or CSV of topic, partition and offset; - is standard input" }],
+    arguments: [
+      group,
+      { usage: "<file>", isPath: true, about: "Output of group export, or CSV of topic, partition and offset; - is standard input" },
+    ],
     flags: { ...flags, ...topicFlags, ...changeFlags },
     shared,
     example: "group import billing billing.offsets --yes",

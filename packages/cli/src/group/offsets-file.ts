@@ -7,6 +7,7 @@ import process from "node:process";
 import { addAbortSignal } from "node:stream";
 import type { SeekOffset } from "@varve/client";
 import { commitOffsetsMax } from "@varve/model";
+import { encodingOf } from "../encodings.ts";
 import { CommandError, refuseFolder } from "../failure.ts";
 import { printable } from "../table.ts";
 
@@ -32,8 +33,7 @@ export async function readOffsetsFile(path: string, signal: AbortSignal): Promis
 }
 
 export function parseOffsets(name: string, bytes: Uint8Array): readonly SeekOffset[] {
-  // Windows PowerShell redirects output as UTF-16 with a byte order mark.
-  const text = new TextDecoder(bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8").decode(bytes);
+  const text = new TextDecoder(encodingOf(bytes)).decode(bytes);
   if (text.includes("\0")) throw invalid(name, "this is not a text file; is it compressed, or a workbook?");
   const offsets = new Map<string, SeekOffset>();
   for (const entry of /^\s*[[{]/.test(text) ? jsonEntries(name, text) : lineEntries(name, text)) {

@@ -20,14 +20,14 @@ export const selectionFlags = {
 
 export const checkpointFlags = {
   "to-topic": { kind: "text", value: "topic", about: "Target topic; a run creates it like the source if it is missing" },
-  "state-dir": { kind: "text", value: "directory", about: "Keep checkpoints here instead of ~/.local/state/varve/replay" },
+  "state-dir": { kind: "text", value: "directory", isPath: true, about: "Keep checkpoints here instead of ~/.local/state/varve/replay" },
 } as const;
 
 export const deliveryFlags = {
-  "to-file": { kind: "text", value: "file", about: "Write JSON lines to this file" },
+  "to-file": { kind: "text", value: "file", isPath: true, about: "Write JSON lines to this file" },
   "to-stdout": { kind: "switch", about: "Write JSON lines to standard output" },
   "to-url": { kind: "text", value: "url", about: "POST each record to this HTTP endpoint" },
-  "to-handler": { kind: "text", value: "module", about: "Call this module's default export with each record" },
+  "to-handler": { kind: "text", value: "module", isPath: true, about: "Call this module's default export with each record" },
   rate: { kind: "text", value: "records/s", about: "At most this many records per second, such as 500 or 5k/s" },
   speed: { kind: "text", value: "factor", default: "max", about: "Keep the original timing, scaled: 1x, 10x or 0.5x" },
   restart: { kind: "switch", about: "Ignore the checkpoint and replay the range again" },

@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import type { Bound, Handler, ReplaySpec, ReplayTarget, Selection } from "@varve/replay";
 import { type Invocation, UsageError } from "../command.ts";
 import { refuseFolder } from "../failure.ts";
+import { partitionsOf } from "../partition-argument.ts";
 import { parsePlace } from "../places.ts";
 import type { checkpointFlags, PlanFlags, SelectionFlags } from "./flags.ts";
 
@@ -20,14 +21,11 @@ export function parseBound(flag: string, text: string): Bound {
 }
 
 export function selectionOf({ args, flags }: Invocation<SelectionFlags>): Selection {
-  const partitions = flags.partition.flatMap((list) => list.split(","));
-  const invalid = partitions.find((text) => !/^\s*\d+\s*$/.test(text));
-  if (invalid !== undefined) throw new UsageError([`--partition takes numbers such as 0,2, not "${invalid}"`]);
   return {
     topic: args[0]!,
     from: parseBound("--from", flags.from),
     until: parseBound("--until", flags.until),
-    partitions: partitions.length === 0 ? undefined : partitions.map(Number),
+    partitions: partitionsOf(flags.partition),
     where: flags.where,
     skipExpired: flags["skip-expired"],
   };

@@ -1,0 +1,29 @@
+// Recognizes text encodings and binary formats by the first bytes of a file.
+
+import type { Buffer } from "node:buffer";
+
+/** Matched against the first bytes in hex. */
+const foreignFormats: readonly (readonly [RegExp, string])[] = [
+  [/^(fffe0000|0000feff)/, "UTF-32; convert it to UTF-8"],
+  [/^(504b0304|d0cf11e0)/, "a ZIP archive or a workbook; extract it, or export it as CSV"],
+  [/^1f8b08/, "compressed with gzip; pipe it through zcat"],
+  [/^28b52ffd/, "compressed with zstd; pipe it through zstdcat"],
+  [/^425a683.314159/, "compressed with bzip2; pipe it through bzcat"],
+  [/^fd377a585a00/, "compressed with xz; pipe it through xzcat"],
+  [/^04224d18/, "compressed with LZ4; pipe it through lz4cat"],
+  [/^(5041523115|4f626a01)/, "a Parquet or Avro file; export it as JSON lines"],
+  [/^.{512}007573746172/, "a tar archive; extract it"],
+  [/^(00)?((?!00)..00){3}/, "probably UTF-16 without a byte order mark; convert it to UTF-8"],
+];
+
+/** What a file is and what to do about it, if it cannot be read as text. */
+export function foreignFormatOf(head: Buffer): string | undefined {
+  const hex = head.toString("hex", 0, 262);
+  return foreignFormats.find(([magic]) => magic.test(hex))?.[1];
+}
+
+/** By byte order mark. Windows PowerShell redirects output as UTF-16. */
+export function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
+  if (first === 0xff && second === 0xfe) return "utf-16le";
+  return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
+}

@@ -1,0 +1,62 @@
+// What `consume` selects, and what reaches a terminal.
+
+import { PassThrough } from "node:stream";
+import { text } from "node:stream/consumers";
+import { connect } from "@varve/client";
+import { beforeAll, expect, test } from "vitest";
+import { closedAddress, server, varve, varveInto } from "./in-process.ts";
+
+const controlCodes = "a\u001b[2J\u009b\r\tü";
+
+beforeAll(async () => {
+  await varve("topic", "create", "t", "-p", "4", "-c", "retention.ms=-1");
+  await using client = await connect(server.address);
+  await client.send(
+    "t",
+    ["zero", "one", controlCodes].map((value, partition) => ({ value, partition })),
+  );
+  await client.send(
+    "t",
+    [6, 7, 8, 9, 14, 10].map((hour) => ({ value: `${hour}h`, partition: 3, timestamp: Date.UTC(2024, 0, 1, hour) })),
+  );
+  await client.admin.deleteRecords("t", [{ partition: 3, before: 3 }]);
+});
+
+test.each(["-p 0 -p 1", "-p 0,1,0"])("%s reads both partitions", async (flags) => {
+  const { out } = await varve("consume", "t", ...flags.split(" "));
+  expect(out.trim().split("\n").sort()).toEqual(["one", "zero"]);
+});
+
+test("a repeated --bootstrap adds an address", async () => {
+  expect(await varve("consume", "t", "-p", "0", "-b", server.address, "-b", await closedAddress())).toMatchObject({
+    code: 0,
+    out: "zero\n",
+  });
+});
+
+test.each([
+  ["--until @2", 0, "", "t-3 starts at offset 3 and ends at 6"],
+  ["--from @1777636800000", 1, "", "OFFSET_OUT_OF_RANGE"],
+  ["--from 2026-02-30", 2, "", "does not exist"],
+  ["--until @99", 0, "9h\n14h\n10h\n", "3 records"],
+  ["--until now", 0, "9h\n14h\n10h\n", "3 records"],
+  ["-n 2 -n 1", 0, "9h\n", "--count is given 2 times"],
+])("%s exits with %i", async (flags, code, out, message) => {
+  expect(await varve("consume", "t", "-p", "3", ...flags.split(" "))).toEqual({ code, out, err: expect.stringContaining(message) });
+});
+
+test("a time is a position and not a filter, as the help says", async () => {
+  expect((await varve("consume", "t", "-p", "3", "--until", "2024-01-01T12:00")).out).toBe("9h\n");
+  const help = (await varve("consume", "--help")).out.replaceAll(/\s+/g, " ");
+  expect(help).toMatch(/UTC without a zone.*first record at or after it and is not a filter/);
+});
+
+test.each([
+  ["text", true, "a\\u001b[2J\\u009b\\u000d\tü\n"],
+  ["json", true, '"a\\u001b[2J\\u009b\\r\\tü"'],
+  ["text", false, `${controlCodes}\n`],
+])("control codes are escaped only for a terminal (%s, terminal: %s)", async (format, isTTY, expected) => {
+  const stream = Object.assign(new PassThrough(), { isTTY });
+  await varveInto(stream, ["consume", "t", "-p", "2", "--format", format]);
+  expect(await text(stream.end())).toContain(expected);
+});

@@ -1,0 +1,64 @@
+// Settings files and paths as people write them.
+
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { parsePath } from "../src/paths.ts";
+import { readSettingsFile } from "../src/settings-file.ts";
+import { folder, varve } from "./in-process.ts";
+
+function save(content: string | Buffer): string {
+  const path = join(folder, "settings.yaml");
+  writeFileSync(path, content);
+  return path;
+}
+
+const settings = "broker.rack: 007\nbroker.host: 2.50\nnode.id: 0x10\ninsecure: True\nhttp.listener:\n";
+
+test.each([
+  ["UTF-8", settings],
+  ["a BOM and CRLF", `\ufeff${settings.replaceAll("\n", "\r\n")}`],
+  ["CR", settings.replaceAll("\n", "\r")],
+  ["UTF-16", Buffer.from(`\ufeff${settings}`, "utf16le")],
+  ["a Latin-1 comment", Buffer.from(`# Zürich\n${settings}`, "latin1")],
+])("text settings stay as written in a file with %s", async (_, content) => {
+  const values = { "broker.rack": "007", "broker.host": "2.50", "node.id": 16, insecure: true, "http.listener": "" };
+  expect(Object.fromEntries(await readSettingsFile(save(content)))).toEqual(values);
+});
+
+test.each([
+  ["data.dir is empty", "data.dir:\n"],
+  ["data.dir uses the variable VOLUME, which is not set", `data.dir: \${VOLUME}/varve\n`],
+  ["~user is not expanded", "data.dir: ~ada/varve\n"],
+  ['not "1.000"', "num.partitions: 1.000\n"],
+  ["line 2: invalid UTF-8", Buffer.from("node.id: 1\nbroker.rack: Zürich\n", "latin1")],
+  ["holds no settings", "node.id=1\n"],
+  ["holds further settings", "node:\n  id: 1\n"],
+])("the server exits with 78: %s", async (message, content) => {
+  expect(await varve("server", "-c", save(content))).toMatchObject({ code: 78, err: expect.stringContaining(message) });
+});
+
+const environment = new Map([["HOME", "/home/ada"]]);
+
+test.each(["~/data", "$HOME/data", `\${HOME}/data`])("%s is in the home directory", (text) => {
+  expect(parsePath("data.dir", text, { environment, say: expect.unreachable })).toBe("/home/ada/data");
+});
+
+test("a data directory that was created under its unexpanded name is still found", () => {
+  const path = join(folder, `\${HOME}`);
+  mkdirSync(path);
+  const said: string[] = [];
+  expect(parsePath("data.dir", path, { environment, say: (line) => said.push(line) })).toBe(path);
+  expect(said).toEqual([expect.stringContaining("not expanded")]);
+});
+
+test.each([
+  "produce t $UNSET/x",
+  "log dump $UNSET/x",
+  "down --data-dir $UNSET/x",
+  "group import g $UNSET/x",
+  "group seek g --to file:$UNSET/x",
+  "replay plan t --to-file $UNSET/x",
+])("varve %s expands its path", async (line) => {
+  expect(await varve(...line.split(" "))).toMatchObject({ code: 2, err: expect.stringContaining("UNSET, which is not set") });
+});
