@@ -24,12 +24,15 @@ export class DeliveryError extends ClusterError {
   /** Undefined when the record had not been given a partition. */
   readonly partition: number | undefined;
   readonly outcome: DeliveryOutcome;
+  /** With `stopOnError`: the record failed only because an earlier one did, whose `code` it carries. */
+  readonly skipped: boolean;
 
   constructor(code: ErrorCode, message: string, about: DeliveryErrorFields) {
     super(code, message, { cause: about.cause });
     this.topic = about.topic;
     this.partition = about.partition;
     this.outcome = about.outcome;
+    this.skipped = about.skipped ?? false;
   }
 }
 
@@ -37,6 +40,7 @@ export interface DeliveryErrorFields {
   readonly topic: string;
   readonly partition: number | undefined;
   readonly outcome: DeliveryOutcome;
+  readonly skipped?: boolean;
   readonly cause?: unknown;
 }
 

@@ -48,6 +48,7 @@ export class MetadataCache {
   readonly #topics = new Map<string, TopicMetadata | MissingTopic>();
   readonly #ids = new TopicIds();
   readonly #listeners = new Set<MetadataListener>();
+  readonly #forgetListeners = new Set<(name: string) => void>();
   readonly #alarm: Alarm;
   #wanted: Wanted | undefined;
   #isAsking = false;
@@ -80,6 +81,13 @@ export class MetadataCache {
   forget(name: string): void {
     this.#topics.delete(name);
     this.#uninformed.clear();
+    for (const listener of this.#forgetListeners) listener(name);
+  }
+
+  /** For holders of a copy of a topic's metadata. @returns a function that removes the listener. */
+  onForget(listener: (name: string) => void): () => void {
+    this.#forgetListeners.add(listener);
+    return () => this.#forgetListeners.delete(listener);
   }
 
   /** This client has deleted the topic: whoever names its id from now on is behind. */

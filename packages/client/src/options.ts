@@ -1,6 +1,8 @@
 // What can be set, with defaults and bounds: one table for each kind of options. docs/sdk.md shows the tables; a test holds it to them.
 
 import { ClusterError, sessionTimeoutMsMax, sessionTimeoutMsMin } from "@varve/model";
+import { messageBytesMax } from "@varve/transport-grpc";
+import { describeValue } from "./describe-value.ts";
 
 export interface Bounds {
   readonly default: number;
@@ -37,6 +39,9 @@ export const connectBounds = {
 } as const;
 connectBounds satisfies BoundsTable;
 
+/** Leaves space for the rest of a produce request. */
+const batchBytesMax: number = messageBytesMax - 1_024;
+
 export const producerBounds = {
   lingerMs: {
     default: 0,
@@ -47,9 +52,9 @@ export const producerBounds = {
   },
   batchBytes: { default: 65_536, min: 1_024, max: 4_194_304, about: "A batch is full at this size, before compression." },
   batchBytesMax: {
-    default: 1_048_588,
+    default: batchBytesMax as number,
     min: 1_024,
-    max: 5_242_880,
+    max: batchBytesMax as number,
     about:
       "A record that makes its batch larger than this, before compression, is refused. The topic's max.message.bytes must allow it too.",
   },
@@ -144,7 +149,7 @@ export function withDefaults<Table extends BoundsTable>(table: Table, given: Giv
   for (const [name, bounds] of Object.entries(table)) {
     const value = given[name] ?? bounds.default;
     if (!Number.isSafeInteger(value) || value < bounds.min || value > bounds.max) {
-      throw new ClusterError("INVALID_CONFIG", `${name} is ${value}; it is an integer from ${bounds.min} to ${bounds.max}`);
+      throw new ClusterError("INVALID_CONFIG", `${name} is ${describeValue(value)}; it is an integer from ${bounds.min} to ${bounds.max}`);
     }
     values[name] = value;
   }

@@ -71,6 +71,18 @@ const steps = fc.array(step, { minLength: 20, maxLength: 150, size: "max" });
 const firstEpochs = fc.constantFrom(0, sparingEpochMin);
 const runs = Number(process.env.VARVE_PROPERTY_RUNS ?? 1_000);
 
+test("with stopOnError, any faults leave a prefix of the records in the log", () => {
+  fc.assert(
+    fc.property(steps, firstEpochs, (played, firstEpoch) => {
+      const driver = new QueueDriver({ firstEpoch, stopOnError: true });
+      play(driver, played, false);
+      expect(violation(driver)).toBeUndefined();
+      expect(numbersIn(driver)).toEqual([...driver.values.keys()]);
+    }),
+    { numRuns: runs },
+  );
+});
+
 test("any faults leave the records in order, once, and what was said of each is true", () => {
   fc.assert(
     fc.property(steps, firstEpochs, (played, firstEpoch) => {

@@ -43,6 +43,7 @@ export interface DriverOptions {
   readonly acks?: "leader" | "all";
   readonly isIdempotent?: boolean;
   readonly deliveryTimeoutMs?: number;
+  readonly stopOnError?: boolean;
   readonly firstEpoch?: number;
 }
 
@@ -69,6 +70,8 @@ export class QueueDriver {
     const queueOptions = {
       now: () => this.nowMs,
       generation: () => 0,
+      progressMs: () => Number.NEGATIVE_INFINITY,
+      stopOnError: options.stopOnError ?? false,
       acks,
       codec: "none",
       lingerMs: 0,
@@ -79,6 +82,7 @@ export class QueueDriver {
       builders,
     } as const;
     this.queue = new BatchQueue("orders", 0, queueOptions, {
+      split: () => {},
       charged: () => {},
       settled: () => {},
       troubled: () => {},

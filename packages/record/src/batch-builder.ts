@@ -82,14 +82,16 @@ export class BatchBuilder {
    * Copies a record into the batch.
    *
    * @param timestampMs a safe integer; -1 is "no time".
-   * @returns false, and the batch is as it was, when the record would bring a batch that is not empty past `bytesTarget`.
+   * @returns false, and the batch is as it was, when the record would bring a batch that is not empty past `bytesTarget`,
+   *   or its timestamp is 2^53 ms or more from the first record's.
    * @throws {ClusterError} MESSAGE_TOO_LARGE when the record alone would bring an empty batch past `bytesMax`; INVALID_TIMESTAMP when
-   *   the time, or its distance from the first record's, is no safe integer. The batch is as it was.
+   *   the time is no safe integer. The batch is as it was.
    */
   append(timestampMs: number, key: RecordField, value: RecordField, headers: readonly HeaderField[] = noHeaders): boolean {
     const isFirst = this.#recordCount === 0;
     const delta = isFirst ? 0 : timestampMs - this.#baseTimestamp;
-    if (!Number.isSafeInteger(timestampMs) || !Number.isSafeInteger(delta)) throw this.#badTimestamp(timestampMs);
+    if (!Number.isSafeInteger(timestampMs)) throw this.#badTimestamp(timestampMs);
+    if (!Number.isSafeInteger(delta)) return false;
     if (!this.#fits(this.#at + fieldUnits(key) + fieldUnits(value))) return false;
 
     stage.clear();
@@ -154,16 +156,12 @@ export class BatchBuilder {
   #fits(end: number): boolean {
     if (this.#recordCount > 0) return end <= this.#limits.bytesTarget;
     if (end <= this.#limits.bytesMax) return true;
-    const what = `a record that makes its batch ${end} bytes or more; the limit is ${this.#limits.bytesMax}`;
+    const what = `a record that makes its batch ${end} bytes or more; the limit is ${this.#limits.bytesMax} (the producer's batchBytesMax)`;
     throw new ClusterError("MESSAGE_TOO_LARGE", what);
   }
 
   #badTimestamp(timestampMs: number): ClusterError {
-    const base = this.#recordCount === 0 ? "" : `, in a batch that begins at ${this.#baseTimestamp}`;
-    return new ClusterError(
-      "INVALID_TIMESTAMP",
-      `a record with the time ${timestampMs}${base}; times are integers of at most ±(2^53 - 1) ms`,
-    );
+    return new ClusterError("INVALID_TIMESTAMP", `a record with the time ${timestampMs}; times are integers of at most ±(2^53 - 1) ms`);
   }
 
   #grow(neededBytes: number): void {

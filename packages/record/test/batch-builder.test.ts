@@ -184,10 +184,10 @@ describe("times", () => {
     expect(batch.recordCount).toBe(2);
   });
 
-  test("a time whose distance from the first record's is no safe integer is refused", () => {
+  test("a time whose distance from the first record's is no safe integer needs another batch", () => {
     const batch = builder();
     batch.append(-Number.MAX_SAFE_INTEGER, null, "v");
-    expect(() => batch.append(1, null, "v")).toThrow(`a record with the time 1, in a batch that begins at ${-Number.MAX_SAFE_INTEGER}`);
+    expect(batch.append(1, null, "v")).toBe(false);
   });
 });
 

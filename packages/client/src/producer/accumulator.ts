@@ -5,16 +5,17 @@ import { ClusterError, type Failure, type TopicId, validateTopicName } from "@va
 import { type HeaderField, type RecordField, recordBytesBound } from "@varve/record";
 import type { Clock, Entropy } from "@varve/runtime";
 import { type Brokers, mayPass } from "../brokers.ts";
-import { DeliveryError } from "../errors.ts";
+import type { DeliveryError } from "../errors.ts";
 import type { MetadataCache } from "../metadata-cache.ts";
 import type { TopicMetadata } from "../topic-metadata.ts";
 import { BatchQueue } from "./batch-queue.ts";
+import { recordsOf } from "./batch-records.ts";
 import { FlushTracker } from "./flush-tracker.ts";
 import { partitionOfKey, StickyPartition } from "./partitioner.ts";
 import type { PendingBatch, Settled } from "./pending-batch.ts";
-import { checkFields, copyOf, headerFields, type ProducerRecord } from "./producer-record.ts";
+import { checkFields, checkNumbers, copyOf, headerFields, type ProducerRecord } from "./producer-record.ts";
 import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
-import type { PartitionName } from "./settlement.ts";
+import { type PartitionName, skippedError, unplacedError } from "./settlement.ts";
 
 /** Topics that one producer may write to: it must remember its numbers in each of them. */
 export const producerTopicsMax = 10_000;
@@ -39,6 +40,8 @@ export interface AccumulatorOwner {
   moved(queue: BatchQueue): void;
   /** Whether the broker there was lost and has not answered since. */
   isAway(address: string): boolean;
+  /** A batch was acknowledged. */
+  stored(): void;
   /** Memory has become free. */
   released(): void;
   /** A record that nobody waits for has failed. */
@@ -57,6 +60,8 @@ interface HeldRecord {
   readonly bytes: number;
   readonly sinceMs: number;
   readonly deadlineMs: number;
+  /** Of the batch that it was taken from; see `PendingBatch`. */
+  readonly doubtfulIn?: readonly TopicId[] | undefined;
 }
 
 interface Topic {
@@ -66,7 +71,11 @@ interface Topic {
   /** Whether the partition can be written now, as far as anybody has noticed. */
   readonly isWell: (partition: number) => boolean;
   metadata: TopicMetadata | undefined;
-  /** In their order. While the topic is known, only those whose partition is not. */
+  /** What the queued records were placed by. Unlike `metadata`, it outlives the topic's deletion. */
+  placedBy: TopicMetadata | undefined;
+  /** With `stopOnError`: a record failed before it had a partition, so no further one is taken. */
+  stoppedBy?: Failure;
+  /** In order. While the topic is known: those whose partition is not, and with `stopOnError` all later ones. */
   held: HeldRecord[];
 }
 
@@ -82,15 +91,21 @@ export class Accumulator implements QueueOwner {
   readonly #options: AccumulatorOptions;
   readonly #owner: AccumulatorOwner;
   readonly #topics = new Map<string, Topic>();
-  readonly #stopListening: () => void;
+  readonly #stopListening: readonly (() => void)[];
   #usedBytes = 0;
 
   constructor(options: AccumulatorOptions, owner: AccumulatorOwner) {
     this.#options = options;
     this.#owner = owner;
-    this.#stopListening = options.metadata.onLookUp((names) => {
-      for (const name of names) this.#lookedUp(name);
-    });
+    this.#stopListening = [
+      options.metadata.onLookUp((names) => {
+        for (const name of names) this.#lookedUp(name);
+      }),
+      options.metadata.onForget((name) => {
+        const topic = this.#topics.get(name);
+        if (topic !== undefined) topic.metadata = undefined;
+      }),
+    ];
   }
 
   get usedBytes(): number {
@@ -107,14 +122,30 @@ export class Accumulator implements QueueOwner {
    *   taken.
    */
   add(topicName: string, record: ProducerRecord, settled: Settled | undefined, generation: number, deadlineMs?: number): void {
+    const topic = this.#topics.get(topicName) ?? this.#newTopic(topicName);
     const { key = null, value } = record;
     checkFields(key, value);
+    checkNumbers(record);
     const headers = record.headers === undefined ? undefined : headerFields(record.headers);
     const timestamp = record.timestamp ?? this.#options.clock.wallMs();
-    const topic = this.#topics.get(topicName) ?? this.#newTopic(topicName);
-    const partition = this.#partitionOf(topic, record.partition, key, value);
+    if (topic.stoppedBy !== undefined) throw skippedError(topicName, undefined, topic.stoppedBy);
+    const isPinned = record.partition !== undefined;
+    const mustWait = this.#options.queue.stopOnError && topic.held.length > 0;
+    const partition = mustWait ? undefined : this.#partitionOf(topic, record.partition, key, value);
     if (partition === undefined) this.#hold(topic, copyOf(record), headers, timestamp, settled, generation, deadlineMs);
-    else this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs);
+    else this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, isPinned);
+  }
+
+  /** A record was not taken. With `stopOnError`, no further record of its topic is. */
+  stop(topicName: string, failure: Failure): void {
+    if (!this.#options.queue.stopOnError) return;
+    const topic = this.#topics.get(topicName);
+    if (topic !== undefined) topic.stoppedBy ??= failure;
+  }
+
+  /** Makes the topic known to `stop` before any of its records is taken. @throws as `add`. */
+  register(topicName: string): void {
+    if (!this.#topics.has(topicName)) this.#newTopic(topicName);
   }
 
   /** @returns undefined while nobody leads the partition, or nobody knows who. */
@@ -143,6 +174,8 @@ export class Accumulator implements QueueOwner {
         const what = topic.metadata === undefined ? "topic" : "a partition of topic";
         const message = `${what} ${topic.name} was not found in ${this.#options.deliveryTimeoutMs} ms${last}`;
         this.#failHeld(topic, late, { code: "REQUEST_TIMED_OUT", message });
+        if (topic.stoppedBy !== undefined)
+          this.#failHeld(topic, topic.held.splice(0), skippedError(topic.name, undefined, topic.stoppedBy));
       }
       const first = topic.held[0];
       if (first !== undefined && (nextMs === undefined || first.deadlineMs < nextMs)) nextMs = first.deadlineMs;
@@ -157,7 +190,7 @@ export class Accumulator implements QueueOwner {
   }
 
   close(): void {
-    this.#stopListening();
+    for (const stop of this.#stopListening) stop();
   }
 
   charged(bytes: number): void {
@@ -165,7 +198,17 @@ export class Accumulator implements QueueOwner {
     if (bytes < 0) this.#owner.released();
   }
 
+  split(batch: PendingBatch, parts: readonly PendingBatch[]): void {
+    for (const { chargedBytes, generation } of parts) {
+      this.#usedBytes += chargedBytes;
+      this.flushes.enter(generation);
+    }
+    this.#usedBytes -= batch.chargedBytes;
+    this.flushes.leave(batch.generation);
+  }
+
   settled(batch: PendingBatch, error: DeliveryError | undefined): void {
+    if (error === undefined) this.#owner.stored();
     this.#usedBytes -= batch.chargedBytes;
     batch.chargedBytes = 0;
     this.flushes.leave(batch.generation);
@@ -198,6 +241,7 @@ export class Accumulator implements QueueOwner {
       sticky: new StickyPartition(entropy, batchBytes),
       isWell: (partition) => this.#isWell(topic, partition),
       metadata: known?.kind === "known" ? known : undefined,
+      placedBy: known?.kind === "known" ? known : undefined,
       held: [],
     };
     this.#topics.set(name, topic);
@@ -214,11 +258,7 @@ export class Accumulator implements QueueOwner {
   #partitionOf(topic: Topic, asked: number | undefined, key: RecordField, value: RecordField): number | undefined {
     if (topic.metadata === undefined) return undefined;
     const { partitions } = topic.metadata;
-    if (asked !== undefined) {
-      if (!Number.isSafeInteger(asked) || asked < 0)
-        throw new ClusterError("INVALID_REQUEST", `partition ${asked}: a partition is an integer ≥ 0`);
-      return asked < partitions.length ? asked : undefined;
-    }
+    if (asked !== undefined) return asked < partitions.length ? asked : undefined;
     if (key !== null) return partitionOfKey(key, partitions.length);
     return topic.sticky.choose(value === null ? 0 : value.length, partitions.length, topic.isWell);
   }
@@ -233,13 +273,14 @@ export class Accumulator implements QueueOwner {
     settled: Settled | undefined,
     generation: number,
     deadlineMs: number | undefined,
+    isPinned: boolean,
   ): void {
     let queue = topic.queues[partition];
     if (queue === undefined) {
       queue = new BatchQueue(topic.name, partition, this.#options.queue, this);
       topic.queues[partition] = queue;
     }
-    if (queue.append(generation, timestamp, key, value, headers, settled, deadlineMs)) {
+    if (queue.append(generation, timestamp, key, value, headers, settled, deadlineMs, isPinned)) {
       if (topic.metadata !== undefined) this.#options.metadata.used(topic.metadata);
       this.flushes.enter(generation);
       this.#owner.ready(queue);
@@ -274,8 +315,10 @@ export class Accumulator implements QueueOwner {
     const found = metadata.get(name);
     const { lastError } = metadata;
     if (found?.kind === "known") {
-      const before = topic.metadata;
+      const before = topic.placedBy;
+      if (before?.topicId !== found.topicId && before?.partitions.length !== found.partitions.length) this.#unplace(topic, found);
       topic.metadata = found;
+      topic.placedBy = found;
       this.#placeHeld(topic, found);
       this.#failWhatHasNoPartition(topic, found);
       this.#tellMoved(topic.queues, before, found);
@@ -289,6 +332,30 @@ export class Accumulator implements QueueOwner {
     const first = topic.held[0];
     if (first !== undefined) void metadata.refresh(name, this.#options.clock.monotonicMs() - first.sinceMs);
     for (const queue of topic.queues) if (queue?.isActive) this.#owner.ready(queue);
+  }
+
+  /** Takes the records of a recreated topic out of their batches, since keys now map to other partitions. */
+  #unplace(topic: Topic, found: TopicMetadata): void {
+    const { clock, queue: options } = this.#options;
+    // Records that callbacks send in the meantime are held behind these.
+    topic.metadata = undefined;
+    const held: HeldRecord[] = [];
+    for (const queue of topic.queues) {
+      for (const batch of queue?.evict(clock.monotonicMs(), found.topicId) ?? []) {
+        const { generation, createdMs: sinceMs, deadlineMs, doubtfulIn } = batch;
+        for (const { timestamp, key, value, headers, settled, isPinned } of recordsOf(batch, options.compression)) {
+          const pairs = headers.map((header) => [header.key, header.value] as const);
+          const record = { key, value, headers: pairs, partition: isPinned ? queue.partition : undefined };
+          const bytes = recordBytesBound(key, value, headers);
+          held.push({ record, timestamp, settled, generation, bytes, sinceMs, deadlineMs, doubtfulIn });
+          this.flushes.enter(generation);
+          this.#usedBytes += bytes;
+        }
+        batch.release();
+        this.split(batch, []);
+      }
+    }
+    topic.held = held.concat(topic.held);
   }
 
   #tellMoved(queues: readonly BatchQueue[], before: TopicMetadata | undefined, found: TopicMetadata): void {
@@ -310,23 +377,30 @@ export class Accumulator implements QueueOwner {
     // The partition may have been added a moment ago, and a look-up that has failed says nothing of it.
     const isAwaited = ({ record: { partition = 0 }, sinceMs }: HeldRecord) =>
       partition >= partitions.length && (sinceMs > waitingSinceMs || metadata.lastError !== undefined);
-    const held = topic.held.filter((one) => !isAwaited(one));
-    topic.held = topic.held.filter(isAwaited);
-    for (const { record, timestamp, settled, generation, bytes, deadlineMs } of held) {
+    const { stopOnError } = this.#options.queue;
+    const held: HeldRecord[] = [];
+    for (const one of topic.held.splice(0)) (isAwaited(one) || (stopOnError && topic.held.length > 0) ? topic.held : held).push(one);
+    let skipped: DeliveryError | undefined;
+    for (const { record, timestamp, settled, generation, bytes, deadlineMs, doubtfulIn } of held) {
       const { key = null, value } = record;
       const headers = record.headers && headerFields(record.headers);
       this.#usedBytes -= bytes;
       try {
+        if (skipped !== undefined) throw skipped;
         const partition = this.#partitionOf(topic, record.partition, key, value);
         if (partition === undefined) throw noPartition(topic.name, record.partition);
-        this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs);
+        this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, record.partition !== undefined);
+        const batch = topic.queues[partition]!.lastBatch!;
+        if (doubtfulIn !== undefined) batch.doubtfulIn = [...new Set([...(batch.doubtfulIn ?? []), ...doubtfulIn])];
       } catch (error) {
         if (!(error instanceof ClusterError)) throw error;
+        if (stopOnError) skipped ??= skippedError(topic.name, undefined, error);
         this.#tellFailed(topic.name, settled, error);
       } finally {
         this.flushes.leave(generation);
       }
     }
+    if (skipped !== undefined) this.#failHeld(topic, topic.held.splice(0), skipped);
     if (held.length > 0) this.#owner.released();
   }
 
@@ -346,8 +420,9 @@ export class Accumulator implements QueueOwner {
     if (held.length > 0) this.#owner.released();
   }
 
-  #tellFailed(topic: string, settled: Settled | undefined, { code, message }: Failure): void {
-    const error = new DeliveryError(code, message, { topic, partition: undefined, outcome: "refused" });
+  #tellFailed(topic: string, settled: Settled | undefined, failure: Failure): void {
+    this.stop(topic, failure);
+    const error = unplacedError(topic, failure);
     if (settled === undefined) this.#owner.untold(error, 1);
     else settled(error, undefined);
   }

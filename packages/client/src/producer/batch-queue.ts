@@ -8,10 +8,12 @@ import type { DeliveryError, DeliveryOutcome } from "../errors.ts";
 import { saysStaleMetadata } from "../stale-metadata.ts";
 import { silentMsMax, Trouble } from "../trouble.ts";
 import { endsTooSoon, intakeEndMs } from "./batch-intake.ts";
+import { BatchSplitter } from "./batch-splitter.ts";
 import { isNotAppended, Run, saysGap } from "./idempotence.ts";
 import { type Attempt, type BatchNumber, PendingBatch, type Settled } from "./pending-batch.ts";
 import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
-import { deliveryError, lateness, type StoredPlace, tellStored } from "./settlement.ts";
+import { blamesRecords, sizeLimitOf } from "./rejections.ts";
+import { deliveryError, lateness, type StoredPlace, skippedError, tellStored } from "./settlement.ts";
 
 /** With nothing stored for so long a partition begins again with one batch in flight: its log may have forgotten the producer. */
 export const quietMsMax = 60_000;
@@ -19,6 +21,7 @@ export const quietMsMax = 60_000;
 export class BatchQueue {
   readonly topic: string;
   readonly partition: number;
+  readonly splitter: BatchSplitter;
   readonly #options: QueueOptions;
   readonly #owner: QueueOwner;
   /** Sent under the present run's numbers and not settled, in their order. At most `inFlightMax`. */
@@ -34,12 +37,17 @@ export class BatchQueue {
   /** Where and when a batch was last stored: on that stream the log is known to hold our numbers, so further batches may follow at once. */
   #confirmedOn: object | undefined;
   #confirmedMs = Number.NEGATIVE_INFINITY;
+  /** The producer's last ack while this partition was healthy. */
+  #progressMs = Number.NEGATIVE_INFINITY;
+  /** With `stopOnError`: the first failure. */
+  #stoppedBy: Failure | undefined;
 
   constructor(topic: string, partition: number, options: QueueOptions, owner: QueueOwner) {
     this.topic = topic;
     this.partition = partition;
     this.#options = options;
     this.#owner = owner;
+    this.splitter = new BatchSplitter(options);
     this.#trouble = new Trouble(options.backoff);
   }
 
@@ -72,6 +80,7 @@ export class BatchQueue {
     headers: readonly HeaderField[] | undefined,
     settled: Settled | undefined,
     deadlineMs?: number,
+    isPinned = false,
   ): boolean {
     let batch = this.#waiting.at(-1);
     let builder = batch?.builder;
@@ -87,6 +96,7 @@ export class BatchQueue {
         throw error;
       }
       this.#ordinal += 1;
+      batch.stoppedBy = this.#stoppedBy;
       this.#waiting.push(batch);
       this.#owner.charged(batch.chargedBytes);
       isNews = true;
@@ -96,13 +106,24 @@ export class BatchQueue {
       this.#owner.charged(neededBytes - batch.chargedBytes);
       batch.chargedBytes = neededBytes;
     }
-    batch.expect(timestamp, settled);
+    batch.expect(timestamp, settled, isPinned);
     return isNews;
   }
 
   /** The last batch, which holds the record that was appended just now. */
   get lastBatch(): PendingBatch | undefined {
     return this.#waiting.at(-1);
+  }
+
+  /** An upper bound on the size of the batch that `next` would return. */
+  get nextBytes(): number {
+    let bytes = this.#waiting[0]?.sizeBytes ?? 0;
+    for (const batch of this.#sent) if (batch.state === "resend") bytes = Math.max(bytes, batch.sizeBytes);
+    return bytes;
+  }
+
+  get firstWaiting(): PendingBatch | undefined {
+    return this.#waiting[0];
   }
 
   /**
@@ -119,7 +140,11 @@ export class BatchQueue {
     if (again !== undefined) return this.#sending(nowMs, again, attempt);
     if (!this.#hasRun(log, producer)) return undefined;
     const batch = this.#waiting[0];
-    if (batch === undefined || !this.#isDue(batch, nowMs)) return undefined;
+    if (batch === undefined || isDoomed(batch) || !this.#isDue(batch, nowMs)) return undefined;
+    if (this.splitter.mustRebuild(batch)) {
+      this.#rebuildFirst(batch);
+      return this.next(nowMs, log, attempt, producer);
+    }
     // The log knows as many as may be in flight: the oldest may have to be sent again, however many behind it are answered.
     if (batch.ordinal - (this.#sent[0]?.ordinal ?? batch.ordinal) >= this.#options.inFlightMax) return undefined;
     this.#waiting.shift();
@@ -135,7 +160,8 @@ export class BatchQueue {
     const open = this.#waiting[0];
     const { retryAtMs } = this.#trouble;
     const sentMs = this.unansweredSinceMs;
-    let wakeMs = Math.min(first.deadlineMs, open?.deadlineMs ?? first.deadlineMs, intakeEndMs(this.lastBatch, this.#options));
+    if (open !== undefined && isDoomed(open)) return nowMs;
+    let wakeMs = Math.min(this.#deadlineMs(first), this.#deadlineMs(open ?? first), intakeEndMs(this.lastBatch, this.#options));
     if (retryAtMs > nowMs) wakeMs = Math.min(wakeMs, retryAtMs);
     if (sentMs !== undefined) wakeMs = Math.min(wakeMs, (sentMs + silentMsMax > nowMs ? sentMs : nowMs) + silentMsMax);
     if (open !== undefined && !this.#isDue(open, nowMs)) wakeMs = Math.min(wakeMs, open.createdMs + this.#options.lingerMs);
@@ -201,10 +227,12 @@ export class BatchQueue {
     return isNews;
   }
 
-  /** Fails what is past its time, and seals a batch that has taken records for long enough. */
+  /** Fails what is past its time or must not be sent, and seals a batch that has taken records for long enough. */
   expire(nowMs: number): void {
     if (intakeEndMs(this.lastBatch, this.#options) <= nowMs) this.#seal(this.lastBatch!, undefined);
-    const isLate = ({ deadlineMs }: PendingBatch) => deadlineMs <= nowMs;
+    for (let first = this.#waiting[0]; first !== undefined && isDoomed(first); first = this.#waiting[0])
+      this.#giveUp(first, first.failure ?? first.stoppedBy!);
+    const isLate = (batch: PendingBatch) => this.#deadlineMs(batch) <= nowMs;
     const late = [...this.#sent.filter(isLate), ...this.#waiting.filter(isLate)];
     if (late.length === 0) return;
     const failure = lateness(this.#options.deliveryTimeoutMs, this.#hindrance);
@@ -214,6 +242,36 @@ export class BatchQueue {
   /** Fails everything that is here. */
   failAll(failure: Failure): void {
     for (const batch of [...this.#sent, ...this.#waiting]) this.#giveUp(batch, failure);
+  }
+
+  /**
+   * The topic was recreated with another partition count.
+   * @returns the unacknowledged batches, sealed and in order. The caller places their records again.
+   */
+  evict(nowMs: number, log: TopicId): readonly PendingBatch[] {
+    this.moved(nowMs);
+    if (this.#run !== undefined && this.#run.log !== log) this.#changeLog(this.#run.log, log);
+    this.#failDoubtfulIn(log);
+    const evicted = this.#waiting.filter(({ stoppedBy }) => stoppedBy === undefined);
+    this.#waiting = this.#waiting.filter(({ stoppedBy }) => stoppedBy !== undefined);
+    for (const batch of evicted) this.#seal(batch, undefined, "none");
+    return evicted;
+  }
+
+  /** Acks of other partitions extend it only while this one merely waits for its turn. */
+  #deadlineMs(batch: PendingBatch): number {
+    if (this.#hindrance === undefined) this.#progressMs = this.#options.progressMs();
+    return Math.max(batch.deadlineMs, this.#progressMs + this.#options.deliveryTimeoutMs);
+  }
+
+  #rebuildFirst(batch: PendingBatch): void {
+    this.#seal(batch, undefined, "none");
+    const parts = this.splitter.rebuild(batch);
+    this.#waiting = parts.concat(this.#waiting.slice(1));
+    this.#ordinal = batch.ordinal;
+    for (const waiting of this.#waiting) waiting.ordinal = this.#ordinal++;
+    batch.release();
+    this.#owner.split(batch, parts);
   }
 
   /** Who leads the partition is to be looked up. */
@@ -258,8 +316,8 @@ export class BatchQueue {
     return true;
   }
 
-  #seal(batch: PendingBatch, number: BatchNumber | undefined): void {
-    const { builders, codec, compression } = this.#options;
+  #seal(batch: PendingBatch, number: BatchNumber | undefined, codec = this.#options.codec): void {
+    const { builders, compression } = this.#options;
     const builder = batch.seal(number, codec, compression);
     if (builder === undefined) return;
     builders.put(builder);
@@ -287,7 +345,11 @@ export class BatchQueue {
       if (batch.isDoubtful) batch.doubtfulIn = [...(batch.doubtfulIn ?? []), from];
       this.#takeBack(batch);
     }
-    // A log that was taken for deleted and is not may hold the batch under a number that is lost.
+    this.#failDoubtfulIn(to);
+  }
+
+  /** A log that was wrongly taken for deleted may hold these batches under numbers that are lost. */
+  #failDoubtfulIn(to: TopicId): void {
     const failure: Failure = { code: "UNKNOWN_TOPIC_ID", message: "a broker that was behind named another topic before the answer came" };
     for (const batch of this.#waiting.filter(({ doubtfulIn }) => doubtfulIn?.includes(to))) this.#giveUp(batch, failure);
   }
@@ -301,7 +363,19 @@ export class BatchQueue {
       this.#trouble.holdBack(nowMs);
       if (saysStaleMetadata(code)) this.#lookElsewhere(nowMs);
       this.#again(nowMs, batch, failure);
-    } else this.#giveUp(batch, failure);
+    } else if (blamesRecords(failure)) this.#rejected(batch, failure);
+    else this.#giveUp(batch, failure);
+  }
+
+  #rejected(batch: PendingBatch, failure: Failure): void {
+    this.splitter.setLimit(sizeLimitOf(failure), batch.sentMs);
+    // An unanswered attempt may have been stored under other topic settings.
+    const mayBeStored = batch.isDoubtful && this.#run!.resumption(batch) === "resend";
+    if (mayBeStored || batch.recordCount === 1) return this.#giveUp(batch, this.splitter.explain(batch, failure));
+    batch.rejection = failure;
+    this.#confirmedOn = undefined;
+    this.#takeBack(batch);
+    this.#takeBackWhatMayNotFollow();
   }
 
   /** The log misses something before this batch. */
@@ -363,6 +437,11 @@ export class BatchQueue {
   }
 
   #giveUp(batch: PendingBatch, failure: Failure): void {
+    if (batch.state === "settled") return;
+    if (this.#options.stopOnError && batch.stoppedBy === undefined) {
+      this.#stoppedBy ??= failure;
+      for (const other of [...this.#sent, ...this.#waiting]) if (other.ordinal > batch.ordinal) other.stoppedBy ??= failure;
+    }
     const isInFlight = batch.state === "in-flight";
     const wasNumbered = this.#sent.includes(batch);
     const outcome: DeliveryOutcome = batch.isDoubtful || isInFlight || batch.doubtfulIn !== undefined ? "unknown" : "refused";
@@ -378,7 +457,10 @@ export class BatchQueue {
     }
     // Nobody tries any more, so nobody would learn that it is over.
     if (!this.isActive) this.#trouble.end();
-    const error = deliveryError(this, failure, outcome, this.#hindrance);
+    const error =
+      batch.stoppedBy !== undefined && outcome === "refused"
+        ? skippedError(this.topic, this.partition, batch.stoppedBy)
+        : deliveryError(this, failure, outcome, this.#hindrance);
     const waiters = batch.waiters ?? [];
     this.#release(batch, error);
     for (const { settled } of waiters) settled(error, undefined);
@@ -389,4 +471,8 @@ export class BatchQueue {
     batch.release();
     this.#owner.settled(batch, error);
   }
+}
+
+function isDoomed(batch: PendingBatch): boolean {
+  return batch.failure !== undefined || batch.stoppedBy !== undefined;
 }

@@ -1,7 +1,7 @@
 // One batch on its way to the log: filled, sealed, sent once or several times, settled. When each of these happens is decided in
 // batch-queue.ts.
 
-import type { Codec, Compression, Offset, TopicId } from "@varve/model";
+import type { Codec, Compression, Failure, Offset, TopicId } from "@varve/model";
 import { type BatchBuilder, type BatchProducer, stampProducer } from "@varve/record";
 import type { DeliveryError } from "../errors.ts";
 
@@ -49,7 +49,7 @@ export type BatchState = "waiting" | "in-flight" | "resend" | "settled";
 
 export class PendingBatch {
   /** Rises from batch to batch of a partition. */
-  readonly ordinal: number;
+  ordinal: number;
   readonly createdMs: number;
   readonly deadlineMs: number;
   state: BatchState = "waiting";
@@ -74,6 +74,15 @@ export class PendingBatch {
   recordCount = 0;
   /** Of records that nobody waits for. */
   untoldCount = 0;
+  /** Indexes at which records start, then stop, then start again to name their partition. */
+  pinToggles: number[] | undefined;
+  /** The broker rejected it for some of its records: it is split before the next attempt. */
+  rejection: Failure | undefined;
+  /** It fails with this instead of being sent. */
+  failure: Failure | undefined;
+  /** With `stopOnError`: the failure of an earlier batch, after which this one gets no new number. */
+  stoppedBy: Failure | undefined;
+  #isPinning = false;
   #builder: BatchBuilder | undefined;
   #bytes: Uint8Array | undefined;
 
@@ -96,8 +105,18 @@ export class PendingBatch {
     return this.#bytes;
   }
 
+  /** Before compression until it is sealed. */
+  get sizeBytes(): number {
+    return this.#builder?.sizeBytes ?? this.#bytes!.length;
+  }
+
   /** Somebody, or nobody, waits for the record that was appended last. */
-  expect(timestamp: number, settled: Settled | undefined): void {
+  expect(timestamp: number, settled: Settled | undefined, isPinned: boolean): void {
+    if (isPinned !== this.#isPinning) {
+      this.#isPinning = isPinned;
+      this.pinToggles ??= [];
+      this.pinToggles.push(this.#builder!.recordCount - 1);
+    }
     if (settled === undefined) {
       this.untoldCount += 1;
       return;

@@ -2,6 +2,7 @@
 
 import { ClusterError } from "@varve/model";
 import type { HeaderField, RecordField } from "@varve/record";
+import { describeValue } from "../describe-value.ts";
 
 /** Headers in their order: as pairs, which may repeat a key, or as an object. */
 export type HeadersInput = readonly (readonly [key: string, value: RecordField])[] | Readonly<Record<string, RecordField>>;
@@ -22,6 +23,17 @@ export interface ProducerRecord {
 export function checkFields(key: unknown, value: unknown): void {
   if (!isField(key)) throw badField("key", key);
   if (!isField(value)) throw badField("value", value);
+}
+
+/** @throws {ClusterError} INVALID_REQUEST for a bad partition, INVALID_TIMESTAMP for a bad timestamp. */
+export function checkNumbers({ partition, timestamp }: ProducerRecord): void {
+  if (partition !== undefined && !(Number.isSafeInteger(partition) && partition >= 0)) {
+    throw new ClusterError("INVALID_REQUEST", `partition is ${describeValue(partition)}; it must be a whole number, 0 or more`);
+  }
+  if (!Number.isSafeInteger(timestamp ?? 0)) {
+    const expected = "a whole number of milliseconds, as from Date.now()";
+    throw new ClusterError("INVALID_TIMESTAMP", `timestamp is ${describeValue(timestamp)}; it must be ${expected}`);
+  }
 }
 
 /**

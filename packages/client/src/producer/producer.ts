@@ -2,11 +2,11 @@
 // what happens to a record is in accumulator.ts, batch-queue.ts and sender.ts.
 
 import type { Acks } from "@varve/api";
-import { ClusterError, type Codec, codecs, type Failure } from "@varve/model";
+import { ClusterError, type Codec, codecs, type Failure, toFailure } from "@varve/model";
 import { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
 import { abandonable } from "../deadline.ts";
-import { DeliveryError } from "../errors.ts";
+import type { DeliveryError } from "../errors.ts";
 import { producerBounds, type Values, withDefaults } from "../options.ts";
 import { Accumulator } from "./accumulator.ts";
 import type { BatchQueue } from "./batch-queue.ts";
@@ -16,6 +16,7 @@ import { ProducerId } from "./producer-id.ts";
 import { copyOf, type ProducerRecord } from "./producer-record.ts";
 import { Room, type WaitingSend } from "./room.ts";
 import { Sender } from "./sender.ts";
+import { unplacedError } from "./settlement.ts";
 
 /** Defaults and bounds of the numbers are in `producerBounds`. */
 export interface ProducerOptions {
@@ -25,6 +26,16 @@ export interface ProducerOptions {
   readonly compression?: Codec | undefined;
   /** Default true, but for acks "none": a retry never stores a record twice, and five batches of a partition may be in flight in order. */
   readonly idempotent?: boolean | undefined;
+  /**
+   * Default false. After a record fails, no later record of its partition is stored: they fail with
+   * `skipped` set. A record that fails before it has a partition stops its whole topic.
+   */
+  readonly stopOnError?: boolean | undefined;
+  /**
+   * Whether each ack restarts the delivery timeout of waiting records, so that a slow link does not
+   * fail them. Default true, unless `deliveryTimeoutMs` is given.
+   */
+  readonly extendOnProgress?: boolean | undefined;
   /** How long a batch that is not full waits for more records. */
   readonly lingerMs?: number | undefined;
   readonly batchBytes?: number | undefined;
@@ -64,11 +75,15 @@ export class Producer implements AsyncDisposable {
   #state: State = { kind: "open" };
   /** The first failure of a posted record that nobody was told of. */
   #untold: DeliveryError | undefined;
+  /** See `QueueOptions`. */
+  #progressMs = Number.NEGATIVE_INFINITY;
 
   /** Made by `varve.producer`. @throws {ClusterError} INVALID_CONFIG. */
   constructor(context: ClientContext, options: ProducerOptions, onClosed: (producer: Producer) => void) {
-    const { acks = "all", compression: codec = "none", idempotent } = options;
+    const { acks = "all", compression: codec = "none", idempotent, stopOnError = false } = options;
+    const { extendOnProgress = options.deliveryTimeoutMs === undefined } = options;
     checkChoices(acks, codec, idempotent);
+    if (stopOnError && acks === "none") throw new ClusterError("INVALID_CONFIG", "stopOnError needs acks leader or all");
     const settings = withDefaults(producerBounds, options);
     if (settings.batchBytes > settings.batchBytesMax) {
       throw new ClusterError(
@@ -82,6 +97,8 @@ export class Producer implements AsyncDisposable {
     }
     const { brokers, metadata, retryBackoffMs, retryBackoffMsMax, unknownTopicMs } = context;
     const { clock, compression, entropy } = context.ports;
+    // A codec that cannot be loaded throws here, rather than later in a timer.
+    if (codec !== "none") compression.compress(codec, new Uint8Array(1));
     this.#context = context;
     this.#settings = settings;
     this.#onClosed = onClosed;
@@ -91,13 +108,30 @@ export class Producer implements AsyncDisposable {
     const { lingerMs, deliveryTimeoutMs, inFlightMax, bufferBytes, batchBytes, requestTimeoutMs, requestBytes } = settings;
     const now = () => clock.monotonicMs();
     const generation = () => this.#accumulator.flushes.generation;
-    const queue = { now, generation, acks, codec, lingerMs, deliveryTimeoutMs, inFlightMax, compression, backoff, builders };
+    const progressMs = () => this.#progressMs;
+    const queue = {
+      now,
+      progressMs,
+      stopOnError,
+      generation,
+      acks,
+      codec,
+      lingerMs,
+      deliveryTimeoutMs,
+      inFlightMax,
+      compression,
+      backoff,
+      builders,
+    };
     this.#accumulator = new Accumulator(
       { clock, entropy, brokers, metadata, bufferBytes, batchBytes, deliveryTimeoutMs, unknownTopicMs, queue },
       {
         ready: (ready: BatchQueue) => this.#sender.wake(ready),
         moved: (moved: BatchQueue) => this.#sender.moved(moved),
         isAway: (address) => this.#sender.isAway(address),
+        stored: () => {
+          if (extendOnProgress) this.#progressMs = now();
+        },
         released: () => this.#released(),
         untold: (error) => {
           this.#untold ??= error;
@@ -135,7 +169,10 @@ export class Producer implements AsyncDisposable {
       signal?.throwIfAborted();
       let waiting: WaitingSend | undefined;
       const abort = () => {
-        if (waiting !== undefined && this.#room.withdraw(waiting)) this.#accumulator.flushes.leave(waiting.generation);
+        if (waiting !== undefined && this.#room.withdraw(waiting)) {
+          this.#accumulator.flushes.leave(waiting.generation);
+          this.#accumulator.stop(topic, toFailure(signal?.reason));
+        }
         reject(signal?.reason);
       };
       const settled: Settled = (error, receipt) => {
@@ -147,11 +184,7 @@ export class Producer implements AsyncDisposable {
       if (this.#accumulator.hasRoom && !this.#room.hasSends) {
         this.#add(topic, record, settled, generation);
       } else {
-        const deadlineMs = this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs;
-        waiting = { topic, record: copyOf(record), settled, generation, deadlineMs };
-        this.#room.waitToSend(waiting);
-        this.#accumulator.flushes.enter(generation);
-        this.#sender.watch(deadlineMs);
+        waiting = this.#waitToAdd(topic, record, settled, generation);
       }
       signal?.addEventListener("abort", abort, { once: true });
     });
@@ -231,9 +264,39 @@ export class Producer implements AsyncDisposable {
 
   #add(topic: string, record: ProducerRecord, settled: Settled | undefined, generation: number): void {
     const wasEmpty = this.#accumulator.usedBytes === 0;
-    this.#accumulator.add(topic, record, settled, generation);
+    try {
+      this.#accumulator.add(topic, record, settled, generation);
+    } catch (error) {
+      this.#accumulator.stop(topic, toFailure(error));
+      throw error;
+    }
     // Records that wait for their topic are in no queue that watches the time.
     if (wasEmpty) this.#sender.watch(this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs);
+  }
+
+  #waitToAdd(topic: string, record: ProducerRecord, settled: Settled, generation: number): WaitingSend {
+    const deadlineMs = this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs;
+    this.#accumulator.register(topic);
+    try {
+      const waiting = { topic, record: copyOf(record), settled, generation, deadlineMs };
+      this.#room.waitToSend(waiting);
+      this.#accumulator.flushes.enter(generation);
+      this.#sender.watch(deadlineMs);
+      return waiting;
+    } catch (error) {
+      this.#accumulator.stop(topic, toFailure(error));
+      throw error;
+    }
+  }
+
+  #notTaken(topic: string, cause: ClusterError): DeliveryError {
+    this.#accumulator.stop(topic, cause);
+    return unplacedError(topic, cause);
+  }
+
+  /** No waiting send times out before this. */
+  get #extendedMs(): number {
+    return this.#progressMs + this.#settings.deliveryTimeoutMs;
   }
 
   #released(): void {
@@ -248,23 +311,23 @@ export class Producer implements AsyncDisposable {
   #take(send: WaitingSend): void {
     const { topic, record, settled, generation, deadlineMs } = send;
     try {
-      this.#accumulator.add(topic, record, settled, generation, deadlineMs);
+      this.#accumulator.add(topic, record, settled, generation, Math.max(deadlineMs, this.#extendedMs));
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
-      settled(refused(topic, error), undefined);
+      settled(this.#notTaken(topic, error), undefined);
     } finally {
       this.#accumulator.flushes.leave(generation);
     }
   }
 
   #onTime(nowMs: number): number | undefined {
-    for (const { topic, settled, generation } of this.#room.late(nowMs)) {
+    for (const { topic, settled, generation } of nowMs < this.#extendedMs ? [] : this.#room.late(nowMs)) {
       const message = `topic ${topic}: the buffer had no room in ${this.#settings.deliveryTimeoutMs} ms`;
-      settled(refused(topic, new ClusterError("REQUEST_TIMED_OUT", message)), undefined);
+      settled(this.#notTaken(topic, new ClusterError("REQUEST_TIMED_OUT", message)), undefined);
       this.#accumulator.flushes.leave(generation);
     }
     const heldMs = this.#accumulator.expireHeld(nowMs);
-    const roomMs = this.#room.deadlineMs;
+    const roomMs = this.#room.hasSends ? Math.max(this.#room.deadlineMs!, this.#extendedMs) : undefined;
     if (heldMs === undefined || roomMs === undefined) return heldMs ?? roomMs;
     return Math.min(heldMs, roomMs);
   }
@@ -283,7 +346,7 @@ export class Producer implements AsyncDisposable {
     this.#ending.abort(error);
     this.#sender.close();
     for (const { topic, settled, generation } of this.#room.close(error)) {
-      settled(refused(topic, error), undefined);
+      settled(this.#notTaken(topic, error), undefined);
       this.#accumulator.flushes.leave(generation);
     }
     this.#accumulator.failAll(error);
@@ -296,10 +359,6 @@ export class Producer implements AsyncDisposable {
       throw new ClusterError(this.#state.error.code, this.#state.error.message, { cause: this.#state.error });
     throw new ClusterError("INVALID_REQUEST", "the producer is closed");
   }
-}
-
-function refused(topic: string, cause: ClusterError): DeliveryError {
-  return new DeliveryError(cause.code, cause.message, { topic, partition: undefined, outcome: "refused", cause });
 }
 
 function checkChoices(acks: Acks, codec: Codec, idempotent: boolean | undefined): void {

@@ -17,6 +17,9 @@ export interface QueueOptions {
   readonly codec: Codec;
   readonly lingerMs: number;
   readonly deliveryTimeoutMs: number;
+  /** When the producer last got an ack, if acks restart the delivery timeout; else -Infinity. */
+  readonly progressMs: () => number;
+  readonly stopOnError: boolean;
   readonly inFlightMax: number;
   readonly compression: Compression;
   readonly backoff: Backoff;
@@ -27,6 +30,8 @@ export interface QueueOptions {
 export interface QueueOwner {
   /** What the batch holds of the buffer has changed. */
   charged(bytes: number): void;
+  /** The batch is replaced by these, which hold its records. */
+  split(batch: PendingBatch, parts: readonly PendingBatch[]): void;
   /** The batch has its outcome; its memory is free. */
   settled(batch: PendingBatch, error: DeliveryError | undefined): void;
   /** Its leader does not do what it should: records that may go elsewhere had better do so. */

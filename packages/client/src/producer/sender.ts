@@ -14,6 +14,7 @@ import type { Accumulator } from "./accumulator.ts";
 import type { BatchQueue } from "./batch-queue.ts";
 import type { Attempt, PendingBatch } from "./pending-batch.ts";
 import type { ProducerId } from "./producer-id.ts";
+import { sharedBatchBytesMax, TopicLimits } from "./topic-limits.ts";
 
 export interface SenderOptions {
   readonly clock: Clock;
@@ -47,6 +48,7 @@ interface Request extends Attempt {
 export class Sender {
   readonly #options: SenderOptions;
   readonly #alarm: Alarm;
+  readonly #limits: TopicLimits;
   readonly #routes = new Map<string, Route>();
   /** To be looked at in the next turn. */
   readonly #ready = new Set<BatchQueue>();
@@ -58,6 +60,7 @@ export class Sender {
   constructor(options: SenderOptions) {
     this.#options = options;
     this.#alarm = new Alarm(options.clock, () => this.#ring());
+    this.#limits = new TopicLimits(options.clock, options.brokers, () => this.wakeAll());
   }
 
   /** The queue may have something to send. */
@@ -198,13 +201,14 @@ export class Sender {
       let bytes = 0;
       for (const queue of [...queues]) {
         if (bytes >= requestBytes || entries.length === entriesMax) break;
+        if (bytes > 0 && queue.nextBytes > sharedBatchBytesMax) break;
         queues.delete(queue);
         const place = accumulator.placeOf(queue);
         if (place?.leader !== stream.address) {
           this.wake(queue);
           continue;
         }
-        const batch = queue.next(nowMs, place.log, request, producer);
+        const batch = this.#limits.prepare(queue, acks !== "none") ? queue.next(nowMs, place.log, request, producer) : undefined;
         if (batch === undefined) {
           this.#track(queue, nowMs);
           continue;

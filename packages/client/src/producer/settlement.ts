@@ -36,6 +36,18 @@ export function deliveryError(
   return new DeliveryError(failure.code, message, { topic, partition, outcome, cause: hindrance });
 }
 
+/** The error for a record that `stopOnError` keeps out of the log. */
+export function skippedError(topic: string, partition: number | undefined, cause: Failure): DeliveryError {
+  const message = `topic ${topic}: not sent, because an earlier record failed: ${cause.message}`;
+  return new DeliveryError(cause.code, message, { topic, partition, outcome: "refused", skipped: true, cause });
+}
+
+/** The error for a record that failed before it had a partition. */
+export function unplacedError(topic: string, cause: Failure): DeliveryError {
+  if (cause instanceof DeliveryError) return cause;
+  return new DeliveryError(cause.code, cause.message, { topic, partition: undefined, outcome: "refused", cause });
+}
+
 /** Codes that say no more than that no answer came. */
 const unansweredCodes: ReadonlySet<ErrorCode> = new Set(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
 

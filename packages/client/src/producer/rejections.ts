@@ -1,0 +1,56 @@
+// Interprets a broker's rejection of a batch. Brokers state their limits only in the message text.
+// An unrecognized text costs round trips, not correctness: the batch is then bisected.
+
+import type { Codec, Failure } from "@varve/model";
+import { attributesOf, codecOf, decompressedFreeBytes, decompressedRatioMax, type LogRecord } from "@varve/record";
+
+/** The largest batch that a topic accepts, and the setting that says so. */
+export interface SizeLimit {
+  readonly key: string;
+  readonly bytes: number;
+}
+
+export const sizeKeys: readonly string[] = ["max.message.bytes", "segment.bytes"];
+
+/** Identifies the records that caused a rejection. */
+export interface RecordRule {
+  readonly isBrokenBy: (record: LogRecord) => boolean;
+  readonly message: string;
+}
+
+export function isTooLarge({ code }: Failure): boolean {
+  return code === "MESSAGE_TOO_LARGE" || code === "RECORD_LIST_TOO_LARGE";
+}
+
+/** Whether some of the batch's records could be accepted without the others. */
+export function blamesRecords(failure: Failure): boolean {
+  return isTooLarge(failure) || failure.code === "INVALID_TIMESTAMP" || failure.code === "INVALID_RECORD";
+}
+
+export function sizeLimitOf(failure: Failure): SizeLimit | undefined {
+  const [, key, bytes] = /(\S+) is (\d+)/.exec(failure.message) ?? [];
+  return key !== undefined && sizeKeys.includes(key) ? { key, bytes: Number(bytes) } : undefined;
+}
+
+export function recordRuleOf({ message }: Failure): RecordRule | undefined {
+  if (message.includes("has no key")) {
+    return { isBrokenBy: ({ key }) => key === null, message: "the record has no key; a topic with cleanup.policy=compact requires one" };
+  }
+  const [bound, distanceMs, direction, nowMs] = /more than (\d+) ms (ahead of|behind) (\d+)/.exec(message) ?? [];
+  if (bound === undefined) return undefined;
+  const [sign, side] = direction === "behind" ? [-1, "before"] : [1, "after"];
+  return {
+    isBrokenBy: ({ timestamp }) => timestamp !== -1 && sign * (timestamp - Number(nowMs)) > Number(distanceMs),
+    message: `the record's timestamp is ${bound}, the broker's time (message.timestamp.${side}.max.ms); timestamps are in milliseconds`,
+  };
+}
+
+/** The error for a batch of one record that exceeds the topic's limit. */
+export function oversizedRecord(batch: Uint8Array, { key, bytes }: SizeLimit, codec: Codec): Failure {
+  let message = `the record's batch has ${batch.length} bytes, and the topic's ${key} is ${bytes}; raise that setting to store it`;
+  if (codec !== "none" && batch.length > decompressedFreeBytes && codecOf(attributesOf(batch, 0)) === "none") {
+    const cap = `${decompressedFreeBytes} bytes plus ${decompressedRatioMax} times its compressed size`;
+    message += `. ${codec} was not applied: a batch must shrink, and may decompress to at most ${cap}`;
+  }
+  return { code: key === "segment.bytes" ? "RECORD_LIST_TOO_LARGE" : "MESSAGE_TOO_LARGE", message };
+}
