@@ -97,6 +97,11 @@ export interface CommitOffsetsRequest {
   /** Undefined for an administrative commit, which creates the group if it is missing. */
   readonly member: { readonly memberId: string; readonly memberEpoch: number } | undefined;
   readonly offsets: readonly OffsetCommit[];
+  /**
+   * Rises with each commit of a member; a retry keeps it. A delayed request then succeeds without
+   * overwriting the member's later commits. If undefined, commits apply in order of arrival.
+   */
+  readonly sequence?: number | undefined;
 }
 
 export interface CommittedOffset extends OffsetCommit {

@@ -6,7 +6,9 @@
 import type { CommittedOffset, MemberSettings } from "@varve/api";
 import { ClusterError, type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import { groupsPerShardMax } from "./limits.ts";
-import type { CurrentAssignment, GroupMetadata, GroupRecord, GroupTopic } from "./records/record.ts";
+import type { CurrentAssignment, GroupMetadata, GroupRecord, GroupTopic, StoredOffset } from "./records/record.ts";
+
+type GroupOffset = CommittedOffset & Pick<StoredOffset, "committer">;
 
 export interface Group {
   readonly groupId: string;
@@ -18,11 +20,15 @@ export interface Group {
   readonly current: Map<string, CurrentAssignment>;
   /** Index of `current` by `partitionKey`. Includes partitions that are being revoked. */
   readonly owners: Map<string, { readonly memberId: string; readonly sinceEpoch: number }>;
-  /** By topic name and partition, as the records are keyed. */
-  readonly offsets: Map<string, CommittedOffset>;
+  /** By `offsetKey`, as the records are keyed. */
+  readonly offsets: Map<string, GroupOffset>;
 }
 
 export type Groups = Map<string, Group>;
+
+export function offsetKey(topicName: string, partition: number): string {
+  return `${topicName}/${partition}`;
+}
 
 function emptyGroup(groupId: string): Group {
   const maps = { members: new Map(), targets: new Map(), current: new Map(), owners: new Map(), offsets: new Map() };
@@ -63,7 +69,7 @@ export function replay(groups: Groups, record: GroupRecord): void {
   const group = groups.get(record.groupId) ?? emptyGroup(record.groupId);
   switch (record.kind) {
     case "offset":
-      put(group.offsets, `${record.topicName}/${record.partition}`, committedOffsetOf(record));
+      put(group.offsets, offsetKey(record.topicName, record.partition), committedOffsetOf(record));
       break;
     case "group":
       group.metadata = record.value;
@@ -85,10 +91,10 @@ export function replay(groups: Groups, record: GroupRecord): void {
   put(groups, record.groupId, entries === 0 && group.metadata === undefined ? undefined : group);
 }
 
-function committedOffsetOf({ topicName, partition, value }: Extract<GroupRecord, { kind: "offset" }>): CommittedOffset | undefined {
+function committedOffsetOf({ topicName, partition, value }: Extract<GroupRecord, { kind: "offset" }>): GroupOffset | undefined {
   if (value === undefined) return undefined;
-  const { topicId, offset, leaderEpoch, metadata, commitTimeMs } = value;
-  return { id: { topicId, partition }, topicName, offset, leaderEpoch, metadata, commitTimeMs };
+  const { topicId, offset, leaderEpoch, metadata, commitTimeMs, committer } = value;
+  return { id: { topicId, partition }, topicName, offset, leaderEpoch, metadata, commitTimeMs, committer };
 }
 
 function replayCurrent({ current, owners }: Group, memberId: string, next: CurrentAssignment | undefined): void {

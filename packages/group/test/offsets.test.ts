@@ -19,6 +19,25 @@ test(
 );
 
 test(
+  "a delayed commit does not overwrite a later one of its member, even after a failover",
+  withShard(async (rig) => {
+    const a = await rig.join("a");
+    const id = { topicId: a.assignment[0].topicId, partition: 0 };
+    const commit = async (memberId, memberEpoch, sequence, offset) => {
+      await rig.shard.commitOffsets({ groupId: "g", member: { memberId, memberEpoch }, sequence, offsets: [{ id, offset, metadata: "" }] });
+      return rig.offsets();
+    };
+    await commit("a", 1, 2, 62);
+    await rig.failOver();
+    expect(await commit("a", 1, 1, 55)).toEqual([62]);
+    expect(await commit("a", 1, 3, 10)).toEqual([10]);
+    await a.heartbeat({ memberEpoch: -1 });
+    await rig.join("b");
+    expect(await commit("b", 3, 1, 20)).toEqual([20]);
+  }),
+);
+
+test(
   "an administrative commit is atomic and survives a failover with all its fields",
   withShard(async (rig) => {
     const fields = { offset: Number.MAX_SAFE_INTEGER, leaderEpoch: 3, metadata: "é".repeat(2048) };

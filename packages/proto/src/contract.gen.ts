@@ -1985,6 +1985,12 @@ export interface CommitOffsetsRequestInput {
    * At most 10,000.
    */
   offsets?: readonly OffsetCommitInput[] | undefined;
+  /**
+   * Rises with each commit of a member; a retry keeps it. A delayed request then succeeds without
+   * overwriting the member's later commits. If absent, commits apply in order of arrival.
+   */
+  sequence?: number | undefined;
+  _sequence?: "sequence" | undefined;
 }
 
 export interface CommitOffsetsRequest {
@@ -1997,6 +2003,12 @@ export interface CommitOffsetsRequest {
    * At most 10,000.
    */
   offsets: readonly OffsetCommit[];
+  /**
+   * Rises with each commit of a member; a retry keeps it. A delayed request then succeeds without
+   * overwriting the member's later commits. If absent, commits apply in order of arrival.
+   */
+  sequence?: number | undefined;
+  _sequence?: "sequence" | undefined;
 }
 
 export interface CommitOffsetsResponseInput {

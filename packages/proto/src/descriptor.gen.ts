@@ -2330,6 +2330,13 @@ export const descriptor: object = {
        }
       },
       "CommitOffsetsRequest": {
+       "oneofs": {
+        "_sequence": {
+         "oneof": [
+          "sequence"
+         ]
+        }
+       },
        "fields": {
         "groupId": {
          "type": "string",
@@ -2343,6 +2350,13 @@ export const descriptor: object = {
          "rule": "repeated",
          "type": "OffsetCommit",
          "id": 3
+        },
+        "sequence": {
+         "type": "int64",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

@@ -934,6 +934,8 @@ const CommitOffsetsRequestMessage: any = {
   for(var i=0;i<m.offsets.length;++i)
   OffsetCommitMessage.encode(m.offsets[i],w.uint32(26).fork(),q+1).ldelim()
   }
+  if(m.sequence!=null&&Object.hasOwnProperty.call(m,"sequence"))
+  w.uint32(32).int64(m.sequence)
   return w
 },
   decode: function CommitOffsetsRequest$decode(r,l,e,n){
@@ -960,6 +962,10 @@ const CommitOffsetsRequestMessage: any = {
   if(!(m.offsets&&m.offsets.length))
   m.offsets=[]
   m.offsets.push(OffsetCommitMessage.decode(r,r.uint32(),undefined,n+1))
+  break
+  }
+  case 4: {
+  m.sequence=r.int64()
   break
   }
   default:
@@ -994,6 +1000,16 @@ const CommitOffsetsRequestMessage: any = {
   for(var j=0;j<m.offsets.length;++j){
   d.offsets[j]=OffsetCommitMessage.toObject(m.offsets[j],o,q+1)
   }
+  }
+  if(m.sequence!=null&&Object.hasOwnProperty.call(m,"sequence")){
+  if(typeof BigInt!=="undefined"&&o.longs===BigInt)
+  d.sequence=typeof m.sequence==="number"?BigInt(m.sequence):util.Long.fromBits(m.sequence.low>>>0,m.sequence.high>>>0,false).toBigInt()
+  else if(typeof m.sequence==="number")
+  d.sequence=o.longs===String?String(m.sequence):m.sequence
+  else
+  d.sequence=o.longs===String?util.Long.prototype.toString.call(m.sequence):o.longs===Number?new util.LongBits(m.sequence.low>>>0,m.sequence.high>>>0).toNumber():m.sequence
+  if(o.oneofs)
+  d._sequence="sequence"
   }
   return d
 },

@@ -2,10 +2,8 @@
 // and joins again, and tells the checker what it sees.
 
 import { type ConsumerRecord, DamagedRecordsError, type TopicPartition, type Varve } from "@varve/client";
-import { ClusterError } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { ClientLife } from "../clients/client.ts";
-import type { Shared } from "../clients/shared.ts";
 import type { GroupChecker, Member, Ownership } from "./group-checker.ts";
 import { eventsTopic, groupTopics, type MemberPlan } from "./plan.ts";
 
@@ -38,7 +36,8 @@ export class GroupMember {
     try {
       while (!isOver() && shared.world.nowMs < leaveAtMs) await Promise.race([done, sleep(ports.clock, pollMs)]);
     } catch (error) {
-      if (!isExcused(error, shared)) shared.report(`${this.#name} did not survive a fault: ${error}`);
+      const mayBeCorrupt = ["fault.bit-flip", "fault.segment-lost"].some((name) => shared.world.trace.counts.has(name));
+      if (!(mayBeCorrupt && error instanceof DamagedRecordsError)) shared.report(`${this.#name} did not survive a fault: ${error}`);
     }
     close();
     await done;
@@ -94,10 +93,4 @@ export class GroupMember {
     };
     return { done: consume(), close: () => consumer.close() };
   }
-}
-
-/** A running member may fail only on injected corruption, or while its predecessor holds its instance id. */
-function isExcused(error: unknown, { world }: Shared): boolean {
-  if (error instanceof DamagedRecordsError) return ["fault.bit-flip", "fault.segment-lost"].some((name) => world.trace.counts.has(name));
-  return error instanceof ClusterError && error.code === "UNRELEASED_INSTANCE_ID";
 }

@@ -1,5 +1,5 @@
-// Commits the offsets of one session in the background. One request is in flight at a time, so
-// that commits reach the coordinator in order.
+// Commits the offsets of one session in the background. One request is in flight at a time, and a
+// sequence number keeps an abandoned attempt from overwriting a later commit.
 
 import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
@@ -21,6 +21,7 @@ export class Committer {
   readonly #onCommitted: OnCommitted;
   readonly #alarm: Alarm;
   readonly #queued = new Set<OwnedPartition>();
+  #sequence = 0;
   #latest: Promise<unknown> = Promise.resolve();
   /** The flush that waits for the one in flight. Later callers share it. */
   #waiting: Promise<Rejections> | undefined;
@@ -74,7 +75,12 @@ export class Committer {
 
   async #send(entries: readonly (readonly [OwnedPartition, Checkpoint])[], rejections: Rejections): Promise<void> {
     const { groupId, identity: member } = this.#session;
-    const request = { groupId, member, offsets: entries.map(([{ id }, checkpoint]) => ({ id, ...checkpoint })) };
+    const request = {
+      groupId,
+      member,
+      sequence: ++this.#sequence,
+      offsets: entries.map(([{ id }, checkpoint]) => ({ id, ...checkpoint })),
+    };
     const outcomes = await this.#session.call("committing offsets", (groups, signal) => groups.commitOffsets(request, signal));
     const acked = entries.flatMap(([owned, checkpoint], at) => {
       const outcome = outcomes[at]!;

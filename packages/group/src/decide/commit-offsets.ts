@@ -4,7 +4,7 @@ import type { CommitOffsetsRequest, OffsetCommit, Outcome } from "@varve/api";
 import type { Decision } from "@varve/coordinator";
 import { ClusterError, commitOffsetsMax, type Failure, offsetMetadataBytesMax, partitionKey } from "@varve/model";
 import type { GroupRecord } from "../records/record.ts";
-import { type Group, type Groups, groupOfMember, groupOrNew, requireNoMembers } from "../state.ts";
+import { type Group, type Groups, groupOfMember, groupOrNew, offsetKey, requireNoMembers } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
 
 const encoder = new TextEncoder();
@@ -14,13 +14,14 @@ export function commitOffsets(
   request: CommitOffsetsRequest,
   context: DecisionContext,
 ): Decision<GroupRecord, Outcome<void>[]> {
-  const { groupId, member, offsets } = request;
+  const { groupId, member, offsets, sequence } = request;
   if (offsets.length > commitOffsetsMax) {
     throw new ClusterError("INVALID_COMMIT_OFFSET_SIZE", `the commit has ${offsets.length} offsets, the limit is ${commitOffsetsMax}`);
   }
   const group = member === undefined ? groupOrNew(groups, groupId) : groupOfMember(groups, groupId, member.memberId);
   if (member === undefined) requireNoMembers(group);
 
+  const committer = member === undefined || sequence === undefined ? undefined : { memberId: member.memberId, sequence };
   const records: GroupRecord[] = [];
   const response = offsets.map((commit): Outcome<void> => {
     const failure = checkCommit(group, member, commit, context);
@@ -29,8 +30,12 @@ export function commitOffsets(
       return { kind: "failed", failure };
     }
     const { id, offset, leaderEpoch, metadata } = commit;
-    const value = { topicId: id.topicId, offset, leaderEpoch, metadata, commitTimeMs: context.nowMs };
-    records.push({ kind: "offset", groupId, topicName: context.topics.get(id.topicId)!.name, partition: id.partition, value });
+    const topicName = context.topics.get(id.topicId)!.name;
+    // An attempt that the client gave up on can arrive after the member's next commit.
+    const previous = group.offsets.get(offsetKey(topicName, id.partition))?.committer;
+    const isOvertaken = committer !== undefined && previous?.memberId === committer.memberId && previous.sequence > committer.sequence;
+    const value = { topicId: id.topicId, offset, leaderEpoch, metadata, commitTimeMs: context.nowMs, committer };
+    if (!isOvertaken) records.push({ kind: "offset", groupId, topicName, partition: id.partition, value });
     return { kind: "ok", value: undefined };
   });
   return { records, response };

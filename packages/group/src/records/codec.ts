@@ -58,13 +58,21 @@ export const layouts: readonly Layout[] = [
     type: 1,
     version: 4,
     key: keyStruct({ groupId: keyString, topicName: keyString, partition: int32 }),
-    value: struct({ offset: int64, leaderEpoch: int32, metadata: string, commitTimestamp: int64, topicId: tagged(0, topicId) }),
+    value: struct({
+      offset: int64,
+      leaderEpoch: int32,
+      metadata: string,
+      commitTimestamp: int64,
+      topicId: tagged(0, topicId),
+      committer: tagged(1000, struct({ memberId: string, sequence: int64 })),
+    }),
     toStored: (value) => ({
       offset: BigInt(value.offset),
       leaderEpoch: value.leaderEpoch ?? -1,
       metadata: value.metadata,
       commitTimestamp: BigInt(value.commitTimeMs),
       topicId: value.topicId,
+      committer: value.committer && { ...value.committer, sequence: BigInt(value.committer.sequence) },
     }),
     fromStored: (stored) => ({
       topicId: required(stored.topicId),
@@ -72,6 +80,7 @@ export const layouts: readonly Layout[] = [
       leaderEpoch: stored.leaderEpoch < 0 ? undefined : stored.leaderEpoch,
       metadata: stored.metadata,
       commitTimeMs: Number(stored.commitTimestamp),
+      committer: stored.committer && { ...stored.committer, sequence: Number(stored.committer.sequence) },
     }),
   }),
   layout({

@@ -12,6 +12,8 @@ export interface StoredOffset {
   readonly leaderEpoch: number | undefined;
   readonly metadata: string;
   readonly commitTimeMs: number;
+  /** Undefined unless a member committed with a sequence number. */
+  readonly committer: { readonly memberId: string; readonly sequence: number } | undefined;
 }
 
 export interface GroupMetadata {

@@ -41,10 +41,11 @@ export const findCoordinator: GroupOperation<string, CoordinatorAddress> = opera
 });
 
 export const commitOffsets: GroupOperation<CommitOffsetsRequest, readonly Outcome<void>[]> = operation(groupMethods.CommitOffsets, {
-  toRequest: ({ groupId, member, offsets }) => ({
+  toRequest: ({ groupId, member, offsets, sequence }) => ({
     groupId,
     member: member === null ? undefined : { memberId: member.memberId, memberEpoch: atLeast(0, member.memberEpoch, "member_epoch") },
     offsets: bounded(offsets, "offsets", commitOffsetsMax).map(toOffsetCommit),
+    sequence: sequence === undefined ? undefined : toSafeInteger(sequence, "sequence"),
   }),
   fromRequest: (request) => ({ ...request, offsets: request.offsets.map(fromOffsetCommit) }),
   toResult: ({ results }) => results.map((result) => toOutcome(result, () => undefined)),
