@@ -12,6 +12,8 @@ const small: Flags = { "journal-files": 2, "journal-file-bytes": 65_536, "disk-f
 
 export class VersionedNode {
   readonly #flags: Flags;
+  /** Exit code and log of the latest process; undefined while it runs. */
+  exit: string | undefined;
   #child: ChildProcess | undefined;
   #closed: Promise<unknown> | undefined;
 
@@ -25,11 +27,15 @@ export class VersionedNode {
     const child = spawn(process.execPath, [cli, "server", "--format=json", ...flags], { env: bareEnvironment() });
     this.#child = child;
     this.#closed = once(child, "close");
+    this.exit = undefined;
     let log = "";
     child.stderr.on("data", (piece) => (log += piece));
     return new Promise((resolve, reject) => {
       child.stdout.once("data", (line) => resolve((JSON.parse(String(line)) as { address: string }).address));
-      child.once("close", (code) => reject(new Error(`exit code ${code}: ${log}`)));
+      child.once("close", (code) => {
+        this.exit = `exit code ${code}: ${log}`;
+        reject(new Error(this.exit));
+      });
     });
   }
 
