@@ -9,6 +9,13 @@ import { ProcessingTimeoutError } from "../errors.ts";
 import type { AssignedBatch, Member } from "./member.ts";
 import { Watchdog } from "./watchdog.ts";
 
+// Reading the clock for every record slows an empty loop by a sixth. While two readings are less
+// than `fastMs` apart, the next `untimedItemsMax` items are delivered without one.
+const fastMs = 0.05;
+const untimedItemsMax = 7;
+/** If an untimed item is in hand this long after the last reading, its time limit starts then. */
+const untimedCheckMs = 100;
+
 /** How a loop splits batches into the items that it delivers. */
 export interface Granularity<Item> {
   itemsOf(batch: ConsumedBatch): Iterator<Item>;
@@ -41,6 +48,9 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
   #inHand: Item | undefined;
   #isWaiting = false;
   #hasEnded = false;
+  #clockReadMs = Number.NEGATIVE_INFINITY;
+  #untimedItemsLeft = 0;
+  #isInHandTimed = true;
 
   constructor(member: Member, granularity: Granularity<Item>) {
     const { commit = "after" } = member.options;
@@ -50,6 +60,10 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
     this.#commitsAfter = commit === "after";
     this.#commitsBefore = commit === "before";
     this.#watchdog = new Watchdog(this.#clock, () => {
+      if (!this.#isInHandTimed) {
+        this.#readClock();
+        return this.#startTimeLimit(true);
+      }
       const what = `the loop body for ${this.#open!.partition.name} offset ${granularity.offsetAfter(this.#inHand!) - 1}`;
       member.abandon(new ProcessingTimeoutError(what, member.timeouts.processingTimeoutMs));
     });
@@ -101,8 +115,9 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
   /** The next item of the open batch. Undefined if the batch has ended, or it is time to yield. */
   #poll(): Item | undefined {
     const open = this.#open;
-    const nowMs = this.#clock.monotonicMs();
-    if (open === undefined || nowMs >= this.#member.yieldAtMs) return undefined;
+    const isTimed = this.#untimedItemsLeft-- === 0;
+    if (isTimed) this.#readClock();
+    if (open === undefined || this.#clockReadMs >= this.#member.yieldAtMs) return undefined;
     const item = this.#decode(open);
     if (item === undefined) {
       this.#open = undefined;
@@ -110,9 +125,22 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
     }
     this.#inHand = item;
     open.partition.beginWork();
-    this.#watchdog.start(nowMs + this.#member.timeouts.processingTimeoutMs);
+    this.#startTimeLimit(isTimed);
     if (this.#commitsBefore) this.#advance(open, this.#granularity.offsetAfter(item), item.leaderEpoch);
     return item;
+  }
+
+  #readClock(): void {
+    const nowMs = this.#clock.monotonicMs();
+    // A clock that has not moved says nothing about the loop's speed.
+    const isFast = nowMs > this.#clockReadMs && nowMs < this.#clockReadMs + fastMs;
+    this.#untimedItemsLeft = isFast ? untimedItemsMax : 0;
+    this.#clockReadMs = nowMs;
+  }
+
+  #startTimeLimit(isTimed: boolean): void {
+    this.#isInHandTimed = isTimed;
+    this.#watchdog.start(this.#clockReadMs + (isTimed ? this.#member.timeouts.processingTimeoutMs : untimedCheckMs));
   }
 
   #decode(open: OpenBatch<Item>): Item | undefined {
@@ -135,6 +163,9 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
       for (;;) {
         if (this.#open !== undefined) await this.#member.yield();
         else if (!(await this.#openNext())) return await this.return();
+        // The time spent waiting says nothing about the loop's speed either.
+        this.#untimedItemsLeft = 0;
+        this.#clockReadMs = Number.NEGATIVE_INFINITY;
         const value = this.#poll();
         if (value !== undefined) return { done: false, value };
       }
