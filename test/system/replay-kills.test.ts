@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { connect } from "@varve/client";
+import { verifyReplay } from "@varve/replay";
 import { beforeAll, expect, test } from "vitest";
 import { bareEnvironment, varve as program } from "../cli/server-process.ts";
 import { stage } from "../cli/stage.ts";
@@ -64,7 +65,10 @@ async function replayWithKills(target: readonly string[]): Promise<void> {
 test("a topic equals the source after 20 kills", async () => {
   await replayWithKills(["--to-topic", "copy"]);
   expect(digest(await consume("copy"))).toBe(expected);
-  expect(await run(["replay", "verify", ...range, "--to-topic", "copy"])).toMatchObject({ code: 0 });
+  // The library finds the checkpoint of the command.
+  await using varve = await connect(server.address);
+  const spec = { topic: "orders", from: { agoMs: 7_200_000 }, to: { topic: "copy" }, stateDirectory: join(folder, "state") };
+  expect(await verifyReplay(varve, spec)).toMatchObject({ equal: true, targetRecords: records });
 });
 
 test("a file equals the source after 20 kills", async () => {
