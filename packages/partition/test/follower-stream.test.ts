@@ -7,6 +7,7 @@ import { stampBatch } from "@varve/record";
 import { describe, expect, test } from "vitest";
 import { positionRetryMsMin, roomWaitMsMax } from "../src/replication/copy.ts";
 import { replicationOverdraftBytesMax, replicationWindowBytes } from "../src/replication/follower-stream.ts";
+import { linkWindowBytesMin } from "../src/replication/link-window.ts";
 import { batchBytes, clientBatch } from "./log-in-memory.ts";
 import { partitionOf, SentMessages, stage } from "./stage.ts";
 
@@ -52,7 +53,10 @@ function copying(count = 1, ...epochs: readonly number[]) {
   return { held, log: held[0]!.log, partition: held[0]!.partition, sent, stream, ends, hear, subject, batches, pass, ports };
 }
 
-test("it says where each log ends, and gives the credit of a window", async () => {
+/** Granted once a burst has shown the link to be fast. */
+const restOfWindow = { entries: [], creditBytes: replicationWindowBytes - linkWindowBytesMin };
+
+test("it says where each log ends, and grants the smallest link window", async () => {
   const { sent, pass, subject } = copying(2, 3, 4);
   await pass();
   const position = { kind: "position", lastEpoch: 4, logEnd: 2, durableEnd: 2, logStart: 0 };
@@ -62,7 +66,7 @@ test("it says where each log ends, and gives the credit of a window", async () =
         { ...position, ...subject(0) },
         { ...position, ...subject(1) },
       ],
-      creditBytes: replicationWindowBytes,
+      creditBytes: linkWindowBytesMin,
     },
   ]);
 });
@@ -171,11 +175,10 @@ describe("a log without room", () => {
     log.full = new Promise((resolve) => {
       relieve = resolve;
     });
-    // As much as credit is given back for without anything else to say.
-    const count = Math.ceil(replicationWindowBytes / 8 / batchBytes);
-    hear(batches(0, 0, count), batches(0, count, 1));
+    const count = 4;
+    hear(batches(0, 0, count, { bytes: replicationWindowBytes / count }), batches(0, count, 1));
     await pass();
-    expect([log.logEnd, sent.take()]).toEqual([0, []]);
+    expect([log.logEnd, sent.take()]).toEqual([0, [restOfWindow]]);
     log.full = undefined;
     relieve();
     await pass();
@@ -194,7 +197,7 @@ describe("a log without room", () => {
     const held = batches(0, 0, 4, { bytes: replicationWindowBytes / 4 });
     hear(held);
     await pass(roomWaitMsMax - 100);
-    expect(sent.take()).toEqual([]);
+    expect(sent.take()).toEqual([restOfWindow]);
     await pass(200);
     expect(sent.take()).toEqual([{ entries: [{ kind: "leave", ...subject(0) }], creditBytes: held.kind === "batches" && held.byteLength }]);
     log.full = undefined;

@@ -7,6 +7,7 @@ import type { Clock, Logger } from "@varve/runtime";
 import type { Followership } from "../followership.ts";
 import { Copy, type CopyStream } from "./copy.ts";
 import { replicationEntriesMax } from "./leader-stream.ts";
+import { LinkWindow } from "./link-window.ts";
 import { PartitionMap } from "./partition-map.ts";
 
 /** Batches that may be under way to this broker from another one, or wait here for room in their logs; one may exceed it. */
@@ -29,11 +30,12 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
   readonly logger: Logger;
   readonly #stream: PeerStream<FollowerMessage>;
   readonly #closed: (error: ClusterError | undefined) => void;
+  readonly #link: LinkWindow;
   readonly #copies = new PartitionMap<Copy>();
   /** Positions and farewells, in order. */
   #said: FollowerEntry[] = [];
   readonly #secured = new Set<Copy>();
-  /** To be given with the next message. */
+  /** Free, and granted as far as the link window allows. */
   #creditBytes = replicationWindowBytes;
   /** Given, and not used by any batch that has come. */
   #unusedBytes = 0;
@@ -48,6 +50,7 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
     this.clock = clock;
     this.logger = logger;
     this.#closed = closed;
+    this.#link = new LinkWindow(clock.monotonicMs());
     this.#stream = open(this);
   }
 
@@ -69,9 +72,12 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
 
   message({ entries }: LeaderMessage): void {
     if (this.#isClosed) return;
-    for (const entry of entries) if (entry.kind === "batches") this.#unusedBytes -= entry.byteLength;
+    let bytes = 0;
+    for (const entry of entries) if (entry.kind === "batches") bytes += entry.byteLength;
+    this.#unusedBytes -= bytes;
+    this.#link.received(bytes, this.clock.monotonicMs());
     // While the disk stands still, nothing but the credit keeps batches from filling the memory.
-    if (this.#unusedBytes < -replicationOverdraftBytesMax) {
+    if (this.#unusedBytes + this.#creditBytes < -replicationOverdraftBytesMax) {
       const message = `the leader has sent ${-this.#unusedBytes} bytes of batches without credit, more than the largest batch`;
       return this.#stream.close(new ClusterError("INVALID_REQUEST", message));
     }
@@ -80,6 +86,7 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
       if (copy !== undefined) copy.take(entry);
       else if (entry.kind === "batches") this.consumed(entry.byteLength);
     }
+    if (this.#isGrantDue) this.#leaveSoon();
   }
 
   room(): void {
@@ -116,7 +123,15 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
 
   consumed(bytes: number): void {
     this.#creditBytes += bytes;
-    if (this.#creditBytes >= creditPieceBytes) this.#leaveSoon();
+    if (this.#isGrantDue) this.#leaveSoon();
+  }
+
+  get #grantBytes(): number {
+    return Math.max(0, Math.min(this.#creditBytes, this.#link.bytes - this.#unusedBytes));
+  }
+
+  get #isGrantDue(): boolean {
+    return this.#grantBytes >= Math.min(creditPieceBytes, this.#link.bytes / 2);
   }
 
   #end(id: PartitionId): void {
@@ -151,9 +166,9 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
         const progress = copy.takeProgress();
         if (progress !== undefined) entries.push(progress);
       }
-      if (entries.length === 0 && this.#creditBytes < creditPieceBytes) return;
-      const creditBytes = this.#creditBytes;
-      this.#creditBytes = 0;
+      if (entries.length === 0 && !this.#isGrantDue) return;
+      const creditBytes = this.#grantBytes;
+      this.#creditBytes -= creditBytes;
       this.#unusedBytes += creditBytes;
       this.#isFull = !this.#stream.send({ entries, creditBytes });
     }

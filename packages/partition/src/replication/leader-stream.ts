@@ -19,6 +19,7 @@ import { comparePosition } from "../comparison.ts";
 import type { FollowerEnds } from "../leadership.ts";
 import type { Partition } from "../partition.ts";
 import { Feed, type FeedStream } from "./feed.ts";
+import { linkWindowBytesMin } from "./link-window.ts";
 import { PartitionMap } from "./partition-map.ts";
 
 /** Batches in one message; a single one that is larger has a message for itself. Of one partition so much is read in its turn. */
@@ -253,7 +254,8 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStre
     }
     try {
       // A follower's segments are to end about where the leader's do.
-      const read = log.read(feed.next, Math.min(replicationMessageBytesMax, config["segment.bytes"]), log.logEnd);
+      const bytesMax = Math.min(replicationMessageBytesMax, config["segment.bytes"], Math.max(this.#creditBytes, linkWindowBytesMin));
+      const read = log.read(feed.next, bytesMax, log.logEnd);
       if (read instanceof Promise) void this.#fetch(feed, read);
       else this.#serveResult(feed, read);
     } catch (error) {
