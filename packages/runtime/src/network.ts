@@ -101,7 +101,7 @@ export interface ConnectOptions {
   readonly messageBytesMax: number;
   /**
    * While streams are open: the peer is asked for a sign of life after half of this time, and given up when the other half has brought none. So
-   * one that stands still for less than half of it loses nothing. Absent: 20 s.
+   * one that stands still for less than half of it loses nothing. Any byte is a sign of life. Absent: 20 s.
    */
   readonly silenceMsMax?: number;
 }
@@ -109,6 +109,8 @@ export interface ConnectOptions {
 /** A connection to one address; it connects when first used and again when it was lost. */
 export interface MessageConnection {
   readonly address: string;
+  /** Bytes read on the current connection, including parts of messages. A change shows that the peer is alive. */
+  readonly receivedBytes?: number;
   /** @param method `/package.Service/Method`. When the peer cannot be reached the stream closes with UNAVAILABLE. */
   open(method: string, events: StreamEvents): OutgoingStream;
   /** Cancels its streams. */

@@ -37,6 +37,8 @@ export interface GrpcCaller {
    * aborted. Heartbeats have no timeout of their own.
    */
   readonly groups: GroupApi;
+  /** See `MessageConnection`. */
+  receivedBytes(): number;
   openProduce(events: ProduceCallEvents): ProduceCall;
   /** @param windowBytes see `openFetchCall`. */
   openFetch(events: FetchCallEvents, windowBytes?: number): FetchCall;
@@ -59,6 +61,7 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
     address,
     admin: adminOf(calls),
     groups: groupCaller(calls),
+    receivedBytes: () => connection.receivedBytes ?? 0,
     openProduce: (events) => openProduceCall(connection, clock, topicIds, events),
     openFetch: (events, windowBytes = fetchWindowBytesDefault) => openFetchCall(connection, clock, topicIds, windowBytes, events),
     async checkHealth(service, signal) {

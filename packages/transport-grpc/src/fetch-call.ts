@@ -80,6 +80,7 @@ class FetchCallStream implements FetchCall, StreamEvents {
     this.#address = connection.address;
     this.#inFlight = new RequestsInFlight(clock, {
       address: this.#address,
+      receivedBytes: () => connection.receivedBytes ?? 0,
       giveUp: (cause) => this.#giveUp(cause),
       // Without credit a server owes no answer.
       mayAnswer: () => this.#heldBytes + this.#ungrantedBytes < this.#windowBytes,

@@ -101,6 +101,10 @@ export const sweepIntervalMs = 10_000;
 export const callerProduceInFlightMax = 512;
 /** How long past a request's own time-out its answer may be missing before the stream is given up. */
 export const callerAnswerGraceMs = 10_000;
+/** Timeouts allow for a link as slow as this (200 kbit/s) while a request is uploaded. */
+export const uploadBytesPerMsMin = 25;
+/** How long past its timeout a response is awaited while data keeps arriving on its connection. */
+export const callerDownloadMsMax = 600_000;
 /** How long a unary call may take where its caller does not say. */
 export const callerCallMsDefault = 30_000;
 /** Answers of one fetch stream that may be on their way or unreleased, where its caller does not say. */

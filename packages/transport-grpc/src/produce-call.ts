@@ -5,7 +5,7 @@ import type { ProduceRequest, ProduceResult } from "@varve/api";
 import { ClusterError, invariant } from "@varve/model";
 import { produceMethod } from "@varve/proto";
 import type { Clock, MessageConnection, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
-import { callerProduceInFlightMax, initialCreditBytes, messageBytesMax } from "./limits.ts";
+import { callerProduceInFlightMax, initialCreditBytes, messageBytesMax, uploadBytesPerMsMin } from "./limits.ts";
 import { decodeProduceResponse, encodeProduceRequest, type ProduceResponse } from "./produce-codec.ts";
 import { RequestsInFlight } from "./requests-in-flight.ts";
 import { fromStatus, toClusterError } from "./status.ts";
@@ -26,6 +26,8 @@ export interface ProduceCall {
   readonly isReady: boolean;
   /** Requests that wait for their answer. */
   readonly inFlight: number;
+  /** How long the oldest of them may take to upload on a slow link; 0 if there is none. */
+  readonly uploadMsMax: number;
   /**
    * Sends while `isReady`. Requests are carried out in the order of the calls. The batches must not change until `done`, which with
    * acks "none" is called at once.
@@ -61,6 +63,7 @@ class ProduceCallStream implements ProduceCall, StreamEvents {
     this.#address = connection.address;
     this.#inFlight = new RequestsInFlight(clock, {
       address: this.#address,
+      receivedBytes: () => connection.receivedBytes ?? 0,
       giveUp: (cause) => this.#giveUp(cause),
       mayAnswer: () => true,
     });
@@ -69,6 +72,10 @@ class ProduceCallStream implements ProduceCall, StreamEvents {
 
   get isReady(): boolean {
     return this.#state === "open" && this.#hasRoom && this.#creditBytes > 0 && this.#inFlight.size < callerProduceInFlightMax;
+  }
+
+  get uploadMsMax(): number {
+    return this.#inFlight.oldestRequestBytes / uploadBytesPerMsMin;
   }
 
   get inFlight(): number {
@@ -83,7 +90,7 @@ class ProduceCallStream implements ProduceCall, StreamEvents {
       throw new ClusterError("MESSAGE_TOO_LARGE", `a produce request of ${byteLength} bytes, the limit of a message is ${messageBytesMax}`);
     }
     this.#creditBytes -= byteLength;
-    if (request.acks !== "none") this.#inFlight.add(correlation, request.entries.length, request.timeoutMs, done);
+    if (request.acks !== "none") this.#inFlight.add(correlation, request.entries.length, request.timeoutMs, done, byteLength);
     if (!this.#stream.write(message)) this.#hasRoom = false;
     this.#wasReady = this.isReady;
     if (request.acks === "none") done([]);

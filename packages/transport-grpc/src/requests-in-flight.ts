@@ -2,11 +2,12 @@
 
 import { ClusterError } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
-import { callerAnswerGraceMs } from "./limits.ts";
+import { callerAnswerGraceMs, callerDownloadMsMax, uploadBytesPerMsMin } from "./limits.ts";
 
 interface Waiting<Done> {
   readonly done: Done;
   readonly entryCount: number;
+  readonly requestBytes: number;
   readonly deadlineMs: number;
 }
 
@@ -17,8 +18,12 @@ export interface RequestsInFlightOptions {
   readonly giveUp: (cause: ClusterError) => void;
   /** Whether the server may answer at all: while it may not, no answer is late. */
   readonly mayAnswer: () => boolean;
+  /** See `MessageConnection`. */
+  readonly receivedBytes: () => number;
 }
 
+/** More than pings and lookups bring between two checks. */
+const downloadBytesMin = 32_768;
 const correlationMax = 0xffff_ffff;
 
 /** `Done`: what is called with the outcome of a request. */
@@ -26,6 +31,8 @@ export class RequestsInFlight<Done> {
   readonly #clock: Clock;
   readonly #options: RequestsInFlightOptions;
   readonly #waiting = new Map<number, Waiting<Done>>();
+  #requestBytes = 0;
+  #receivedWhenArmed = 0;
   #nextCorrelation = 1;
   #timer: Timer | undefined;
   #timerMs = Number.POSITIVE_INFINITY;
@@ -39,6 +46,10 @@ export class RequestsInFlight<Done> {
     return this.#waiting.size;
   }
 
+  get oldestRequestBytes(): number {
+    return this.#waiting.values().next().value?.requestBytes ?? 0;
+  }
+
   /** A number for a request, which no other one in flight has. */
   drawCorrelation(): number {
     const correlation = this.#nextCorrelation;
@@ -47,9 +58,10 @@ export class RequestsInFlight<Done> {
   }
 
   /** @param waitMs how long the server may take for it; the way there and back comes on top. */
-  add(correlation: number, entryCount: number, waitMs: number, done: Done): void {
-    const deadlineMs = this.#clock.monotonicMs() + waitMs + callerAnswerGraceMs;
-    this.#waiting.set(correlation, { done, entryCount, deadlineMs });
+  add(correlation: number, entryCount: number, waitMs: number, done: Done, requestBytes = 0): void {
+    this.#requestBytes += requestBytes;
+    const deadlineMs = this.#clock.monotonicMs() + waitMs + callerAnswerGraceMs + Math.floor(this.#requestBytes / uploadBytesPerMsMin);
+    this.#waiting.set(correlation, { done, entryCount, requestBytes, deadlineMs });
     if (deadlineMs < this.#timerMs) this.#arm(deadlineMs);
   }
 
@@ -58,6 +70,7 @@ export class RequestsInFlight<Done> {
     const waiting = this.#waiting.get(correlation);
     if (waiting !== undefined && resultCount === waiting.entryCount) {
       this.#waiting.delete(correlation);
+      this.#requestBytes -= waiting.requestBytes;
       return waiting.done;
     }
     const entryCount = waiting?.entryCount ?? "no";
@@ -77,6 +90,7 @@ export class RequestsInFlight<Done> {
   #arm(deadlineMs: number): void {
     this.#timer?.cancel();
     this.#timerMs = deadlineMs;
+    this.#receivedWhenArmed = this.#options.receivedBytes();
     this.#timer = this.#clock.setTimer(Math.max(0, deadlineMs - this.#clock.monotonicMs()), () => {
       this.#disarm();
       this.#look();
@@ -95,8 +109,11 @@ export class RequestsInFlight<Done> {
     if (earliestMs === Number.POSITIVE_INFINITY) return;
     const { address, giveUp, mayAnswer } = this.#options;
     const nowMs = this.#clock.monotonicMs();
-    if (!mayAnswer()) this.#arm(Math.max(earliestMs, nowMs + callerAnswerGraceMs));
+    const isDownloading = this.#options.receivedBytes() - this.#receivedWhenArmed >= downloadBytesMin;
+    if (!mayAnswer() || (isDownloading && nowMs < earliestMs + callerDownloadMsMax))
+      this.#arm(Math.max(earliestMs, nowMs + callerAnswerGraceMs));
     else if (earliestMs <= nowMs) giveUp(new ClusterError("NETWORK_EXCEPTION", `${address}: no answer within a request's time-out`));
-    else this.#arm(earliestMs);
+    // Never a short interval, in which a download could go unnoticed.
+    else this.#arm(Math.max(earliestMs, nowMs + downloadBytesMin / uploadBytesPerMsMin));
   }
 }

@@ -32,6 +32,10 @@ export class Caller implements MessageConnection, SideOwner {
     this.#dial = dial;
   }
 
+  get receivedBytes(): number {
+    return this.#taking?.receivedBytes ?? 0;
+  }
+
   open(method: string, events: StreamEvents): OutgoingStream {
     const stream = new SimStream(this.#life, method, this.address, true);
     stream.own(events);

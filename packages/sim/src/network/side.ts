@@ -10,7 +10,7 @@ import { Pipe } from "./pipe.ts";
 import { type Carrier, SimStream } from "./stream.ts";
 import type { Wires } from "./wires.ts";
 
-/** A ping goes out after half of it; when no answer has come by the next, the connection is lost. */
+/** A ping goes out after half of it; when it is unanswered and no frame has come for all of it, the connection is lost. */
 const silenceMsMaxDefault = 20_000;
 const resetBytes = 40;
 /** How often a message that is on its way comes through a pause. */
@@ -75,6 +75,8 @@ export class Side implements Carrier {
   #other: Side | undefined;
   #keepalive: Planned | undefined;
   #awaitsPong = false;
+  #heardMs = Number.NEGATIVE_INFINITY;
+  receivedBytes = 0;
 
   constructor(wires: Wires, options: SideOptions) {
     this.#wires = wires;
@@ -255,6 +257,8 @@ export class Side implements Carrier {
   }
 
   #take(frame: Frame): void {
+    this.receivedBytes += frame.bytes;
+    this.#heardMs = this.#wires.scheduler.nowMs;
     switch (frame.kind) {
       case "open":
         return this.#accept(frame.stream, frame.method);
@@ -286,12 +290,18 @@ export class Side implements Carrier {
     stream.carry(this);
   }
 
-  #planKeepalive(): void {
-    this.#keepalive = this.#wires.scheduler.after((this.#owner.silenceMsMax ?? silenceMsMaxDefault) / 2, () => {
+  get #silenceMsMax(): number {
+    return this.#owner.silenceMsMax ?? silenceMsMaxDefault;
+  }
+
+  #planKeepalive(delayMs = this.#silenceMsMax / 2): void {
+    this.#keepalive = this.#wires.scheduler.after(delayMs, () => {
       if (!this.#isUp || !this.life.alive) return quiet;
       return this.life.deliver(() => {
         if (!this.#isUp) return;
         if (this.#awaitsPong) {
+          const leftMs = this.#heardMs + this.#silenceMsMax - this.#wires.scheduler.nowMs;
+          if (leftMs >= 1) return this.#planKeepalive(Math.min(leftMs, this.#silenceMsMax / 2));
           this.#wires.scheduler.trace.count("network.keepalive-lost");
           this.#reset();
           return this.#lose("the other side does not answer pings");

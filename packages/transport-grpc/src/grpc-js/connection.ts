@@ -1,11 +1,12 @@
 // The calling side: one grpc-js channel, which holds at most one connection to its address.
 
-import { isIP } from "node:net";
-import { Client, connectivityState, credentials } from "@grpc/grpc-js";
+import { isIP, type Socket } from "node:net";
+import { Client, connectivityState } from "@grpc/grpc-js";
 import type { ConnectOptions, MessageConnection, OutgoingStream, StreamEvents } from "@varve/runtime";
 import { toBuffer, toBytes } from "./codec.ts";
+import { observingCredentials, watchLiveness } from "./liveness.ts";
 import { GrpcOutgoingStream } from "./outgoing-stream.ts";
-import { channelOptions } from "./settings.ts";
+import { channelOptions, silenceMsMaxDefault } from "./settings.ts";
 
 /** Names the target so that grpc-js asks a name server only for names. @param address `host:port`, a v6 host in brackets. */
 function target(address: string): string {
@@ -25,6 +26,7 @@ export class GrpcConnection implements MessageConnection {
   readonly #connectMsMax: number;
   readonly #newClient: () => Client;
   #client: Client;
+  #socket: Socket | undefined;
   #isConnecting = false;
   readonly #open = new Set<GrpcOutgoingStream>();
   #isClosed = false;
@@ -33,8 +35,21 @@ export class GrpcConnection implements MessageConnection {
   constructor(address: string, options: ConnectOptions, receiveWindowBytes: number, connectMsMax: number) {
     this.address = address;
     this.#connectMsMax = connectMsMax;
-    this.#newClient = () => new Client(target(address), credentials.createInsecure(), channelOptions(options, receiveWindowBytes));
+    const credentials = observingCredentials((socket) => {
+      this.#socket = socket;
+      const watched = {
+        socket: () => (socket.destroyed ? undefined : socket),
+        isPinged: () => this.#open.size > 0,
+        drop: () => socket.destroy(),
+      };
+      watchLiveness(watched, options.silenceMsMax ?? silenceMsMaxDefault);
+    });
+    this.#newClient = () => new Client(target(address), credentials, channelOptions(options, receiveWindowBytes));
     this.#client = this.#newClient();
+  }
+
+  get receivedBytes(): number {
+    return this.#socket?.bytesRead ?? 0;
   }
 
   open(method: string, events: StreamEvents): OutgoingStream {

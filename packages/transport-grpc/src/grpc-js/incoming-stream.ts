@@ -1,6 +1,6 @@
 // The answering end of one stream, over grpc-js' server call.
 
-import { constants, type ServerHttp2Stream } from "node:http2";
+import { constants, type Http2Session, type ServerHttp2Stream } from "node:http2";
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 import type { IncomingStream, OutgoingMessage, StreamEvents, StreamStatus } from "@varve/runtime";
 import { byteLengthOf } from "./codec.ts";
@@ -34,6 +34,10 @@ export class GrpcIncomingStream implements IncomingStream {
     this.peer = call.getPeer();
     // What failed is also told by "cancelled".
     call.on("error", () => {});
+  }
+
+  get session(): Http2Session | undefined {
+    return (this.#call as unknown as Inner).call.stream.session;
   }
 
   /** From now on `events` is told. */

@@ -1,11 +1,13 @@
 // The answering side: one grpc-js server. Every method is a bidirectional stream here, a unary one too; the wire is the same.
 
+import type { Http2Session } from "node:http2";
 import { Server, ServerCredentials, type ServerDuplexStream } from "@grpc/grpc-js";
 import type { IncomingStream, ListenOptions, MessageListener, OutgoingMessage, StreamEvents, StreamStatus } from "@varve/runtime";
 import { toBuffer, toBytes } from "./codec.ts";
 import { GrpcIncomingStream } from "./incoming-stream.ts";
+import { watchLiveness } from "./liveness.ts";
 import { ReceiveWindow } from "./receive-window.ts";
-import { serverOptions } from "./settings.ts";
+import { serverOptions, silenceMsMaxDefault } from "./settings.ts";
 
 type Accept = (stream: IncomingStream) => StreamEvents | StreamStatus;
 
@@ -30,6 +32,7 @@ export class GrpcListener implements MessageListener {
   readonly #receiveWindow: ReceiveWindow;
   readonly #accept: Accept;
   readonly #untakenMsMax: number;
+  readonly #watched = new WeakSet<Http2Session>();
   #closed: Promise<void> | undefined;
 
   private constructor(server: Server, address: string, receiveWindow: ReceiveWindow, accept: Accept, untakenMsMax: number) {
@@ -74,8 +77,16 @@ export class GrpcListener implements MessageListener {
     return this.#closed;
   }
 
+  #watch(session: Http2Session | undefined): void {
+    if (session === undefined || session.destroyed || this.#watched.has(session)) return;
+    this.#watched.add(session);
+    const watched = { socket: () => (session.destroyed ? undefined : session.socket), isPinged: () => true, drop: () => session.destroy() };
+    watchLiveness(watched, silenceMsMaxDefault);
+  }
+
   #take(call: ServerDuplexStream<Uint8Array, OutgoingMessage>): void {
     const stream = new GrpcIncomingStream(call, this.#untakenMsMax);
+    this.#watch(stream.session);
     let answer: StreamEvents | StreamStatus;
     try {
       answer = this.#closed === undefined ? this.#accept(stream) : closing;

@@ -35,8 +35,6 @@ export function grpcNetwork(options: GrpcNetworkOptions = {}): GrpcNetwork {
     connectMsMax = connectMsMaxDefault,
     untakenMsMax = untakenMsMaxDefault,
   } = options;
-  // It writes to the console what every call of ours reports anyway.
-  setLogVerbosity(logVerbosity.NONE);
   let widened = 0;
   const onWidened = () => {
     widened += 1;
@@ -46,6 +44,9 @@ export function grpcNetwork(options: GrpcNetworkOptions = {}): GrpcNetwork {
       return widened;
     },
     listen(listening: ListenOptions, accept: (stream: IncomingStream) => StreamEvents | StreamStatus): Promise<MessageListener> {
+      // grpc-js prints a taken port to the console, which a server reports itself. The setting is
+      // process-wide, so clients and listeners on a free port, which run inside applications, leave it.
+      if (!listening.address.endsWith(":0")) setLogVerbosity(logVerbosity.NONE);
       return GrpcListener.bind(listening, accept, { receiveWindowBytes, onWidened, untakenMsMax });
     },
     connect: (address: string, connecting: ConnectOptions) => new GrpcConnection(address, connecting, receiveWindowBytes, connectMsMax),

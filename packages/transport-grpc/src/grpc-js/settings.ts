@@ -5,7 +5,9 @@ import type { ChannelOptions, ServerOptions } from "@grpc/grpc-js";
 import type { ConnectOptions, ListenOptions } from "@varve/runtime";
 
 /** A silent peer is asked for a sign of life after half of it, and given up after the other half. */
-const silenceMsMaxDefault = 20_000;
+export const silenceMsMaxDefault = 20_000;
+/** Only a backstop: liveness.ts decides when a peer is dead. */
+const pingAckMsMax = 600_000;
 /** A connection without streams is closed after this time, as Kafka's are. */
 const idleConnectionMs = 600_000;
 /** nghttp2's own memory of one session, in MB: header blocks, frames that wait. Streams are refused above it. */
@@ -47,7 +49,7 @@ export function serverOptions(options: ListenOptions): ServerOptions {
     "grpc-node.max_session_memory": sessionMegabytesMax,
     "grpc.max_connection_idle_ms": idleConnectionMs,
     "grpc.keepalive_time_ms": silenceMsMaxDefault / 2,
-    "grpc.keepalive_timeout_ms": silenceMsMaxDefault / 2,
+    "grpc.keepalive_timeout_ms": pingAckMsMax,
     "grpc.enable_channelz": 0,
   };
 }
@@ -61,7 +63,7 @@ export function channelOptions(options: ConnectOptions, receiveWindowBytes: numb
     "grpc-node.flow_control_window": receiveWindowBytes,
     "grpc-node.max_session_memory": sessionMegabytesMax,
     "grpc.keepalive_time_ms": silenceMsMax / 2,
-    "grpc.keepalive_timeout_ms": silenceMsMax / 2,
+    "grpc.keepalive_timeout_ms": Math.max(silenceMsMax, pingAckMsMax),
     "grpc.initial_reconnect_backoff_ms": reconnectMs,
     "grpc.max_reconnect_backoff_ms": reconnectMsMax,
     "grpc.dns_min_time_between_resolutions_ms": nameLookupMs,
