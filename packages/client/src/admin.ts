@@ -117,12 +117,14 @@ export class Admin {
 
   /** @returns one outcome for each topic, in their order. */
   async createTopics(topics: readonly TopicSpec[], options: ChangeOptions = {}): Promise<readonly Outcome<TopicSummary>[]> {
+    for (const topic of topics) this.#context.unknownOptions.check("createTopic", topic);
     const made: readonly NewTopic[] = topics.map(({ name, partitions, replicationFactor, config }) => ({
       name,
       partitionCount: partitions,
       replicationFactor,
       config: configMap(config),
     }));
+    this.#context.unknownOptions.check("admin", options);
     const { validateOnly = false, signal } = options;
     const outcomes = await this.#context.brokers.change(
       "creating topics",
@@ -153,6 +155,7 @@ export class Admin {
 
   /** @param partitions how many the topic has afterwards. */
   async createPartitions(topic: string, partitions: number, options: ChangeOptions = {}): Promise<void> {
+    this.#context.unknownOptions.check("admin", options);
     const { validateOnly = false, signal } = options;
     await this.#context.brokers.change(
       `adding partitions to ${topic}`,
@@ -168,7 +171,9 @@ export class Admin {
   }
 
   alterConfigs(topic: string, changes: ConfigChanges, options: ChangeOptions = {}): Promise<void> {
+    this.#context.unknownOptions.check("admin", options);
     const { validateOnly = false, signal } = options;
+    this.#context.unknownOptions.check("alterConfigs", changes);
     const change = { topicName: topic, set: configMap(changes.set), unset: changes.unset ?? [], validateOnly };
     const what = `changing the configuration of ${topic}`;
     return this.#context.brokers.change(what, ({ admin }, within) => admin.alterConfigs(change, within), signal);
@@ -176,6 +181,7 @@ export class Admin {
 
   /** Deletes records from the front of partitions. @returns the first offset that each then has, in the order of the request. */
   async deleteRecords(topic: string, records: readonly RecordsBefore[], options: CallOptions = {}): Promise<readonly Offset[]> {
+    for (const entry of records) this.#context.unknownOptions.check("deleteRecords", entry);
     // Named before the first attempt: one that comes late must not take what was written since.
     const open = records
       .filter(({ before }) => before === undefined)
@@ -187,6 +193,14 @@ export class Admin {
       call: ({ admin }, entries, signal) => admin.deleteRecords(entries, signal),
     };
     const items = records.map(({ partition, before }) => ({ topic, partition, before: before ?? ends.next().value?.offset }));
+    records.forEach((entry, at) => {
+      // Ignoring a misnamed `before` would delete records that the caller means to keep.
+      const misnamed = Object.entries(entry).find(
+        ([key, value]) => /offset|before/i.test(key) && Number(value) >= 0 && Number(value) < items[at]!.before!,
+      );
+      if (entry.before !== undefined || misnamed === undefined) return;
+      throw new ClusterError("INVALID_CONFIG", `deleteRecords: unknown option "${misnamed[0]}"; use before. Nothing was deleted`);
+    });
     return callLeaders(this.#context, operation, items, options.signal);
   }
 

@@ -28,6 +28,7 @@ export interface BrokersOptions {
   readonly requestTimeoutMs: number;
   readonly retryBackoffMs: number;
   readonly retryBackoffMsMax: number;
+  readonly onUnreachable?: ((address: string, error: ClusterError) => void) | undefined;
 }
 
 /** What is asked of one broker. It settles soon after the signal has aborted. */
@@ -44,6 +45,8 @@ export class Brokers {
   readonly #view = new ClusterView();
   /** When each of those that did not answer was last tried. */
   readonly #unwell = new Map<string, number>();
+  /** Reported to `onUnreachable`, and not heard from since. */
+  readonly #unreachable = new Set<string>();
   /** The one that is asked first: whoever made a change asks it what came of that. */
   #current: string;
   /** An address that the user has named belongs to another cluster now. */
@@ -88,8 +91,18 @@ export class Brokers {
     this.#connections.renew(address);
   }
 
+  /** A call or stream to `address` has failed. Reports the first network error of an outage. */
+  failed(address: string, error: unknown): void {
+    const { clock, onUnreachable } = this.#options;
+    if (onUnreachable === undefined || this.#closing.signal.aborted || this.#unreachable.has(address)) return;
+    if (!(error instanceof ClusterError) || error.code !== "NETWORK_EXCEPTION") return;
+    this.#unreachable.add(address);
+    clock.defer(() => onUnreachable(address, error));
+  }
+
   /** An answer has come on `stream`, which was opened here. */
-  heard(stream: object): void {
+  heard(stream: object, address: string): void {
+    this.#unreachable.delete(address);
     this.#connections.heard(stream);
   }
 
@@ -101,8 +114,11 @@ export class Brokers {
   /** Makes a call to this broker and no other. @throws what it fails with; INVALID_REQUEST when closed. */
   async call<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
     try {
-      return await this.#connections.call(address, work);
+      const result = await this.#connections.call(address, work);
+      this.#unreachable.delete(address);
+      return result;
     } catch (error) {
+      this.failed(address, error);
       if (saysElsewhere(error)) this.#connections.renew(address);
       throw error;
     }

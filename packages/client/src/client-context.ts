@@ -4,6 +4,7 @@ import type { Ports } from "@varve/runtime";
 import type { Brokers } from "./brokers.ts";
 import type { CoordinatorCalls } from "./coordinator-calls.ts";
 import type { MetadataCache } from "./metadata-cache.ts";
+import type { UnknownOptions } from "./unknown-options.ts";
 
 /** The outside world of a client. Nothing of Node is loaded when it is given. */
 export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression">;
@@ -13,6 +14,7 @@ export interface ClientContext {
   readonly brokers: Brokers;
   readonly coordinators: CoordinatorCalls;
   readonly metadata: MetadataCache;
+  readonly unknownOptions: UnknownOptions;
   readonly requestTimeoutMs: number;
   readonly unknownTopicMs: number;
   readonly retryBackoffMs: number;

@@ -10,6 +10,7 @@ import { CoordinatorCalls } from "./coordinator-calls.ts";
 import { ConnectError } from "./errors.ts";
 import { MetadataCache } from "./metadata-cache.ts";
 import { connectBounds, withDefaults } from "./options.ts";
+import { UnknownOptions } from "./unknown-options.ts";
 import { Varve } from "./varve.ts";
 
 /** Defaults and bounds of the numbers are in `connectBounds`. */
@@ -18,6 +19,8 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal | undefined;
   /** Node's, when they are not given. */
   readonly ports?: ClientPorts | undefined;
+  /** Called once per outage of a broker that the client needs, while it keeps retrying. */
+  readonly onUnreachable?: ((address: string, error: ClusterError) => void) | undefined;
   /** How long a look-up or an administrative call may take in all. */
   readonly requestTimeoutMs?: number | undefined;
   readonly metadataMaxAgeMs?: number | undefined;
@@ -44,7 +47,9 @@ export const bootstrapMax = 100;
  * @throws {ClusterError} INVALID_CONFIG; {ConnectError} when no broker answers in `requestTimeoutMs`; the signal's reason.
  */
 export async function connect(bootstrap: string | readonly string[], options: ConnectOptions = {}): Promise<Varve> {
-  const { signal, ports: given, ...numbers } = options;
+  const { signal, ports: given, onUnreachable, ...numbers } = options;
+  const unknownOptions = new UnknownOptions((message) => void warn(message));
+  unknownOptions.check("connect", options);
   const addresses = parseBootstrap(bootstrap);
   const settings = withDefaults(connectBounds, numbers);
   signal?.throwIfAborted();
@@ -58,12 +63,23 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     requestTimeoutMs,
     retryBackoffMs,
     retryBackoffMsMax,
+    onUnreachable,
     dial: (address) => grpcCaller({ network, address, clock, callTimeoutMs: requestTimeoutMs }),
   });
   const { metadataMaxAgeMs, unknownTopicMs } = settings;
   const metadata = new MetadataCache({ clock, entropy, brokers, requestTimeoutMs, metadataMaxAgeMs, unknownTopicMs });
   const coordinators = new CoordinatorCalls(clock, brokers);
-  const varve = new Varve({ ports, brokers, coordinators, metadata, requestTimeoutMs, unknownTopicMs, retryBackoffMs, retryBackoffMsMax });
+  const varve = new Varve({
+    ports,
+    brokers,
+    coordinators,
+    metadata,
+    unknownOptions,
+    requestTimeoutMs,
+    unknownTopicMs,
+    retryBackoffMs,
+    retryBackoffMsMax,
+  });
   try {
     await brokers.describeCluster("connecting", signal);
   } catch (error) {
@@ -78,6 +94,11 @@ async function nodePorts(): Promise<ClientPorts> {
   // By name, so that a bundler leaves out what only servers need.
   const { nodeClock, nodeCompression, nodeEntropy } = await import("@varve/runtime/node");
   return { clock: nodeClock, entropy: nodeEntropy(), compression: nodeCompression, network: await loadGrpcNetwork() };
+}
+
+async function warn(message: string): Promise<void> {
+  const { emitWarning } = await import("@varve/runtime/node");
+  emitWarning(message);
 }
 
 const scheme = "varve://";

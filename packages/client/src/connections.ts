@@ -24,7 +24,7 @@ const signOfLifeMsMax = 1_000;
 const sameTimeMs = 200;
 
 /** One connection to one broker, as far as the client uses it. */
-export type Connection = Pick<GrpcCaller, "address" | "admin" | "groups" | "openProduce" | "openFetch" | "close">;
+export type Connection = Pick<GrpcCaller, "address" | "admin" | "groups" | "receivedBytes" | "openProduce" | "openFetch" | "close">;
 
 type StreamEvents = ProduceCallEvents & FetchCallEvents;
 
@@ -46,7 +46,7 @@ export class Connections {
   readonly #dial: (address: string) => Connection;
   readonly #lines = new Map<string, Line[]>();
   /** What carries each stream. */
-  readonly #lineOf = new Map<object, Line>();
+  readonly #lineOf = new Map<Partial<Pick<ProduceCall, "uploadMsMax">>, Line>();
   readonly #closing: AbortSignal;
 
   /** @param closing aborts before `close` is called; whoever comes later gets its reason. */
@@ -121,6 +121,8 @@ export class Connections {
   #suspect(line: Line, sinceMs: number): void {
     const quietMs = this.#clock.monotonicMs() - Math.max(sinceMs, line.heardMs);
     if (quietMs < overdueMs || line.isSuspected || this.#closing.aborted) return;
+    // A broker is silent while it receives a large request.
+    for (const [{ uploadMsMax = 0 }, carrier] of this.#lineOf) if (carrier === line && quietMs < uploadMsMax) return;
     line.isSuspected = true;
     void this.#examine(line).finally(() => {
       line.isSuspected = false;
@@ -134,6 +136,7 @@ export class Connections {
   async #examine(line: Line): Promise<void> {
     const { address } = line.connection;
     const sinceMs = this.#clock.monotonicMs();
+    const receivedBytes = line.connection.receivedBytes();
     const over = new AbortController();
     const signal = AbortSignal.any([over.signal, this.#closing]);
     const answer = line.connection.admin.describeCluster(signal).then(
@@ -144,6 +147,7 @@ export class Connections {
     );
     const isSilent = async (waitMs: number) => {
       await Promise.race([answer, sleep(this.#clock, waitMs, signal)]);
+      if (line.connection.receivedBytes() > receivedBytes) line.heardMs = this.#clock.monotonicMs();
       return line.heardMs < sinceMs;
     };
     try {

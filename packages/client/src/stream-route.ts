@@ -46,6 +46,11 @@ export class StreamRoute<Call extends { cancel(): void }> {
     return this.#proof === "asked" ? Number.POSITIVE_INFINITY : this.#retryAtMs;
   }
 
+  /** The open stream, if any. */
+  get current(): Call | undefined {
+    return this.#call;
+  }
+
   /** Whether the last stream was lost, and no answer has come since. */
   get isAway(): boolean {
     return this.#failures > 0;
@@ -60,7 +65,7 @@ export class StreamRoute<Call extends { cancel(): void }> {
       void this.#prove();
       return undefined;
     }
-    this.#call = open(this.address, { ready, closed: () => this.#closed() });
+    this.#call = open(this.address, { ready, closed: (error) => this.#closed(error) });
     return this.#call;
   }
 
@@ -72,7 +77,7 @@ export class StreamRoute<Call extends { cancel(): void }> {
   /** An answer has come. */
   heard(): void {
     this.#failures = 0;
-    if (this.#call !== undefined) this.#options.brokers.heard(this.#call);
+    if (this.#call !== undefined) this.#options.brokers.heard(this.#call, this.address);
   }
 
   /** An answer is missing that was asked for, or due, at `sinceMs`. */
@@ -90,11 +95,13 @@ export class StreamRoute<Call extends { cancel(): void }> {
     this.#call?.cancel();
   }
 
-  #closed(): void {
+  #closed(error?: ClusterError): void {
     this.#call = undefined;
     this.#proof = "missing";
     if (this.#isClosed) return;
     const { backoff, lost, now } = this.#options;
+    // One lost stream is routine; a failed reconnect is an outage.
+    if (this.#failures > 0) this.#options.brokers.failed(this.address, error);
     this.#failures += 1;
     this.#retryAtMs = now() + backoff.delayMs(this.#failures);
     lost();

@@ -56,6 +56,7 @@ export class Varve implements AsyncDisposable {
     records: ProducerRecord | readonly ProducerRecord[],
     options: VarveSendOptions = {},
   ): Promise<Receipt | readonly Receipt[]> {
+    this.#context.unknownOptions.check("send", options);
     const { acks = "all", compression = "none", ...rest } = options;
     const key = `${acks} ${compression}`;
     let producer = this.#senders.get(key);
@@ -95,9 +96,11 @@ export class Varve implements AsyncDisposable {
   consume(what: string | readonly string[] | readonly Assignment[], options?: ConsumerOptions): Consumer;
   consume(what: Subscription | readonly Assignment[], options: ConsumerOptions | GroupConsumerOptions = {}): Consumer | GroupConsumer {
     if (this.#closing !== undefined) throw closedError();
-    if ("group" in options && options.group !== undefined)
-      return new GroupConsumer(this.#context, what as Subscription, options, this.#members);
+    const hasGroup = "group" in options && options.group !== undefined;
+    this.#context.unknownOptions.check(hasGroup ? "group consume" : "consume", options);
+    if (hasGroup) return new GroupConsumer(this.#context, what as Subscription, options, this.#members);
     if (what instanceof RegExp) throw new ClusterError("INVALID_CONFIG", "a topic pattern needs the group option");
+    for (const item of what) if (typeof item !== "string") this.#context.unknownOptions.check("assignment", item);
     const consumer = new Consumer(this.#context, what, options, (closed) => this.#consumers.delete(closed));
     this.#consumers.add(consumer);
     return consumer;
@@ -113,6 +116,8 @@ export class Varve implements AsyncDisposable {
    */
   run(topics: Subscription, options: RunOptions, handler: RecordHandler): GroupRun {
     if (this.#closing !== undefined) throw closedError();
+    this.#context.unknownOptions.check("run", options);
+    this.#context.unknownOptions.check("retry", options?.retry);
     return startRun(this.#context, topics, options, handler, this.#members);
   }
 

@@ -94,16 +94,16 @@ test("what is no place is refused, with those that are", () =>
     cluster.create("orders");
     const from = 'it is "earliest", "latest", { offset } or { timestamp } in milliseconds';
     const refusals: readonly [object, string][] = [
-      [{ from: "begining" }, `from is "begining"; ${from}`],
-      [{ from: { timestamp: new Date(0) } }, `from is {"timestamp":"1970-01-01T00:00:00.000Z"}; ${from}`],
-      [{ until: "latest" }, 'until is "latest"; it is "never", "end", { offset } or { timestamp } in milliseconds'],
+      [{ from: "begining" }, `from is the string "begining"; ${from}`],
+      [{ from: { timestamp: new Date(0) } }, `from is { timestamp: a Date }; ${from}`],
+      [{ until: "latest" }, 'until is the string "latest"; it is "never", "end", { offset } or { timestamp } in milliseconds'],
     ];
     for (const [options, message] of refusals)
       expect(() => varve.consume("orders", options)).toThrowError(expect.objectContaining({ code: "INVALID_CONFIG", message }));
     expect(() => varve.consume([{ topic: "orders", partition: 0, from: { offset: -1 } }])).toThrowError(RangeError);
     const consumer = varve.consume("orders", { from: "earliest" });
     await run(consumer.ready());
-    expect(await rejection(consumer.seek(0, "end" as "latest"))).toMatchObject({ message: `the place is "end"; ${from}` });
+    expect(await rejection(consumer.seek(0, "end" as "latest"))).toMatchObject({ message: `the place is the string "end"; ${from}` });
     consumer.close();
   }));
 

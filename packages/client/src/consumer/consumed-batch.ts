@@ -1,11 +1,14 @@
 // What was fetched of one partition at a time: record batches whose checksums hold, and their records when somebody asks for them.
 // Opening a batch is where lying counts and decompression bombs show; what is done about damage is the consumer's choice.
 
-import { ClusterError, type Compression, type Offset } from "@varve/model";
+import { ClusterError, type Compression, codecs, type Offset } from "@varve/model";
 import { attributesOf, baseOffsetOf, batchSize, isControl, lastOffsetOf, leaderEpochOf, RecordReader } from "@varve/record";
 import { DamagedRecordsError } from "../errors.ts";
 import { epochAt } from "./answered.ts";
 import { ConsumerRecord } from "./consumer-record.ts";
+
+/** Of a batch's attributes. */
+const codecMask = 0b111;
 
 /** Told of damage inside a batch: returns to step over it, or throws. */
 export type OnDamage = (error: DamagedRecordsError) => void;
@@ -131,11 +134,16 @@ class RecordWalk {
           if (offset >= from && offset < nextOffset) return true;
         }
       } catch (error) {
-        if (!(error instanceof ClusterError)) throw error;
+        // A codec that this process cannot load says nothing about the records.
+        if (!(error instanceof ClusterError) || (error.code === "UNSUPPORTED_COMPRESSION_TYPE" && this.#hasKnownCodec())) throw error;
         this.#damaged(error);
       }
       this.#isOpen = false;
     }
+  }
+
+  #hasKnownCodec(): boolean {
+    return (attributesOf(this.#fields.bytes, this.#at) & codecMask) < codecs.length;
   }
 
   /** Opens the next batch of records. @returns false when none is left. */

@@ -1,6 +1,7 @@
 // What a consumer is told: what to read, from where to where, and what to do when that cannot be done.
 
 import { ClusterError, type Offset, toOffset } from "@varve/model";
+import { describeValue } from "../describe-value.ts";
 import type { DamagedRecordsError } from "../errors.ts";
 import type { TopicPartition } from "../leader-calls.ts";
 import type { Place } from "./locator.ts";
@@ -48,9 +49,14 @@ export function checkPlaces(what: readonly string[] | readonly Assignment[], { f
  */
 export function checkPlace(name: string, place: Place | Until, words: readonly string[] = ["earliest", "latest"]): void {
   if (words.includes(place as string)) return;
-  if (typeof place === "object" && "offset" in place) toOffset(place.offset);
-  else if (typeof place !== "object" || !Number.isSafeInteger(place.timestamp)) {
+  const isObject = typeof place === "object" && place !== null;
+  if (isObject && "offset" in place) {
+    if (typeof place.offset !== "number")
+      throw new RangeError(`${name}: the offset is ${describeValue(place.offset)}; it must be a number`);
+    toOffset(place.offset);
+  } else if (!isObject || !Number.isSafeInteger(place.timestamp)) {
+    const given = isObject && "timestamp" in place ? `{ timestamp: ${describeValue(place.timestamp)} }` : describeValue(place);
     const places = `${words.map((word) => `"${word}"`).join(", ")}, { offset } or { timestamp } in milliseconds`;
-    throw new ClusterError("INVALID_CONFIG", `${name} is ${JSON.stringify(place)}; it is ${places}`);
+    throw new ClusterError("INVALID_CONFIG", `${name} is ${given}; it is ${places}`);
   }
 }

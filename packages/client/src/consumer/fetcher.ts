@@ -12,6 +12,7 @@ import { StreamRoute } from "../stream-route.ts";
 import type { TopicMetadata } from "../topic-metadata.ts";
 import { silentMsMax } from "../trouble.ts";
 import { FetchOutcomes, type HeldAnswer, type OutcomeOwner } from "./fetch-outcomes.ts";
+import { FetchSize } from "./fetch-size.ts";
 import type { PartitionPosition } from "./position.ts";
 
 /**
@@ -27,6 +28,7 @@ export interface FetcherOwner extends OutcomeOwner {
 
 interface Route {
   readonly stream: StreamRoute<FetchCall>;
+  readonly size: FetchSize;
   /** Answers that have come and are not done with. */
   heldBytes: number;
 }
@@ -174,7 +176,7 @@ export class Fetcher {
   }
 
   #send(address: string, asked: readonly Asked[], nowMs: number): void {
-    const { maxWaitMs, minBytes, maxBytes } = this.#settings;
+    const { maxWaitMs, minBytes } = this.#settings;
     const route = this.#routes.get(address) ?? this.#newRoute(address, nowMs);
     const call = route.stream.call(nowMs);
     if (call === undefined) {
@@ -193,7 +195,9 @@ export class Fetcher {
       position.askedMs = nowMs;
     }
     const entries = asked.map(({ entry }) => entry);
+    const maxBytes = Math.min(this.#settings.maxBytes, Math.max(2 * minBytes, route.size.bytes));
     call.send({ maxWaitMs, minBytes, maxBytes, entries }, (outcome, heldBytes) => {
+      route.size.observe(heldBytes, this.#context.ports.clock.monotonicMs() - nowMs);
       if (!this.#isClosed) this.#answered(route, call, asked, outcome, heldBytes);
     });
   }
@@ -210,7 +214,7 @@ export class Fetcher {
       ready: () => this.kick(),
       lost: () => this.kick(),
     });
-    const route: Route = { stream, heldBytes: 0 };
+    const route: Route = { stream, size: new FetchSize(), heldBytes: 0 };
     this.#routes.set(address, route);
     return route;
   }

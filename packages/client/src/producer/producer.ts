@@ -82,6 +82,7 @@ export class Producer implements AsyncDisposable {
   constructor(context: ClientContext, options: ProducerOptions, onClosed: (producer: Producer) => void) {
     const { acks = "all", compression: codec = "none", idempotent, stopOnError = false } = options;
     const { extendOnProgress = options.deliveryTimeoutMs === undefined } = options;
+    context.unknownOptions.check("producer", options);
     checkChoices(acks, codec, idempotent);
     if (stopOnError && acks === "none") throw new ClusterError("INVALID_CONFIG", "stopOnError needs acks leader or all");
     const settings = withDefaults(producerBounds, options);
@@ -108,6 +109,9 @@ export class Producer implements AsyncDisposable {
     const { lingerMs, deliveryTimeoutMs, inFlightMax, bufferBytes, batchBytes, requestTimeoutMs, requestBytes } = settings;
     const now = () => clock.monotonicMs();
     const generation = () => this.#accumulator.flushes.generation;
+    const progressed = () => {
+      if (extendOnProgress) this.#progressMs = now();
+    };
     const progressMs = () => this.#progressMs;
     const queue = {
       now,
@@ -129,9 +133,7 @@ export class Producer implements AsyncDisposable {
         ready: (ready: BatchQueue) => this.#sender.wake(ready),
         moved: (moved: BatchQueue) => this.#sender.moved(moved),
         isAway: (address) => this.#sender.isAway(address),
-        stored: () => {
-          if (extendOnProgress) this.#progressMs = now();
-        },
+        stored: progressed,
         released: () => this.#released(),
         untold: (error) => {
           this.#untold ??= error;
@@ -148,7 +150,19 @@ export class Producer implements AsyncDisposable {
           });
     const accumulator = this.#accumulator;
     const onTime = (nowMs: number) => this.#onTime(nowMs);
-    this.#sender = new Sender({ clock, backoff, brokers, metadata, accumulator, acks, requestTimeoutMs, requestBytes, producerId, onTime });
+    this.#sender = new Sender({
+      clock,
+      backoff,
+      brokers,
+      metadata,
+      accumulator,
+      acks,
+      requestTimeoutMs,
+      requestBytes,
+      producerId,
+      onTime,
+      onUploading: progressed,
+    });
   }
 
   /** What is held of records that have no outcome yet. */
@@ -264,6 +278,8 @@ export class Producer implements AsyncDisposable {
 
   #add(topic: string, record: ProducerRecord, settled: Settled | undefined, generation: number): void {
     const wasEmpty = this.#accumulator.usedBytes === 0;
+    // Only the first record of a burst, to keep the check off the hot path.
+    if (wasEmpty) this.#context.unknownOptions.check("record", record);
     try {
       this.#accumulator.add(topic, record, settled, generation);
     } catch (error) {

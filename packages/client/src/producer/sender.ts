@@ -27,9 +27,14 @@ export interface SenderOptions {
   readonly requestBytes: number;
   /** Undefined when the producer is not idempotent. */
   readonly producerId: ProducerId | undefined;
+  /** A large request may still be uploading on a live connection. */
+  readonly onUploading: () => void;
   /** Called when time has passed that somebody may have waited for. @returns when to call it again at the latest. */
   readonly onTime: (nowMs: number) => number | undefined;
 }
+
+/** Shorter uploads are not worth extending a delivery timeout for. */
+const longUploadMs = 5_000;
 
 /** The way to one broker. */
 interface Route {
@@ -250,6 +255,7 @@ export class Sender {
 
   #ring(): void {
     const nowMs = this.#options.clock.monotonicMs();
+    for (const { stream } of this.#routes.values()) if ((stream.current?.uploadMsMax ?? 0) > longUploadMs) this.#options.onUploading();
     for (const queue of this.#active) {
       queue.expire(nowMs);
       this.wake(queue);

@@ -10,3 +10,4 @@ export { memoryFlags } from "./memory-flags.ts";
 export { type NodeMetrics, nodeMetrics } from "./metrics.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";
 export { nodeStores } from "./store.ts";
+export { emitWarning } from "./warning.ts";

@@ -1,0 +1,111 @@
+// Warns of options that the SDK ignores: typos, and the names that other Kafka clients use.
+// The tables are typed by the option interfaces, so a new option does not compile until it is listed.
+
+import type { ChangeOptions, ConfigChanges, RecordsBefore, TopicSpec } from "./admin.ts";
+import type { ConnectOptions } from "./connect.ts";
+import type { Assignment, ConsumerOptions } from "./consumer/consumer-options.ts";
+import type { GroupConsumerOptions } from "./group/group-options.ts";
+import { connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options.ts";
+import type { ProducerOptions } from "./producer/producer.ts";
+import type { ProducerRecord } from "./producer/producer-record.ts";
+import type { RetryOptions, RunOptions } from "./run/run-options.ts";
+import type { VarveSendOptions } from "./varve.ts";
+
+interface OptionsByPlace {
+  connect: ConnectOptions;
+  producer: ProducerOptions;
+  send: VarveSendOptions;
+  record: ProducerRecord;
+  consume: ConsumerOptions & { group?: undefined };
+  assignment: Assignment;
+  "group consume": GroupConsumerOptions;
+  run: RunOptions;
+  retry: RetryOptions;
+  createTopic: TopicSpec;
+  alterConfigs: ConfigChanges;
+  deleteRecords: RecordsBefore;
+  admin: ChangeOptions;
+}
+
+function names<Name extends string>(...list: Name[]): Record<Name, unknown> {
+  return Object.fromEntries(list.map((name) => [name, true])) as Record<Name, unknown>;
+}
+
+const reading = { ...names("from", "until", "group", "signal", "onOutOfRange", "onDamaged"), ...consumerBounds };
+const member = {
+  ...reading,
+  ...groupBounds,
+  ...names("assignor", "instanceId", "clientId", "onAssigned", "onRevoked", "onLost", "onCommitted", "onReset"),
+};
+
+const known: { readonly [Place in keyof OptionsByPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
+  connect: { ...names("signal", "ports", "onUnreachable"), ...connectBounds },
+  producer: { ...names("acks", "compression", "idempotent", "stopOnError", "extendOnProgress"), ...producerBounds },
+  send: names("acks", "compression", "signal"),
+  record: names("key", "value", "headers", "timestamp", "partition"),
+  consume: { ...reading, ...names("partitions") },
+  assignment: names("topic", "partition", "from"),
+  "group consume": { ...member, ...names("commit") },
+  run: { ...member, ...runBounds, ...names("orderBy", "retry", "deadLetter", "onError") },
+  retry: { ...retryBounds, ...names("when") },
+  createTopic: names("name", "partitions", "replicationFactor", "config"),
+  alterConfigs: names("set", "unset"),
+  deleteRecords: names("partition", "before"),
+  admin: names("validateOnly", "signal"),
+};
+
+/** By normalized name. Each suggestion starts with one of our options. */
+const suggestions: ReadonlyMap<string, string> = new Map([
+  ["numpartitions", "partitions"],
+  ["partitioncount", "partitions"],
+  ["replicas", "replicationFactor"],
+  ["topic", "name"],
+  ["frombeginning", 'from: "earliest"'],
+  ["autooffsetreset", "from"],
+  ["autocommit", "commit"],
+  ["enableautocommit", "commit"],
+  ["enableidempotence", "idempotent"],
+  ["batchsize", "batchBytes"],
+  ["maxinflightrequests", "inFlightMax"],
+  ["maxbytesperpartition", "partitionMaxBytes"],
+  ["maxwaittimeinms", "maxWaitMs"],
+  ["retries", "attempts"],
+  ["offset", "before"],
+  ["dryrun", "validateOnly"],
+]);
+
+const warningsMax = 100;
+
+export class UnknownOptions {
+  readonly #warn: (message: string) => void;
+  readonly #warned = new Set<string>();
+
+  constructor(warn: (message: string) => void) {
+    this.#warn = warn;
+  }
+
+  /** Warns once for each place and name. */
+  check(place: keyof OptionsByPlace, given: object | undefined): void {
+    for (const name in given) {
+      if (name in known[place] || (given as Record<string, unknown>)[name] === undefined) continue;
+      // A consumed record may be sent on as it is.
+      if (place === "record" && "offset" in given) return;
+      const problem = `${place}: unknown option ${JSON.stringify(name)} is ignored`;
+      if (this.#warned.has(problem) || this.#warned.size === warningsMax) continue;
+      this.#warned.add(problem);
+      this.#warn(`${problem}; ${advice(name, Object.keys(known[place]))}`);
+    }
+  }
+}
+
+function advice(name: string, options: readonly string[]): string {
+  const given = normalize(name);
+  const suggestion = suggestions.get(given);
+  if (suggestion !== undefined && options.includes(suggestion.split(":")[0]!)) return `use ${suggestion}`;
+  const similar = options.find((option) => given.startsWith(normalize(option)) || normalize(option).startsWith(given));
+  return similar === undefined ? `the options are ${options.join(", ")}` : `use ${similar}`;
+}
+
+function normalize(name: string): string {
+  return name.toLowerCase().replace(/[._-]/g, "");
+}
