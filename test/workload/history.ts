@@ -53,6 +53,8 @@ export interface KeyRules {
   readonly isUnclean: boolean;
   /** Old records may go by themselves. */
   readonly isRetained: boolean;
+  /** Retention goes by age, so it may empty the log. */
+  readonly expiresByAge?: boolean;
   /** The key that had this topic and partition before it was deleted. */
   readonly predecessor: Key | null;
 }

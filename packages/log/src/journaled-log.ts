@@ -172,8 +172,8 @@ export class JournaledLog implements PartitionLog {
     return this.#change(() => this.#reset(start));
   }
 
-  raiseLogStart(start: Offset): Promise<void> {
-    return this.#changeStart(async () => {
+  async raiseLogStart(start: Offset): Promise<void> {
+    await this.#changeStart(async () => {
       if (start > this.segments.logEnd)
         throw new ClusterError(
           "OFFSET_OUT_OF_RANGE",
@@ -183,6 +183,7 @@ export class JournaledLog implements PartitionLog {
       await this.#raise(start);
       await this.#deleteBelowStart();
     });
+    await this.#releaseActive();
   }
 
   noteHighWatermark(highWatermark: Offset): void {
@@ -216,13 +217,14 @@ export class JournaledLog implements PartitionLog {
   }
 
   /** Deletes old segments by age and size. @returns how many. */
-  retain(nowMs: number): Promise<number> {
-    return this.#changeStart(async () => {
+  async retain(nowMs: number): Promise<number> {
+    const deleted = await this.#changeStart(async () => {
       const start = await this.segments.retentionStart(nowMs, this.#highWatermark);
       if (start !== undefined) await this.#raise(start);
       // Also what the disk refused to remove the last time.
       return this.#deleteBelowStart();
     });
+    return deleted + (await this.#releaseActive());
   }
 
   /** Whether `compact` may have work. */
@@ -320,6 +322,22 @@ export class JournaledLog implements PartitionLog {
     if (position.offset <= this.segments.logStart && position.segmentBase !== this.segments.activeBase)
       await this.#options.journal.mark(this.partition);
     return this.segments.deleteBelowStart();
+  }
+
+  /**
+   * Rolls an active segment that blocks retention. Runs after the closed ones were deleted, because
+   * a roll needs a little disk space. @returns how many segments that deleted.
+   */
+  async #releaseActive(): Promise<number> {
+    if (!this.segments.blocksRetention) return 0;
+    try {
+      await this.#rollIdle();
+      return await this.#changeStart(() => this.#deleteBelowStart());
+    } catch (error) {
+      // The new log start is durable already, and the next retention check retries the rest.
+      if (error instanceof ClusterError) return 0;
+      throw error;
+    }
   }
 
   #refusal(): Failure | undefined {

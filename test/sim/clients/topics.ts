@@ -52,7 +52,8 @@ export class Topics {
       const { durability } = topic;
       this.#byKey.set(key, { topic, topicId, partition });
       const promised = { durability, replicas, inSyncMin, isUnclean: false };
-      rules.push({ key, topic: name, partition, ...promised, isRetained, predecessor: newest[partition] ?? null });
+      const expiresByAge = topic.plan.config.get("retention.ms") !== "-1";
+      rules.push({ key, topic: name, partition, ...promised, isRetained, expiresByAge, predecessor: newest[partition] ?? null });
       newest[partition] = key;
     }
     topic.topicId = topicId;

@@ -29,9 +29,9 @@ export function checkBounds(prepared: Prepared, report: Report): void {
       for (const earlier of bounds.slice(0, at)) if (earlier.completed < later.invoked) compare(prepared, earlier, later, report);
       const { logStart, highWatermark, invoked, completed } = later;
       const isSure = !prepared.mayBeStale(key, invoked, completed);
-      // Retention takes old segments and never the one that is written to, so something is always left of what was not asked to go.
+      // Retention by size always leaves some records.
       const isEmpty = logStart !== null && highWatermark !== null && logStart >= highWatermark && highWatermark > askedFor;
-      if (rules?.isRetained && isEmpty && isSure) {
+      if (rules?.isRetained && !rules.expiresByAge && isEmpty && isSure) {
         report("log-start-rose", key, `retention has left nothing of [0, ${highWatermark})`);
       }
       if (logStart !== null && rules?.isRetained === false && logStart > askedFor) {

@@ -14,7 +14,7 @@ import { findByTime } from "./find-by-time.ts";
 import type { AdoptedTail, LogPosition } from "./position.ts";
 import type { ProducerCheck } from "./producers.ts";
 import { isOnDiskOnly, readFromMemory, readStored } from "./read.ts";
-import { deleteBelowStart, hasExpired, retentionStart } from "./retention.ts";
+import { blocksRetention, deleteBelowStart, hasExpired, retentionStart } from "./retention.ts";
 import { mustRoll, roll } from "./roll.ts";
 import { type ScrubStep, scrubStep } from "./scrub.ts";
 import type { SegmentedLog } from "./segmented-log.ts";
@@ -67,6 +67,9 @@ export class DiskSegmentedLog implements SegmentedLog {
   }
   get hasExpired(): boolean {
     return hasExpired(this.#state);
+  }
+  get blocksRetention(): boolean {
+    return blocksRetention(this.#state);
   }
   get damage(): readonly DamagedRange[] {
     return this.#state.damage.ranges;

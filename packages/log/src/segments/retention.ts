@@ -1,7 +1,8 @@
-// Which whole segments may go, by age and by size, and their deletion. Never the active one, nor the newest that holds records: the append
-// that a roll made room for may never have come. Between the two steps the caller makes the new log start durable: journal.md 8.
+// Decides which whole segments retention deletes, and deletes them. Between the two steps the caller
+// makes the new log start durable, and rolls the active segment if it is affected.
 
 import type { Offset } from "@varve/model";
+import { batchHeaderBytes } from "@varve/record";
 import { DiskError } from "@varve/runtime";
 import { deleteSegment } from "./cut.ts";
 import { rebuildsDone } from "./rebuild-indexes.ts";
@@ -15,10 +16,11 @@ import { maxTimestampOfClosed } from "./time-bounds.ts";
 export async function retentionStart(state: LogState, nowMs: number, highWatermark: Offset): Promise<Offset | undefined> {
   const { config, generation } = state;
   if (!config["cleanup.policy"].includes("delete")) return undefined;
-  const retentionBytes = config["retention.bytes"];
+  // A limit that no batch fits in keeps nothing.
+  const retentionBytes = config["retention.bytes"] < batchHeaderBytes ? Math.min(0, config["retention.bytes"]) : config["retention.bytes"];
   let bytesLeft = state.closedBytes + state.active.bytes;
   let start = state.logStart;
-  const candidates = state.active.bytes === 0 ? state.closed.slice(0, -1) : [...state.closed];
+  const candidates = state.active.bytes === 0 ? [...state.closed] : [...state.closed, state.active.closed()];
   for (const segment of candidates) {
     if (segment.end > highWatermark) break;
     bytesLeft -= segment.bytes;
@@ -28,6 +30,12 @@ export async function retentionStart(state: LogState, nowMs: number, highWaterma
     start = segment.end;
   }
   return state.generation === generation && start > state.logStart ? start : undefined;
+}
+
+/** See `SegmentedLog.blocksRetention`. */
+export function blocksRetention({ active, config, logStart }: LogState): boolean {
+  const hasSizeLimit = config["cleanup.policy"].includes("delete") && config["retention.bytes"] >= 0;
+  return active.bytes > 0 && (logStart >= active.end || (hasSizeLimit && active.bytes > config["retention.bytes"]));
 }
 
 /** See `SegmentedLog.hasExpired`. */

@@ -43,6 +43,8 @@ export interface SegmentedLog {
   readonly hasResidue: boolean;
   /** Segments lie wholly below `logStart`, and `deleteBelowStart` would delete them. */
   readonly hasExpired: boolean;
+  /** The active segment should be rolled: all its records are deleted, or it alone exceeds `retention.bytes`. */
+  readonly blocksRetention: boolean;
   /** Ranges of offsets that are known to be offline. */
   readonly damage: readonly DamagedRange[];
   /** See `LogStore.isDamaged`. */
@@ -110,7 +112,7 @@ export interface SegmentedLog {
    */
   sync(): Promise<LogPosition>;
 
-  /** The log start that retention wants: whole segments by age and size, never the active one, never above `highWatermark`. */
+  /** The log start that retention wants: whole segments by age and size, the active one included, never above `highWatermark`. */
   retentionStart(nowMs: number, highWatermark: Offset): Promise<Offset | undefined>;
   /**
    * Runs one compaction pass if one is due. It may overlap with other calls; `host` does the locking.

@@ -9,7 +9,7 @@ import { basesOf, batchAt, contextOf, fill, folder, joined, logFiles, machine, r
 const zero = toOffset(0);
 const startMs = 1_700_000_000_000;
 
-test("retention by age takes whole segments from the front, below the high watermark, never the active one", async () => {
+test("retention by age takes whole segments from the front, below the high watermark, the active one last", async () => {
   const config = topicConfig({ "retention.ms": 1_000, "segment.bytes": 4_096 });
   const use = async (log: SegmentedLog, world: DiskOnly) => {
     // Segments of two: newest records at +10, +500, +300 and +900 ms.
@@ -22,7 +22,8 @@ test("retention by age takes whole segments from the front, below the high water
     // The third is old enough before the second is; the front decides.
     expect(await log.retentionStart(startMs + 1_400, toOffset(8))).toBe(2);
     expect(await log.retentionStart(startMs + 1_501, toOffset(8))).toBe(6);
-    expect(await log.retentionStart(startMs + 9_000_000, toOffset(8))).toBe(6);
+    expect(await log.retentionStart(startMs + 9_000_000, toOffset(7))).toBe(6);
+    expect(await log.retentionStart(startMs + 9_000_000, toOffset(8))).toBe(8);
     expect(await log.retentionStart(startMs + 9_000_000, toOffset(3))).toBe(2);
     log.raiseStart(toOffset(5));
     expect(await log.deleteBelowStart()).toBe(2);
@@ -46,7 +47,7 @@ test("a segment whose file is gone is old enough to go", async () => {
     await first.close();
     const log = await openSegmentedLog(contextOf(ports), folder, config, { kind: "all" }, zero);
     for (const suffix of ["log", "timeindex"]) await ports.disk.unlink(`${folder}/00000000000000000000.${suffix}`);
-    expect(await log.retentionStart(startMs + 10_000, toOffset(3))).toBe(2);
+    expect(await log.retentionStart(startMs + 10_000, toOffset(3))).toBe(3);
   });
 });
 
@@ -63,11 +64,13 @@ test("retention by size takes segments as long as the rest is no smaller than th
     expect(await log.retentionStart(0, toOffset(5))).toBe(1);
     log.configure(topicConfig({ "retention.bytes": 5 * size, "retention.ms": -1 }));
     expect(await log.retentionStart(0, toOffset(5))).toBeUndefined();
-    log.configure(topicConfig({ "retention.bytes": 0, "retention.ms": -1 }));
+    log.configure(topicConfig({ "retention.bytes": size, "retention.ms": -1 }));
     expect(await log.retentionStart(0, toOffset(5))).toBe(4);
     // A roll whose append never came; seed 332 of the simulation.
     await log.roll();
     expect(await log.retentionStart(0, toOffset(5))).toBe(4);
+    log.configure(topicConfig({ "retention.bytes": 1, "retention.ms": -1 }));
+    expect(await log.retentionStart(0, toOffset(5))).toBe(5);
   };
   await withLog(use, topicConfig({ "retention.bytes": 3 * size, "retention.ms": -1 }));
 });
@@ -88,7 +91,7 @@ test("a time index that claims a segment to be older than it is deletes nothing"
   await world.run(async (ports) => {
     const log = await openSegmentedLog(contextOf(ports), folder, config, { kind: "all" }, zero);
     expect(await log.retentionStart(startMs + 500, toOffset(2))).toBeUndefined();
-    expect(await log.retentionStart(startMs + 1_001, toOffset(2))).toBe(1);
+    expect(await log.retentionStart(startMs + 1_001, toOffset(2))).toBe(2);
   });
 });
 
