@@ -58,7 +58,7 @@ export class Fixture {
   };
 
   readonly join = (
-    options: Partial<GroupConsumerOptions> & { topics?: Subscription } = {},
+    { topics = "orders", ...options }: Partial<GroupConsumerOptions> & { topics?: Subscription } = {},
     body?: (record: ConsumerRecord) => unknown,
   ): RunningMember => {
     const seen: string[] = [];
@@ -66,7 +66,7 @@ export class Fixture {
     const note = (event: string) => (partitions: readonly TopicPartition[]) =>
       events.push(`${event} ${partitions.map(({ partition }) => partition).sort()}`);
     const callbacks = { onAssigned: note("assigned"), onRevoked: note("revoked"), onLost: note("lost") };
-    const consumer = this.varve.consume(options.topics ?? "orders", { ...earliest, ...callbacks, ...options });
+    const consumer = this.varve.consume(topics, { ...earliest, ...callbacks, ...options });
     const loop = async () => {
       for await (const record of consumer) {
         await body?.(record);
