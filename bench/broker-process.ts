@@ -11,7 +11,7 @@ import { cpuSeconds, ticksPerSecond } from "@varve/load";
 import type { PartitionId } from "@varve/model";
 import { nodeClock } from "@varve/runtime/node";
 import { type GrpcCaller, grpcCaller, loadGrpcNetwork } from "@varve/transport-grpc";
-import { freshProgramOf, type Program } from "../deploy/program.mjs";
+import { freshProgramOf, type Program } from "../scripts/program.mjs";
 
 export interface BrokerOptions {
   /** Where its data directory is made; a folder of the system's when it is empty. */

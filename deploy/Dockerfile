@@ -9,7 +9,7 @@ WORKDIR /opt/varve
 COPY . .
 # A node_modules that came with the build's context is one for this platform, by whoever put it there: .dockerignore leaves out a person's own.
 RUN [ -d node_modules ] || npx -y "$(node -p 'require("./package.json").packageManager')" install --frozen-lockfile
-RUN node deploy/image.ts /image
+RUN node scripts/image.ts /image
 
 FROM ${NODE_IMAGE}
 LABEL org.opencontainers.image.title="Varve" \

@@ -1,7 +1,7 @@
 // Before the first test: the bundle of `varve`, where the sources have changed. Otherwise every file that starts a server would make one.
 
 import { join } from "node:path";
-import { freshProgramOf } from "../deploy/program.mjs";
+import { freshProgramOf } from "../scripts/program.mjs";
 
 export default function setUp(): void {
   freshProgramOf(join(import.meta.dirname, ".."), "varve");

@@ -14,7 +14,7 @@ const repeatedSignalMs = 500;
 
 let clone = "";
 
-const launcher = () => join(clone, "deploy", "launch.mjs");
+const launcher = () => join(clone, "scripts", "launch.mjs");
 const bundles = () => readFileSync(join(clone, "bundles"), "utf8").trim().split("\n");
 const installs = () => readFileSync(join(clone, "installs"), "utf8").trim().split("\n");
 
@@ -95,9 +95,9 @@ mkdir -p node_modules/.bin && ln -sf "$REAL_NODE" node_modules/.bin/node
 
 beforeEach(() => {
   clone = mkdtempSync(join(tmpdir(), "varve-launch-"));
-  for (const folder of ["deploy", "bin", "packages/cli/src"]) mkdirSync(join(clone, folder), { recursive: true });
+  for (const folder of ["scripts", "bin", "packages/cli/src"]) mkdirSync(join(clone, folder), { recursive: true });
   for (const name of ["launch.mjs", "program.mjs"])
-    copyFileSync(join(import.meta.dirname, "..", "deploy", name), join(clone, "deploy", name));
+    copyFileSync(join(import.meta.dirname, "..", "scripts", name), join(clone, "scripts", name));
   writeFileSync(join(clone, "package.json"), JSON.stringify({ packageManager: "pnpm@12.0.0" }));
   writeFileSync(join(clone, "packages", "cli", "package.json"), JSON.stringify({ type: "module" }));
   writeFileSync(join(clone, "packages", "cli", "src", "main.ts"), command);
@@ -138,11 +138,11 @@ function refusingLock(code: string): NodeJS.ProcessEnv {
 
 /** The program that bundles is the real one, and what it calls a stand-in. */
 function layOutWarmUp(bundle: string): void {
-  for (const name of ["warm.ts", "first-life.ts"])
-    copyFileSync(join(import.meta.dirname, "..", "deploy", name), join(clone, "deploy", name));
+  for (const name of ["warm.ts", "serve-once.ts"])
+    copyFileSync(join(import.meta.dirname, "..", "scripts", name), join(clone, "scripts", name));
   const parts = {
-    "deploy/bundle.ts": bundle,
-    "deploy/inventory.ts": "export {};",
+    "scripts/bundle.ts": bundle,
+    "examples/demo/inventory.ts": "export {};",
     "packages/cli/src/index.ts": "export const tree = [];",
     "packages/client/src/index.ts": client,
     "packages/server/src/node.ts": "export {};",
@@ -229,7 +229,7 @@ test("the command gets its arguments, the thread pool and the compile cache; std
 });
 
 test("the bundle of the sources is run, with its own compile cache, and made anew when a source has changed", () => {
-  writeFileSync(join(clone, "deploy", "warm.ts"), warm);
+  writeFileSync(join(clone, "scripts", "warm.ts"), warm);
   const bundled = `bundled ${join(clone, "node_modules", ".cache", "varve-bundle", "one", "compiled")}\n`;
   expect(launch(["varve", "say"]).stdout).toBe(bundled);
   expect(launch(["varve", "say"])).toMatchObject({ stdout: bundled, stderr: "" });
@@ -247,7 +247,7 @@ test.each([
   // As by its time limit.
   { end: "SIGTERM", told: "starts will be slower: ended by SIGTERM)" },
 ])("where making a bundle ends with $end the sources are run, and nobody tries again before they change", ({ end, told }) => {
-  writeFileSync(join(clone, "deploy", "warm.ts"), warm);
+  writeFileSync(join(clone, "scripts", "warm.ts"), warm);
   writeFileSync(join(clone, "broken-bundle"), end);
   expect(launch(["varve", "exit", "6"])).toMatchObject({ status: 6, stderr: expect.stringContaining(told) });
   expect(launch(["varve", "exit", "6"])).toMatchObject({ status: 6, stderr: "" });
@@ -257,7 +257,7 @@ test.each([
 });
 
 test.each(["EACCES", "EPERM", "EROFS"])("who may not write to node_modules (%s) runs the sources when the bundle is stale", (code) => {
-  writeFileSync(join(clone, "deploy", "warm.ts"), warm);
+  writeFileSync(join(clone, "scripts", "warm.ts"), warm);
   launch(["varve", "say"]);
   writeFileSync(join(clone, "packages", "cli", "src", "main.ts"), `${command}\n`);
   expect(launch(["varve", "exit", "6"], { environment: refusingLock(code) })).toMatchObject({
@@ -273,7 +273,7 @@ test("who may not write to node_modules is told so when an install is needed", (
 });
 
 test("a link that leads nowhere, as editors leave them beside a file, is no source", () => {
-  writeFileSync(join(clone, "deploy", "warm.ts"), warm);
+  writeFileSync(join(clone, "scripts", "warm.ts"), warm);
   launch(["varve", "say"]);
   symlinkSync("somebody@somewhere.4711:1700000000", join(clone, "packages", "cli", "src", ".#main.ts"));
   expect(launch(["varve", "say"])).toMatchObject({ status: 0, stderr: "", stdout: expect.stringMatching(/^bundled /) });

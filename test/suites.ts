@@ -35,7 +35,7 @@ export const suites: readonly Suite[] = [
 /** Source only: tests are checked by running them. */
 function typeChecks(): readonly Program[] {
   const packages = readdirSync("packages").map((name) => `packages/${name}`);
-  return [...packages.sort(), "deploy", "bench"]
+  return [...packages.sort(), "scripts", "bench"]
     .filter((directory) => existsSync(`${directory}/tsconfig.json`))
     .map((directory) => ({ name: `types ${directory}`, args: ["node_modules/typescript/bin/tsc", "-p", directory] }));
 }

@@ -8,7 +8,7 @@ import { bareEnvironment } from "./server-process.ts";
 
 /** Checks every step of the report, and returns it. */
 export async function runDemo(environment: Readonly<Record<string, string>> = {}): Promise<string> {
-  const start = join(import.meta.dirname, "../../deploy/start.ts");
+  const start = join(import.meta.dirname, "../../examples/demo/start.ts");
   const child = spawn(process.execPath, [start], { stdio: ["ignore", "pipe", "pipe"], env: { ...bareEnvironment(), ...environment } });
   let [out, err] = ["", ""];
   child.stdout.on("data", (piece: Buffer) => {

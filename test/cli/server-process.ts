@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freshProgramOf } from "../../deploy/program.mjs";
+import { freshProgramOf } from "../../scripts/program.mjs";
 
 const program = freshProgramOf(join(import.meta.dirname, "../.."), "varve");
 /** The script that Node is given: what `npm run varve` runs. */

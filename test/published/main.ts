@@ -162,7 +162,7 @@ async function runAgainstServer(node: string, folder: string): Promise<void> {
 
 async function main(folder: string): Promise<void> {
   const packed = join(folder, "packed");
-  await say("packed", () => run(process.execPath, [join(root, "deploy/pack.ts"), packed], root));
+  await say("packed", () => run(process.execPath, [join(root, "scripts/packaging/pack.ts"), packed], root));
   const tarballs = readdirSync(packed).map((name) => join(packed, name));
   await say("publint and the check of types find nothing", () => Promise.all(tarballs.map(lint)));
   const node = await say("installed", () => install(tarballs, folder));

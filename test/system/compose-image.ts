@@ -11,7 +11,17 @@ const root = join(import.meta.dirname, "../..");
 const dockerfile = "deploy/Dockerfile";
 const image = "varve-test";
 const nodeImage = "varve-test-node";
-const context = ["package.json", "pnpm-lock.yaml", "pnpm-workspace.yaml", "tsconfig.json", "deploy", "packages", "node_modules"];
+const context = [
+  "package.json",
+  "pnpm-lock.yaml",
+  "pnpm-workspace.yaml",
+  "tsconfig.json",
+  "deploy",
+  "examples",
+  "scripts",
+  "packages",
+  "node_modules",
+];
 /** Of node_modules, what no build asks for: more than half of it. */
 const leftOut = [".cache", ".pnpm/node@*", ".pnpm/typescript@*", ".pnpm/@typescript*", ".pnpm/@biomejs*", ".pnpm/vitest@*"];
 

@@ -7,7 +7,7 @@ import { packageOf, partOf, type Rule, sources, type Tree } from "./tree.ts";
 /** Each carries a piece of the product, so production code imports it. */
 const builtOf = ["@grpc/grpc-js", "@grpc/proto-loader", "protobufjs", "level", "pino"];
 
-/** Dependencies of the root that are run, or imported by deploy/, which is no package. */
+/** Dependencies of the root that are run, or imported by scripts/, which is no package. */
 const programs = ["node", "@biomejs/biome", "@types/node", "rolldown", "rolldown-plugin-dts", "typescript", "vitest"];
 
 interface Manifest {

@@ -58,10 +58,10 @@ test("a path into another package, an unknown package and an unknown entry point
   expect(importing("test/a.test.ts", 'import { b } from "@varve/record/src/crc.ts";')).toHaveLength(1);
 });
 
-test("bench and tests ask deploy/ what is run; packages do not", () => {
-  expect(importing("bench/a.ts", 'import { b } from "../deploy/program.mjs";')).toEqual([]);
-  expect(importing("bench/a.ts", 'import { b } from "../deploy/start.ts";')).toHaveLength(1);
-  expect(importing("packages/cli/src/a.ts", 'import { b } from "../../../deploy/program.mjs";')).toHaveLength(1);
+test("bench and tests ask scripts/ what is run; packages do not", () => {
+  expect(importing("bench/a.ts", 'import { b } from "../scripts/program.mjs";')).toEqual([]);
+  expect(importing("bench/a.ts", 'import { b } from "../examples/demo/start.ts";')).toHaveLength(1);
+  expect(importing("packages/cli/src/a.ts", 'import { b } from "../../../scripts/program.mjs";')).toHaveLength(1);
 });
 
 test("a contract suite is imported by tests only", () => {

@@ -70,7 +70,7 @@ const nodeEntry: readonly { readonly path: RegExp; readonly how: "any" | "lazy" 
   { path: /^packages\/server\/src\//, how: "lazy" },
   { path: /^packages\/replay\/src\/node\//, how: "any" },
   { path: /^packages\/(cli|load|testing)\/src\//, how: "any" },
-  { path: /^(packages\/[^/]+\/test|test|bench|deploy)\//, how: "any" },
+  { path: /^(packages\/[^/]+\/test|test|bench|scripts|examples)\//, how: "any" },
 ];
 
 interface Reference {
@@ -112,8 +112,8 @@ function violationOf(tree: Tree, path: string, reference: Import): string | unde
   return entryViolation(path, target, reference);
 }
 
-/** Says what `varve` runs. deploy/ is no package, and who starts Varve as a person does (bench, test) asks it. */
-const programFile = "deploy/program.mjs";
+/** Says what `varve` runs. scripts/ is no package, and who starts Varve as a person does (bench, test) asks it. */
+const programFile = "scripts/program.mjs";
 
 function crossing(path: string, folder: string | undefined, specifier: string): string | undefined {
   if (folder === undefined) return undefined;

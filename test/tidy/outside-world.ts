@@ -4,7 +4,7 @@
 import { type Source, sourceOf, type Token } from "./source.ts";
 import { partOf, type Rule, sources } from "./tree.ts";
 
-/** The rooms that may. A package's tests, test/, bench/ and deploy/ may too: nobody simulates them. */
+/** The rooms that may. A package's tests, test/, bench/ and scripts/ may too: nobody simulates them. */
 const rooms = [
   "packages/runtime/src/node/",
   "packages/transport-grpc/src/grpc-js/",

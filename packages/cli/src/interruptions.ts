@@ -1,6 +1,6 @@
 // Which signals are a person's wish, where one key press can arrive as several.
 
-/** Ctrl-C in a terminal arrives once from the terminal and once more from npm; a person's second one comes later. As in deploy/launch.mjs. */
+/** Ctrl-C in a terminal arrives once from the terminal and once more from npm; a person's second one comes later. As in scripts/launch.mjs. */
 export const repeatedSignalMs = 500;
 
 /** Tells the signals that count from those that repeat the one before. */

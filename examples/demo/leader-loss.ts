@@ -1,8 +1,8 @@
 // The fault of the demonstration: the process that leads a partition is killed while records stream in, and started again when they are through.
 // What clients saw of it is measured where they are: between two acknowledgements.
 
-import type { LocalCluster } from "../packages/cli/src/index.ts";
-import type { Varve } from "../packages/client/src/index.ts";
+import type { LocalCluster } from "../../packages/cli/src/index.ts";
+import type { Varve } from "../../packages/client/src/index.ts";
 
 /** Between two looks at who is in sync. */
 const lookMs = 50;

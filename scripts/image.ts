@@ -1,11 +1,11 @@
-// Lays out what the container image holds, run while the image is built (Dockerfile): the bundle of `varve`, the packages that it loads from
+// Lays out what the container image holds, run while the image is built (deploy/Dockerfile): the bundle of `varve`, the packages that it loads from
 // outside itself, and nothing that only a developer needs. The bundle knows them by their paths, so everything keeps its own.
 
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, realpathSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import { makeBundle } from "./bundle.ts";
-import { serveOnce } from "./first-life.ts";
+import { serveOnce } from "./serve-once.ts";
 
 const root = join(import.meta.dirname, "..");
 const command = "usr/local/bin/varve";
@@ -58,7 +58,7 @@ async function layOut(image: string): Promise<void> {
 
 const [image] = process.argv.slice(2);
 if (image === undefined) {
-  process.stderr.write("usage: node deploy/image.ts FOLDER\n");
+  process.stderr.write("usage: node scripts/image.ts FOLDER\n");
   process.exit(2);
 }
 await layOut(image);

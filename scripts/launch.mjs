@@ -1,4 +1,4 @@
-// The one door to the repository: `node deploy/launch.mjs start|test|soak|sim|bench|varve|pack …args`, on any Node ≥ 20.
+// The one door to the repository: `node scripts/launch.mjs start|test|soak|sim|bench|varve|pack …args`, on any Node ≥ 20.
 // It installs what the lockfile pins when that has changed, then hands over to the Node 26 among it: same standard
 // streams, signals passed on, exit code passed back. What the commands do lies in the entries that the table names, or in the bundle
 // that was made of them (program.mjs), which is made anew when the sources have changed.
@@ -34,10 +34,10 @@ const ENTRIES = {
   sim: "test/sim/main.ts",
   bench: "bench/main.ts",
   varve: bundledSources.varve,
-  pack: "deploy/pack.ts",
+  pack: "scripts/packaging/pack.ts",
 };
 // Run after an install and when the sources have changed: makes the bundle, and leaves compiled code for the first real start.
-const WARM_UP = "deploy/warm.ts";
+const WARM_UP = "scripts/warm.ts";
 
 const INSTALL = ["install", "--frozen-lockfile", "--reporter=append-only", "--config.confirmModulesPurge=false"];
 const INSTALL_MS_MAX = 15 * 60_000;
@@ -271,7 +271,7 @@ function handOver(node, command, args) {
 
 function main(command, args) {
   if (command === undefined || !Object.hasOwn(ENTRIES, command)) {
-    say(`usage: node deploy/launch.mjs ${Object.keys(ENTRIES).join("|")} [arguments]\n`);
+    say(`usage: node scripts/launch.mjs ${Object.keys(ENTRIES).join("|")} [arguments]\n`);
     process.exit(2);
   }
   if (Number.parseInt(process.versions.node, 10) < 20) throw new LaunchError(`Node ${process.versions.node} is too old; take 20 or newer`);

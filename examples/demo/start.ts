@@ -7,14 +7,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
-import { exitCodes, failureOf, failureText, grouped, LocalCluster, NodeLines, sized } from "../packages/cli/src/index.ts";
-import { ClusterError, connect, type PartitionOffset, type Producer, type Varve } from "../packages/client/src/index.ts";
-import { diffTopics, runReplay } from "../packages/replay/src/index.ts";
+import { exitCodes, failureOf, failureText, grouped, LocalCluster, NodeLines, sized } from "../../packages/cli/src/index.ts";
+import { ClusterError, connect, type PartitionOffset, type Producer, type Varve } from "../../packages/client/src/index.ts";
+import { diffTopics, runReplay } from "../../packages/replay/src/index.ts";
+import { programOf } from "../../scripts/program.mjs";
 import { ConsumerPair, groupId } from "./consumer-pair.ts";
 import { bold, dim, isTerminal, partitionList, report, say, watch } from "./demo-report.ts";
 import { inventory } from "./inventory.ts";
 import { LeaderLoss } from "./leader-loss.ts";
-import { programOf } from "./program.mjs";
 import { Sums } from "./sums.ts";
 
 const brokers = 3;
@@ -26,7 +26,7 @@ const recordsAfterKill = 300;
 /** The leader is killed when so many records have been handed over: about a third. */
 const recordsBeforeLoss = 3_000;
 const stopMsMax = 60_000;
-const root = join(import.meta.dirname, "..");
+const root = join(import.meta.dirname, "../..");
 
 const seconds = (sinceMs: number) => (performance.now() - sinceMs) / 1000;
 

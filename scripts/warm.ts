@@ -4,8 +4,8 @@
 import { flushCompileCache } from "node:module";
 import { join } from "node:path";
 import { tree } from "../packages/cli/src/index.ts";
-import { serveOnce } from "./first-life.ts";
 import { sourcesFingerprint, stampBundle } from "./program.mjs";
+import { serveOnce } from "./serve-once.ts";
 
 const root = join(import.meta.dirname, "..");
 
@@ -32,7 +32,7 @@ async function bundleOf(fingerprint: string) {
 /** What runs from the sources: tests, the simulator, and all commands where there is no bundle. */
 async function warmSources(): Promise<void> {
   for (const command of tree) await command.load();
-  await Promise.all([import("../packages/server/src/node.ts"), import("./inventory.ts")]);
+  await Promise.all([import("../packages/server/src/node.ts"), import("../examples/demo/inventory.ts")]);
   const { loadGrpcNetwork } = await import("../packages/transport-grpc/src/index.ts");
   await loadGrpcNetwork();
   flushCompileCache();

@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync,
 import { join } from "node:path";
 
 /** What is bundled: the command's name → its source. */
-export const bundledSources = { start: "deploy/start.ts", varve: "packages/cli/src/main.ts" };
+export const bundledSources = { start: "examples/demo/start.ts", varve: "packages/cli/src/main.ts" };
 
 /** fdatasync, reads of cold segments, zlib and DNS share this pool; libuv's four let one slow disk starve the rest. */
 const threadpoolThreads = 8;
@@ -39,7 +39,7 @@ export function sourcesFingerprint(root) {
 
 function bundledFiles(root) {
   const files = existsSync(join(root, "pnpm-lock.yaml")) ? ["pnpm-lock.yaml"] : [];
-  for (const folder of ["deploy", ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/src`)]) {
+  for (const folder of ["scripts", "examples/demo", ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/src`)]) {
     if (!existsSync(join(root, folder))) continue;
     for (const path of readdirSync(join(root, folder), { recursive: true })) {
       if (/\.(ts|mjs)$/.test(path)) files.push(`${folder}/${path}`);
@@ -74,7 +74,7 @@ export function programOf(root, command) {
 export function freshProgramOf(root, command) {
   const found = programOf(root, command);
   if (found.isFresh) return found;
-  execFileSync(process.execPath, [join(root, "deploy", "warm.ts")], { stdio: "ignore" });
+  execFileSync(process.execPath, [join(root, "scripts", "warm.ts")], { stdio: "ignore" });
   return programOf(root, command);
 }
 

@@ -9,7 +9,7 @@ import process from "node:process";
 import { type OutputChunk, type RolldownOptions, rolldown } from "rolldown";
 import { dts } from "rolldown-plugin-dts";
 
-const root = join(import.meta.dirname, "..");
+const root = join(import.meta.dirname, "../..");
 
 interface Published {
   readonly name: string;
