@@ -161,7 +161,11 @@ export const errorTable = {
     retriable: true,
     about: "The request carries a newer leader epoch than the broker has learned yet. Retry.",
   },
-  UNSUPPORTED_COMPRESSION_TYPE: { code: 76, retriable: false, about: "The batch's codec is not one of none, gzip, snappy, lz4, zstd." },
+  UNSUPPORTED_COMPRESSION_TYPE: {
+    code: 76,
+    retriable: false,
+    about: "The batch's codec is not one of none, gzip, snappy, lz4, zstd, or is not installed.",
+  },
   STALE_BROKER_EPOCH: { code: 77, retriable: false, about: "The broker has registered again since it sent this." },
   OFFSET_NOT_AVAILABLE: {
     code: 78,

@@ -6,6 +6,7 @@ export * from "./config/property.ts";
 export * from "./config/server-config.ts";
 export * from "./config/topic-config.ts";
 export * from "./config/units.ts";
+export * from "./crc32c.ts";
 export * from "./errors.ts";
 export * from "./feature-levels.ts";
 export * from "./groups.ts";

@@ -103,3 +103,18 @@ test("its file is not listed and cannot be opened", async () => {
   await expect(disk.open(".lock", "read")).rejects.toMatchObject({ name: "InvariantError" });
   await lock.release();
 });
+
+test("the lock of Node 20 and the lock of newer versions exclude each other", async () => {
+  const onNode20 = 'Object.defineProperty(process.versions, "node", { value: "20.19.0" });';
+  const lock = await nodeDisk(root).lock();
+  expect(await starter(0, onNode20).says).toMatch(/^locked: /);
+  await lock.release();
+
+  // Its second attempt fails, and must not free the first.
+  const { child, says } = starter(0, `${onNode20} await nodeDisk(process.argv[1]).lock();`);
+  expect(await says).toMatch(/^locked: /);
+  await expect(nodeDisk(root).lock()).rejects.toThrow(`in use by process ${child.pid}`);
+  child.kill("SIGKILL");
+  await once(child, "exit");
+  expect(await starter(0, onNode20).says).toBe("locked");
+});

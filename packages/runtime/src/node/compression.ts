@@ -3,18 +3,16 @@
 
 import { createRequire } from "node:module";
 import { constants, gunzipSync, gzipSync, type ZlibOptions, type ZstdOptions, zstdCompressSync, zstdDecompressSync } from "node:zlib";
-import { type Compression, DecompressionError } from "@varve/model";
+import { ClusterError, type Compression, crc32cInScript, DecompressionError } from "@varve/model";
 import { decompressLz4Frame } from "./lz4-frame.ts";
 import { compressXerial, decompressSnappy } from "./snappy-blocks.ts";
-
-const require = createRequire(import.meta.url);
 
 /** The widest window that zstd's own levels use (level 22): what Kafka's clients may have written can be read. */
 const zstdWindowLogMax = 27;
 
 export const nodeCompression: Compression = {
   crc32c(bytes) {
-    loadedCrc32c ??= (require("@node-rs/crc32") as typeof import("@node-rs/crc32")).crc32c;
+    loadedCrc32c ??= loadCrc32c();
     return loadedCrc32c(bytes);
   },
 
@@ -27,6 +25,7 @@ export const nodeCompression: Compression = {
       case "lz4":
         return plain(lz4().compressFrameSync(asBuffer(bytes)));
       case "zstd":
+        assertZstd();
         return plain(zstdCompressSync(bytes));
     }
   },
@@ -35,11 +34,17 @@ export const nodeCompression: Compression = {
     switch (codec) {
       case "gzip":
         return inflate("gzip", gunzipSync, bytes, { maxOutputLength: outputBytesMax });
-      case "snappy":
-        return plain(decompressSnappy(bytes, outputBytesMax, (block) => snappy().uncompressSync(block, copied) as Buffer));
-      case "lz4":
-        return plain(decompressLz4Frame(bytes, outputBytesMax, (block) => lz4().uncompressSync(block)));
+      // The library is loaded outside the callback, whose errors count as corruption.
+      case "snappy": {
+        const { uncompressSync } = snappy();
+        return plain(decompressSnappy(bytes, outputBytesMax, (block) => uncompressSync(block, copied) as Buffer));
+      }
+      case "lz4": {
+        const { uncompressSync } = lz4();
+        return plain(decompressLz4Frame(bytes, outputBytesMax, (block) => uncompressSync(block)));
+      }
       case "zstd":
+        assertZstd();
         return inflate("zstd", zstdDecompressSync, bytes, {
           maxOutputLength: outputBytesMax,
           params: { [constants.ZSTD_d_windowLogMax]: zstdWindowLogMax },
@@ -85,17 +90,42 @@ const copied = { copyOutputData: true };
 
 type Snappy = typeof import("snappy");
 type Lz4 = typeof import("lz4-napi");
-let loadedCrc32c: typeof import("@node-rs/crc32").crc32c | undefined;
+let loadedCrc32c: Compression["crc32c"] | undefined;
 let loadedSnappy: Snappy | undefined;
 let loadedLz4: Lz4 | undefined;
 
+/** Native code is missing in a bundle without node_modules, and on platforms without a prebuilt binary. */
+function loadCrc32c(): Compression["crc32c"] {
+  try {
+    return (createRequire(import.meta.url)("@node-rs/crc32") as typeof import("@node-rs/crc32")).crc32c;
+  } catch {
+    return crc32cInScript;
+  }
+}
+
+function loadCodec<Library>(codec: string, load: (require: NodeJS.Require) => Library): Library {
+  try {
+    return load(createRequire(import.meta.url));
+  } catch (cause) {
+    const [reason] = (cause as Error).message.split("\n");
+    const message = `${codec} needs a native package that did not load (${reason}); install it beside the application, or use gzip`;
+    throw new ClusterError("UNSUPPORTED_COMPRESSION_TYPE", message, { cause });
+  }
+}
+
+/** In the CommonJS packages, an import that this Node lacks is undefined. */
+function assertZstd(): void {
+  if (typeof zstdCompressSync === "function") return;
+  throw new ClusterError("UNSUPPORTED_COMPRESSION_TYPE", `zstd needs Node 22.15 or newer, and this is Node ${process.versions.node}`);
+}
+
 function snappy(): Snappy {
-  loadedSnappy ??= require("snappy") as Snappy;
+  loadedSnappy ??= loadCodec<Snappy>("snappy", (require) => require("snappy"));
   return loadedSnappy;
 }
 
 function lz4(): Lz4 {
-  loadedLz4 ??= require("lz4-napi") as Lz4;
+  loadedLz4 ??= loadCodec<Lz4>("lz4", (require) => require("lz4-napi"));
   return loadedLz4;
 }
 

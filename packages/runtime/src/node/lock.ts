@@ -5,6 +5,7 @@ import { access, constants, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import { DiskError, type DiskLock } from "../disk.ts";
+import { lockWithLevelDb } from "./leveldb-lock.ts";
 
 /** In the data directory; hidden from `list`. Nobody else may open it: closing any descriptor of it would free the lock. */
 export const lockFileName = ".lock";
@@ -19,6 +20,20 @@ const held = new Set<DatabaseSync>();
 
 /** @throws {DiskError} locked, when this process or another one holds it; io. */
 export async function lockDirectory(root: string): Promise<DiskLock> {
+  // Node 20 has no node:sqlite, and Node 22 prints a warning when it is loaded.
+  const hasSqlite = Number.parseInt(process.versions.node, 10) >= 24;
+  const lock = hasSqlite ? await lockWithSqlite(root) : await lockWithLevelDb(root, lockFileName).catch(cannotLock);
+  if (lock !== undefined) return lock;
+  const holder = await lockHolder(root);
+  const who = holder === undefined || holder === "hidden" ? "" : ` by process ${holder}`;
+  throw new DiskError("locked", lockFileName, `the data directory ${root} is in use${who}`);
+}
+
+function cannotLock(cause: unknown): never {
+  throw new DiskError("io", lockFileName, `cannot lock the data directory: ${(cause as Error).message}`, { cause });
+}
+
+async function lockWithSqlite(root: string): Promise<DiskLock | undefined> {
   const { DatabaseSync } = await import("node:sqlite");
   const path = join(root, lockFileName);
   let database: DatabaseSync;
@@ -34,12 +49,8 @@ export async function lockDirectory(root: string): Promise<DiskLock> {
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE");
   } catch (error) {
     database.close();
-    if ((error as { errcode?: number }).errcode !== busy) {
-      throw new DiskError("io", lockFileName, `cannot lock the data directory: ${(error as Error).message}`, { cause: error });
-    }
-    const holder = await lockHolder(root);
-    const who = holder === undefined || holder === "hidden" ? "" : ` by process ${holder}`;
-    throw new DiskError("locked", lockFileName, `the data directory ${root} is in use${who}`, { cause: error });
+    if ((error as { errcode?: number }).errcode !== busy) cannotLock(error);
+    return undefined;
   }
   held.add(database);
   return {
@@ -64,7 +75,7 @@ export async function lockHolder(root: string): Promise<number | "hidden" | unde
   for (const line of locks.split("\n")) {
     // 3: POSIX  ADVISORY  WRITE 4711 fe:00:1835122 1073741825 1073741825
     const [, , , access, process, file, from] = line.split(/\s+/);
-    if (access === "WRITE" && file?.endsWith(`:${found?.ino}`) && Number(from) === reservedByte) return Number(process);
+    if (access === "WRITE" && file?.endsWith(`:${found?.ino}`) && [reservedByte, 0].includes(Number(from))) return Number(process);
   }
   return undefined;
 }
