@@ -14,6 +14,7 @@ import { Gateway } from "./gateway.ts";
 import { TestNode } from "./node.ts";
 import { configOf, hostOf, insideAddress } from "./node-config.ts";
 import { Bell, type Pace, realPace, virtualPace } from "./pace.ts";
+import { realTimers } from "./real-timers.ts";
 import type { ClusterOptions, TestCluster } from "./test-cluster.ts";
 
 const nodesMax = 9;
@@ -85,7 +86,7 @@ class ClusterInProcess implements TestCluster {
       seed,
       compression: nodeCompression,
       faults: swift,
-      turn: () => new Promise((resolve) => setImmediate(resolve)),
+      turn: () => new Promise((resolve) => realTimers.setImmediate(resolve)),
       failed: (host, error) => this.#fail(host, error),
       planned: () => this.#bell.ring(),
     });

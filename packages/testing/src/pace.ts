@@ -2,6 +2,7 @@
 // the test waits for something, as fast as the machine can.
 
 import type { World } from "@varve/sim";
+import { realTimers } from "./real-timers.ts";
 
 /** What the process stood still for beyond this, or could not keep up with, does not pass in the world either: nobody there times out for it. */
 const leapMsMax = 20;
@@ -32,10 +33,10 @@ export class Bell {
     return new Promise((resolve) => {
       this.#wake = () => {
         this.#wake = () => {};
-        clearTimeout(timer);
+        realTimers.clearTimeout(timer);
         resolve();
       };
-      const timer = setTimeout(this.#wake, durationMs);
+      const timer = realTimers.setTimeout(this.#wake, durationMs);
     });
   }
 }
@@ -87,14 +88,14 @@ export function realPace(world: World, bell: Bell): Pace {
 }
 
 async function follow(world: World, bell: Bell, isStopped: () => boolean): Promise<void> {
-  let lookedMs = performance.now();
+  let lookedMs = realTimers.now();
   let dueMs = world.nowMs + leadMs;
   while (!isStopped()) {
-    const nowMs = performance.now();
+    const nowMs = realTimers.now();
     dueMs += Math.min(nowMs - lookedMs, leapMsMax);
     lookedMs = nowMs;
     await world.runFor(Math.max(0, dueMs - world.nowMs));
-    const idleMs = (world.scheduler.nextMs ?? Number.POSITIVE_INFINITY) - dueMs - (performance.now() - lookedMs);
+    const idleMs = (world.scheduler.nextMs ?? Number.POSITIVE_INFINITY) - dueMs - (realTimers.now() - lookedMs);
     if (idleMs > 0 && !isStopped()) await bell.wait(Math.min(idleMs, lookMsMax));
   }
 }

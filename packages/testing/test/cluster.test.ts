@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type Varve } from "@varve/client";
 import { startCluster, type TestCluster } from "@varve/testing";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 
 async function valuesOf(varve: Varve, topic: string): Promise<readonly string[]> {
   const values: string[] = [];
@@ -224,3 +224,17 @@ test("a number of brokers, or a node, that there cannot be is named", async () =
   await using cluster = await startCluster({ brokers: 1 });
   expect(() => cluster.kill(2)).toThrow("there is no node 2: they are 1 to 1");
 });
+
+test.each([{ clock: "real" }, { clock: "virtual" }, { disk: "folder" }] as const)(
+  "a cluster with %o runs under fake timers",
+  async (options) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    await using cluster = await startCluster({ brokers: 1, ...options });
+    const varve = await cluster.connect();
+    await cluster.run(varve.admin.createTopic({ name: "orders", partitions: 1 }));
+    const sent = await cluster.run(sendAll(varve, "orders", "order", 2));
+    expect(await cluster.run(valuesOf(varve, "orders"))).toEqual(sent);
+    expect(vi.getTimerCount()).toBe(0);
+  },
+);
