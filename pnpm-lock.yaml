@@ -91,6 +91,49 @@ overrides:
 importers:
 
   .:
+    dependencies:
+      '@grpc/grpc-js':
+        specifier: 1.14.7
+        version: 1.14.7
+      '@grpc/proto-loader':
+        specifier: 0.8.1
+        version: 0.8.1
+      '@marcbachmann/cel-js':
+        specifier: 8.0.0
+        version: 8.0.0
+      '@node-rs/crc32':
+        specifier: 1.10.8
+        version: 1.10.8
+      commander:
+        specifier: 15.1.0
+        version: 15.1.0
+      level:
+        specifier: 10.0.0
+        version: 10.0.0
+      lz4-napi:
+        specifier: 2.10.0
+        version: 2.10.0
+      pino:
+        specifier: 10.4.0
+        version: 10.4.0
+      prom-client:
+        specifier: 15.1.3
+        version: 15.1.3
+      protobufjs:
+        specifier: 7.6.5
+        version: 7.6.5
+      re2js:
+        specifier: 2.10.0
+        version: 2.10.0
+      rolldown:
+        specifier: 1.2.19
+        version: 1.2.19
+      snappy:
+        specifier: 7.4.3
+        version: 7.4.3
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
     devDependencies:
       '@biomejs/biome':
         specifier: 'catalog:'
@@ -104,9 +147,6 @@ importers:
       node:
         specifier: 'catalog:'
         version: 26.10.0
-      rolldown:
-        specifier: 'catalog:'
-        version: 1.2.19
       rolldown-plugin-dts:
         specifier: 'catalog:'
         version: 0.30.2(rolldown@1.2.19)(typescript@7.0.2)
@@ -622,6 +662,9 @@ importers:
       publint:
         specifier: 'catalog:'
         version: 0.3.25
+      rolldown:
+        specifier: 'catalog:'
+        version: 1.2.19
       testcontainers:
         specifier: 'catalog:'
         version: 12.2.2(bare-buffer@3.7.4)

@@ -3,7 +3,8 @@ packages:
   - test
   - bench
 
-# One version of everything, pinned; every package.json says "catalog:".
+# One version of everything, pinned; every package.json says "catalog:". The root's "dependencies"
+# repeat the versions, because npm reads them when it installs from a git URL.
 catalog:
   "@arethetypeswrong/core": 0.18.5
   "@biomejs/biome": 2.6.8

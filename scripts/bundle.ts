@@ -27,7 +27,7 @@ const chunks = [
 const ownPlaces: Plugin = {
   name: "own-places",
   transform: {
-    filter: { id: /\/(?:packages|examples)\/.*\.ts$/, code: /import\.meta\./ },
+    filter: { id: /[\\/](?:packages|examples)[\\/].*\.ts$/, code: /import\.meta\./ },
     handler(code, id) {
       const text = new RolldownMagicString(code);
       text.replaceAll("import.meta.url", JSON.stringify(pathToFileURL(id).href));

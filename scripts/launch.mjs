@@ -23,6 +23,7 @@ import { fileURLToPath } from "node:url";
 import { bundledSources, environmentOf, programOf, sourcesFingerprint, stampBundle } from "./program.mjs";
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
+const IS_WINDOWS = process.platform === "win32";
 const MODULES = join(ROOT, "node_modules");
 const STAMP = join(MODULES, ".varve-install");
 const LOCK = join(MODULES, ".varve-install.lock");
@@ -162,6 +163,8 @@ function install(wanted) {
   say(`varve: installing dependencies with ${pnpm} …`);
   const run = spawnSync("npx", ["-y", pnpm, ...INSTALL], {
     cwd: ROOT,
+    // npx is a .cmd file there, which only a shell can run.
+    shell: IS_WINDOWS,
     encoding: "utf8",
     maxBuffer: 64 * 1024 * 1024,
     timeout: INSTALL_MS_MAX,
@@ -175,7 +178,7 @@ function install(wanted) {
   }
   let node;
   try {
-    node = realpathSync(join(MODULES, ".bin", "node"));
+    node = realpathSync(IS_WINDOWS ? join(MODULES, "node", "bin", "node.exe") : join(MODULES, ".bin", "node"));
   } catch (error) {
     say(" failed\n");
     throw new LaunchError(`the install brought no Node: ${error.message}`);
@@ -240,7 +243,7 @@ function programFor(node, command) {
 
 /** Where the command's relative paths start: npm moves to the root, but the person stood where INIT_CWD says. */
 function workingDirectory(command) {
-  if (command !== "varve") return ROOT;
+  if (command !== "varve" && command !== "pack") return ROOT;
   const isRunByNpm = process.env.npm_lifecycle_event === command && process.env.INIT_CWD !== undefined;
   return isRunByNpm ? process.env.INIT_CWD : process.cwd();
 }
@@ -254,7 +257,8 @@ function handOver(node, command, args) {
     // The channel closes when this process ends, however that comes: then the commands that know of it end too.
     stdio: ["inherit", "inherit", "inherit", ...(Object.hasOwn(bundledSources, command) ? ["ipc"] : [])],
     // Its own process group: a signal to the group of this launcher reaches the child through us, hence once.
-    detached: true,
+    // On Windows the child shares the console and gets Ctrl-C from there; kill() would end it abruptly.
+    detached: !IS_WINDOWS,
   });
   const passedAtMs = new Map();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"]) {
@@ -262,7 +266,7 @@ function handOver(node, command, args) {
       const nowMs = performance.now();
       if (nowMs - (passedAtMs.get(signal) ?? -Infinity) < REPEATED_SIGNAL_MS) return;
       passedAtMs.set(signal, nowMs);
-      child.kill(signal);
+      if (!IS_WINDOWS) child.kill(signal);
     });
   }
   child.on("error", (error) => giveUp(new LaunchError(`cannot run ${node}: ${error.message}`)));

@@ -1,106 +1,60 @@
-// Packs what is published on npm, as tarballs in a folder; publishing them is somebody's own step: `npm run -s pack -- FOLDER`.
-// Each package is one bundle of our packages, with its types; libraries stay dependencies: docs/decisions/0013-published-packages.md.
+// Writes the four npm tarballs to a directory: `npm run -s pack -- DIRECTORY`. Publishes nothing.
+// Design: docs/decisions/0013-published-packages.md.
 
-import { execFileSync } from "node:child_process";
-import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { execSync } from "node:child_process";
+import { appendFileSync, copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import process from "node:process";
-import { type OutputChunk, type RolldownOptions, rolldown } from "rolldown";
+import { type OutputChunk, rolldown } from "rolldown";
 import { dts } from "rolldown-plugin-dts";
+import { buildPackage, inlinedLibraries, inputOptions, type PackageSource } from "./build.mjs";
 
 const root = join(import.meta.dirname, "../..");
 
-interface Published {
-  readonly name: string;
-  /** Whose `src`, version, description and README it has. */
-  readonly folder: string;
-  readonly kind: "library" | "command";
-  /** Published packages that it shares with its users: what they make with one must fit the other. */
-  readonly shares: readonly string[];
-}
+const packages: Readonly<Record<string, PackageSource>> = {
+  "@varve/client": { directory: "packages/client", kind: "library", shares: [] },
+  "@varve/testing": { directory: "packages/testing", kind: "library", shares: ["@varve/client"] },
+  "@varve/replay": { directory: "packages/replay", kind: "library", shares: ["@varve/client"] },
+  varve: { directory: "packages/cli", kind: "command", shares: [] },
+};
 
-const published: readonly Published[] = [
-  { name: "@varve/client", folder: "packages/client", kind: "library", shares: [] },
-  { name: "@varve/testing", folder: "packages/testing", kind: "library", shares: ["@varve/client"] },
-  { name: "@varve/replay", folder: "packages/replay", kind: "library", shares: ["@varve/client"] },
-  { name: "varve", folder: "packages/cli", kind: "command", shares: [] },
-];
+const entryFields = {
+  library: {
+    main: "./dist/index.cjs",
+    types: "./dist/index.d.cts",
+    exports: {
+      ".": {
+        import: { types: "./dist/index.d.mts", default: "./dist/index.mjs" },
+        default: { types: "./dist/index.d.cts", default: "./dist/index.cjs" },
+      },
+      "./package.json": "./package.json",
+    },
+  },
+  command: { bin: { varve: "dist/varve.cjs" }, exports: { "./package.json": "./package.json" } },
+};
 
 interface Manifest {
   readonly version: string;
   readonly description: string;
   readonly license: string;
   readonly engines: Readonly<Record<string, string>>;
+  readonly dependencies: Readonly<Record<string, string>>;
 }
 
-/** Few files, for each costs a start half a millisecond; what only some commands need is cut off by itself. */
-const commandChunks = [
-  { name: "shared", test: /\/packages\/(?:model|record|runtime|proto|api|client|transport-grpc\/src\/(?!grpc-js))\b/, priority: 3 },
-  { name: "server", test: /\/packages\/(?:raft|metadata|log|partition|controller|broker|server)\//, priority: 2 },
-  { name: "command-line", test: /\/packages\/cli\/src\/(?!commands\/|main\.ts)/, priority: 1 },
-];
-
-/** Libraries are named, our own files are paths, and our own packages are bundled but for the shared ones. */
-function isOutside(specifier: string, { shares }: Published): boolean {
-  const isOurs = /^(?:[./]|@varve\/)/.test(specifier);
-  return !isOurs || shares.includes(specifier);
+function readManifest(directory: string): Manifest {
+  return JSON.parse(readFileSync(join(root, directory, "package.json"), "utf8")) as Manifest;
 }
 
-function inputOf(of: Published): RolldownOptions {
-  const entry = of.kind === "library" ? { index: "src/index.ts" } : { main: "src/main.ts" };
-  return {
-    cwd: join(root, of.folder),
-    input: Object.fromEntries(Object.entries(entry).map(([name, source]) => [name, join(root, of.folder, source)])),
-    platform: "node",
-    external: (specifier) => isOutside(specifier, of),
-    treeshake: { moduleSideEffects: false },
-    // What a library loads late, a command may load at once.
-    checks: { ineffectiveDynamicImport: false },
-  };
+/** The libraries that the compiled code loads, also through `createRequire`, with their pinned versions. */
+function dependenciesOf(chunks: readonly OutputChunk[]): Record<string, string> {
+  const loadCall = /(?:\b(?:require[\w$]*|import)|\))\("((?:@[^/"]+\/)?[^/"]+)/g;
+  const loaded = new Set(chunks.flatMap(({ code }) => [...code.matchAll(loadCall)].map((match) => match[1])));
+  return Object.fromEntries(Object.entries(readManifest(".").dependencies).filter(([name]) => loaded.has(name)));
 }
 
-/** @returns the libraries that the code imports or requires, without Node's own. */
-async function bundle(of: Published, folder: string): Promise<readonly string[]> {
-  const build = await rolldown(inputOf(of));
-  const comments = { jsdoc: false, legal: false, annotation: false };
-  // A command starts faster as CommonJS, a library is imported: docs/decisions/0009-bundle.md.
-  const shape =
-    of.kind === "library"
-      ? ({ format: "esm", chunkFileNames: "[name].js" } as const)
-      : ({ format: "cjs", entryFileNames: "[name].cjs", chunkFileNames: "[name].cjs", codeSplitting: { groups: commandChunks } } as const);
-  const { output } = await build.write({ dir: folder, comments, ...shape });
-  await build.close();
-  const chunks = output.filter((file): file is OutputChunk => file.type === "chunk");
-  const names = new Set(chunks.map(({ fileName }) => fileName));
-  const imported = chunks.flatMap((chunk) => [...chunk.imports, ...chunk.dynamicImports]).filter((name) => !names.has(name));
-  // What is required late, by a `require` that the code has made itself.
-  const required = chunks.flatMap(({ code }) => [...code.matchAll(/(?:\brequire[\w$]*|\))\("([^"]+)"\)/g)].map((match) => match[1]!));
-  const known = catalog();
-  const libraries = [...imported, ...required].map((name) => /^(?:@[^/]+\/)?[^/]+/.exec(name)![0]);
-  return [...new Set(libraries)].filter((name) => known.has(name) || of.shares.includes(name)).sort();
-}
-
-async function declare(of: Published, folder: string): Promise<void> {
-  const build = await rolldown({ ...inputOf(of), plugins: [dts({ cwd: join(root, of.folder), generator: "oxc", dtsOnly: true })] });
-  await build.write({ dir: folder, format: "esm" });
-  await build.close();
-}
-
-/** The `catalog:` block of pnpm-workspace.yaml: name → version. */
-function catalog(): ReadonlyMap<string, string> {
-  const block = /^catalog:\n((?: .*\n)+)/m.exec(readFileSync(join(root, "pnpm-workspace.yaml"), "utf8"))![1]!;
-  return new Map([...block.matchAll(/^\s+"?([^":\s]+)"?:\s*(\S+)$/gm)].map((match) => [match[1]!, match[2]!]));
-}
-
-function manifestOf(of: Published, libraries: readonly string[]): object {
-  const { version, description, license, engines } = JSON.parse(readFileSync(join(root, of.folder, "package.json"), "utf8")) as Manifest;
-  const versions = catalog();
-  const { name, kind } = of;
-  const entry =
-    kind === "library"
-      ? { type: "module", exports: { ".": { types: "./dist/index.d.ts", default: "./dist/index.js" }, "./package.json": "./package.json" } }
-      : { type: "commonjs", bin: { varve: "dist/main.cjs" }, exports: { "./package.json": "./package.json" } };
+function manifestOf(name: string, { directory, kind, shares }: PackageSource, chunks: readonly OutputChunk[]): object {
+  const { version, description, license, engines } = readManifest(directory);
   return {
     name,
     version,
@@ -108,36 +62,68 @@ function manifestOf(of: Published, libraries: readonly string[]): object {
     keywords: ["kafka", "log", "event-streaming", "varve"],
     license,
     engines,
-    ...entry,
+    type: "commonjs",
+    ...entryFields[kind],
     sideEffects: kind === "command",
     files: ["dist"],
-    dependencies: Object.fromEntries(libraries.map((library) => [library, versions.get(library) ?? version])),
+    dependencies: dependenciesOf(chunks),
+    peerDependencies: Object.fromEntries(shares.map((peer) => [peer, version])),
+    // npm would fetch a required peer from the registry, where the name is not ours.
+    peerDependenciesMeta: Object.fromEntries(shares.map((peer) => [peer, { optional: true }])),
   };
 }
 
+/** Adds types, and an ES module that re-exports the CommonJS build so that both share one copy of each class. */
+async function writeLibraryEntries(source: PackageSource, chunks: readonly OutputChunk[], dist: string): Promise<void> {
+  const plugins = [dts({ cwd: join(root, source.directory), generator: "oxc", dtsOnly: true })];
+  await using build = await rolldown({ ...inputOptions(source), plugins });
+  const { output } = await build.generate({ format: "esm" });
+  const declarations = output.find(({ fileName }) => fileName === "index.d.ts") as OutputChunk;
+  writeFileSync(join(dist, "index.d.cts"), declarations.code);
+  writeFileSync(join(dist, "index.d.mts"), 'export * from "./index.cjs";\n');
+  const { exports } = chunks.find((chunk) => chunk.isEntry)!;
+  writeFileSync(join(dist, "index.mjs"), `export { ${exports.join(", ")} } from "./index.cjs";\n`);
+}
+
+function writeCommandEntry(dist: string): void {
+  const versionCheck = readFileSync(join(import.meta.dirname, "node-version.cjs"), "utf8");
+  writeFileSync(join(dist, "varve.cjs"), `#!/usr/bin/env node\n${versionCheck}require("./main.cjs");\n`, { mode: 0o755 });
+}
+
+function writeInlinedLicenses(chunks: readonly OutputChunk[], dist: string): void {
+  for (const name of inlinedLibraries) {
+    if (!chunks.some(({ moduleIds }) => moduleIds.some((id) => id.includes(join("node_modules", name))))) continue;
+    const license = readFileSync(join(root, "node_modules", name, "LICENSE"), "utf8");
+    appendFileSync(join(dist, "THIRD-PARTY-LICENSES"), `${name}\n\n${license}\n`);
+  }
+}
+
 /** @returns the tarball's path. */
-async function pack(of: Published, folder: string): Promise<string> {
+async function pack(name: string, source: PackageSource, destination: string): Promise<string> {
   const stage = mkdtempSync(join(tmpdir(), "varve-pack-"));
   try {
     const dist = join(stage, "dist");
-    const libraries = await bundle(of, dist);
-    if (of.kind === "library") await declare(of, dist);
-    else chmodSync(join(dist, "main.cjs"), 0o755);
-    writeFileSync(join(stage, "package.json"), `${JSON.stringify(manifestOf(of, libraries), undefined, 2)}\n`);
-    copyFileSync(join(root, of.folder, "README.md"), join(stage, "README.md"));
+    const chunks = await buildPackage(source, dist);
+    if (source.kind === "library") await writeLibraryEntries(source, chunks, dist);
+    else writeCommandEntry(dist);
+    writeInlinedLicenses(chunks, dist);
+    writeFileSync(join(stage, "package.json"), `${JSON.stringify(manifestOf(name, source, chunks), undefined, 2)}\n`);
+    copyFileSync(join(root, source.directory, "README.md"), join(stage, "README.md"));
     copyFileSync(join(root, "LICENSE"), join(stage, "LICENSE"));
-    const told = execFileSync("npm", ["pack", "--silent", "--pack-destination", folder], { cwd: stage, encoding: "utf8" });
-    return join(folder, told.trim());
+    // Through a shell, because npm is a .cmd file on Windows.
+    const tarball = execSync("npm pack . --silent --pack-destination .", { cwd: stage, encoding: "utf8" }).trim();
+    copyFileSync(join(stage, tarball), join(destination, tarball));
+    return join(destination, tarball);
   } finally {
     rmSync(stage, { recursive: true });
   }
 }
 
-const [where] = process.argv.slice(2);
-if (where === undefined) {
-  process.stderr.write("usage: npm run -s pack -- FOLDER\n");
+const [argument, ...extra] = process.argv.slice(2);
+if (argument === undefined || argument.startsWith("-") || extra.length > 0) {
+  process.stderr.write("usage: npm run -s pack -- DIRECTORY\n");
   process.exit(2);
 }
-const folder = resolve(where);
-mkdirSync(folder, { recursive: true });
-for (const of of published) process.stdout.write(`${await pack(of, folder)}\n`);
+const destination = resolve(argument);
+mkdirSync(destination, { recursive: true });
+for (const [name, source] of Object.entries(packages)) process.stdout.write(`${await pack(name, source, destination)}\n`);

@@ -1,7 +1,13 @@
 // Shows that the package.json files and the imports agree, that versions are pinned once, and that the parts are built in.
 
 import { expect, test } from "vitest";
-import { builtOfItsParts, declaredIsImported, importsAreDeclared, versionsStandInTheCatalog } from "./dependencies.ts";
+import {
+  builtOfItsParts,
+  declaredIsImported,
+  importsAreDeclared,
+  rootListsTheCommandsLibraries,
+  versionsStandInTheCatalog,
+} from "./dependencies.ts";
 import { planted, repository } from "./tree.ts";
 
 const json = (manifest: object) => JSON.stringify(manifest);
@@ -84,4 +90,15 @@ test("a part that only tests import, or of which only the types are imported, is
     "protobufjs: no file under packages/*/src imports it; the product is built of it",
     "pino: no file under packages/*/src imports it; the product is built of it",
   ]);
+});
+
+test("the root lists exactly the libraries that an install from git needs", () => {
+  expect(rootListsTheCommandsLibraries(repository())).toEqual([]);
+  const tree = planted({
+    "pnpm-workspace.yaml": "catalog:\n  level: 10.0.0\n",
+    "package.json": json({ dependencies: { level: "9.0.0", pino: "1.0.0" } }),
+    "packages/cli/package.json": json({ dependencies: { "@varve/log": "workspace:*" } }),
+    "packages/log/package.json": json({ dependencies: { level: "catalog:" } }),
+  });
+  expect(rootListsTheCommandsLibraries(tree)).toEqual([expect.stringContaining('"level": "10.0.0"'), expect.stringContaining("pino")]);
 });

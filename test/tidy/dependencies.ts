@@ -8,7 +8,7 @@ import { packageOf, partOf, type Rule, sources, type Tree } from "./tree.ts";
 const builtOf = ["@grpc/grpc-js", "@grpc/proto-loader", "protobufjs", "level", "pino"];
 
 /** Dependencies of the root that are run, or imported by scripts/, which is no package. */
-const programs = ["node", "@biomejs/biome", "@types/node", "rolldown", "rolldown-plugin-dts", "typescript", "vitest"];
+const programs = ["node", "@biomejs/biome", "@types/node", "rolldown-plugin-dts", "typescript", "vitest"];
 
 interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>;
@@ -98,7 +98,7 @@ export const versionsStandInTheCatalog: Rule = (tree) => {
   const used = new Set<string>();
   for (const path of ["package.json", ...packagesOf(tree).map((folder) => `${folder}/package.json`)]) {
     const { dependencies, devDependencies } = manifestOf(tree, path);
-    for (const [name, version] of Object.entries({ ...dependencies, ...devDependencies })) {
+    for (const [name, version] of Object.entries({ ...(path === "package.json" ? {} : dependencies), ...devDependencies })) {
       const wanted = name.startsWith("@varve/") ? "workspace:*" : "catalog:";
       if (version !== wanted) found.push(`${path}: ${name} is "${version}"; write "${wanted}"`);
       used.add(name);
@@ -109,6 +109,24 @@ export const versionsStandInTheCatalog: Rule = (tree) => {
     if (!used.has(name)) found.push(`pnpm-workspace.yaml: ${name}: no package.json uses it, so remove it`);
   }
   return found;
+};
+
+/** An install from git gets only the root's `dependencies`: the command's libraries and the bundler, in versions that npm can read. */
+export const rootListsTheCommandsLibraries: Rule = (tree) => {
+  const needed = new Set(["@varve/cli", "rolldown"]);
+  for (const name of needed) {
+    if (!name.startsWith("@varve/")) continue;
+    const { dependencies } = manifestOf(tree, `${name.replace("@varve", "packages")}/package.json`);
+    for (const dependency of namesOf(dependencies)) needed.add(dependency);
+  }
+  const listed = manifestOf(tree, "package.json").dependencies ?? {};
+  const missing = catalogOf(tree).filter(([name, version]) => needed.has(name) && listed[name] !== version);
+  return [
+    ...missing.map(([name, version]) => `package.json: put "${name}": "${version}" in "dependencies"`),
+    ...namesOf(listed)
+      .filter((name) => !needed.has(name))
+      .map((name) => `package.json: the command does not use ${name}; remove it`),
+  ];
 };
 
 /** The `catalog:` block: lines `name: version`, indented, names quoted where they begin with an at sign. */

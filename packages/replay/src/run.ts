@@ -36,13 +36,14 @@ export async function runReplay(varve: Varve, spec: ReplaySpec, options: RunOpti
   const signal = options.signal === undefined ? failure.signal : AbortSignal.any([failure.signal, options.signal]);
   const replay = await identifyReplay({ varve, signal }, spec, options);
   const { ports, statePath, filter, target } = replay;
-  await using cleanup = new AsyncDisposableStack();
+  let held: DiskLock | undefined;
+  await using _unlock = { [Symbol.asyncDispose]: async () => held?.release() };
   let directory: Directory | undefined;
   if (statePath !== undefined) {
     // A bad range or target must not leave a state directory behind.
     if (ports.findDirectory(statePath) === undefined) await prepare(replay);
     directory = ports.makeDirectory(statePath);
-    cleanup.adopt(await lock(directory, statePath), (held) => held.release());
+    held = await lock(directory, statePath);
     // A killed run may have renamed its checkpoint without syncing the directory.
     await directory.syncFolder("");
   }
@@ -50,7 +51,8 @@ export async function runReplay(varve: Varve, spec: ReplaySpec, options: RunOpti
   options.onPlan?.(plan);
   const counts = saved?.counts ?? { written: 0, bytes: 0, filtered: 0, expired: 0 };
   if (plan.status !== "finished") {
-    const sink = cleanup.adopt(await target.open(range, saved?.step), (opened) => opened.close?.());
+    const sink = await target.open(range, saved?.step);
+    await using _close = { [Symbol.asyncDispose]: async () => sink.close?.() };
     const remaining = saved?.remaining ?? range.partitions;
     await new CopyLoop(replay, { range, remaining, counts, sink, directory, failure, onProgress: options.onProgress }).run();
   }

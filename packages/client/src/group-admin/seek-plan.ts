@@ -126,7 +126,8 @@ function select(
       throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${item.topic} has no partition ${item.partition}`);
     if (!available.has(keyOf(item))) throw new ClusterError("INVALID_CONFIG", `the seek target has no offset for ${keyOf(item)}`);
   }
-  const [uncovered] = topics.difference(new Set(wanted.map(({ topic }) => topic)));
+  const covered = new Set(wanted.map(({ topic }) => topic));
+  const uncovered = [...topics].find((topic) => !covered.has(topic));
   if (uncovered !== undefined) throw new ClusterError("INVALID_CONFIG", `the seek target has no offsets for topic ${uncovered}`);
   if (wanted.length === 0 || wanted.length > commitOffsetsMax) {
     throw new ClusterError("INVALID_CONFIG", `a seek moves 1 to ${commitOffsetsMax} partitions, not ${wanted.length}`);

@@ -15,7 +15,7 @@ type Subscribers = ReadonlyMap<TopicId, readonly Load[]>;
 
 export const uniform: Assignor = (members, partitionCounts) => {
   const loads = members.map((member): Load => ({ member, partitions: new Map(), count: 0 }));
-  const subscribers = new Map(partitionCounts.keys().map((id) => [id, loads.filter(({ member }) => member.topics.has(id))]));
+  const subscribers = new Map([...partitionCounts.keys()].map((id) => [id, loads.filter(({ member }) => member.topics.has(id))]));
 
   const kept = new Set<string>();
   for (const load of loads) {
@@ -35,7 +35,7 @@ export const uniform: Assignor = (members, partitionCounts) => {
 
   const unbalanced = new Set(loads);
   while (unbalanced.size > 0) {
-    const donor = unbalanced.values().reduce((most, load) => (load.count > most.count ? load : most));
+    const donor = [...unbalanced].reduce((most, load) => (load.count > most.count ? load : most));
     for (const load of relieve(donor, subscribers)) unbalanced.delete(load);
   }
 

@@ -26,7 +26,8 @@ export function admit(
   }
   const group = groupOrNew(groups, groupId);
   const { instanceId } = settings;
-  const holder = instanceId === undefined ? undefined : group.members.keys().find((id) => group.members.get(id)!.instanceId === instanceId);
+  const holder =
+    instanceId === undefined ? undefined : [...group.members.keys()].find((id) => group.members.get(id)!.instanceId === instanceId);
   if (holder === undefined) return addMember(group, memberId, settings, context);
   if (group.current.get(holder)!.epoch !== staticLeaveEpoch && !isDisconnected(holder)) {
     throw new ClusterError("UNRELEASED_INSTANCE_ID", `instance id ${JSON.stringify(instanceId)} is in use by member ${holder}`);
@@ -86,7 +87,9 @@ function updateSettings(group: Group, memberId: string, settings: MemberSettings
   if (before.instanceId !== settings.instanceId) throw new ClusterError("INVALID_REQUEST", "a member cannot change its instance id");
   const differs = (...keys: (keyof MemberSettings)[]) => keys.some((key) => before[key] !== settings[key]);
   const record: GroupRecord = { kind: "member", groupId: group.groupId, memberId, value: settings };
-  if (differs("topicPattern", "assignor") || new Set(before.topicNames).symmetricDifference(new Set(settings.topicNames)).size > 0) {
+  const oldNames = new Set(before.topicNames);
+  const hasSameNames = oldNames.size === new Set(settings.topicNames).size && settings.topicNames.every((name) => oldNames.has(name));
+  if (differs("topicPattern", "assignor") || !hasSameNames) {
     const detail = `${memberLabel(memberId, settings)} changed its subscription`;
     return [record, ...rebalance(group, withMember(group, memberId, settings, context), "subscription-changed", detail, context)];
   }

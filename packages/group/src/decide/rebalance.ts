@@ -42,7 +42,7 @@ export function rebalance(
   const subscribers = [...members].map(([memberId, settings]) => ({
     memberId,
     instanceId: settings.instanceId,
-    topics: topicIdsOf([settings], context).intersection(partitionCounts),
+    topics: new Set([...topicIdsOf([settings], context)].filter((id) => partitionCounts.has(id))),
     previous: group.targets.get(memberId) ?? [],
   }));
   let movedPartitions = 0;

@@ -21,7 +21,7 @@ export function isSubscribed(topic: GroupTopic | undefined): boolean {
 export function nextTopics(group: Group, members: Iterable<MemberSettings>, context: DecisionContext): GroupTopic[] {
   const wanted = topicIdsOf(members, context);
   const wantedBefore = topicIdsOf(group.members.values(), context);
-  const knownNames = new Set(group.topics.values().map((topic) => topic.topicName));
+  const knownNames = new Set([...group.topics.values()].map((topic) => topic.topicName));
   const subscribed: GroupTopic[] = [];
   const unsubscribed: GroupTopic[] = [];
   for (const topicId of new Set([...group.topics.keys(), ...wanted])) {

@@ -1,0 +1,96 @@
+// Compiles one workspace package, with those it imports, to CommonJS that runs on Node 20.
+// Plain JavaScript, because an install from git runs it below node_modules on the user's Node.
+// Design: docs/decisions/0013-published-packages.md.
+
+import { readFileSync } from "node:fs";
+import { isAbsolute, join } from "node:path";
+import { rolldown } from "rolldown";
+
+const root = join(import.meta.dirname, "../..");
+const builtIns = join(import.meta.dirname, "built-ins.mjs");
+
+/** Libraries that ship only as ES modules, which Jest cannot require. They are compiled in. */
+export const inlinedLibraries = ["@marcbachmann/cel-js", "commander"];
+
+/** Each file costs half a millisecond at startup, so modules that load together share one. */
+const commandChunks = [
+  { name: "shared", test: /\/packages\/(?:model|record|runtime|proto|api|client|transport-grpc\/src\/(?!grpc-js))\b/, priority: 3 },
+  { name: "server", test: /\/packages\/(?:raft|metadata|log|partition|controller|broker|server)\//, priority: 2 },
+  { name: "command-line", test: /\/packages\/cli\/src\/(?!commands\/|main\.ts)/, priority: 1 },
+].map(({ test, ...chunk }) => ({ ...chunk, test: (id) => test.test(id.slice(root.length).replaceAll("\\", "/")) }));
+
+/** An install from git has no workspace links. */
+const workspacePackages = {
+  name: "workspace-packages",
+  resolveId: {
+    filter: { id: /^@varve\// },
+    handler(specifier) {
+      const [, name, ...subpath] = specifier.split("/");
+      const directory = join(root, "packages", name);
+      const { exports } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
+      return join(directory, exports[[".", ...subpath].join("/")]);
+    },
+  },
+};
+
+/** A library may be loaded by Jest, or bundled again into an ES module, which has no `__filename`. */
+const foreignLoaders = {
+  name: "foreign-loaders",
+  transform: {
+    filter: { id: /\.ts$/, code: /instanceof Error\b|createRequire/ },
+    handler: (code) =>
+      code
+        .replaceAll(/instanceof Error\b/g, "instanceof ErrorOfAnyRealm")
+        .replaceAll("createRequire(import.meta.url)", 'createRequire(typeof __filename === "string" ? __filename : process.argv[1])'),
+  },
+};
+
+export function inputOptions({ directory, kind, shares }) {
+  const entry = kind === "library" ? "index" : "main";
+  const isBundled = (specifier) => isAbsolute(specifier) || /^(?:\.|@varve\/|@oxc-project\/)/.test(specifier);
+  return {
+    cwd: join(root, directory),
+    input: { [entry]: join(root, directory, "src", `${entry}.ts`) },
+    platform: "node",
+    external: (specifier, _importer, isResolved) =>
+      !isResolved && (shares.includes(specifier) || !(isBundled(specifier) || inlinedLibraries.includes(specifier))),
+    treeshake: { moduleSideEffects: false },
+    // The command imports eagerly some modules that a library imports lazily.
+    checks: { ineffectiveDynamicImport: false },
+  };
+}
+
+export async function buildPackage(source, outputDirectory) {
+  const isLibrary = source.kind === "library";
+  const build = await rolldown({
+    ...inputOptions(source),
+    // Below node_modules, a search would find the application's tsconfig.json.
+    tsconfig: join(root, "tsconfig.json"),
+    plugins: [workspacePackages, isLibrary && foreignLoaders],
+    transform: {
+      target: "es2023",
+      // Keep in step with `lib` in tsconfig.json, which hides the other built-ins after ES2023.
+      inject: {
+        "Promise.withResolvers": [builtIns, "withResolvers"],
+        "Map.groupBy": [builtIns, "mapGroupBy"],
+        "Object.groupBy": [builtIns, "objectGroupBy"],
+        ErrorOfAnyRealm: [builtIns, "ErrorOfAnyRealm"],
+      },
+    },
+  });
+  try {
+    const { output } = await build.write({
+      dir: outputDirectory,
+      format: "cjs",
+      strict: true,
+      entryFileNames: "[name].cjs",
+      chunkFileNames: "[name].cjs",
+      comments: { jsdoc: false, legal: false, annotation: false },
+      // Jest rejects import() by default. The command needs it to load replay handlers.
+      ...(isLibrary ? { dynamicImportInCjs: false } : { codeSplitting: { groups: commandChunks } }),
+    });
+    return output.filter((file) => file.type === "chunk");
+  } finally {
+    await build.close();
+  }
+}

@@ -1,0 +1,45 @@
+// Checks of an installed `varve` command, and the repository that the git route installs from.
+
+import assert from "node:assert/strict";
+import { pathToFileURL } from "node:url";
+import { type Project, root } from "./project.ts";
+
+/** Commits the working tree, with its uncommitted changes, to a new repository. @returns its URL. */
+export async function snapshotRepository(project: Project): Promise<string> {
+  await project.run("git", "init", "--quiet");
+  const options = ["--work-tree", root, "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"];
+  await project.run("git", ...options, "add", "--all");
+  await project.run("git", ...options, "commit", "--quiet", "--message", "snapshot");
+  return `git+${pathToFileURL(project.directory).href}`;
+}
+
+/** Runs `use` with the bootstrap addresses of a three-node cluster that `command` started. */
+export async function withCluster(project: Project, command: string, use: (bootstrap: string) => Promise<void>): Promise<void> {
+  const dataFlags = ["--data-dir", project.path("data")];
+  const report = await project.run(command, "up", "--detach", "--port", "0", "--format", "json", ...dataFlags);
+  try {
+    await use((JSON.parse(report) as { bootstrap: string }).bootstrap);
+  } finally {
+    await project.run(command, "reset", "--yes", ...dataFlags);
+  }
+}
+
+export async function checkCommand(project: Project, bin: string): Promise<void> {
+  const command = project.path(bin);
+  assert.match(await project.run(command, "version"), /^varve \d+\.\d+\.\d+ on Node /);
+  await withCluster(project, command, async (bootstrap) => {
+    const varve = (...args: string[]) => project.run(command, ...args, "--bootstrap", bootstrap);
+    const orders = '{"total":1}\n{"total":9}\n';
+    project.write("orders.txt", orders);
+    await varve("topic", "create", "orders", "--partitions", "1");
+    await varve("produce", "orders", "orders.txt");
+    assert.equal(await varve("consume", "orders"), orders);
+    // The filter library is loaded on first use, so only a filter shows that it was installed.
+    assert.match(await varve("replay", "run", "orders", "--where", "value.total > 1", "--to-stdout"), /^.*total\W+9.*\n$/);
+  });
+  project.write("old-node.cjs", 'Object.defineProperty(process.versions, "node", { value: "18.20.0" });');
+  await assert.rejects(
+    project.run("node", "--require", "./old-node.cjs", command, "version"),
+    /version\nvarve: needs Node 20\.19.* this is Node 18\.20\.0\n+$/,
+  );
+}
