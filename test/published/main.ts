@@ -40,7 +40,9 @@ async function step(name: string, act: () => Promise<unknown>): Promise<void> {
 }
 
 async function main(directory: string): Promise<void> {
-  const [node20, node22, node24] = await Promise.all(nodeVersions.map((version) => installNode(directory, version)));
+  const nodes = Promise.all(nodeVersions.map((version) => installNode(directory, version)));
+  await step("install Node 20, 22 and 24", () => nodes);
+  const [node20, node22, node24] = await nodes;
   const project = (name: string, node = node20) => new Project(join(directory, name), node);
 
   const packer = project("packer");

@@ -138,15 +138,30 @@ class Variables {
 
 function parseJson(text: string): unknown {
   try {
-    return /\d{16}|"constructor"/.test(text) ? JSON.parse(text, revive) : JSON.parse(text);
+    return /\d{16}|"constructor"/.test(text) ? parseExactly(text) : JSON.parse(text);
   } catch {
     throw notJson;
   }
 }
 
-/** Keeps 64-bit ids exact, and hides a `constructor` field, which the library takes for a type. */
-function revive(_key: string, value: unknown, context?: { readonly source?: string }): unknown {
-  const source = context?.source ?? "";
-  if (typeof value === "number" && !Number.isSafeInteger(value) && /^-?\d+$/.test(source)) return BigInt(source);
-  return typeof value === "object" && value !== null && Object.hasOwn(value, "constructor") ? new Map(Object.entries(value)) : value;
+const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
+const firstPlaceholder = 2 ** 53;
+
+/**
+ * Keeps 64-bit ids exact, and hides a `constructor` field, which the library takes for a type.
+ * Node 20 gives a reviver no source text, so every number beyond the safe range is set aside first
+ * and replaced by a placeholder from that range.
+ */
+function parseExactly(text: string): unknown {
+  const largeNumbers = new Map<unknown, bigint | number>();
+  const replaced = text.replace(stringOrNumber, (token) => {
+    if (token.startsWith('"') || Math.abs(Number(token)) < firstPlaceholder) return token;
+    const placeholder = firstPlaceholder + 2 * largeNumbers.size;
+    largeNumbers.set(placeholder, /^-?\d+$/.test(token) ? BigInt(token) : Number(token));
+    return ` ${placeholder} `;
+  });
+  return JSON.parse(replaced, (_key, value: unknown) => {
+    if (typeof value === "number") return largeNumbers.get(value) ?? value;
+    return typeof value === "object" && value !== null && Object.hasOwn(value, "constructor") ? new Map(Object.entries(value)) : value;
+  });
 }

@@ -18,6 +18,11 @@ test.each([
   ["value.total * 2 + 1 == 7 && value.total % 2 == 1 && 6 / value.total == 2", '{"total":3}', true],
   ["value.id == 9007199254740993", '{"id":9007199254740993}', true],
   ["value.id == 9007199254740992", '{"id":9007199254740993}', false],
+  [
+    'value.s.endsWith("993") && value.a == -9007199254740993 && value.b > 1e29',
+    '{"s":"\\"9007199254740993","a":-9007199254740993,"b":1e30}',
+    true,
+  ],
   ['value.constructor == "x" && value.n == 1', '{"constructor":"x","n":1}', true],
   ["value.items.exists(item, item.count >= 2)", '{"items":[{"count":1},{"count":2}]}', true],
   ["has(value.refund) && value.refund > 0", "{}", false],

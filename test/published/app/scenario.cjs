@@ -10,7 +10,11 @@ const { startCluster } = require("@varve/testing");
 async function produce(varve) {
   await varve.admin.createTopic({ name: "orders", partitions: 2 });
   const send = (codec) =>
-    varve.send("orders", { key: codec, value: Buffer.from(JSON.stringify({ codec, padding: "x".repeat(400) })) }, { compression: codec });
+    varve.send(
+      "orders",
+      { key: codec, value: Buffer.from(`{"codec":"${codec}","id":9007199254740993}`.padEnd(400)) },
+      { compression: codec },
+    );
   const codecs = ["gzip", "lz4", "none", "snappy"];
   if ("zstdCompressSync" in zlib) codecs.push("zstd");
   else await assert.rejects(send("zstd"), { code: "UNSUPPORTED_COMPRESSION_TYPE", message: /Node 22\.15/ });
@@ -35,7 +39,7 @@ exports.runScenario = async (options) => {
     await cluster.restart(1);
     assert.equal(await consumeInGroup(varve), codecs);
     assert.equal(await consumeInGroup(varve), "");
-    const spec = { topic: "orders", where: 'value.codec != "gzip"', to: { topic: "copy" } };
+    const spec = { topic: "orders", where: 'value.codec != "gzip" && string(value.id) == "9007199254740993"', to: { topic: "copy" } };
     await runReplay(varve, spec, { stateDirectory: mkdtempSync("replay-") });
     const { missing, extra } = await diffTopics(varve, { topic: "orders" }, { topic: "copy" });
     assert.deepEqual([missing, extra], [1, 0]);

@@ -173,7 +173,7 @@ export class GroupCoordinator {
       this.#slots.set(partition, { kind: "loaded", shard });
       shard.topicsChanged();
       if (shard.groupCount > 0) this.#logger.info("loaded groups", { ...fields, groups: shard.groupCount });
-      await new Promise<void>((resolve) => closed.addEventListener("abort", resolve));
+      await new Promise<void>((resolve) => closed.addEventListener("abort", () => resolve()));
       if (shard.groupCount > 0) this.#logger.info("unloaded groups", { ...fields, reason: failureOf(closed.reason).message });
     } catch (error) {
       const reason = failureOf(error).message;
