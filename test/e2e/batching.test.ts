@@ -123,14 +123,15 @@ test.each([
   ["the same", 1, 6],
   ["another", 1, 6],
   ["another", 6, 2],
-])("after %s client recreates a topic of %i partitions with %i, keys are placed by the new count", (who, before, after) =>
+])("after %s client recreates a topic of %i partitions with %i, keys are placed by the new count, in order", (who, before, after) =>
   withTopic({ partitions: before }, async (varve, other) => {
     const records = numbered(30).map((record, at) => (at % 7 === 3 ? { ...record, partition: 0 } : record));
     await varve.send("t", records);
     const { admin } = who === "another" ? other : varve;
     await admin.deleteTopic("t");
     await admin.createTopic({ name: "t", partitions: after });
-    const partitionsBy = async (client: Varve) => (await client.send("t", records)).map(({ partition }) => partition);
-    expect(await partitionsBy(varve)).toEqual(await partitionsBy(other));
+    const receipts = await varve.send("t", records);
+    const ends = new Array<number>(after).fill(0);
+    expect(receipts).toMatchObject((await other.send("t", records)).map(({ partition }) => ({ partition, offset: ends[partition]!++ })));
   }),
 );

@@ -9,7 +9,7 @@ import type { DeliveryError } from "../errors.ts";
 import type { MetadataCache } from "../metadata-cache.ts";
 import type { TopicMetadata } from "../topic-metadata.ts";
 import { BatchQueue } from "./batch-queue.ts";
-import { recordsOf } from "./batch-records.ts";
+import { namesPartition, recordsOf, ticketOf } from "./batch-records.ts";
 import { FlushTracker } from "./flush-tracker.ts";
 import { partitionOfKey, StickyPartition } from "./partitioner.ts";
 import type { PendingBatch, Settled } from "./pending-batch.ts";
@@ -57,6 +57,7 @@ interface HeldRecord {
   readonly timestamp: number;
   readonly settled: Settled | undefined;
   readonly generation: number;
+  readonly ticket: number;
   readonly bytes: number;
   readonly sinceMs: number;
   readonly deadlineMs: number;
@@ -77,6 +78,8 @@ interface Topic {
   stoppedBy?: Failure;
   /** In order. While the topic is known: those whose partition is not, and with `stopOnError` all later ones. */
   held: HeldRecord[];
+  /** Taken so far. */
+  recordCount: number;
 }
 
 /** Where a partition's batches go now. */
@@ -129,11 +132,11 @@ export class Accumulator implements QueueOwner {
     const headers = record.headers === undefined ? undefined : headerFields(record.headers);
     const timestamp = record.timestamp ?? this.#options.clock.wallMs();
     if (topic.stoppedBy !== undefined) throw skippedError(topicName, undefined, topic.stoppedBy);
-    const isPinned = record.partition !== undefined;
+    const ticket = ticketOf(topic.recordCount++, record.partition !== undefined);
     const mustWait = this.#options.queue.stopOnError && topic.held.length > 0;
     const partition = mustWait ? undefined : this.#partitionOf(topic, record.partition, key, value);
-    if (partition === undefined) this.#hold(topic, copyOf(record), headers, timestamp, settled, generation, deadlineMs);
-    else this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, isPinned);
+    if (partition === undefined) this.#hold(topic, copyOf(record), headers, timestamp, settled, generation, deadlineMs, ticket);
+    else this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, ticket);
   }
 
   /** A record was not taken. With `stopOnError`, no further record of its topic is. */
@@ -243,6 +246,7 @@ export class Accumulator implements QueueOwner {
       metadata: known?.kind === "known" ? known : undefined,
       placedBy: known?.kind === "known" ? known : undefined,
       held: [],
+      recordCount: 0,
     };
     this.#topics.set(name, topic);
     return topic;
@@ -273,14 +277,14 @@ export class Accumulator implements QueueOwner {
     settled: Settled | undefined,
     generation: number,
     deadlineMs: number | undefined,
-    isPinned: boolean,
+    ticket: number,
   ): void {
     let queue = topic.queues[partition];
     if (queue === undefined) {
       queue = new BatchQueue(topic.name, partition, this.#options.queue, this);
       topic.queues[partition] = queue;
     }
-    if (queue.append(generation, timestamp, key, value, headers, settled, deadlineMs, isPinned)) {
+    if (queue.append(generation, timestamp, key, value, headers, settled, deadlineMs, ticket)) {
       if (topic.metadata !== undefined) this.#options.metadata.used(topic.metadata);
       this.flushes.enter(generation);
       this.#owner.ready(queue);
@@ -298,11 +302,12 @@ export class Accumulator implements QueueOwner {
     settled: Settled | undefined,
     generation: number,
     deadlineMs: number | undefined,
+    ticket: number,
   ): void {
     const bytes = recordBytesBound(record.key ?? null, record.value, headers);
     const sinceMs = this.#options.clock.monotonicMs();
     const dueMs = deadlineMs ?? sinceMs + this.#options.deliveryTimeoutMs;
-    topic.held.push({ record, timestamp, settled, generation, bytes, sinceMs, deadlineMs: dueMs });
+    topic.held.push({ record, timestamp, settled, generation, bytes, sinceMs, deadlineMs: dueMs, ticket });
     this.flushes.enter(generation);
     this.#usedBytes += bytes;
     if (topic.held.length === 1) void this.#options.metadata.refresh(topic.name);
@@ -343,11 +348,11 @@ export class Accumulator implements QueueOwner {
     for (const queue of topic.queues) {
       for (const batch of queue?.evict(clock.monotonicMs(), found.topicId) ?? []) {
         const { generation, createdMs: sinceMs, deadlineMs, doubtfulIn } = batch;
-        for (const { timestamp, key, value, headers, settled, isPinned } of recordsOf(batch, options.compression)) {
+        for (const { timestamp, key, value, headers, settled, ticket } of recordsOf(batch, options.compression)) {
           const pairs = headers.map((header) => [header.key, header.value] as const);
-          const record = { key, value, headers: pairs, partition: isPinned ? queue.partition : undefined };
+          const record = { key, value, headers: pairs, partition: namesPartition(ticket) ? queue.partition : undefined };
           const bytes = recordBytesBound(key, value, headers);
-          held.push({ record, timestamp, settled, generation, bytes, sinceMs, deadlineMs, doubtfulIn });
+          held.push({ record, timestamp, settled, generation, bytes, sinceMs, deadlineMs, doubtfulIn, ticket });
           this.flushes.enter(generation);
           this.#usedBytes += bytes;
         }
@@ -355,7 +360,7 @@ export class Accumulator implements QueueOwner {
         this.split(batch, []);
       }
     }
-    topic.held = held.concat(topic.held);
+    topic.held = held.concat(topic.held).sort((one, other) => one.ticket - other.ticket);
   }
 
   #tellMoved(queues: readonly BatchQueue[], before: TopicMetadata | undefined, found: TopicMetadata): void {
@@ -381,7 +386,7 @@ export class Accumulator implements QueueOwner {
     const held: HeldRecord[] = [];
     for (const one of topic.held.splice(0)) (isAwaited(one) || (stopOnError && topic.held.length > 0) ? topic.held : held).push(one);
     let skipped: DeliveryError | undefined;
-    for (const { record, timestamp, settled, generation, bytes, deadlineMs, doubtfulIn } of held) {
+    for (const { record, timestamp, settled, generation, bytes, deadlineMs, doubtfulIn, ticket } of held) {
       const { key = null, value } = record;
       const headers = record.headers && headerFields(record.headers);
       this.#usedBytes -= bytes;
@@ -389,7 +394,7 @@ export class Accumulator implements QueueOwner {
         if (skipped !== undefined) throw skipped;
         const partition = this.#partitionOf(topic, record.partition, key, value);
         if (partition === undefined) throw noPartition(topic.name, record.partition);
-        this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, record.partition !== undefined);
+        this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, ticket);
         const batch = topic.queues[partition]!.lastBatch!;
         if (doubtfulIn !== undefined) batch.doubtfulIn = [...new Set([...(batch.doubtfulIn ?? []), ...doubtfulIn])];
       } catch (error) {

@@ -80,7 +80,7 @@ export class BatchQueue {
     headers: readonly HeaderField[] | undefined,
     settled: Settled | undefined,
     deadlineMs?: number,
-    isPinned = false,
+    ticket = 0,
   ): boolean {
     let batch = this.#waiting.at(-1);
     let builder = batch?.builder;
@@ -106,7 +106,7 @@ export class BatchQueue {
       this.#owner.charged(neededBytes - batch.chargedBytes);
       batch.chargedBytes = neededBytes;
     }
-    batch.expect(timestamp, settled, isPinned);
+    batch.expect(timestamp, settled, ticket);
     return isNews;
   }
 

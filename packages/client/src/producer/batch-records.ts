@@ -6,16 +6,25 @@ import type { PendingBatch, Settled } from "./pending-batch.ts";
 
 export interface BatchRecord extends LogRecord {
   readonly settled: Settled | undefined;
-  /** The caller named the partition. */
-  readonly isPinned: boolean;
+  readonly ticket: number;
+}
+
+/**
+ * What placing a record again needs, in one number: its position among the records of its topic, and
+ * whether the caller named the partition. Tickets sort in send order.
+ */
+export function ticketOf(position: number, namesPartition: boolean): number {
+  return 2 * position + (namesPartition ? 1 : 0);
+}
+
+export function namesPartition(ticket: number): boolean {
+  return ticket % 2 === 1;
 }
 
 /** The records' fields are views of the batch's bytes. */
 export function recordsOf(batch: PendingBatch, compression: Compression): BatchRecord[] {
   const callbacks = new Map(batch.waiters?.map(({ index, settled }) => [index, settled]));
-  let toggles = 0;
   return Array.from(readRecords(batch.bytes!, 0, compression), ({ offset, timestamp, key, value, headers }, index) => {
-    if (batch.pinToggles?.[toggles] === index) toggles += 1;
-    return { offset, timestamp, key, value, headers, settled: callbacks.get(index), isPinned: toggles % 2 === 1 };
+    return { offset, timestamp, key, value, headers, settled: callbacks.get(index), ticket: batch.tickets[index]! };
   });
 }

@@ -73,9 +73,9 @@ export class BatchSplitter {
     for (let at = 0; at < records.length; ) {
       const part = new PendingBatch(original.ordinal, original.createdMs, original.deadlineMs, builder, 0, original.generation);
       for (; at < records.length; at += 1) {
-        const { timestamp, key, value, headers, settled, isPinned } = records[at]!;
+        const { timestamp, key, value, headers, settled, ticket } = records[at]!;
         if (!builder.append(timestamp, key, value, headers)) break;
-        part.expect(timestamp, settled, isPinned);
+        part.expect(timestamp, settled, ticket);
       }
       part.seal(undefined, codec, compression);
       part.chargedBytes = part.sizeBytes;

@@ -74,15 +74,14 @@ export class PendingBatch {
   recordCount = 0;
   /** Of records that nobody waits for. */
   untoldCount = 0;
-  /** Indexes at which records start, then stop, then start again to name their partition. */
-  pinToggles: number[] | undefined;
+  /** Of each record; see `ticketOf`. */
+  readonly tickets: number[] = [];
   /** The broker rejected it for some of its records: it is split before the next attempt. */
   rejection: Failure | undefined;
   /** It fails with this instead of being sent. */
   failure: Failure | undefined;
   /** With `stopOnError`: the failure of an earlier batch, after which this one gets no new number. */
   stoppedBy: Failure | undefined;
-  #isPinning = false;
   #builder: BatchBuilder | undefined;
   #bytes: Uint8Array | undefined;
 
@@ -111,12 +110,8 @@ export class PendingBatch {
   }
 
   /** Somebody, or nobody, waits for the record that was appended last. */
-  expect(timestamp: number, settled: Settled | undefined, isPinned: boolean): void {
-    if (isPinned !== this.#isPinning) {
-      this.#isPinning = isPinned;
-      this.pinToggles ??= [];
-      this.pinToggles.push(this.#builder!.recordCount - 1);
-    }
+  expect(timestamp: number, settled: Settled | undefined, ticket: number): void {
+    this.tickets.push(ticket);
     if (settled === undefined) {
       this.untoldCount += 1;
       return;
