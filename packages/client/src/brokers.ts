@@ -178,15 +178,17 @@ export class Brokers {
 
   /**
    * Repeats `attempt` while it fails in a way that may pass and there is time. An attempt that knows better throws a `FinalError`.
+   * @param uploadMs extra time for a large request on a slow link.
    * @throws as `lookUp`.
    */
-  async retry<T>(what: string, attempt: (signal: AbortSignal) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-    const { clock, requestTimeoutMs } = this.#options;
+  async retry<T>(what: string, attempt: (signal: AbortSignal) => Promise<T>, signal: AbortSignal | undefined, uploadMs = 0): Promise<T> {
+    const { clock } = this.#options;
+    const requestTimeoutMs = this.#options.requestTimeoutMs + uploadMs;
     let last: ClusterError | undefined;
     const attempts = async (within: AbortSignal): Promise<T> => {
       for (let failures = 1; ; failures += 1) {
         try {
-          return await withDeadline(clock, this.attemptMsMax, what, within, attempt);
+          return await withDeadline(clock, this.attemptMsMax + uploadMs, what, within, attempt);
         } catch (error) {
           if (error instanceof FinalError) throw error.cause;
           if (within.aborted || !mayPass(error)) throw error;

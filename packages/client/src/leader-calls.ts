@@ -23,6 +23,8 @@ export interface TopicPartition {
 
 export interface LeaderCall<Item extends TopicPartition, Entry, Value> {
   readonly what: string;
+  /** See `Brokers.retry`. */
+  readonly uploadMs?: number;
   readonly entryOf: (item: Item, id: PartitionId, leaderEpoch: number) => Entry;
   /** May be repeated. */
   readonly call: (connection: Connection, entries: readonly Entry[], signal: AbortSignal) => Promise<readonly Outcome<Value>[]>;
@@ -52,6 +54,7 @@ export async function callLeaders<Item extends TopicPartition, Entry, Value>(
       if (failed !== undefined) throw failed.reason;
     },
     signal,
+    operation.uploadMs,
   );
   return items.map((item) => values.get(item)!);
 }

@@ -9,6 +9,8 @@ export interface HeartbeatLease {
   readonly connection: Connection;
   /** The connection has failed or stalled: the next `acquire` dials a new one. */
   retire(): void;
+  /** Undoes `retire`: the connection was only slow. */
+  reinstate(): void;
   /** Idempotent. */
   release(): void;
 }
@@ -28,6 +30,9 @@ export class HeartbeatConnections {
       connection: shared.connection,
       retire: () => {
         if (this.#current.get(address) === shared) this.#current.delete(address);
+      },
+      reinstate: () => {
+        if (shared.leases.size > 0) this.#current.set(address, shared);
       },
       release: () => {
         if (!shared.leases.delete(lease) || shared.leases.size > 0) return;

@@ -53,6 +53,8 @@ export class Session {
   /** Numbers the heartbeats. Only the latest one schedules its successor. */
   #sequence = 0;
   #failures = 0;
+  /** How long past its wait the last response came. */
+  #lateMs = 0;
   #unreleasedSinceMs: number | undefined;
   #timer: Timer | undefined;
   #lease: HeartbeatLease | undefined;
@@ -158,13 +160,16 @@ export class Session {
     const spareMs = this.#failures > 0 ? 0 : (this.#expiresMs ?? sentMs) - sentMs - sessionTimeoutMs / 3;
     const waitMs = Math.floor(Math.max(0, Math.min(spareMs, sessionTimeoutMs / 3)));
     const overdueMs = Math.min(overdueMsMax, sessionTimeoutMs / 8) * Math.min(this.#failures + 1, 4);
-    this.#timer = ports.clock.setTimer(waitMs + overdueMs, () =>
+    this.#timer = ports.clock.setTimer(waitMs + overdueMs + this.#lateMs, () =>
       this.#failed(new ClusterError("REQUEST_TIMED_OUT", "the heartbeat is overdue")),
     );
     const response = await lease.connection.groups.heartbeat(this.#request(waitMs), this.signal);
     this.checkExpiry();
     if (this.signal.aborted) return;
     this.#apply(response, sentMs);
+    this.#lateMs = Math.min(Math.max(0, ports.clock.monotonicMs() - sentMs - waitMs), sessionTimeoutMs / 4);
+    // On a congested link a new connection may never get through, while this one still works.
+    if (this.#failures > 0) lease.reinstate();
     if (sequence !== this.#sequence) return;
     this.#failures = 0;
     this.#provenLease?.release();

@@ -2,6 +2,7 @@
 
 import type { Outcome, ProduceEntry, ProducerIdentity } from "@varve/api";
 import { ClusterError, type Offset, type TopicId } from "@varve/model";
+import { uploadBytesPerMsMin } from "@varve/transport-grpc";
 import type { ClientContext, ClientPorts } from "../client-context.ts";
 import { abandonable } from "../deadline.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "../leader-calls.ts";
@@ -30,13 +31,14 @@ export class RawClient {
   }
 
   /**
-   * Writes batches with acks=all, retrying them unchanged for `requestTimeoutMs`.
+   * Writes batches with acks=all, retrying them unchanged for `requestTimeoutMs` plus their upload time.
    * @param batches at most one per partition, and under 8 MiB in total.
    * @returns the base offset of each. After an error, any of them may have been stored.
    */
   append(batches: readonly RawBatch[], signal?: AbortSignal): Promise<readonly Offset[]> {
     const operation: LeaderCall<RawBatch, ProduceEntry, Offset> = {
       what: `writing to ${batches[0]?.topic}`,
+      uploadMs: Math.floor(batches.reduce((bytes, { batch }) => bytes + batch.length, 0) / uploadBytesPerMsMin),
       entryOf: ({ topicId, partition, batch }, _id, leaderEpoch) => ({ id: { topicId, partition }, leaderEpoch, batch }),
       call: ({ address }, entries, within) => this.#produce(address, entries, within),
     };

@@ -1,6 +1,6 @@
 // Writes records that `run` has given up on to a dead-letter topic, with their origin in headers.
 
-import { ClusterError, toFailure, validateTopicName } from "@varve/model";
+import { ClusterError, toFailure, topicConfigTable, validateTopicName } from "@varve/model";
 import { Admin } from "../admin.ts";
 import { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
@@ -13,7 +13,7 @@ import { Producer } from "../producer/producer.ts";
 const headerPrefix = "varve.dlq.";
 const errorLengthMax = 1_000;
 /** A record that just fitted its source topic must still fit with the added headers. */
-const batchBytesMax = producerBounds.batchBytesMax.max;
+const batchBytesMax = Math.min(producerBounds.batchBytesMax.max, topicConfigTable["max.message.bytes"].max);
 
 export class DeadLetterTopic {
   readonly name: string;
