@@ -75,6 +75,8 @@ export async function makeBundle(root: string, name: string): Promise<string> {
     cwd: root,
     input: Object.fromEntries(Object.entries(bundledSources).map(([command, source]) => [command, join(root, source)])),
     platform: "node",
+    // The demo imports eagerly what the command imports lazily.
+    checks: { ineffectiveDynamicImport: false },
     makeAbsoluteExternalsRelative: false,
     // A module of Node's that is imported shows all it has, and so loads what it would load late; one that is required does not.
     // Measured: 29 ms of undici behind node:http, 16 ms behind node:fs.

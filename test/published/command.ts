@@ -37,6 +37,7 @@ export async function checkCommand(project: Project, bin: string): Promise<void>
     // The filter library is loaded on first use, so only a filter shows that it was installed.
     assert.match(await varve("replay", "run", "orders", "--where", "value.total > 1", "--to-stdout"), /^.*total\W+9.*\n$/);
   });
+  await assert.rejects(project.run(command, "errors", "NO_SUCH", "--format", "json"), /"code":"NOT_FOUND".*"help":"`varve errors`/);
   project.write("old-node.cjs", 'Object.defineProperty(process.versions, "node", { value: "18.20.0" });');
   await assert.rejects(
     project.run("node", "--require", "./old-node.cjs", command, "version"),

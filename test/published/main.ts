@@ -2,7 +2,7 @@
 // supported Node. Third-party packages come from npm's registry or cache; ours never do.
 
 import assert from "node:assert/strict";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkPackage, createPackageFromTarballData } from "@arethetypeswrong/core";
@@ -51,16 +51,21 @@ async function main(directory: string): Promise<void> {
   await step("publint and arethetypeswrong", () => Promise.all(tarballs.map(lint)));
 
   const app = project("app");
+  const gitGlobal = project("git-global");
   const gitUrl = await snapshotRepository(project("repository"));
   const routes: readonly [name: string, target: Project, args: string[]][] = [
     ["tarballs, local, Node 20", app, [...tarballs, ...tools]],
     ["tarballs, global, Node 22", project("tarballs-global", node22), ["--global", ...tarballs]],
     ["git URL, local, Node 22", project("git local", node22), ["--ignore-scripts", gitUrl]],
-    ["git URL, global, Node 20", project("git-global"), ["--global", gitUrl]],
+    ["git URL, global, Node 20", gitGlobal, ["--global", gitUrl]],
   ];
   for (const [name, target, args] of routes) {
     await step(name, async () => {
       await target.install(...args);
+      if (target === gitGlobal) {
+        // As with a read-only prefix, the compiled command lies outside the package.
+        symlinkSync(project("user-cache").directory, target.path("lib/node_modules/varve/.cache"));
+      }
       await checkCommand(target, args.includes("--global") ? "bin/varve" : localBin);
     });
   }

@@ -2,6 +2,7 @@
 // The `varve` command as a process: signals, standard streams, the exit code. What the words mean is program.ts.
 // Nothing but Node's own modules is loaded by what is imported up here: what runs before the first line can start the thread pool.
 
+import { statSync } from "node:fs";
 import process from "node:process";
 import { packageVersion } from "./package-version.ts";
 
@@ -46,6 +47,9 @@ async function main(): Promise<void> {
       process.exit(exitCodes.failed.code);
     },
   );
+  // Output has just called fstat. After a synchronous stat of a pipe, Node 20's `require` stops
+  // resolving symlinks until the next stat, and linked libraries do not find their dependencies.
+  statSync(process.execPath);
   const environment = new Map(Object.entries(process.env).flatMap(([name, text]) => (text === undefined ? [] : [[name, text] as const])));
   const exitCode = await run(words, { output, sayRaw: (text) => process.stderr.write(text), environment, signal: interruption.signal });
   await output.flush();

@@ -79,8 +79,10 @@ function startFailure(log: string, path: string): CommandError {
 
 /** How a process says something whose standard error may be the log of a cluster in the background. */
 export function sayWithinBounds(folder: string, say: (line: string) => void): (line: string) => void {
-  const log = statSync(join(folder, logFile), { throwIfNoEntry: false });
-  if (log === undefined || fstatSync(2).ino !== log.ino) return say;
+  // A bigint stat does not disturb `require` on Node 20; see main.ts.
+  const { ino } = fstatSync(2, { bigint: true });
+  const log = statSync(join(folder, logFile), { bigint: true, throwIfNoEntry: false });
+  if (log === undefined || ino !== log.ino) return say;
   let written = 0;
   return (line) => {
     if (written > logBytesMax) {
