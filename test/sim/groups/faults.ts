@@ -22,6 +22,10 @@ export const groupFaults = {
   },
   "coordinator-crash": (context) => someCoordinator(context).doom(context.random.integer(1, 60), context.random.pick(["process", "power"])),
   "coordinator-isolated": (context) => isolate(context, someCoordinator(context).name),
+  // Long enough for the other replicas to compact a tombstone twice.
+  "broker-outage": ({ servers, sight, random }) => {
+    if (servers.every(({ isUp }) => isUp)) sight.someFollower(random)?.kill("process", 15_000);
+  },
 } as const satisfies Record<string, (context: FaultContext, member: ClientNode) => void>;
 
 export type GroupFaultKind = keyof typeof groupFaults;

@@ -27,6 +27,8 @@ interface PartitionHistory {
   readonly processed: Set<number>;
   /** Offsets below it have been checked for skips. */
   checkedEnd: number;
+  /** The highest offset that a fetch has returned. */
+  fetched: number;
 }
 
 export interface GroupCheckerOptions {
@@ -113,9 +115,11 @@ export class GroupChecker {
     return (offsets) => {
       for (const [partition, floor] of floors) {
         const offset = offsets.get(partition);
+        const history = this.#history(partition);
+        history.fetched = Math.max(history.fetched, offset ?? 0);
         const isStored = (commit: Commit) => commit.offset === offset && commit.outcome !== "rejected";
         if ((offset ?? -1) < floor) this.#fail("CG4", `${partition}: the coordinator returns ${offset}, but ${floor} was acked`);
-        else if (offset !== undefined && !this.#history(partition).commits.some(isStored)) {
+        else if (offset !== undefined && !history.commits.some(isStored)) {
           this.#fail("CG2", `${partition}: the coordinator returns ${offset}, which was rejected or never committed`);
         }
       }
@@ -132,9 +136,10 @@ export class GroupChecker {
     return owners.filter((former) => owners.some((owner) => supersedes(owner, former)));
   }
 
-  /** The last acked commit, or 0. */
+  /** The offset known to be stored, or 0. Only a fetch reveals a commit whose ack was lost. */
   committed(partition: string): number {
-    return this.#history(partition).commits.findLast(isAcked)?.offset ?? 0;
+    const { commits, fetched } = this.#history(partition);
+    return Math.max(floorOf(commits), fetched);
   }
 
   #markZombie(zombie: Ownership, successor: Ownership): void {
@@ -143,7 +148,13 @@ export class GroupChecker {
   }
 
   #history(partition: string): PartitionHistory {
-    return this.#partitions.getOrInsertComputed(partition, () => ({ owners: [], commits: [], processed: new Set(), checkedEnd: 0 }));
+    return this.#partitions.getOrInsertComputed(partition, () => ({
+      owners: [],
+      commits: [],
+      processed: new Set(),
+      checkedEnd: 0,
+      fetched: 0,
+    }));
   }
 
   #fail(id: InvariantId, what: string): void {

@@ -41,14 +41,14 @@ export function drawGroupsPlan(random: Random): GroupsPlan {
     tableConfig: {
       "cleanup.policy": random.pick(["compact", "compact,delete"]),
       "segment.bytes": 16_384,
-      "segment.ms": random.pick([5_000, 12_000]),
-      "delete.retention.ms": random.pick([0, 5_000, 86_400_000]),
+      "segment.ms": random.pick([2_500, 12_000]),
+      "delete.retention.ms": random.pick([0, 0, 5_000, 86_400_000]),
       "min.cleanable.dirty.ratio": random.pick([0.01, 0.5]),
     },
     keyCount: random.pick([8, 40, 120]),
     codec: random.pick(["none", "none", "gzip"]),
-    // Coordinator faults are rarer: corruption is only injected into brokers that stay up.
-    faults: groupFaultKinds.filter((kind) => random.chance(kind.startsWith("coordinator") ? 0.25 : 0.6)),
+    // Broker faults are rarer: corruption is only injected into brokers that stay up.
+    faults: groupFaultKinds.filter((kind) => random.chance(kind.startsWith("member") ? 0.6 : 0.25)),
     faultIntervalMs: random.pick([3_000, 8_000]),
   };
 }
