@@ -141,3 +141,22 @@ test("a plan, a bad range and a bad filter change nothing", () =>
     expect(await varve.admin.listTopics()).toMatchObject([{ name: "orders" }]);
     expect([...ports.directories]).toEqual([]);
   }));
+
+test("batches fit the target's segment.bytes, and a larger record can be retried", () =>
+  onStage(async ({ varve, create, read, replay }) => {
+    await create("orders", [...orders(1_000), { value: randomBytes(20_000) }], { partitions: 1 });
+    await create("copy", [], { partitions: 1, config: { "segment.bytes": 16_384 } });
+    await expect(replay()).rejects.toThrow(/offset 1000 of orders-0.*segment.bytes=16384/);
+    expect(await read("copy")).toHaveLength(1_000);
+    await varve.admin.alterConfigs("copy", { unset: ["segment.bytes"] });
+    await replay();
+    expect(await read("copy")).toEqual(await read("orders"));
+  }));
+
+test("only the offsets topic is rejected as internal", () =>
+  onStage(async ({ create, read, replay }) => {
+    await create("orders", orders(5));
+    await expect(replay({ to: { topic: "__consumer_offsets" } })).rejects.toMatchObject({ kind: "invalid" });
+    await replay({ to: { topic: "__copy" } });
+    expect(await read("__copy")).toEqual(await read("orders"));
+  }));

@@ -32,6 +32,8 @@ interface TopicSinkOptions {
   readonly compression: Codec;
   readonly keepsPartitions: boolean;
   readonly batchBytesMax: number;
+  /** The topic setting that `batchBytesMax` comes from. */
+  readonly limitKey: string;
   readonly needsKeys: boolean;
 }
 
@@ -63,7 +65,7 @@ export class TopicSink implements Sink<TopicState> {
 
   add(record: ConsumerRecord): void {
     const { timestamp, key, value, headers } = record;
-    const { topic, needsKeys, batchBytesMax, compression } = this.#options;
+    const { topic, needsKeys, batchBytesMax, limitKey, compression } = this.#options;
     if (key === null && needsKeys) throw rejected(record, `the record has no key, and ${topic} is compacted`);
     const partition = this.#partitionOf(record);
     const { builder, batches } = this.#open.get(partition) ?? this.#begin(partition);
@@ -74,7 +76,7 @@ export class TopicSink implements Sink<TopicState> {
     }
     // Only a lone record can exceed the limit. It may have fitted the source by being compressed.
     if (builder.sizeBytes > batchBytesMax && !this.#finish(partition, compression === "none" ? "zstd" : compression)) {
-      throw rejected(record, `the record exceeds max.message.bytes=${batchBytesMax} of ${topic}, even compressed`);
+      throw rejected(record, `the record exceeds ${limitKey}=${batchBytesMax} of ${topic}, even compressed`);
     }
     this.#bytes += builder.sizeBytes;
     this.isFull = this.#bytes >= stepBytes || batches.length >= finishedBatchesMax;

@@ -12,7 +12,7 @@ type Config = Readonly<Record<string, string>>;
 
 export function topicTarget(context: Context, { topic, compression = "none" }: TopicTarget): Target<TopicState> {
   const { varve, signal } = context;
-  if (topic.startsWith("__")) throw new ReplayError("invalid", `cannot replay into the internal topic ${topic}`);
+  if (topic === "__consumer_offsets") throw new ReplayError("invalid", `cannot replay into the internal topic ${topic}`);
   return {
     label: `topic ${topic}`,
     identity: `topic ${topic}`,
@@ -43,11 +43,13 @@ export function topicTarget(context: Context, { topic, compression = "none" }: T
     async open(source, saved) {
       const state = saved?.state ?? (await initialState(context, source, topic));
       const config = await readConfig(context, topic);
+      const limitKey = Number(config["segment.bytes"]) < Number(config["max.message.bytes"]) ? "segment.bytes" : "max.message.bytes";
       const sink = new TopicSink(context, state, {
         topic,
         compression,
         keepsPartitions: state.partitions.length === source.partitionCount,
-        batchBytesMax: Number(config["max.message.bytes"]),
+        batchBytesMax: Number(config[limitKey]),
+        limitKey,
         needsKeys: isCompacted(config),
       });
       if (saved !== undefined) await sink.recover(saved);
