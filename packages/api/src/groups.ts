@@ -138,7 +138,8 @@ export type RebalanceCause =
   | "session-timeout"
   | "rebalance-timeout"
   | "subscription-changed"
-  | "topics-changed";
+  | "topics-changed"
+  | "state-lost";
 
 export interface Rebalance {
   readonly groupEpoch: number;

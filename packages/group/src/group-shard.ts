@@ -41,7 +41,7 @@ export class GroupShard {
     this.#expirePeriodically().catch(failureOf);
   }
 
-  /** @throws {ClusterError} if the log cannot be read. */
+  /** @throws {ClusterError} if the log cannot be read or repaired. */
   static async load(log: CoordinatorLog, options: GroupShardOptions): Promise<GroupShard> {
     return new GroupShard(options, await ReplicatedState.load(options, log, { initial: (): Groups => new Map(), replay, encode, decode }));
   }

@@ -10,6 +10,7 @@ import { admit } from "./decide/join.ts";
 import { type ExpiryCause, expireMember, leave } from "./decide/leave.ts";
 import { refreshTopics } from "./decide/rebalance.ts";
 import { reconcile } from "./decide/reconcile.ts";
+import { repairMembership } from "./decide/repair.ts";
 import { validateHeartbeat } from "./decide/validate-heartbeat.ts";
 import { assignedTopics } from "./queries.ts";
 import type { GroupRecord } from "./records/record.ts";
@@ -33,10 +34,14 @@ export class Membership {
   /** Groups whose held heartbeats are about to be reconsidered. */
   readonly #changed = new Set<string>();
 
-  /** Every loaded member gets a full session timeout to find this coordinator. */
+  /**
+   * Every loaded member gets a full session timeout to find this coordinator.
+   * @throws {ClusterError} if a group needs a repair that cannot be written.
+   */
   constructor(options: MembershipOptions) {
     this.#options = options;
     const { state, signal } = options.store;
+    for (const group of state.values()) this.#accept(group.groupId, repairMembership(group, options.context()));
     for (const { groupId, members } of state.values()) for (const memberId of members.keys()) this.#syncSession(groupId, memberId);
     signal.addEventListener("abort", () => {
       for (const sessions of this.#sessions.values()) for (const session of sessions.values()) session.close();
