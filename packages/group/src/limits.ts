@@ -7,6 +7,8 @@ export const groupTopicsMax = 5_000;
 export const patternLengthMax = 1_000;
 /** Instructions of a compiled pattern; matching time grows with them. */
 export const patternProgramSizeMax = 2_000;
+/** Characters of a pattern with its repeats written out; compile time grows with them. */
+export const patternExpandedLengthMax = 10_000;
 export const rebalanceHistoryMax = 20;
 export const rebalanceDetailLengthMax = 400;
 export const groupsPerPageMax = 1_000;

@@ -5,9 +5,11 @@ import type { MemberSettings } from "@varve/api";
 import { emptyImage, type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
 import { ClusterError, offsetsTopicName, type TopicId } from "@varve/model";
 import { RE2JS } from "re2js";
-import { patternLengthMax, patternProgramSizeMax } from "./limits.ts";
+import { patternExpandedLengthMax, patternLengthMax, patternProgramSizeMax } from "./limits.ts";
 
 const cachedPatternsMax = 1_000;
+
+export type Subscription = Pick<MemberSettings, "topicNames" | "topicPattern">;
 
 interface Matches {
   readonly regex: RE2JS;
@@ -38,7 +40,7 @@ export class TopicCatalog {
   }
 
   /** The existing topics of a subscription. @throws {ClusterError} INVALID_REGULAR_EXPRESSION */
-  resolve({ topicNames, topicPattern }: MemberSettings): TopicImage[] {
+  resolve({ topicNames, topicPattern }: Subscription): TopicImage[] {
     const image = this.#image();
     const names = new Set([...topicNames, ...(topicPattern === undefined ? [] : this.#match(topicPattern, image))]);
     return [...names].flatMap((name) => topicByName(image, name) ?? []);
@@ -63,6 +65,9 @@ export class TopicCatalog {
 function compile(pattern: string): RE2JS {
   const invalid = (why: string) => new ClusterError("INVALID_REGULAR_EXPRESSION", `invalid topic pattern: ${why}`);
   if (pattern.length > patternLengthMax) throw invalid(`it has ${pattern.length} characters, the limit is ${patternLengthMax}`);
+  // Compiling blocks the event loop: up to a second for wide Unicode classes or large repeats.
+  if (/[^ -~]|\\p|\\x\{/i.test(pattern)) throw invalid("topic names are ASCII; remove Unicode characters and classes");
+  if (expandedLength(pattern) > patternExpandedLengthMax) throw invalid("its repeat counts are too large; use + or * instead");
   let regex: RE2JS;
   try {
     regex = RE2JS.compile(pattern);
@@ -71,4 +76,14 @@ function compile(pattern: string): RE2JS {
   }
   if (regex.programSize() > patternProgramSizeMax) throw invalid("it is too complex; use smaller repeat counts");
   return regex;
+}
+
+/** An upper bound, which assumes that a repeated group or quote spans everything before it. */
+function expandedLength(pattern: string): number {
+  let length = 0;
+  for (const [, groupEnd, count] of pattern.matchAll(/(\)|\\E)?\{(?:\d+,)?(\d+),?\}|./g)) {
+    const times = Math.max(1, Number(count ?? 1));
+    length = groupEnd === undefined ? length + times : (length + 1) * times;
+  }
+  return length;
 }

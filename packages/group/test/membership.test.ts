@@ -138,3 +138,36 @@ test(
     await expect(rig.join("i")).rejects.toMatchObject({ code: "GROUP_MAX_SIZE_REACHED" });
   }),
 );
+
+test(
+  "a topic created while a pattern group is empty is read from its start, until it is forgotten",
+  withShard(async (rig) => {
+    const visit = async (memberId) => {
+      const member = await rig.join(memberId, { topicNames: [], topicPattern: "t.*" });
+      await member.heartbeat({ memberEpoch: -1 });
+      return member.assignment;
+    };
+    await visit("a");
+    await rig.setTopic("t2", 3);
+    await rig.failOver();
+    const assignment = await visit("b");
+    expect(assignment).toMatchObject([{ firstAddedPartition: 2 }, { firstAddedPartition: 0 }]);
+    await rig.shard.deleteOffsets("g", assignment);
+    expect(await visit("c")).toMatchObject([{ firstAddedPartition: 2 }, { firstAddedPartition: 3 }]);
+  }),
+);
+
+test(
+  "patterns that are slow to compile are rejected beforehand",
+  withShard(async (rig) => {
+    const group = `(?:${"a?".repeat(400)})`;
+    for (const topicPattern of [`${group}{1000}`, `${group}{999,}`, `${group}\\Q\\E{1,999}`, ".{0,1000}".repeat(100)]) {
+      await expect(rig.join("a", { topicPattern })).rejects.toThrow("repeat counts are too large");
+    }
+    for (const topicPattern of ["(?i)[b-\\x{1e900}]", "(?i)[b-\u{1e900}]", "\\PL"]) {
+      await expect(rig.join("a", { topicPattern })).rejects.toThrow("topic names are ASCII");
+    }
+    const topicPattern = "t|tenant-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(\\.\\w{1,64}){1,5}";
+    expect((await rig.join("a", { topicNames: [], topicPattern })).partitions).toHaveLength(2);
+  }),
+);

@@ -53,7 +53,11 @@ function offsetTombstones({ groupId, offsets }: Group, matches: (offset: Committ
 }
 
 /** A later subscription to a forgotten topic counts as the first one. */
-function forgetTopics({ groupId, topics }: Group, matches: (topicId: TopicId) => boolean): GroupRecord[] {
+function forgetTopics({ groupId, topics, metadata }: Group, matches: (topicId: TopicId) => boolean): GroupRecord[] {
   const kept = [...topics.values()].filter((topic) => !matches(topic.topicId));
-  return kept.length === topics.size ? [] : [{ kind: "topics", groupId, value: kept }];
+  if (kept.length === topics.size) return [];
+  const record: GroupRecord = { kind: "topics", groupId, value: kept };
+  if (metadata?.lastPattern === undefined) return [record];
+  // The pattern would make a forgotten topic look newly created.
+  return [{ kind: "group", groupId, value: { ...metadata, lastPattern: undefined } }, record];
 }

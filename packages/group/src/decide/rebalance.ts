@@ -57,7 +57,8 @@ export function rebalance(
   const shortDetail = detail.slice(0, rebalanceDetailLengthMax).toWellFormed();
   const entry = { groupEpoch: epoch, timeMs: context.nowMs, cause, detail: shortDetail, movedPartitions };
   const rebalances = [...(group.metadata?.rebalances ?? []), entry].slice(-rebalanceHistoryMax);
-  return [...records, { kind: "group", groupId, value: { epoch, rebalances } }];
+  const lastPattern = members.size === 0 ? [...group.members.values()][0]?.topicPattern : undefined;
+  return [...records, { kind: "group", groupId, value: { epoch, rebalances, lastPattern } }];
 }
 
 /** Rebalances if a subscribed topic was created, extended or deleted. */

@@ -5,9 +5,10 @@ import type { TopicId } from "@varve/model";
 import { groupTopicsMax } from "../limits.ts";
 import type { GroupTopic } from "../records/record.ts";
 import type { Group } from "../state.ts";
+import type { Subscription } from "../topic-catalog.ts";
 import type { DecisionContext } from "./context.ts";
 
-export function topicIdsOf(members: Iterable<MemberSettings>, { topics }: DecisionContext): Set<TopicId> {
+export function topicIdsOf(members: Iterable<Subscription>, { topics }: DecisionContext): Set<TopicId> {
   const ids = new Set<TopicId>();
   for (const settings of members) for (const { topicId } of topics.resolve(settings)) ids.add(topicId);
   return ids;
@@ -20,7 +21,7 @@ export function isSubscribed(topic: GroupTopic | undefined): boolean {
 /** The group's topics once it has `members`. Unchanged entries keep their identity. */
 export function nextTopics(group: Group, members: Iterable<MemberSettings>, context: DecisionContext): GroupTopic[] {
   const wanted = topicIdsOf(members, context);
-  const wantedBefore = topicIdsOf(group.members.values(), context);
+  const wantedBefore = topicIdsOf([...group.members.values(), { topicNames: [], topicPattern: group.metadata?.lastPattern }], context);
   const knownNames = new Set([...group.topics.values()].map((topic) => topic.topicName));
   const subscribed: GroupTopic[] = [];
   const unsubscribed: GroupTopic[] = [];

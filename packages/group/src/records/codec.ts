@@ -91,10 +91,16 @@ export const layouts: readonly Layout[] = [
     value: struct({
       epoch: int32,
       rebalances: tagged(1000, array(struct({ groupEpoch: int32, timeMs: int64, cause: string, detail: string, movedPartitions: int32 }))),
+      lastPattern: tagged(1001, string),
     }),
-    toStored: ({ epoch, rebalances }) => ({ epoch, rebalances: rebalances.map((entry) => ({ ...entry, timeMs: BigInt(entry.timeMs) })) }),
-    fromStored: ({ epoch, rebalances = [] }) => ({
+    toStored: ({ epoch, rebalances, lastPattern }) => ({
       epoch,
+      lastPattern,
+      rebalances: rebalances.map((entry) => ({ ...entry, timeMs: BigInt(entry.timeMs) })),
+    }),
+    fromStored: ({ epoch, rebalances = [], lastPattern }) => ({
+      epoch,
+      lastPattern,
       rebalances: rebalances.map((entry) => ({ ...entry, timeMs: Number(entry.timeMs), cause: entry.cause as RebalanceCause })),
     }),
   }),

@@ -19,6 +19,8 @@ export interface StoredOffset {
 export interface GroupMetadata {
   readonly epoch: number;
   readonly rebalances: readonly Rebalance[];
+  /** While the group is empty, the pattern that its last member subscribed to. */
+  readonly lastPattern: string | undefined;
 }
 
 /** A topic that the group subscribes to, or did within the offset retention time. */
