@@ -24,12 +24,16 @@ export class ServerProcess {
   readonly folder: string = mkdtempSync(join(tmpdir(), "varve-test-"));
   /** `host:port`; the same after a restart. */
   address = "127.0.0.1:0";
+  /** `ulimit -n` for the next start. */
+  descriptorLimit: number | undefined;
   #child: ChildProcess | undefined;
 
   /** Resolves when clients are served. @throws with what the server said when it ends instead. */
   async start(): Promise<void> {
     const args = [varve, "server", "--data-dir", this.folder, "--listener", this.address, "--http-listener", "", "--log-level", "warn"];
-    const child = spawn(process.execPath, [...args, "--format", "json"], { stdio: ["ignore", "pipe", "pipe"], env: bareEnvironment() });
+    const wrapper = this.descriptorLimit === undefined ? [] : ["sh", "-c", `ulimit -n ${this.descriptorLimit} && exec "$@"`, "sh"];
+    const [command, ...rest] = [...wrapper, process.execPath, ...args, "--format", "json"];
+    const child = spawn(command!, rest, { stdio: ["ignore", "pipe", "pipe"], env: bareEnvironment() });
     this.#child = child;
     let said = "";
     child.stderr.on("data", (piece: Buffer) => {

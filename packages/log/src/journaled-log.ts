@@ -97,7 +97,9 @@ export class JournaledLog implements PartitionLog {
     if (this.#offline !== undefined || this.#refusedBy !== undefined) return true;
     if (!this.#gates.end.isOpen) return this.#gates.end.passed();
     if (this.segments.mustRoll(batchBytes, this.#options.clock.wallMs())) return this.#unlessRefused(this.#changeEnd(() => this.#roll()));
-    return this.partition.isJournaled ? this.#options.journal.room(batchBytes) : true;
+    const room = this.partition.isJournaled ? this.#options.journal.room(batchBytes) : true;
+    if (room !== true || this.segments.isWritable) return room;
+    return this.#unlessRefused(this.#refusable(() => this.segments.makeWritable()));
   }
 
   appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number): AppendResult {

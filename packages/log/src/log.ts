@@ -54,7 +54,7 @@ export interface PartitionLog {
   readonly latestEpoch: { readonly epoch: number; readonly startOffset: Offset } | undefined;
 
   /**
-   * Whether a batch of that many bytes can be appended now, synchronously. When it answers a promise (a segment must be rolled, a
+   * Whether a batch of that many bytes can be appended now, synchronously. When it answers a promise (a segment must be rolled or reopened, a
    * truncation is under way, the journal is full), wait for it and ask again.
    */
   room(batchBytes: number): true | Promise<void>;
@@ -160,6 +160,8 @@ export interface LogStore {
   setAside(id: PartitionId): Promise<void>;
   /** Why no log takes appends now (disk nearly full); undefined when they do. Lifts by itself. */
   readonly writeRefusal: Failure | undefined;
+  /** The error message, if a write failed for lack of file descriptors in the last few seconds. */
+  readonly descriptorShortage?: string | undefined;
   /** Why appends are not durable in any usual time (the disk stands still, or nearly); undefined when they are. Lifts by itself. */
   readonly syncStall: Failure | undefined;
   /** Tells whenever `syncStall` has changed. One listener. */
@@ -192,6 +194,8 @@ export interface LogStoreOptions {
   readonly tailBytesMax: number;
   /** Open segment files of partitions that are not being written. */
   readonly openFilesMax: number;
+  /** Segment files open for writing. Defaults to a share of `Disk.descriptorLimit`. */
+  readonly writeFilesMax?: number;
   /** Appends are refused when less than this is free on the disk, and taken again above one and a half times it. */
   readonly diskFreeBytesMin: number;
   readonly retentionCheckMs: number;

@@ -92,7 +92,7 @@ export async function recover(parts: RecoveryParts): Promise<Recovery> {
   const opened = new Map(logs.map((log) => [log.key, log]));
   const redo = new RedoWriter(opened, fold.redo());
   await replayRuns(ports, points.generation, scan, (frame) => redo.add(frame));
-  redo.flush();
+  await redo.flush();
   await eachOf(logs, ({ segments, outcome }) => settle(ports.disk, segments, outcome));
   // As with the folders' own entries; and none of them may be lost when the checkpoint that names them is not.
   await ports.disk.syncFolder("");

@@ -32,29 +32,38 @@ export class RedoWriter {
     const length = lengthBelow(frame.batches, limit);
     if (length === 0) return;
     const batches = frame.batches.subarray(0, length);
-    if (segments === this.#segments && frame.segmentBase === this.#segmentBase) return this.#gather(batches);
-    this.flush();
-    this.#segments = segments;
-    this.#segmentBase = frame.segmentBase;
-    // Segments end where they did, as far as that can be: one that a truncation reached into may have gone on longer.
-    if (frame.segmentBase <= segments.activeBase || frame.segmentBase !== segments.logEnd) return this.#gather(batches);
-    return segments.roll().then(() => this.#gather(batches));
+    const isSameSegment = segments === this.#segments && frame.segmentBase === this.#segmentBase;
+    if (isSameSegment && this.#length + length <= gatheredBytesMax) return this.#gather(batches);
+    return this.#startRun(segments, frame.segmentBase, batches);
   }
 
   /** Writes what is gathered. */
-  flush(): void {
+  async flush(): Promise<void> {
     if (this.#length === 0) return;
-    // The bytes become the log's.
-    this.#segments!.appendStamped(this.#gathered.slice(0, this.#length));
+    await append(this.#segments!, this.#gathered.subarray(0, this.#length));
     this.#length = 0;
   }
 
+  async #startRun(segments: SegmentedLog, segmentBase: number, batches: Uint8Array): Promise<void> {
+    await this.flush();
+    this.#segments = segments;
+    this.#segmentBase = segmentBase;
+    // Segments end where they did, as far as that can be: one that a truncation reached into may have gone on longer.
+    if (segmentBase > segments.activeBase && segmentBase === segments.logEnd) await segments.roll();
+    if (batches.length > gatheredBytesMax) await append(segments, batches);
+    else this.#gather(batches);
+  }
+
   #gather(batches: Uint8Array): void {
-    if (this.#length + batches.length > gatheredBytesMax) this.flush();
-    if (batches.length > gatheredBytesMax) return this.#segments!.appendStamped(batches.slice());
     this.#gathered.set(batches, this.#length);
     this.#length += batches.length;
   }
+}
+
+/** Appends a copy, because the log keeps the bytes. */
+async function append(segments: SegmentedLog, batches: Uint8Array): Promise<void> {
+  while (!segments.isWritable) await segments.makeWritable();
+  segments.appendStamped(batches.slice());
 }
 
 /** Bytes of the batches that end at or below an offset. */

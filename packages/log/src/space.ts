@@ -12,6 +12,9 @@ const appendedShare = 8;
 /** Appends go on above the minimum times this. */
 const liftFactor = 1.5;
 
+/** How long a lack of file descriptors is reported after it was last seen. */
+const shortageReportMs = 10_000;
+
 export interface SpaceWatchOptions {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -27,6 +30,7 @@ export class SpaceWatch {
   #refusal: Failure | undefined;
   /** Something was refused although there is room. */
   #mustRetry = false;
+  #shortage: { readonly message: string; readonly untilMs: number } | undefined;
   #appendedBytes = 0;
   #isAsking = false;
   #timer: Timer | undefined;
@@ -41,6 +45,16 @@ export class SpaceWatch {
     return this.#refusal;
   }
 
+  /** See `LogStore.descriptorShortage`. */
+  get descriptorShortage(): string | undefined {
+    const shortage = this.#shortage;
+    return shortage !== undefined && this.#options.clock.monotonicMs() < shortage.untilMs ? shortage.message : undefined;
+  }
+
+  noteShortage({ kind, message }: DiskError): void {
+    if (kind === "too-many-files") this.#shortage = { message, untilMs: this.#options.clock.monotonicMs() + shortageReportMs };
+  }
+
   appended(bytes: number): void {
     this.#appendedBytes += bytes;
     if (this.#appendedBytes * appendedShare < this.#options.freeBytesMin) return;
@@ -51,6 +65,7 @@ export class SpaceWatch {
   /** The disk has refused what it may take later, see `mayPass`. */
   refused(error: DiskError): void {
     if (error.kind === "no-space") return this.#refuse(0);
+    this.noteShortage(error);
     this.#mustRetry = true;
     this.#poll();
   }

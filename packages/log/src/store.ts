@@ -218,6 +218,10 @@ export class JournaledLogStore implements LogStore {
     return this.#space.refusal;
   }
 
+  get descriptorShortage(): string | undefined {
+    return this.#space.descriptorShortage;
+  }
+
   get syncStall(): Failure | undefined {
     return this.#journal.stall;
   }
@@ -340,6 +344,7 @@ export class JournaledLogStore implements LogStore {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       if (!mayPass(error)) this.#fail(error);
+      this.#space.noteShortage(error);
       throw new ClusterError("KAFKA_STORAGE_ERROR", `partition ${key}: ${error.message}`, { cause: error });
     } finally {
       this.#changing.delete(key);

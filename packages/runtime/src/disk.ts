@@ -50,6 +50,8 @@ export interface DiskLock {
 }
 
 export interface Disk {
+  /** Files and sockets that the process may hold open (`ulimit -n`), if known. */
+  descriptorLimit?(): number | undefined;
   /**
    * - "read": must exist, reads only.
    * - "write": must exist, reads and writes.

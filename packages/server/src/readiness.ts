@@ -8,7 +8,7 @@ export const loopDelayMsMax = 1000;
 
 export interface ReadinessParts {
   readonly isServing: boolean;
-  readonly logs: Pick<LogStore, "writeRefusal" | "syncStall" | "logs">;
+  readonly logs: Pick<LogStore, "writeRefusal" | "syncStall" | "descriptorShortage" | "logs">;
   /** Undefined where it is not measured. */
   readonly loopDelayMs: number | undefined;
 }
@@ -19,7 +19,7 @@ export function readinessChecks({ isServing, logs, loopDelayMs }: ReadinessParts
   return [
     { name: "listener", problem: isServing ? undefined : "no requests are taken" },
     { name: "disk space", problem: logs.writeRefusal?.message },
-    { name: "disk", problem: logs.syncStall?.message },
+    { name: "disk", problem: logs.syncStall?.message ?? logs.descriptorShortage },
     {
       name: "logs",
       problem: offline.length === 0 ? undefined : `${offline.length} partitions are offline; the first: ${offline[0]!.offline!.message}`,

@@ -78,6 +78,6 @@ async function goToNext(state: LogState): Promise<void> {
   state.closed.push(active.closed());
   state.closedBytes += active.bytes;
   state.active = new ActiveSegment(state.folder, active.end, state.context.ports.clock.wallMs());
-  state.file = await openOrCreate(state.context.ports.disk, state.active.path);
+  state.file = await state.context.writeFiles.open(state.active.path, openOrCreate);
   state.checkpointBytes = 0;
 }

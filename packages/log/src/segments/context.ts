@@ -4,6 +4,7 @@ import type { Ports } from "@varve/runtime";
 import { IndexCache } from "./index-cache.ts";
 import { OpenFiles } from "./open-files.ts";
 import { TailPool } from "./tail.ts";
+import { WriteFiles } from "./write-files.ts";
 
 /** Memory for indexes of all logs together: some forty segments of the default size. */
 export const indexCacheBytesMax = 33_554_432;
@@ -11,10 +12,14 @@ export const indexCacheBytesMax = 33_554_432;
 /** A restart reads at most about this much of a segment below the last mark: side files are written as often. */
 export const checkpointIntervalBytes = 8_388_608;
 
+/** Descriptors left to the runtime, the journal and the metadata store before segments get a share. */
+const reservedDescriptors = 64;
+
 export interface SegmentContext {
   readonly ports: Pick<Ports, "disk" | "clock" | "compression" | "logger">;
   readonly tail: TailPool;
   readonly files: OpenFiles;
+  readonly writeFiles: WriteFiles;
   readonly indexes: IndexCache;
   /** Producers that have not written for so long are forgotten. */
   readonly producerExpiryMs: number;
@@ -29,14 +34,19 @@ export function createSegmentContext(
   options: {
     readonly tailBytesMax: number;
     readonly openFilesMax: number;
+    readonly writeFilesMax?: number;
     readonly producerExpiryMs: number;
     readonly checkpointIntervalBytes?: number;
   },
 ): SegmentContext {
+  // Half for writing and an eighth for reading; the rest is for connections and briefly opened files.
+  const available = (ports.disk.descriptorLimit?.() ?? Number.POSITIVE_INFINITY) - reservedDescriptors;
+  const share = (divisor: number) => Math.max(4, Math.floor(available / divisor));
   return {
     ports,
     tail: new TailPool(options.tailBytesMax),
-    files: new OpenFiles(ports.disk, options.openFilesMax),
+    files: new OpenFiles(ports.disk, Math.min(options.openFilesMax, share(8))),
+    writeFiles: new WriteFiles(ports, options.writeFilesMax ?? share(2)),
     indexes: new IndexCache(indexCacheBytesMax),
     producerExpiryMs: options.producerExpiryMs,
     checkpointIntervalBytes: options.checkpointIntervalBytes ?? checkpointIntervalBytes,

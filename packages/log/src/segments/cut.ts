@@ -3,7 +3,7 @@
 
 import { type Offset, toOffset } from "@varve/model";
 import { baseOffsetOf, lastOffsetOf, maxTimestampOf } from "@varve/record";
-import { DiskError, type DiskFile } from "@varve/runtime";
+import { DiskError } from "@varve/runtime";
 import { openOrCreate, unlinkIfThere } from "./files.ts";
 import { readBatchAt, scanWithGaps } from "./gaps.ts";
 import { unlessUnreadable } from "./holes.ts";
@@ -17,6 +17,7 @@ import { dropSnapshots } from "./side-files.ts";
 import { floorEntry, offsetFormat, readInt32, readInt64, timeFormat } from "./sparse-index.ts";
 import type { LogState, SegmentView } from "./state.ts";
 import { syncsDone } from "./sync.ts";
+import type { WriteFile } from "./write-files.ts";
 
 /** Where a log would end: behind the last batch that lies wholly below an offset. */
 interface CutPlace {
@@ -47,10 +48,10 @@ export async function cutLog(state: LogState, end: Offset): Promise<Offset> {
 export async function resetLog(state: LogState, start: Offset): Promise<void> {
   await quiesce(state);
   await state.cleaner.reset();
-  const { disk, clock } = state.context.ports;
+  const { clock } = state.context.ports;
   const active = new ActiveSegment(state.folder, start, clock.wallMs());
   // First the new one: a folder without any segment says nothing of where the log begins, and a log without an open file is none.
-  const file = await openOrCreate(disk, active.path);
+  const file = await state.context.writeFiles.open(active.path, openOrCreate);
   const merged = state.cleaner.obsolete.splice(0).map((base) => ({ base, bytes: 0 }));
   const doomed = [...state.segments, ...merged].filter(({ base }) => base !== start).map(({ base, bytes }) => ({ base, bytes }));
   const handles = [state.file, ...state.unsynced.sealed];
@@ -180,11 +181,11 @@ function markCut(state: LogState, checkpointBytesMax: number): void {
 }
 
 /** The handle of the segment that becomes the active one, and those that are not needed any more. */
-async function takeHandles(state: LogState, segment: SegmentView): Promise<{ file: DiskFile; idle: readonly DiskFile[] }> {
+async function takeHandles(state: LogState, segment: SegmentView): Promise<{ file: WriteFile; idle: readonly WriteFile[] }> {
   const { unsynced } = state;
   if (segment === state.active) return { file: state.file, idle: [] };
   const own = unsynced.sealed.find(({ path }) => path === segment.path);
-  const file = own ?? (await openOrCreate(state.context.ports.disk, segment.path));
+  const file = own ?? (await state.context.writeFiles.open(segment.path, openOrCreate));
   const staying = new Set(state.closed.filter(({ base }) => base < segment.base).map(({ path }) => path));
   const idle = [state.file, ...unsynced.sealed.filter(({ path }) => path !== segment.path && !staying.has(path))];
   unsynced.sealed = unsynced.sealed.filter(({ path }) => staying.has(path));

@@ -62,6 +62,9 @@ export class DiskSegmentedLog implements SegmentedLog {
   get sealedFiles(): number {
     return this.#state.unsynced.sealed.length;
   }
+  get isWritable(): boolean {
+    return this.#state.file.isOpen;
+  }
   get hasResidue(): boolean {
     return this.#state.residue !== undefined;
   }
@@ -83,6 +86,10 @@ export class DiskSegmentedLog implements SegmentedLog {
 
   configure(config: TopicConfig): void {
     this.#state.config = config;
+  }
+
+  makeWritable(): Promise<void> {
+    return this.#state.file.reopen();
   }
 
   mustRoll(batchBytes: number, nowMs: number): boolean {

@@ -21,7 +21,7 @@ import { LogState, type SegmentView } from "./state.ts";
 /** See `createSegmentedLog`. */
 export async function createLog(context: SegmentContext, folder: string, config: TopicConfig, logStart: Offset): Promise<LogState> {
   const active = new ActiveSegment(folder, logStart, context.ports.clock.wallMs());
-  const file = await context.ports.disk.open(active.path, "create");
+  const file = await context.writeFiles.open(active.path, (disk, path) => disk.open(path, "create"));
   const state = new LogState(context, folder, config, logStart, active, file);
   state.unsynced.folder = true;
   return state;
@@ -39,7 +39,7 @@ export async function openLog(
   const trusted = outsideSealed(recoveryPoint, inventory.cleaner.checkpoint);
   const home = chooseHome(inventory, trusted, logStart);
   const nowMs = context.ports.clock.wallMs();
-  const file = await openOrCreate(context.ports.disk, segmentPath(folder, home.base, "log"));
+  const file = await context.writeFiles.open(segmentPath(folder, home.base, "log"), openOrCreate);
   const state = new LogState(context, folder, config, logStart, new ActiveSegment(folder, home.base, nowMs), file);
   state.cleaner = inventory.cleaner;
   state.snapshots = [...inventory.snapshots];
@@ -189,7 +189,7 @@ async function goOnBehindLoss(state: LogState, offset: Offset, fileBytes: number
   state.closed.push({ base: active.base, path: active.path, bytes: fileBytes, end: offset, maxTimestampMs: undefined, reachesEnd: false });
   state.closedBytes += fileBytes;
   state.active = new ActiveSegment(state.folder, offset, context.ports.clock.wallMs());
-  state.file = await openOrCreate(context.ports.disk, state.active.path);
+  state.file = await context.writeFiles.open(state.active.path, openOrCreate);
   state.checkpointBytes = 0;
   state.unsynced.folder = true;
 }

@@ -30,7 +30,7 @@ export async function roll(state: LogState): Promise<void> {
   await sealIndexes(state);
   await writeBaseSnapshot(state);
   const next = new ActiveSegment(state.folder, state.active.end, state.context.ports.clock.wallMs());
-  const file = await createOrEmpty(state.context.ports.disk, next.path);
+  const file = await state.context.writeFiles.open(next.path, createOrEmpty);
   state.closed.push(state.active.closed());
   state.closedBytes += state.active.bytes;
   state.unsynced.sealed.push(state.file);

@@ -39,6 +39,10 @@ export interface SegmentedLog {
   readonly dirtyBytes: number;
   /** Segments that have ended and stay open until a `sync` has covered them. */
   readonly sealedFiles: number;
+  /** Whether the active segment holds a descriptor, which `appendStamped` requires. */
+  readonly isWritable: boolean;
+  /** Makes `isWritable` true until at least the next turn of the event loop. @throws {DiskError} */
+  makeWritable(): Promise<void>;
   /** Bytes stand behind the end that were neither adopted nor cut: no append before that. */
   readonly hasResidue: boolean;
   /** Segments lie wholly below `logStart`, and `deleteBelowStart` would delete them. */

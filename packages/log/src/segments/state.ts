@@ -2,7 +2,6 @@
 // that several of them ask of it. It changes nothing by itself.
 
 import type { Offset, TopicConfig } from "@varve/model";
-import type { DiskFile } from "@varve/runtime";
 import { CleanerState } from "../compaction/cleaner-state.ts";
 import { SwapLock } from "../compaction/swap-lock.ts";
 import type { SegmentContext } from "./context.ts";
@@ -13,6 +12,7 @@ import { ProducerTable } from "./producers.ts";
 import { ReadHints } from "./read-hints.ts";
 import type { ActiveSegment, ClosedSegment } from "./segment.ts";
 import { LogTail } from "./tail.ts";
+import type { WriteFile } from "./write-files.ts";
 
 /** What the next sync must cover. */
 export interface Unsynced {
@@ -21,7 +21,7 @@ export interface Unsynced {
   /** The active segment's file has changed. */
   active: boolean;
   /** Files of closed segments, still open for their last sync. */
-  sealed: DiskFile[];
+  sealed: WriteFile[];
   /** Paths of the side files that a closed segment leaves for good: its indexes, and the snapshot at its end. */
   sideFiles: string[];
   epochs: boolean;
@@ -54,7 +54,7 @@ export class LogState {
   closed: ClosedSegment[] = [];
   active: ActiveSegment;
   /** The active segment's, open for writing. */
-  file: DiskFile;
+  file: WriteFile;
   closedBytes = 0;
   readonly epochs: EpochCache = new EpochCache();
   readonly producers: ProducerTable;
@@ -92,7 +92,7 @@ export class LogState {
   cleaner: CleanerState;
   readonly swapLock: SwapLock = new SwapLock();
 
-  constructor(context: SegmentContext, folder: string, config: TopicConfig, logStart: Offset, active: ActiveSegment, file: DiskFile) {
+  constructor(context: SegmentContext, folder: string, config: TopicConfig, logStart: Offset, active: ActiveSegment, file: WriteFile) {
     this.context = context;
     this.folder = folder;
     this.config = config;

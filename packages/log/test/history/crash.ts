@@ -252,6 +252,7 @@ export function drawCrashing(seed: number): Crashing {
       journalFileBytes: random.pick([8_192, 16_384, 32_768]),
       journalWaitingBytesMax: random.pick([4_096, 8_192, 32_768]),
       openFilesMax: random.pick([1, 4, 64]),
+      writeFilesMax: new Random(seed, "write files").pick([1, 2, 64, 64, 64]),
       tailBytesMax: random.pick([0, 4_096, 1_000_000]),
     },
     tuning: {

@@ -34,7 +34,9 @@ export function readError(error: unknown, path: string, position: number): DiskE
 /** @param action what was tried, as in "cannot <action>". @param path as the caller named it. */
 export function diskError(error: unknown, path: string, action: string): DiskError {
   if (error instanceof DiskError) return error;
-  return new DiskError(kindOf(error), path, `cannot ${action}: ${error instanceof Error ? error.message : String(error)}`, {
+  const kind = kindOf(error);
+  const advice = kind === "too-many-files" ? "; raise the open file limit (ulimit -n, or LimitNOFILE under systemd)" : "";
+  return new DiskError(kind, path, `cannot ${action}: ${error instanceof Error ? error.message : String(error)}${advice}`, {
     cause: error,
   });
 }

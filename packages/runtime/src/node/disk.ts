@@ -7,6 +7,7 @@ import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { InvariantError } from "@varve/model";
 import type { Disk, DiskFile, DiskLock } from "../disk.ts";
+import { descriptorLimit } from "./descriptors.ts";
 import { diskError, syncError } from "./disk-error.ts";
 import { NodeFile } from "./file.ts";
 import { lockDirectory, lockFileName } from "./lock.ts";
@@ -35,6 +36,7 @@ export function pathBelow(root: string, path: string): string {
 }
 
 class NodeDisk implements Disk {
+  readonly descriptorLimit = descriptorLimit;
   readonly #root: string;
 
   constructor(root: string) {

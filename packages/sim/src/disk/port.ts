@@ -20,6 +20,10 @@ export class DiskPort implements Disk {
     this.#wallMs = wallMs;
   }
 
+  descriptorLimit(): number {
+    return this.#disk.openFilesMax;
+  }
+
   async open(path: string, mode: "read" | "write" | "create"): Promise<DiskFile> {
     const opened = (content: Content) => {
       this.#disk.openFiles++;

@@ -1,0 +1,231 @@
+// Bounds the descriptors that all logs hold for writing. A segment's file gives up its descriptor when
+// another needs one, and reopens on demand.
+//
+// A file with unsynced writes is synced before its descriptor is closed, and a failure of that sync
+// fails every later call: the kernel may not report the write-back error to a new descriptor.
+
+import { invariant } from "@varve/model";
+import { type Clock, type Disk, DiskError, type DiskFile } from "@varve/runtime";
+
+/** Evictions share the thread pool with the journal's syncs. */
+const evictionsAtOnceMax = 2;
+
+export class WriteFiles {
+  readonly ports: { readonly disk: Disk; readonly clock: Clock };
+  readonly #filesMax: number;
+  /** Eviction starts above this, so that one stalled sync does not block the next open. */
+  readonly #filesTarget: number;
+  /** Files that hold a descriptor and are not being evicted, in the order they were opened. */
+  readonly #open = new Set<WriteFile>();
+  readonly #waiting: (() => void)[] = [];
+  #slotsTaken = 0;
+  #evictions = 0;
+
+  /** @param filesMax at least 1. */
+  constructor(ports: WriteFiles["ports"], filesMax: number) {
+    this.ports = ports;
+    this.#filesMax = filesMax;
+    this.#filesTarget = Math.max(1, filesMax - evictionsAtOnceMax);
+  }
+
+  /** Calls `open` once a slot is free. Close the result before renaming or deleting the file. */
+  async open(path: string, open: (disk: Disk, path: string) => Promise<DiskFile>): Promise<WriteFile> {
+    const file = new WriteFile(this, await this.acquire(() => open(this.ports.disk, path)));
+    this.opened(file);
+    return file;
+  }
+
+  /** Takes a slot, which the caller gives back with `release` unless this throws. */
+  async acquire(open: () => Promise<DiskFile>): Promise<DiskFile> {
+    if (this.#slotsTaken < this.#filesMax) this.#slotsTaken += 1;
+    else {
+      await new Promise<void>((resolve) => {
+        this.#waiting.push(resolve);
+        this.trim();
+      });
+    }
+    try {
+      return await open();
+    } catch (error) {
+      this.release();
+      throw error;
+    }
+  }
+
+  opened(file: WriteFile): void {
+    this.#open.add(file);
+    this.trim();
+  }
+
+  release(file?: WriteFile): void {
+    if (file !== undefined) this.#open.delete(file);
+    const next = this.#waiting.shift();
+    if (next === undefined) this.#slotsTaken -= 1;
+    else next();
+  }
+
+  /** Starts evictions while demand exceeds the target. */
+  trim(): void {
+    while (this.#evictions < evictionsAtOnceMax && this.#slotsTaken + this.#waiting.length - this.#evictions > this.#filesTarget) {
+      if (this.evictOne() === undefined) return;
+    }
+  }
+
+  /** Prefers a file that needs no sync. @returns undefined when every file is in use. */
+  evictOne(): Promise<void> | undefined {
+    let victim: WriteFile | undefined;
+    for (const file of this.#open) {
+      if (!file.isIdle) continue;
+      if (victim === undefined || !file.isDirty) victim = file;
+      if (!file.isDirty) break;
+    }
+    if (victim === undefined) return undefined;
+    this.#open.delete(victim);
+    this.#evictions += 1;
+    return victim.evict().then(() => {
+      this.#evictions -= 1;
+      this.release();
+      this.trim();
+    });
+  }
+}
+
+/** A `DiskFile` whose asynchronous calls reopen it as needed. `writeSync` requires `isOpen`. */
+export class WriteFile implements DiskFile {
+  readonly path: string;
+  readonly #pool: WriteFiles;
+  /** The latest handle; closed or closing unless `#isOpen`. */
+  #handle: DiskFile;
+  #isOpen = true;
+  #isClosed = false;
+  #eviction: Promise<void> | undefined;
+  #reopening: Promise<void> | undefined;
+  readonly #calls = new Set<Promise<unknown>>();
+  /** Appends that `reopen` has woken, and that get one turn of the event loop to write. */
+  #reservations = 0;
+  #changes = 0;
+  /** Undefined before the first sync: a previous process may have left unsynced pages. */
+  #syncedChanges: number | undefined;
+  #failure: unknown;
+
+  constructor(pool: WriteFiles, handle: DiskFile) {
+    this.path = handle.path;
+    this.#pool = pool;
+    this.#handle = handle;
+  }
+
+  get size(): number {
+    return this.#handle.size;
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  get isIdle(): boolean {
+    return this.#calls.size === 0 && this.#reservations === 0 && !this.#isClosed;
+  }
+
+  get isDirty(): boolean {
+    return this.#changes > (this.#syncedChanges ?? 0);
+  }
+
+  /** Once this resolves, `isOpen` holds until the next turn of the event loop. */
+  reopen(): Promise<void> {
+    return this.#use(async () => {
+      this.#reservations += 1;
+      this.#pool.ports.clock.defer(() => {
+        this.#reservations -= 1;
+        this.#pool.trim();
+      });
+    });
+  }
+
+  writeSync(bytes: Uint8Array, position: number): void {
+    invariant(this.#isOpen, "a segment was written without reopening its file");
+    this.#changes += 1;
+    this.#handle.writeSync(bytes, position);
+  }
+
+  write(bytes: Uint8Array, position: number): Promise<void> {
+    return this.#use(() => this.#handle.write(bytes, position).finally(() => this.#changes++));
+  }
+
+  truncate(length: number): Promise<void> {
+    return this.#use(() => this.#handle.truncate(length).finally(() => this.#changes++));
+  }
+
+  read(into: Uint8Array, position: number): Promise<number> {
+    return this.#use(() => this.#handle.read(into, position));
+  }
+
+  sync(): Promise<void> {
+    const isSynced = !this.#isOpen && this.#failure === undefined && this.#syncedChanges === this.#changes;
+    return isSynced ? Promise.resolve() : this.#use(() => this.#sync());
+  }
+
+  async close(): Promise<void> {
+    invariant(!this.#isClosed, `${this.path}: closed twice`);
+    this.#isClosed = true;
+    await Promise.allSettled([this.#eviction, ...this.#calls]);
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    await this.#handle.close().finally(() => this.#pool.release(this));
+  }
+
+  /** Gives up the descriptor of an idle file. Never rejects: the next call reports a failure. */
+  evict(): Promise<void> {
+    this.#isOpen = false;
+    this.#eviction = (this.isDirty ? this.#sync() : Promise.resolve())
+      .finally(() => this.#handle.close())
+      .catch((error: unknown) => {
+        this.#failure ??= error;
+      });
+    return this.#eviction;
+  }
+
+  async #sync(): Promise<void> {
+    if (this.#failure !== undefined) throw this.#failure;
+    const changes = this.#changes;
+    try {
+      await this.#handle.sync();
+    } catch (error) {
+      this.#failure ??= error;
+      throw error;
+    }
+    this.#syncedChanges = Math.max(changes, this.#syncedChanges ?? 0);
+  }
+
+  async #use<Value>(call: () => Promise<Value>): Promise<Value> {
+    invariant(!this.#isClosed, `${this.path}: used after it was closed`);
+    if (!this.#isOpen) {
+      this.#reopening ??= this.#reopen().finally(() => {
+        this.#reopening = undefined;
+      });
+    }
+    const running = this.#reopening?.then(call) ?? call();
+    this.#calls.add(running);
+    try {
+      return await running;
+    } finally {
+      this.#calls.delete(running);
+      this.#pool.trim();
+    }
+  }
+
+  async #reopen(): Promise<void> {
+    await this.#eviction;
+    if (this.#failure !== undefined) throw this.#failure;
+    const open = () => this.#pool.ports.disk.open(this.path, "write");
+    this.#handle = await this.#pool.acquire(() =>
+      open().catch(async (error: unknown) => {
+        if (!(error instanceof DiskError) || error.kind !== "too-many-files") throw error;
+        // Connections have taken more than their share: make do with fewer files.
+        await this.#pool.evictOne();
+        return open();
+      }),
+    );
+    this.#isOpen = true;
+    this.#pool.opened(this);
+  }
+}

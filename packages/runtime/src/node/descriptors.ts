@@ -1,0 +1,33 @@
+// How many file descriptors this process may hold, and how many it holds.
+
+import { readdirSync, readFileSync } from "node:fs";
+
+interface Report {
+  readonly userLimits?: { readonly open_files?: { readonly soft: number | "unlimited" } };
+}
+
+/** The soft limit, which Node raises to the hard limit at startup. Undefined when unlimited or unknown. */
+export function descriptorLimit(): number | undefined {
+  const limit = Number(softLimit());
+  return Number.isFinite(limit) ? limit : undefined;
+}
+
+function softLimit(): number | string | undefined {
+  if (process.platform === "win32") return undefined;
+  try {
+    return /^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "latin1"))?.[1];
+  } catch {
+    // No procfs, as on macOS. The report is slower.
+    return (process.report.getReport() as Report).userLimits?.open_files?.soft;
+  }
+}
+
+/** Undefined where the platform does not list descriptors. @param limit the result when none is left. */
+export function openDescriptors(limit: number | undefined): number | undefined {
+  try {
+    // The listing itself holds one.
+    return readdirSync("/dev/fd").length - 1;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "EMFILE" ? limit : undefined;
+  }
+}
