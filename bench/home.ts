@@ -1,7 +1,7 @@
 // A data directory that all loads of one bench share, so that none of them runs beside the making of the journal's files: a fresh broker
-// makes them in its first seconds. Each load has a broker process of its own on it, and a topic of its own, which is deleted afterwards.
+// grows them under its first load. Each load has a broker process of its own on it, and a topic of its own, which is deleted afterwards.
 
-import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { appendFileSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,20 +10,32 @@ import { spawnBroker } from "./broker-process.ts";
 import { startCluster } from "./cluster-processes.ts";
 
 const config = defaults(serverConfigTable);
-/** The first file is smaller. */
-const journalBytesMin = (config["journal.files"] - 1) * config["journal.file.bytes"];
+/** Each file starts at 1 MiB. */
+const journalBytesMin = config["journal.files"] * 1_048_576;
 const growMsMax = 60_000;
 const pollMs = 50;
 
 /** Waits until the journal of a data directory has all its files. @throws after a minute. */
-export async function journalGrown(dataFolder: string): Promise<void> {
+export async function journalGrown(dataFolder: string, bytesMin: number = journalBytesMin): Promise<void> {
   const folder = join(dataFolder, "journal");
   const giveUpMs = performance.now() + growMsMax;
   for (;;) {
     const bytes = sizeOf(folder);
-    if (bytes >= journalBytesMin) return;
-    if (performance.now() > giveUpMs) throw new Error(`${folder} holds ${bytes} bytes after ${growMsMax} ms, less than ${journalBytesMin}`);
+    if (bytes >= bytesMin) return;
+    if (performance.now() > giveUpMs) throw new Error(`${folder} holds ${bytes} bytes after ${growMsMax} ms, less than ${bytesMin}`);
     await delay(pollMs);
+  }
+}
+
+/** Extends the journal of a stopped broker to the size it reaches under load. */
+function fillJournal(dataFolder: string): void {
+  const folder = join(dataFolder, "journal");
+  for (const name of readdirSync(folder).sort().slice(1)) {
+    const path = join(folder, name);
+    const piece = new Uint8Array(65_536);
+    for (let left = config["journal.file.bytes"] - statSync(path).size; left > 0; left -= piece.length) {
+      appendFileSync(path, piece, { flush: left <= piece.length });
+    }
   }
 }
 
@@ -45,6 +57,7 @@ export function homeIn(folder: string): Promise<string> {
     const broker = await spawnBroker({ folder, dataFolder });
     await journalGrown(dataFolder);
     await broker.end("SIGTERM");
+    fillJournal(dataFolder);
   });
 }
 
@@ -52,8 +65,9 @@ export function homeIn(folder: string): Promise<string> {
 export function clusterHomeIn(folder: string): Promise<string> {
   return remembered(clusterHomes, folder, async (dataFolder) => {
     const cluster = await startCluster({ folder, dataFolder });
-    await Promise.all(cluster.nodeFolders.map(journalGrown));
+    await Promise.all(cluster.nodeFolders.map((nodeFolder) => journalGrown(nodeFolder)));
     await cluster.end();
+    cluster.nodeFolders.forEach(fillJournal);
   });
 }
 

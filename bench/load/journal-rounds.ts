@@ -40,6 +40,7 @@ async function run(job: Job, dataFolder: string): Promise<number> {
       configOf: () => config,
       journalFiles: server["journal.files"],
       journalFileBytes: server["journal.file.bytes"],
+      tuning: { firstFileBytesMax: server["journal.file.bytes"] },
       journalWaitingBytesMax: server["journal.waiting.bytes"],
       tailBytesMax: server["tail.bytes"],
       openFilesMax: server["open.files"],
@@ -58,7 +59,7 @@ async function run(job: Job, dataFolder: string): Promise<number> {
   for (let partition = 0; partition < job.partitionCount; partition++) {
     logs.push(await store.create({ topicId, partition }, "rounds", config));
   }
-  await journalGrown(dataFolder);
+  await journalGrown(dataFolder, server["journal.files"] * server["journal.file.bytes"]);
   const batch = batchOfSize(job.batchBytes, Math.min(1_000, job.batchBytes - 200), Date.now(), nodeCompression);
 
   let rounds = 0;

@@ -6,7 +6,7 @@ import type { Clock, Disk, DiskError, Logger, Metrics, Timer } from "@varve/runt
 import { Committer } from "./committer.ts";
 import type { Control } from "./committer-options.ts";
 import { Flusher } from "./flusher.ts";
-import { type Generation, partitionBytes } from "./frame.ts";
+import { type Generation, partitionBytes, roundAlignmentBytes } from "./frame.ts";
 import { journalMetrics } from "./journal-metrics.ts";
 import { isNewer, type JournalPartition } from "./journal-partition.ts";
 import { Ring } from "./ring.ts";
@@ -77,7 +77,10 @@ export class Journal {
       waitingBytesMax,
       tuning,
       watch,
-      onRound: () => this.#flusher.check(),
+      onRound: () => {
+        this.#noteLoad(roundAlignmentBytes);
+        this.#flusher.check();
+      },
       onStarved: () => {
         if (this.#growthTimer !== undefined) this.#growNow();
         this.#flusher.check();
@@ -93,7 +96,10 @@ export class Journal {
       saveCheckpoint: options.saveCheckpoint,
       isStarved: () => this.#committer.isStarved,
       onSynced: (partition) => this.#committer.mark(partition),
-      onFreed: () => this.#committer.resume(),
+      onFreed: () => {
+        this.#committer.resume();
+        if (ring.undersized !== undefined) this.#growNow();
+      },
       onIdle: () => this.#committer.shrink(),
       onRefused: options.onRefused,
       onFailure,
@@ -109,6 +115,10 @@ export class Journal {
   grow(): void {
     this.#mayGrow = true;
     this.#growthTimer = this.#clock.setTimer(this.#growthDelayMs, () => this.#growNow());
+  }
+
+  #noteLoad(bytes: number): void {
+    if (this.#ring.noteLoad(bytes)) this.#growNow();
   }
 
   #growNow(): void {
@@ -138,7 +148,10 @@ export class Journal {
 
   /** Takes note of batches that a segment has taken, and of a journaled partition puts their frame. `room` has just answered true. */
   append(partition: JournalPartition, segmentBase: Offset, batches: Uint8Array): void {
-    if (partition.isJournaled) this.#committer.append(partition, segmentBase, batches);
+    if (partition.isJournaled) {
+      this.#committer.append(partition, segmentBase, batches);
+      this.#noteLoad(batches.length);
+    }
     this.#flusher.touched(partition, batches.length);
   }
 

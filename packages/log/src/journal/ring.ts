@@ -9,11 +9,15 @@ import type { JournalPartition } from "./journal-partition.ts";
 
 export const journalFolder = "journal";
 
+/** The files grow by `growthFactor` when the load would fill the whole ring within this time. */
+const lapMsMin = 30_000;
+const growthFactor = 4;
+
 /** One file of the ring. */
 export interface RingFile {
   readonly name: string;
   readonly file: DiskFile;
-  readonly sizeBytes: number;
+  sizeBytes: number;
   /** Where the next round begins. */
   usedBytes: number;
   /** Of the first frame in it. */
@@ -50,12 +54,18 @@ export class Ring {
   readonly #used: RingFile[] = [];
   /** The largest round that some file can hold. */
   roundBytesMax: number;
+  /** The size to which `grow` brings every file but the first. */
+  #targetBytes: number;
+  #lapBytes = 0;
+  #lapBeganMs: number;
 
   private constructor(ports: RingPorts, options: RingOptions, files: RingFile[]) {
     this.#ports = ports;
     this.#options = options;
     this.#free = files;
     this.roundBytesMax = Math.max(...files.map(({ sizeBytes }) => sizeBytes));
+    this.#targetBytes = Math.min(this.roundBytesMax, options.fileBytes);
+    this.#lapBeganMs = ports.clock.monotonicMs();
   }
 
   /** Opens the files that are there, whose frames are all void; makes the first one when there is none. */
@@ -68,7 +78,7 @@ export class Ring {
       const file = await disk.open(`${journalFolder}/${name}`, "write");
       const wholeBytes = Math.floor(file.size / roundAlignmentBytes) * roundAlignmentBytes;
       // A file that is too short, because its making was cut short or the setting has changed, is filled up by `grow`.
-      if (wholeBytes >= (name === ringName(0) ? firstBytes : options.fileBytes)) files.push(ringFile(name, file, wholeBytes));
+      if (wholeBytes >= firstBytes) files.push(ringFile(name, file, wholeBytes));
       else await file.close();
     }
     // A file that an earlier life made may have its name in the page cache only.
@@ -128,12 +138,31 @@ export class Ring {
     this.#free.push(file);
   }
 
+  /** Counts bytes committed through the ring or past it. @returns whether the files should grow. */
+  noteLoad(bytes: number): boolean {
+    const { files, fileBytes } = this.#options;
+    this.#lapBytes += bytes;
+    if (this.#lapBytes < files * this.#targetBytes) return false;
+    const nowMs = this.#ports.clock.monotonicMs();
+    const mustGrow = nowMs - this.#lapBeganMs < lapMsMin && this.#targetBytes < fileBytes;
+    if (mustGrow) this.#targetBytes = Math.min(fileBytes, this.#targetBytes * growthFactor);
+    this.#lapBytes = 0;
+    this.#lapBeganMs = nowMs;
+    return mustGrow;
+  }
+
+  /** The free file that `grow` would extend: the last in line, so that rounds do not wait for it. */
+  get undersized(): RingFile | undefined {
+    return this.#free.findLast(({ name, sizeBytes }) => sizeBytes < this.#targetBytes && name !== ringName(0));
+  }
+
   /**
-   * Makes the files that are still missing, in the background: zeros, synced, so that a round never changes a file's length.
+   * Creates missing files and extends undersized ones, in the background: zeros, synced, so that a round never changes a file's length.
    * @param isStopped asked between files. @param refused told when another try may be worth it.
    */
   async grow(isStopped: () => boolean, grown: () => void, refused: (error: DiskError) => void): Promise<void> {
-    const { files, fileBytes, diskFreeBytesMin } = this.#options;
+    const { files, diskFreeBytesMin } = this.#options;
+    const fileBytes = this.#targetBytes;
     const { disk, logger } = this.#ports;
     const present = new Set([...this.#free, ...this.#used].map(({ name }) => name));
     // One for all files: nothing would free it between them.
@@ -158,6 +187,33 @@ export class Ring {
       this.roundBytesMax = Math.max(this.roundBytesMax, fileBytes);
       grown();
     }
+    while (this.undersized !== undefined && !isStopped()) await this.#extendOne(blank, grown);
+  }
+
+  async #extendOne(blank: Uint8Array, grown: () => void): Promise<void> {
+    const { freeBytes } = await this.#ports.disk.space();
+    const short = this.undersized;
+    if (short === undefined) return;
+    const sizeBytes = this.#targetBytes;
+    const { fileBytes, diskFreeBytesMin } = this.#options;
+    if (freeBytes < fileBytes + diskFreeBytesMin) return this.#postponeGrowth(short);
+    this.#free.splice(this.#free.indexOf(short), 1);
+    try {
+      await fill(this.#ports.clock, short.file, sizeBytes, blank, "at-leisure");
+      short.sizeBytes = sizeBytes;
+      this.roundBytesMax = Math.max(this.roundBytesMax, sizeBytes);
+    } catch (error) {
+      if (!mayPass(error)) throw error;
+      this.#postponeGrowth(short);
+    }
+    this.#free.push(short);
+    grown();
+  }
+
+  /** Continued load raises the target again. */
+  #postponeGrowth({ name, sizeBytes }: RingFile): void {
+    this.#targetBytes = sizeBytes;
+    this.#ports.logger.debug("not enough free space to extend a journal file", { file: name });
   }
 
   async close(): Promise<void> {
@@ -207,19 +263,24 @@ async function makeFile(
   const path = `${journalFolder}/${name}`;
   const file = await disk.open(path, (await disk.list(journalFolder)).includes(name) ? "write" : "create");
   try {
-    for (let at = file.size; at < sizeBytes; at += blank.length) {
-      const beganMs = clock.monotonicMs();
-      await file.write(blank.subarray(0, Math.min(blank.length, sizeBytes - at)), at);
-      if (pace === "at-once") continue;
-      // Rounds have the disk to themselves for at least half of the time.
-      await file.sync();
-      await sleep(clock, clock.monotonicMs() - beganMs);
-    }
-    await file.sync();
+    await fill(clock, file, sizeBytes, blank, pace);
     await disk.syncFolder(journalFolder);
   } catch (error) {
     await file.close();
     throw error;
   }
   return ringFile(name, file, sizeBytes);
+}
+
+/** Appends zeros up to `sizeBytes` and syncs them. */
+async function fill(clock: Clock, file: DiskFile, sizeBytes: number, blank: Uint8Array, pace: "at-once" | "at-leisure"): Promise<void> {
+  for (let at = file.size; at < sizeBytes; at += blank.length) {
+    const beganMs = clock.monotonicMs();
+    await file.write(blank.subarray(0, Math.min(blank.length, sizeBytes - at)), at);
+    if (pace === "at-once") continue;
+    // Rounds have the disk to themselves for at least half of the time.
+    await file.sync();
+    await sleep(clock, clock.monotonicMs() - beganMs);
+  }
+  await file.sync();
 }

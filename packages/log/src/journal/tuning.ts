@@ -2,7 +2,7 @@
 // promised: every value keeps J1 to J5.
 
 export interface JournalTuning {
-  /** Bytes of the ring's first file, which is made before the first append can be answered. */
+  /** Initial size of the ring's files. The first is created before any append is acked, and never grows. */
   readonly firstFileBytesMax: number;
   /** The other files wait so long to be made, or until a round wants one: a start and its first requests have the disk to themselves. */
   readonly growthDelayMs: number;

@@ -143,7 +143,7 @@ export const serverConfigTable = {
     min: 65_536,
     max: 1_073_741_824,
     restart: true,
-    about: "Size of each journal file but the first, which is smaller.",
+    about: "Size to which journal files grow under load, from 1 MiB. The first file does not grow.",
   },
   "journal.waiting.bytes": {
     type: "bytes",
@@ -161,7 +161,14 @@ export const serverConfigTable = {
     restart: true,
     about: "Memory for the newest batches of all partitions, from which readers at the end are served.",
   },
-  "open.files": { type: "count", default: 4096, min: 16, max: 1_000_000, restart: true, about: "Segment files held open at once." },
+  "open.files": {
+    type: "count",
+    default: 4096,
+    min: 16,
+    max: 1_000_000,
+    restart: true,
+    about: "Segment files held open for reading; fewer under a low ulimit -n.",
+  },
   "disk.free.bytes": {
     type: "bytes",
     default: 268_435_456,

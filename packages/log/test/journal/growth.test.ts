@@ -1,0 +1,36 @@
+// The journal stays small on a quiet broker and grows under load.
+
+import { sleep } from "@varve/runtime";
+import { expect, test } from "vitest";
+import { appendDurably, batch, machine, open, partition, topicConfig } from "../harness.ts";
+
+const sizeMetric = "varve_journal_size_bytes";
+
+test("with the default settings a new journal takes 8 MiB", async () => {
+  await machine().run(async (ports) => {
+    await open(ports, { journalFiles: 8, journalFileBytes: 33_554_432 });
+    await sleep(ports.clock, 60_000);
+    expect(ports.metrics.value(sizeMetric)).toBe(8 * 1_048_576);
+  });
+});
+
+test.each([100, 20_000])("a burst of %i-byte records grows the files, and a trickle does not", async (valueBytes) => {
+  const options = { journalFiles: 4, journalFileBytes: 131_072, tuning: { firstFileBytesMax: 16_384 } };
+  const fullBytes = 16_384 + 3 * 131_072;
+  const host = machine();
+  await host.run(async (ports) => {
+    const log = await (await open(ports, options)).create(partition(0), "orders", topicConfig);
+    for (let count = 0; count < 30; count++) {
+      await appendDurably(ports, log);
+      await sleep(ports.clock, 10_000);
+    }
+    expect(ports.metrics.value(sizeMetric)).toBe(4 * 16_384);
+    for (let count = 0; count < 250; count++) await appendDurably(ports, log, batch(1, valueBytes));
+    expect(ports.metrics.value(sizeMetric)).toBe(fullBytes);
+  });
+  host.kill("power", "drop");
+  await host.run(async (ports) => {
+    expect((await open(ports, options)).get(partition(0))!.logEnd).toBe(280);
+    expect(ports.metrics.value(sizeMetric)).toBe(fullBytes);
+  });
+});
