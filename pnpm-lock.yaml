@@ -33,6 +33,9 @@ catalogs:
     commander:
       specifier: 15.1.0
       version: 15.1.0
+    csv-parse:
+      specifier: 7.0.3
+      version: 7.0.3
     fast-check:
       specifier: 4.10.2
       version: 4.10.2
@@ -268,6 +271,9 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 15.1.0
+      csv-parse:
+        specifier: 'catalog:'
+        version: 7.0.3
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
@@ -1621,6 +1627,9 @@ packages:
   cross-spawn@7.1.2:
     resolution: {integrity: sha512-8BPK2r+sKWC8sDinRwLwrFMq2lXTBBwzYYEB9LiCznfMurOi4FOvQflq3XOLGG+HPdMSVpe+k/s96+AtDEOgPg==}
     engines: {node: '>= 8'}
+
+  csv-parse@7.0.3:
+    resolution: {integrity: sha512-YFd3QM/yo17vH91L1IOZuvl09zM0zEEtdfTcOCKWcMdM++MNaQSyp09slXyFCLaPXvHstQFx/xC8myiFHSMUvw==}
 
   debug@4.4.3:
     resolution: {integrity: sha512-RGwwWnwQvkVfavKVt22FGLw+xYSdzARwm0ru6DhTVA3umU5hZc28V3kO4stgYryrTlLpuvgI9GiijltAjNbcqA==}
@@ -3133,6 +3142,8 @@ snapshots:
       path-key: 3.1.1
       shebang-command: 2.0.0
       which: 2.0.2
+
+  csv-parse@7.0.3: {}
 
   debug@4.4.3:
     dependencies:

@@ -15,6 +15,7 @@ catalog:
   "@platformatic/kafka": 2.12.1
   "@types/node": 26.6.6
   commander: 15.1.0
+  csv-parse: 7.0.3
   fast-check: 4.10.2
   hdr-histogram-js: 3.0.1
   kafkajs: 2.2.4

@@ -196,11 +196,11 @@ export const tree: readonly Command[] = [
   }),
   command({
     path: "produce",
-    about: "Store lines as records, from a file or a pipe",
-    arguments: [topic, { usage: "[file]", isPath: true, about: "Where the lines come from; standard input when not given" }],
+    about: "Store lines, JSON or CSV as records, from a file or a pipe",
+    arguments: [topic, { usage: "[file]", isPath: true, about: "The input, plain or gzip; standard input if omitted or -" }],
     flags: { ...formatFlags, ...bootstrapFlags, ...tables.produceFlags },
     shared,
-    example: "produce orders orders.csv --key-separator ,",
+    example: "produce orders orders.csv --input csv --key-column customer",
     load: () => import("./commands/produce.ts"),
   }),
   command({

@@ -3,8 +3,8 @@
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { connect } from "@varve/client";
-import { beforeAll, expect, test } from "vitest";
-import { closedAddress, server, varve, varveInto } from "./in-process.ts";
+import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { closedAddress, folder, server, startServer, varve, varveInto, watch } from "./in-process.ts";
 
 const controlCodes = "a\u001b[2J\u009b\r\tü";
 
@@ -59,4 +59,14 @@ test.each([
   const stream = Object.assign(new PassThrough(), { isTTY });
   await varveInto(stream, ["consume", "t", "-p", "2", "--format", format]);
   expect(await text(stream.end())).toContain(expected);
+});
+
+test.each([[[]], [["--follow", "--format", "json"]]])("an unreachable advertised address is named (%j)", async (flags) => {
+  const advertised = await closedAddress();
+  const hidden = await startServer({ "data.dir": `${folder}/hidden`, "advertised.listener": advertised });
+  onTestFinished(() => hidden.stop());
+  await varve("topic", "create", "t", "--if-not-exists", "-b", hidden.address);
+  const command = watch("consume", "t", "-b", hidden.address, ...flags);
+  await expect.poll(() => command.err, { timeout: 60_000 }).toContain(`cannot reach ${advertised}`);
+  await command.interrupt();
 });

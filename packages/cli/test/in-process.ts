@@ -11,18 +11,22 @@ import { loadServerConfig } from "@varve/server";
 import { startNodeServer } from "@varve/server/node";
 import { afterAll, beforeAll } from "vitest";
 import { Output } from "../src/output.ts";
-import { run } from "../src/program.ts";
+import { run, type World } from "../src/program.ts";
 
 export const folder = mkdtempSync(join(tmpdir(), "varve-program-"));
 const { signal } = new AbortController();
 export let server: Awaited<ReturnType<typeof startNodeServer>>;
 
 beforeAll(async () => {
-  const settings = { "data.dir": folder, listener: "127.0.0.1:0", "http.listener": "", "log.level": "error" };
+  server = await startServer({ "data.dir": folder });
+});
+
+export function startServer(overrides: Readonly<Record<string, string>>): ReturnType<typeof startNodeServer> {
+  const settings = { listener: "127.0.0.1:0", "http.listener": "", "log.level": "error", ...overrides };
   const loaded = loadServerConfig({ environment: new Map(), flags: new Map(Object.entries(settings)) });
   if (loaded.kind === "problems") throw new Error(loaded.problems.join("\n"));
-  server = await startNodeServer({ config: loaded.config, pretty: false }, signal);
-});
+  return startNodeServer({ config: loaded.config, pretty: false }, signal);
+}
 
 afterAll(async () => {
   await server.stop();
@@ -51,7 +55,7 @@ export async function varve(...words: readonly string[]): Promise<Ended> {
 }
 
 /** Runs a command whose standard output is `stream`. */
-export async function varveInto(stream: Writable, words: readonly string[]): Promise<Omit<Ended, "out">> {
+export async function varveInto(stream: Writable, words: readonly string[], world: Partial<World> = {}): Promise<Omit<Ended, "out">> {
   const failed = (error: Error) => {
     throw error;
   };
@@ -61,7 +65,23 @@ export async function varveInto(stream: Writable, words: readonly string[]): Pro
     err += text;
   };
   const environment = new Map([["VARVE_BOOTSTRAP", server.address]]);
-  const code = await run(words, { output, sayRaw, environment, signal });
+  const code = await run(words, { output, sayRaw, environment, signal, ...world });
   await output.flush();
   return { code, err };
+}
+
+/** Starts a command whose standard error can be read while it runs. `interrupt` gives the exit code. */
+export function watch(...words: readonly string[]): { readonly err: string; interrupt(): Promise<number> } {
+  const interruption = new AbortController();
+  const said: string[] = [];
+  const running = varveInto(new PassThrough().resume(), words, { signal: interruption.signal, sayRaw: (text) => said.push(text) });
+  return {
+    get err() {
+      return said.join("");
+    },
+    async interrupt() {
+      interruption.abort();
+      return (await running).code;
+    },
+  };
 }

@@ -14,7 +14,8 @@ From a clone: \`npm run -s varve -- COMMAND …\`, which is \`varve COMMAND …\
 - Every command takes \`--format json\`, which has everything that the text shows. \`consume\` and \`log dump\` write one JSON object a line,
   the others one value. With \`--format json\` an error is a JSON object too: \`{"error":{"code","message","help"}}\`;
   unknown flags, missing arguments and most errors of \`varve server\` are plain text.
-- A flag counts before its environment variable, and that before the default. Durations are \`250ms\`, \`30s\`, \`5m\`, \`2h\`, \`7d\`; sizes \`64KiB\`, \`8MiB\`.
+- A flag counts before its environment variable, and that before the default. See [sizes, durations and paths](input.md#sizes-durations-and-paths).
+- Repeating \`--bootstrap\` adds addresses. A flag that takes one value keeps the last and warns.
 - Bytes that are not UTF-8 are \`{"b64": "…"}\` in JSON, in both directions.
 - Destructive commands print what they would do, and do it with \`--yes\`.
 
@@ -35,18 +36,16 @@ A time stands for the first record at or after it, or the end if there is none. 
 
 ## Lines and records
 
-\`produce\` makes a record of each line, \`consume\` a line of each record. Three formats, the same words on both sides:
+[Input files](input.md) describes what \`produce\` reads and how to resume it. \`consume --format\` writes:
 
-| format | produce \`--input\` | consume \`--format\` |
-|---|---|---|
-| \`text\` | the line without its newline is the value | the value and a newline |
-| \`exact\` | the line with its newline is the value; the last line may lack one | the values with nothing between them |
-| \`json\` | an object with \`key\`, \`value\`, \`headers\`, \`timestamp\`, \`partition\`, all optional | an object with these and \`topic\`, \`offset\` |
+| format | output |
+|---|---|
+| \`text\` | each value and a newline |
+| \`exact\` | the values with nothing between them |
+| \`json\` | one object per line with \`topic\`, \`partition\`, \`offset\`, \`timestamp\`, \`key\`, \`value\` and \`headers\` |
 
-With \`exact\` a file comes back byte for byte from a topic of one partition, also with \`--key-separator\` on both sides. Records of one key keep
-their order in any topic. \`produce\` tries each record for \`--timeout\`, over lost connections and restarts of brokers, and stores it once; it
-stops at the first record that cannot be stored, says which line that was and how many are stored. \`consume\` goes on where it was when a
-broker comes back.`;
+A terminal shows control characters escaped, as in \`\\u001b\`. A pipe or a file gets every byte. Both commands continue across broker
+restarts and name any address that they cannot reach.`;
 
 function code(text: string): string {
   return `\`${text.replaceAll("|", "\\|")}\``;

@@ -1,182 +1,81 @@
-// `varve produce`: lines in, records stored. It stops at the first record that cannot be stored; of what was under way
-// behind it some may be there.
+// `varve produce`: stores a file or a pipe as records. After a failure it says how to resume.
 
-import type { Buffer } from "node:buffer";
 import { createReadStream } from "node:fs";
 import process from "node:process";
-import { addAbortSignal, type Readable } from "node:stream";
-import { ClusterError, DeliveryError, type Producer, producerBounds, type Receipt } from "@varve/client";
+import { addAbortSignal } from "node:stream";
 import { withCluster } from "../cluster.ts";
 import { type Invocation, UsageError } from "../command.ts";
-import { exitCodes, exitOf } from "../exit-codes.ts";
-import { CommandError, refuseFolder } from "../failure.ts";
+import { exitCodes } from "../exit-codes.ts";
+import { refuseFolder } from "../failure.ts";
 import type { bootstrapFlags, formatFlags, produceFlags } from "../flag-tables.ts";
-import { lineParser, type ParseLine, separatorBytes } from "../line-formats.ts";
-import { LineCutter } from "../lines.ts";
+import type { Headers } from "../produce/input-record.ts";
+import type { Outcome } from "../produce/outcome.ts";
+import { readerFor } from "../produce/reader.ts";
+import { parseResume, ResumeTracker } from "../produce/resume.ts";
+import { TopicRules } from "../produce/topic-rules.ts";
+import { Upload } from "../produce/upload.ts";
+import { Warnings } from "../produce/warnings.ts";
 import { Progress } from "../progress.ts";
+import { printable } from "../table.ts";
 
 type Flags = typeof formatFlags & typeof bootstrapFlags & typeof produceFlags;
 
-// Larger pieces hold more memory until it is collected, and are no faster.
-const readBytes = 262_144;
+/** Larger chunks hold more memory until they are collected, and are no faster. */
+const chunkBytes = 262_144;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
-  const [topic, file] = args as [string, string?];
-  const separator = flags["key-separator"] === undefined ? undefined : separatorBytes(flags["key-separator"]);
-  const parse = lineParser(flags.input, separator, { key: flags.key, partition: flags.partition, headers: headerPairs(flags.header) });
-  if (file !== undefined) await refuseFolder(file);
-  const delivery = new Delivery();
-  const progress = await withCluster(invocation, async (varve) => {
-    // A name that is misspelt fails here, not after the time that a record may take.
-    await varve.admin.describeTopic(topic, { signal });
-    const producer = varve.producer({
-      acks: flags.acks,
-      compression: flags.compression,
-      lingerMs: flags.linger,
-      batchBytes: flags["batch-bytes"],
-      batchBytesMax: Math.max(producerBounds.batchBytesMax.default, flags["batch-bytes"]),
-      deliveryTimeoutMs: flags.timeout,
-    });
-    const shown = new Progress(!flags.quiet, () => delivery);
-    try {
-      const input = addAbortSignal(signal, file === undefined ? process.stdin : createReadStream(file, { highWaterMark: readBytes }));
-      await postLines(input, new LineCutter(flags["line-bytes-max"]), parse, { topic, producer, delivery, signal });
-      await producer.flush({ signal });
-    } catch (error) {
-      if (!signal.aborted) throw error;
-      delivery.wasInterrupted = true;
-    } finally {
-      shown.end();
+  const [topic, file = "-"] = args as [string, string?];
+  const warnings = new Warnings();
+  const read = readerFor(flags, warnings);
+  const headers = parseHeaders(flags.header);
+  const remainder = parseResume(flags.resume ?? "1");
+  if (flags.repartition && flags.partition !== undefined) throw new UsageError(["give either --repartition or --partition"]);
+  if (flags.input.startsWith("json") && flags["key-separator"] !== undefined) say("varve: warning: JSON input ignores --key-separator");
+  if (file !== "-") await refuseFolder(file);
+  const open = () => (file === "-" ? process.stdin : createReadStream(file, { highWaterMark: chunkBytes }));
+
+  return withCluster(invocation, async (varve) => {
+    const rules = await TopicRules.load(varve, topic, signal);
+    const tracker = new ResumeTracker(remainder, rules.partitionCount);
+    const upload = new Upload({ varve, topic, flags, headers, rules, tracker, warnings, signal });
+    const { outcome } = upload;
+    // The progress line would erase what the user is typing.
+    const progress = new Progress(!flags.quiet && !(file === "-" && process.stdin.isTTY), () => outcome);
+    await upload.run((stop) => read(addAbortSignal(stop, open()))).finally(() => progress.end());
+
+    const { records, bytes, failed, unknown, partitions, problem } = outcome;
+    const resume = signal.aborted || problem !== undefined ? tracker.token() : null;
+    if (!flags.quiet) say(`${progress.describe(outcome)}${outcome.where()}`);
+    for (const warning of warnings.describe(flags.quiet)) say(`varve: warning: ${warning}`);
+    if (flags.format === "json") {
+      const seconds = Number(progress.seconds.toFixed(3));
+      const error = signal.aborted ? null : (problem ?? null);
+      output.json({ topic, records, bytes, seconds, failed, unknown, error, partitions, resume, warnings: warnings.describe(false) });
     }
-    return shown;
+    return resume === null ? exitCodes.ok.code : reportStop(outcome, resume, invocation);
   });
-  if (!flags.quiet) say(`${progress.describe(delivery)}${delivery.where()}`);
-  const { records, bytes, failed, problem, partitions } = delivery;
-  if (flags.format === "json") {
-    const seconds = Number(progress.seconds.toFixed(3));
-    output.json({ topic, records, bytes, seconds, failed, error: problem ?? null, partitions });
-  }
-  if (delivery.wasInterrupted) {
-    say(`varve: interrupted; ${records} records are stored, ${failed} more were under way`);
-    return exitCodes.interrupted.code;
-  }
-  if (problem !== undefined) {
-    say(`varve: ${problem.line === undefined ? "" : `line ${problem.line}: `}${problem.message}`);
+}
+
+/** @returns the exit code. */
+function reportStop({ records, failed, unknown, problem }: Outcome, resume: string, { flags, say, signal }: Invocation<Flags>): number {
+  const cause = signal.aborted ? undefined : problem;
+  if (cause === undefined) say(`varve: interrupted; ${records} records are stored, ${failed} more were under way`);
+  else
     say(
-      `       ${records} records are stored${failed > 0 ? `, ${failed} are not${problem.isOutcomeKnown ? "" : ", as far as is known: no answer came to the last attempt"}` : ""}.`,
+      `varve: line ${cause.line}: ${printable(cause.message)}\n       ${records} records are stored, ${failed} failed, and reading stopped.`,
     );
-    return records > 0 ? exitCodes.partial.code : problem.exitCode;
-  }
-  return exitCodes.ok.code;
-}
-
-interface Problem {
-  readonly line: number | undefined;
-  readonly code: string | undefined;
-  readonly message: string;
-  readonly isOutcomeKnown: boolean;
-  readonly exitCode: number;
-}
-
-interface StoredRange {
-  readonly partition: number;
-  first: number;
-  last: number;
-}
-
-/** What became of the records. */
-class Delivery {
-  records = 0;
-  bytes = 0;
-  failed = 0;
-  problem: Problem | undefined;
-  wasInterrupted = false;
-  readonly #partitions = new Map<number, StoredRange>();
-
-  /** By partition. */
-  get partitions(): readonly StoredRange[] {
-    return [...this.#partitions.values()].sort((one, other) => one.partition - other.partition);
-  }
-
-  stored({ partition, offset }: Receipt): void {
-    this.records += 1;
-    if (offset === undefined) return;
-    const range = this.#partitions.get(partition);
-    if (range === undefined) this.#partitions.set(partition, { partition, first: offset, last: offset });
-    else range.last = offset;
-  }
-
-  refused(error: unknown, line?: number): void {
-    this.failed += 1;
-    // What was under way when the person ended it has not failed by itself.
-    if (this.wasInterrupted) return;
-    if (!(error instanceof ClusterError || error instanceof CommandError)) throw error;
-    const code = error instanceof ClusterError ? error.code : undefined;
-    const isOutcomeKnown = !(error instanceof DeliveryError) || error.outcome === "refused";
-    const exitCode = exitCodes[error instanceof ClusterError ? exitOf(error.code) : error.exit].code;
-    this.problem ??= { line, code, message: code === undefined ? error.message : `${error.message} (${code})`, isOutcomeKnown, exitCode };
-  }
-
-  /** `, partition 0 from offset 0 to 999` */
-  where(): string {
-    const ranges = this.partitions;
-    if (ranges.length === 0) return "";
-    if (ranges.length > 1) return ` to ${ranges.length} partitions`;
-    return ` to partition ${ranges[0]!.partition}, offsets ${ranges[0]!.first} to ${ranges[0]!.last}`;
-  }
-}
-
-interface Target {
-  readonly topic: string;
-  readonly producer: Producer;
-  readonly delivery: Delivery;
-  readonly signal: AbortSignal;
-}
-
-/** Resolves when every line was taken by the producer, or at the first that is refused: it does not wait for further input then. */
-async function postLines(
-  input: Readable,
-  cutter: LineCutter,
-  parse: ParseLine,
-  { topic, producer, delivery, signal }: Target,
-): Promise<void> {
-  /** @returns whether there is room for another record. */
-  const post = (line: Buffer): boolean => {
-    delivery.bytes += line.length;
-    const number = cutter.count;
-    return producer.post(topic, parse(line), (error, receipt) => {
-      if (receipt !== undefined) {
-        delivery.stored(receipt);
-        return;
-      }
-      delivery.refused(error, number);
-      input.destroy();
-    });
-  };
-  try {
-    for await (const piece of input) {
-      cutter.push(piece as Buffer);
-      for (let line = cutter.next(); line !== undefined; line = cutter.next()) {
-        if (post(line)) continue;
-        await producer.ready({ signal });
-        if (delivery.problem !== undefined) return;
-      }
-    }
-    if (delivery.problem !== undefined) return;
-    const rest = cutter.rest();
-    if (rest !== undefined) post(rest);
-  } catch (error) {
-    if (!signal.aborted && (error instanceof ClusterError || error instanceof CommandError))
-      delivery.refused(error, Math.max(1, cutter.count));
-    // An input that a refusal has ended fails as one that was cut off.
-    else if (signal.aborted || delivery.problem === undefined) throw error;
-  }
+  if (unknown > 0) say(`       ${unknown} got no response and may be stored too; sending them again can duplicate them.`);
+  if (flags.acks === "none") say("       With --acks none, a record counts as stored once it is sent.");
+  const steps = `${cause === undefined ? "" : "fix the cause and "}repeat the command`;
+  if (resume !== "1") say(`       To continue, ${steps} on the whole input with --resume ${resume}`);
+  if (cause === undefined) return exitCodes.interrupted.code;
+  return records > 0 ? exitCodes.partial.code : cause.exitCode;
 }
 
 /** @throws {UsageError} */
-function headerPairs(texts: readonly string[]): readonly (readonly [string, string])[] {
-  const strange = texts.filter((text) => !/^[^=]+=/.test(text));
-  if (strange.length > 0) throw new UsageError(strange.map((text) => `--header is name=value, as in tenant=a, not "${text}"`));
+function parseHeaders(texts: readonly string[]): Headers {
+  const invalid = texts.filter((text) => !/^[^=]+=/.test(text));
+  if (invalid.length > 0) throw new UsageError(invalid.map((text) => `--header is name=value, as in tenant=a, not "${text}"`));
   return texts.map((text) => [text.slice(0, text.indexOf("=")), text.slice(text.indexOf("=") + 1)] as const);
 }

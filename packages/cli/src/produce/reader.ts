@@ -1,0 +1,53 @@
+// Chooses the input format of `produce` and checks that its flags fit together.
+
+import type { Buffer } from "node:buffer";
+import { UsageError } from "../command.ts";
+import type { produceFlags } from "../flag-tables.ts";
+import type { FlagValues } from "../flags.ts";
+import { separatorBytes } from "../line-formats.ts";
+import { decode, skipLines } from "./decode.ts";
+import type { InputRecords } from "./input-record.ts";
+import { readJson } from "./json.ts";
+import { readText } from "./text.ts";
+import type { Warnings } from "./warnings.ts";
+
+export type ProduceFlags = FlagValues<typeof produceFlags>;
+
+const formatsOfFlag: readonly (readonly [keyof ProduceFlags, readonly ProduceFlags["input"][]])[] = [
+  ["key-column", ["csv", "json", "json-value"]],
+  ["value-column", ["csv"]],
+  ["columns", ["csv"]],
+  ["delimiter", ["csv"]],
+  ["encoding", ["text", "csv", "json", "json-value"]],
+];
+
+/** @throws {UsageError} */
+export function readerFor(flags: ProduceFlags, warnings: Warnings): (bytes: AsyncIterable<Buffer>) => InputRecords {
+  const { input, "key-column": keyColumn, "skip-lines": skipped } = flags;
+  const misplaced = formatsOfFlag.filter(([name, formats]) => flags[name] !== undefined && !formats.includes(input));
+  if (misplaced.length > 0) throw new UsageError(misplaced.map(([name, formats]) => `--${name} needs --input ${formats.join(" or ")}`));
+  const separator = flags["key-separator"] === undefined ? undefined : separatorBytes(flags["key-separator"]);
+  if (separator !== undefined && input === "csv") throw new UsageError(["-i csv takes --key-column and --delimiter, not --key-separator"]);
+  if (flags.delimiter === "") throw new UsageError(["--delimiter is empty"]);
+  const encoding = flags.encoding === undefined ? undefined : parseEncoding(flags.encoding);
+
+  return async function* (bytes) {
+    const isExact = input === "exact";
+    const chunks = skipLines(isExact ? bytes : decode(bytes, encoding), skipped);
+    const source = { chunks, firstLine: skipped + 1, recordBytesMax: flags["line-bytes-max"] };
+    if (input === "csv") {
+      const { readCsv } = await import("./csv.ts");
+      const delimiter = flags.delimiter?.replaceAll("\\t", "\t");
+      yield* readCsv(source, { delimiter, columns: flags.columns?.split(","), keyColumn, valueColumn: flags["value-column"] }, warnings);
+    } else if (isExact || input === "text") yield* readText(source, { isExact, separator }, warnings);
+    else yield* readJson(source, { isPlain: input === "json-value" || keyColumn !== undefined, keyColumn }, warnings);
+  };
+}
+
+function parseEncoding(label: string): string {
+  try {
+    return new TextDecoder(label).encoding;
+  } catch {
+    throw new UsageError([`--encoding is a name such as windows-1252, utf-16le or shift_jis, not ${JSON.stringify(label)}`]);
+  }
+}

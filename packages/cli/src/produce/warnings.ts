@@ -1,0 +1,41 @@
+// Counts input that was accepted but may not mean what its author intended.
+
+import { counted } from "../table.ts";
+
+const messages = {
+  noSeparator: "no key separator, so the whole line is the value",
+  quoted: "--key-separator does not interpret quotes; -i csv does",
+  notUtf8: "not UTF-8, stored unchanged; --encoding converts text",
+  carriageReturn: "a carriage return inside the line is stored as part of it",
+  emptyLine: "an empty line is stored as an empty record",
+  emptyKey: "the key column is empty, so the record has no key of its own",
+  paddedCell: "a cell starts or ends with white space, which is kept",
+  notData: "stored as a record, although it looks like a row of units or totals",
+  numericHeader: "taken as the header although it holds a number; --columns reads a file without a header",
+  repeatedHeader: "a repetition of the header is skipped",
+  notEnvelope: 'stored whole despite its "key" or "value", because the first record is not an envelope; -i json-value confirms that',
+  noValue: 'the envelope has no "value", so null is stored; -i json-value stores whole objects',
+  seconds: "the timestamp is in 1970, older than any usual retention; timestamps are milliseconds, not seconds",
+  expired: "the timestamp is older than the topic's retention.ms, so the record may be deleted at the next check",
+} as const;
+
+type Kind = keyof typeof messages;
+
+/** Common in correct input. */
+const hiddenByQuiet: readonly Kind[] = ["emptyLine", "expired"];
+
+export class Warnings {
+  readonly #seen = new Map<Kind, { readonly firstLine: number; count: number }>();
+
+  add(kind: Kind, line: number): void {
+    const seen = this.#seen.get(kind);
+    if (seen === undefined) this.#seen.set(kind, { firstLine: line, count: 1 });
+    else seen.count += 1;
+  }
+
+  describe(isQuiet: boolean): readonly string[] {
+    return [...this.#seen]
+      .filter(([kind]) => !(isQuiet && hiddenByQuiet.includes(kind)))
+      .map(([kind, { firstLine, count }]) => `${counted(count, "line")} (first: line ${firstLine}): ${messages[kind]}`);
+  }
+}

@@ -1,0 +1,152 @@
+// `produce` against a broker: limits, failures, and resuming after them.
+
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { PassThrough } from "node:stream";
+import fc from "fast-check";
+import { expect, test, vi } from "vitest";
+import { parseResume, ResumeTracker } from "../src/produce/resume.ts";
+import { closedAddress, folder, varve, watch } from "./in-process.ts";
+
+const cli = (line: string) => varve(...line.split(" "));
+const numbers = (count: number) => Array.from({ length: count }, (_, at) => String(at + 1));
+const stored = async (topic: string) => (await cli(`consume ${topic}`)).out.split("\n").slice(0, -1);
+const advice = (err: string) => /--resume \S+/.exec(err)![0];
+const patience = { timeout: 60_000 };
+
+function produce(words: string, lines: readonly unknown[]) {
+  const file = join(folder, "input");
+  writeFileSync(file, lines.map((line) => (typeof line === "string" ? line : JSON.stringify(line))).join("\n"));
+  return varve("produce", ...words.split(" "), file);
+}
+
+function fakeStdin(stream: PassThrough) {
+  return vi.spyOn(process, "stdin", "get").mockReturnValue(stream as never);
+}
+
+test.each(["max.message.bytes", "segment.bytes"])("small records fit a topic with a small %s", async (setting) => {
+  await cli(`topic create ${setting} -c ${setting}=16KiB`);
+  expect(await produce(setting, numbers(6_000))).toMatchObject({ code: 0 });
+  expect(await stored(setting)).toEqual(numbers(6_000));
+});
+
+test("a 6 MB line is stored once each limit that an error names is raised", async () => {
+  const line = "x".repeat(6_000_000);
+  await cli("topic create large");
+  expect((await produce("large", [line])).err).toContain("--line-bytes-max");
+  expect((await produce("large --line-bytes-max 8MiB", [line])).err).toContain("max.message.bytes");
+  await cli("topic alter large --set max.message.bytes=8MiB");
+  expect(await produce("large --line-bytes-max 8MiB", [line])).toMatchObject({ code: 0 });
+  expect((await stored("large")).map(({ length }) => length)).toEqual([line.length]);
+});
+
+test.each([
+  ["microseconds", { key: "k", value: "x", timestamp: Date.now() * 1000 }, "milliseconds"],
+  ["fraction", { key: "k", value: "x", timestamp: 1.5 }, "INVALID_TIMESTAMP"],
+  ["partition", { key: "k", value: "x", partition: 3 }, "--repartition"],
+  ["oversize", { key: "k", value: "x".repeat(70_000) }, "MESSAGE_TOO_LARGE"],
+  ["keyless", { value: "x" }, "INVALID_RECORD"],
+  ["syntax", "{oops", "invalid JSON"],
+])("a bad line (%s) is named, nothing after it is stored, and the advice completes the input", async (topic, bad, message) => {
+  await cli(`topic create ${topic} -p 3 -c max.message.bytes=64KiB -c cleanup.policy=compact`);
+  const good: unknown[] = numbers(1_000).map((value) => ({ key: value, value }));
+  const { code, err } = await produce(`${topic} -i json`, good.toSpliced(600, 0, "", bad));
+  expect([code, err]).toEqual([6, expect.stringMatching(`line 602: .*${message}`)]);
+  expect((await stored(topic)).sort()).toEqual(numbers(600).sort());
+  expect(await produce(`${topic} -i json ${advice(err)}`, good)).toMatchObject({ code: 0 });
+  expect((await stored(topic)).sort()).toEqual(numbers(1_000).sort());
+});
+
+test("when one partition fails unforeseen, resuming repeats nothing in the others", async () => {
+  await cli("topic create uneven -p 2");
+  const lines = numbers(6).map((value, at) => JSON.stringify({ value, partition: at % 2, key: "k".repeat(at === 2 ? 2_000 : 1) }));
+  const stdin = new PassThrough();
+  using _ = fakeStdin(stdin);
+  const running = cli("produce uneven -i json");
+  stdin.write(`${lines[0]}\n`);
+  await expect.poll(() => stored("uneven"), patience).toEqual(["1"]);
+  await cli("topic alter uneven --set max.message.bytes=1000");
+  stdin.write(`${lines.slice(1).join("\n")}\n`);
+  const { err } = await running;
+  expect(err).toContain("line 3: ");
+  expect(await stored("uneven -p 0")).toEqual(["1"]);
+  await cli("topic alter uneven --unset max.message.bytes");
+  await produce(`uneven -i json ${advice(err)}`, lines);
+  expect([await stored("uneven -p 0"), await stored("uneven -p 1")].join(" ")).toBe("1,3,5 2,4,6");
+});
+
+test("an interruption waits for what was sent, and stores no partial line", async () => {
+  await cli("topic create stopped");
+  const stdin = new PassThrough();
+  using _ = fakeStdin(stdin);
+  const command = watch("produce", "stopped", "--linger", "1m");
+  stdin.write("1\n2\n3");
+  await expect.poll(() => stdin.readableLength, patience).toBe(0);
+  expect(await command.interrupt()).toBe(130);
+  expect(await stored("stopped")).toEqual(["1", "2"]);
+  await produce(`stopped ${advice(command.err)}`, ["1", "2", "34"]);
+  expect(await stored("stopped")).toEqual(["1", "2", "34"]);
+  expect(await produce("stopped --resume 9", ["1"])).toMatchObject({ code: 1, err: expect.stringContaining("same input") });
+});
+
+test("any series of failed runs stores each record once, and each partition in order", () => {
+  const failedRun = fc.record({ readCount: fc.nat(30), failing: fc.array(fc.nat(30)) });
+  const input = fc.array(fc.constantFrom(0, 1, 2, undefined), { minLength: 20, maxLength: 30 });
+  const property = fc.property(input, fc.array(failedRun), (partitions, runs) => {
+    const log: number[] = [];
+    let token = "1";
+    for (const { readCount, failing } of [...runs, { readCount: 30, failing: [] as number[] }]) {
+      const tracker = new ResumeTracker(parseResume(token), 3);
+      const stopped = new Set<number>();
+      for (const [at, partition] of partitions.slice(0, readCount).entries()) {
+        const ticket = tracker.next(partition);
+        if (ticket === undefined) continue;
+        const actual = partition ?? (at + readCount) % 3;
+        if (failing.includes(at)) stopped.add(actual);
+        if (stopped.has(actual)) tracker.failed(ticket);
+        else {
+          tracker.stored(ticket);
+          log.push(at);
+        }
+      }
+      token = tracker.token();
+    }
+    const all = [...partitions.keys()];
+    expect(log.toSorted((one, other) => one - other)).toEqual(all);
+    expect(log.filter((at) => partitions[at] === 0)).toEqual(all.filter((at) => partitions[at] === 0));
+  });
+  fc.assert(property, { numRuns: 500 });
+});
+
+test("a timestamp in seconds gets a warning, also with --quiet", async () => {
+  await cli("topic create seconds");
+  const ended = await produce("seconds -i json -q", [{ value: "a", timestamp: 1_700_000_000 }]);
+  expect(ended).toMatchObject({ code: 0, err: expect.stringMatching(/line 1.*retention.*milliseconds/) });
+});
+
+test("the JSON of consume and of replay copies a topic, with --repartition into a smaller one", async () => {
+  for (const topic of ["wide -p 4", "narrow"]) await cli(`topic create ${topic}`);
+  const record = { key: { b64: "/wA=" }, value: '\ufeff{"a": 1.0}\r\n', headers: [["h", null]], timestamp: Date.now() };
+  await produce("wide -i json -p 3", [record]);
+  await produce("narrow -i json --repartition", [(await cli("consume wide --format json")).out]);
+  const file = join(folder, "replayed.jsonl");
+  await varve("replay", "run", "wide", "--to-file", file, "--state-dir", join(folder, "state"), "--yes");
+  await varve("produce", "narrow", file, "-i", "json", "--repartition");
+  expect((await stored("narrow --format json")).map((line) => JSON.parse(line))).toMatchObject([record, record]);
+});
+
+test.each([true, false])("progress is drawn unless the input is a terminal (%s)", async (isTTY) => {
+  await cli("topic create typed --if-not-exists");
+  const stderr = Object.assign(new PassThrough(), { isTTY: true });
+  using _in = fakeStdin(Object.assign(new PassThrough().end("a\n"), { isTTY }));
+  using _err = vi.spyOn(process, "stderr", "get").mockReturnValue(stderr as never);
+  await cli("produce typed");
+  expect(stderr.readableLength > 0).toBe(!isTTY);
+});
+
+test("without a server it says what it is waiting for", async () => {
+  const address = await closedAddress();
+  const command = watch("produce", "t", "-b", address);
+  await expect.poll(() => command.err, patience).toContain(address);
+  expect(await command.interrupt()).toBe(130);
+});
