@@ -2,6 +2,7 @@
 
 import process from "node:process";
 import type { Varve } from "@varve/client";
+import { printable } from "./table.ts";
 
 interface Call {
   readonly flags: { readonly bootstrap: string; readonly timeout: number; readonly format?: string };
@@ -12,14 +13,20 @@ interface Call {
 /** @throws {ClusterError} NETWORK_EXCEPTION when no broker answers within --timeout; what `work` throws. */
 export async function withCluster<T>({ flags, say, signal }: Call, work: (varve: Varve) => Promise<T>): Promise<T> {
   const { connect } = await import("@varve/client");
-  const tell = () => {
-    // With --format json, a script parses standard error as one JSON object.
-    if (flags.format === "json" && process.stderr.isTTY !== true) return;
-    say(`varve: no response from ${flags.bootstrap} yet; still trying. Is a broker running there?`);
-  };
+  // Commands that stream records print progress to standard error. For the others, a script that
+  // uses --format json parses it as one JSON object.
+  const isStreaming = "quiet" in flags;
+  const mayTell = isStreaming || flags.format !== "json" || process.stderr.isTTY === true;
+  const tell = () => mayTell && say(`varve: no response from ${flags.bootstrap} yet; still trying. Is a broker running there?`);
   const slow = setTimeout(tell, patienceMs);
+  let isConnected = false;
+  const onUnreachable = (address: string) => {
+    if (isStreaming && isConnected)
+      say(`varve: cannot reach ${printable(address)}; retrying. Is that broker down, or its advertised.listener wrong?`);
+  };
   const requestTimeoutMs = Math.min(flags.timeout, requestMsMax);
-  const varve = await connect(flags.bootstrap, { requestTimeoutMs, signal }).finally(() => clearTimeout(slow));
+  const varve = await connect(flags.bootstrap, { requestTimeoutMs, signal, onUnreachable }).finally(() => clearTimeout(slow));
+  isConnected = true;
   try {
     return await work(varve);
   } finally {

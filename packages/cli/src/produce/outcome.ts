@@ -45,8 +45,7 @@ export class Outcome {
     if (!isOutcomeKnown) this.unknown += 1;
     if (this.problem !== undefined && this.problem.line <= line) return;
     const code = error instanceof ClusterError ? error.code : undefined;
-    const hint = code === "INVALID_TIMESTAMP" ? "; timestamps are milliseconds since the Unix epoch" : "";
-    const message = code === undefined ? error.message : `${error.message}${hint} (${code})`;
+    const message = code === undefined ? error.message : `${error.message} (${code})`;
     this.problem = { line, code, message, isOutcomeKnown, exitCode: exitCodes[code === undefined ? "failed" : exitOf(code)].code };
   }
 
