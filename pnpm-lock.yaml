@@ -110,6 +110,9 @@ importers:
       commander:
         specifier: 15.1.0
         version: 15.1.0
+      csv-parse:
+        specifier: 7.0.3
+        version: 7.0.3
       level:
         specifier: 10.0.0
         version: 10.0.0
