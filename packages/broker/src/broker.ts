@@ -10,7 +10,7 @@ import type {
   PeerStream,
   PeerStreamEvents,
 } from "@varve/api";
-import type { LogStore } from "@varve/log";
+import type { HighWatermarkCheckpoint, LogStore } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, InvariantError, type NodeId, type PartitionId, supportedFeatureLevels, type TopicId } from "@varve/model";
 import type { Partition } from "@varve/partition";
@@ -51,6 +51,8 @@ export interface BrokerOptions {
   /** A follower that has not caught up for so long leaves the in-sync set. */
   readonly lagTimeMaxMs: number;
   readonly groups: GroupOptions;
+  /** Absent on a single node, where the whole log is committed. */
+  readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
   /** Called with each committed image, before it is applied. */
   readonly onImage?: (image: MetadataImage) => void;
 }
@@ -93,7 +95,7 @@ export function createBroker(
   options: BrokerOptions,
 ): Broker {
   const { clock, entropy, metrics } = ports;
-  const { nodeId, incarnation, rack, host } = options;
+  const { nodeId, incarnation, rack, host, checkpoint } = options;
   const logger = ports.logger.with({ component: "broker" });
   const life = new AbortController();
   const partitions = new Partitions(() => topics.image);
@@ -138,7 +140,18 @@ export function createBroker(
       changed: (id) => topics.reconsider(id),
       life: life.signal,
     });
-  const topics: TopicsApplier = new TopicsApplier({ nodeId, incarnation, clock, logs, partitions, replication, repairs, logger, removed });
+  const topics: TopicsApplier = new TopicsApplier({
+    nodeId,
+    incarnation,
+    clock,
+    logs,
+    checkpoint,
+    partitions,
+    replication,
+    repairs,
+    logger,
+    removed,
+  });
   const deadlines = new AnswerDeadlines(clock);
   const context: BrokerContext = {
     nodeId,

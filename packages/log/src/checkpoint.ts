@@ -32,7 +32,7 @@ export interface LogStartPoint {
 
 const encoder = new TextEncoder();
 
-function render(version: number, head: readonly string[], lines: readonly string[], compression: Compression): string {
+export function render(version: number, head: readonly string[], lines: readonly string[], compression: Compression): string {
   const body = `${[String(version), String(lines.length), ...head, ...lines].join("\n")}\n`;
   return `${body}crc32c ${compression.crc32c(encoder.encode(body)).toString(16).padStart(8, "0")}\n`;
 }
@@ -43,7 +43,12 @@ interface Parsed {
 }
 
 /** @throws {CorruptionError} unless the text is just what `render` made. */
-function parse(path: string, text: string, columns: { readonly head: number; readonly row: number }, compression: Compression): Parsed {
+export function parse(
+  path: string,
+  text: string,
+  columns: { readonly head: number; readonly row: number },
+  compression: Compression,
+): Parsed {
   const refuse = (what: string): never => {
     throw new CorruptionError(path, 0, what);
   };

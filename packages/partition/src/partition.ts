@@ -61,11 +61,13 @@ export class Partition {
   readonly #queue: QueuedAppend[] = [];
   #queueMoves = false;
 
-  constructor(topicName: string, log: PartitionLog, config: TopicConfig) {
+  /** @param highWatermark from a checkpoint. It enables retention, so `log` must have the topic's config. */
+  constructor(topicName: string, log: PartitionLog, config: TopicConfig, highWatermark: Offset = log.logStart) {
     this.id = log.id;
     this.topicName = topicName;
     this.log = log;
     this.#replica = new Replica(log);
+    this.#replica.committed(highWatermark);
     this.#config = config;
     this.#batchBounds = boundsOf(config);
   }

@@ -4,7 +4,7 @@
 import type { PeerIdentity } from "@varve/api";
 import { type Broker, createBroker } from "@varve/broker";
 import { type Controller, openQuorum, type Quorum, startController } from "@varve/controller";
-import { DataDirectoryError, type LogStore, openLogStore } from "@varve/log";
+import { DataDirectoryError, HighWatermarkCheckpoint, type LogStore, openLogStore } from "@varve/log";
 import { type ServerConfig, uuidToText } from "@varve/model";
 import { DiskError, type MessageNetwork, type Ports } from "@varve/runtime";
 import { connectPeers, type GrpcListener, Health, type PeerListener, type Peers, serveGrpc, servePeers } from "@varve/transport-grpc";
@@ -102,6 +102,10 @@ async function start(
   const voters = votersOf(config);
 
   const peers = voters.length === 0 ? undefined : parts.add(connectPeers({ network: await ports.loadNetwork(), clock, identity }), closed);
+  let broker: Broker | undefined;
+  const replicas = () => broker?.partitions() ?? [];
+  const checkpoint =
+    peers && parts.add(await HighWatermarkCheckpoint.open(ports, { logs, replicas, onDiskFailure: onStorageFailure }), closed);
   const quorum = config.roles.includes("controller")
     ? parts.add(await openQuorum(ports, quorumOptions(config, voters, peers?.connect)), closed)
     : undefined;
@@ -114,9 +118,13 @@ async function start(
     );
   const onImage = watchFeatureLevel(ports, logs);
   controller?.follow(onImage);
-  const broker = config.roles.includes("broker")
+  broker = config.roles.includes("broker")
     ? parts.add(
-        createBroker(ports, logs, clusterOf(controller, nodeId, voters, peers), { ...brokerOptions(config, identity), onImage }),
+        createBroker(ports, logs, clusterOf(controller, nodeId, voters, peers), {
+          ...brokerOptions(config, identity),
+          checkpoint,
+          onImage,
+        }),
         closed,
       )
     : undefined;

@@ -4,7 +4,7 @@
 // which this broker is not.
 // What the disk refuses now is tried again later; until then the partition answers why it is not there.
 
-import type { LogStore } from "@varve/log";
+import type { HighWatermarkCheckpoint, LogStore } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
 import { type Failure, failureOf, type NodeId, type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import { Partition } from "@varve/partition";
@@ -25,6 +25,7 @@ export interface HoldingsParts {
   readonly nodeId: NodeId;
   readonly clock: Clock;
   readonly logs: LogStore;
+  readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
   readonly partitions: Partitions;
   readonly logger: Logger;
   /** The newest. */
@@ -139,7 +140,7 @@ export class Holdings {
   }
 
   async #settlePartition(id: PartitionId): Promise<void> {
-    const { image, logs, partitions, made } = this.#parts;
+    const { image, logs, partitions, checkpoint, made } = this.#parts;
     const topic = image().topics.get(id.topicId);
     if (topic?.partitions.get(id.partition) === undefined) return;
     const present = partitions.get(id);
@@ -156,7 +157,7 @@ export class Holdings {
     // The metadata may be another one than when the disk began. For another configuration the log is due again.
     const newest = image().topics.get(id.topicId);
     if (newest === undefined || !this.#isHeld(id)) return this.#removals.add(id);
-    const partition = new Partition(newest.name, log, newest.config);
+    const partition = new Partition(newest.name, log, newest.config, checkpoint?.restore(log));
     partitions.add(partition);
     made(partition);
   }
