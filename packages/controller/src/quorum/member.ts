@@ -222,6 +222,7 @@ export class QuorumMember implements Quorum {
     if (this.condition !== "open" || (this.isWorking && this.messagesSinceReady >= messagesPerWriteMax)) return undefined;
     this.messagesSinceReady += 1;
     if (message.kind === "pre-vote-request" && this.raft.isUpToDate(message)) this.early.standBack();
+    this.standstill.observe(message);
     return this.enter(() => this.raft.step(message));
   }
 
@@ -242,7 +243,7 @@ export class QuorumMember implements Quorum {
   private hasLearned(): void {
     this.isAsking = false;
     const { term } = this.raft;
-    if (term > 0 && this.membership.isNamed)
+    if (term > 0 && this.membership.isNamed && !this.standstill.isOutside)
       this.ports.logger.warn("this controller had lost what it knew; it gets it from the others", { term });
     this.hurry(this.membership.otherVoters);
   }

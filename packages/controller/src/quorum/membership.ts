@@ -29,7 +29,7 @@ export interface MembershipParts {
 type NextChange = (members: readonly NodeId[]) => ConfigurationChange | "done";
 
 export class Membership {
-  /** This node is the only voter, for good. */
+  /** The settings name no other voter, so none can be added before a restart. */
   readonly isAlone: boolean;
   private readonly parts: MembershipParts;
   /** Where the first voters are reached, as this node's settings have it. */
@@ -93,7 +93,8 @@ export class Membership {
 
   /** As `Quorum.addMember`. */
   async add({ nodeId, address }: Voter, signal: AbortSignal): Promise<void> {
-    if (this.isAlone) throw refused("this cluster has one controller, and keeps it: its settings name no other");
+    if (this.isAlone)
+      throw refused("this cluster has one controller; first restart it with all future controllers in controller.quorum.voters");
     if (hostOf(address) === undefined)
       throw refused(`a controller is reached at host:port, not at ${JSON.stringify(address.slice(0, 100))}`);
     this.parts.requireLead();

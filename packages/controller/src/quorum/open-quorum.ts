@@ -1,7 +1,7 @@
 // Puts a member of the quorum together: what its disk holds, consensus with its limits, and the shell between them (member.ts).
 
 import { ClusterError, type NodeId } from "@varve/model";
-import { Raft, type RaftOptions } from "@varve/raft";
+import { membersOf, Raft, type RaftOptions } from "@varve/raft";
 import { QuorumMember } from "./member.ts";
 import type { Quorum, QuorumOptions, QuorumPorts } from "./quorum.ts";
 import { QuorumStore } from "./store.ts";
@@ -30,7 +30,7 @@ const adviceToSeveral = "The other controllers have what was in it";
 /**
  * Opens the log and finds out what it holds; it delivers nothing before `start`.
  * @throws {CorruptionError} when something that was promised is not there, and there are no others to get it from; {DiskError}; {ClusterError}
- *   UNSUPPORTED_VERSION, INVALID_CONFIG where a quorum of one is to become one of several, or the other way round.
+ *   UNSUPPORTED_VERSION, INVALID_CONFIG when the configured voters contradict the log.
  */
 export async function openQuorum(ports: QuorumPorts, options: QuorumOptions): Promise<Quorum> {
   const { nodeId, folder, connect, electionTimeoutMs } = options;
@@ -39,7 +39,10 @@ export async function openQuorum(ports: QuorumPorts, options: QuorumOptions): Pr
     throw new ClusterError("INVALID_CONFIG", `of the controllers ${voters.join(", ")} one is named twice`);
   const isAlone = voters.length === 1;
   if (isAlone && voters[0] !== nodeId)
-    throw new ClusterError("INVALID_CONFIG", `controller ${voters[0]} is the only one and stays it: node ${nodeId} is none`);
+    throw new ClusterError(
+      "INVALID_CONFIG",
+      `controller ${voters[0]} is the only configured voter; add node ${nodeId} to controller.quorum.voters on all nodes`,
+    );
   if (!isAlone && connect === undefined) throw new ClusterError("INVALID_CONFIG", "there is no way to the other controllers");
   const advice = isAlone ? adviceToOne : adviceToSeveral;
   const { store, found } = await QuorumStore.open(ports, { folder, first: { voters, learners: [] }, hasOthers: !isAlone, advice });
@@ -48,8 +51,10 @@ export async function openQuorum(ports: QuorumPorts, options: QuorumOptions): Pr
     const fraction = () => ports.entropy.u32() / 2 ** 32;
     const random = (bound: number) => Math.floor(fraction() * bound);
     const raft = new Raft({ ...raftLimits, id: nodeId, keptEntries: isAlone ? 0 : keptEntriesMax, random }, found);
-    const { voters: recorded } = raft.log.configuration;
-    if ((recorded.length === 1) !== isAlone) throw otherKind(recorded, voters, folder);
+    const members = membersOf(raft.log.configuration);
+    const isSoleMember = members.length === 1 && members[0] === nodeId;
+    if (isSoleMember ? !voters.includes(nodeId) : isAlone) throw voterMismatch(members, voters, folder);
+    if (isSoleMember && !isAlone) ports.logger.warn("this is the only controller so far; add the others with `varve controller add`");
     return new QuorumMember({ ...ports, store, raft, fraction, tickMs: electionTimeoutMs / electionTicks }, options);
   } catch (error) {
     await store.close();
@@ -57,8 +62,8 @@ export async function openQuorum(ports: QuorumPorts, options: QuorumOptions): Pr
   }
 }
 
-/** Who has been alone asks nobody when it finds its disk empty: beside others it would begin a second quorum. */
-function otherKind(recorded: readonly NodeId[], configured: readonly NodeId[], folder: string): ClusterError {
+/** With such settings, a node with an empty disk would bootstrap a second quorum. */
+function voterMismatch(recorded: readonly NodeId[], configured: readonly NodeId[], folder: string): ClusterError {
   const what = `${folder} belongs to a quorum of the controllers ${recorded.join(", ")}, the configuration names ${configured.join(", ")}`;
-  return new ClusterError("INVALID_CONFIG", `${what}: one controller stays the only one, and of several there are always more`);
+  return new ClusterError("INVALID_CONFIG", `${what}: list every controller in controller.quorum.voters`);
 }

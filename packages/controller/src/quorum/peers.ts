@@ -83,7 +83,9 @@ export class Peers {
     // Who is no controller refuses it, at about the time at which it answers that it does not lead. One that hears from this node already ends it in order.
     const stream = connection.openQuorum({ message: () => {}, room: () => {}, closed: note });
     try {
-      await connection.controller.committedIndex(signal).catch((error: unknown) => {
+      const leads = () =>
+        note(new ClusterError("INVALID_REQUEST", "it leads another quorum; a new controller needs an empty data directory"));
+      await connection.controller.committedIndex(signal).then(leads, (error: unknown) => {
         if (!(error instanceof ClusterError)) throw error;
         if (error.code !== "NOT_CONTROLLER") note(error);
       });

@@ -1,7 +1,7 @@
 // What an operator reads of a controller that cannot help itself: it waits to be added; or nobody leads, and it lacks what it had, or has yet to hear
 // whether there was anything.
 
-import { membersOf, type Raft } from "@varve/raft";
+import { type Message, membersOf, type Raft } from "@varve/raft";
 import type { Logger } from "@varve/runtime";
 
 /** Of consensus: twenty election time-outs. Without a leader for so long it is said, and again after as many. */
@@ -10,7 +10,8 @@ const leaderlessTicks = 200;
 const lost =
   "No controller leads, and metadata is lost on some of them. Start all controllers: one that has everything leads, and gives it to the others. " +
   "Where all of them run and this comes again, no majority has everything: delete nothing, stop all nodes, and restore the whole data directory " +
-  "of each from copies of one moment. What is left of damaged stores lies in controller/damaged-<n>";
+  "of each from copies of one moment. What is left of damaged stores lies in controller/damaged-<n>. " +
+  "If this is a new controller, it only needs `varve controller add`";
 const waits =
   "This controller has no metadata yet and waits for an answer of every other one: only all of them together can tell whether the cluster is new";
 /** With the settings of the beginning, one that came later and has lost everything knows no better. */
@@ -21,6 +22,8 @@ export class Standstill {
   private readonly raft: Raft;
   private readonly logger: Logger;
   private ticks = 0;
+  /** A leader has listed the members without this node, whatever the settings say. */
+  private isUnlisted = false;
 
   constructor(raft: Raft, logger: Logger) {
     this.raft = raft;
@@ -30,6 +33,13 @@ export class Standstill {
   /** To be called before the first tick. */
   begin(): void {
     if (this.isOutside) this.tell();
+  }
+
+  observe(message: Message): void {
+    if (message.kind !== "state-response" || !message.isLeader) return;
+    const wasOutside = this.isOutside;
+    this.isUnlisted = !message.configurations.some((one) => membersOf(one).includes(this.raft.id));
+    if (this.isOutside && !wasOutside) this.tell();
   }
 
   tick(): void {
@@ -42,9 +52,9 @@ export class Standstill {
   }
 
   /** It is none of the members that it has heard of: no leader speaks to it, however well the others are. */
-  private get isOutside(): boolean {
-    const { configurations, id } = this.raft;
-    return !configurations.some((one) => membersOf(one).includes(id));
+  get isOutside(): boolean {
+    const { configurations, id, log } = this.raft;
+    return (this.isUnlisted && log.lastIndex === 0) || !configurations.some((one) => membersOf(one).includes(id));
   }
 
   private tell(): void {

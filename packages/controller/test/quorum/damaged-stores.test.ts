@@ -188,7 +188,7 @@ test("a lost batch that had cut entries off is found by what was written behind 
   await expect(opening).rejects.toThrow("entry/0000000000000003 was written behind an entry of term 2, and stands behind one of term 1");
 });
 
-test("a quorum of one is not made one of several by the configuration, nor the other way round", async () => {
+test("a single controller rejects a voter list that omits it or is unusable", async () => {
   const machine = machineOf(1);
   const options = { nodeId: 1, folder: "controller", voters: [], electionTimeoutMs: 500, connect: undefined };
   const voters = [1, 2, 3].map((nodeId) => ({ nodeId, address: "" }));
@@ -200,8 +200,8 @@ test("a quorum of one is not made one of several by the configuration, nor the o
     await store.write({ hardState: hard(1), snapshot: undefined, entries: [entry(1, 1)] }, 0);
   });
   const open = (some: Parameters<typeof openQuorum>[1]) => machine.run((ports) => openQuorum(portsOf(ports), some));
-  await expect(open({ ...options, voters, connect })).rejects.toThrow(
-    "belongs to a quorum of the controllers 1, the configuration names 1, 2, 3",
+  await expect(open({ ...options, voters: voters.slice(1), connect })).rejects.toThrow(
+    "belongs to a quorum of the controllers 1, the configuration names 2, 3",
   );
   for (const wrong of [
     { ...options, voters },

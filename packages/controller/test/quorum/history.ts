@@ -34,7 +34,7 @@ function drawOptions(seed: number): ClusterOptions {
 
 export async function drawnHistory(seed: number): Promise<HistoryCounts> {
   const drawn = drawOptions(seed);
-  // The only one stays the only one.
+  // A node configured as the only voter adds no members.
   const options = drawn.size === 1 ? { ...drawn, joiners: 0 } : drawn;
   using cluster = new Cluster(options);
   const history = new History(cluster, new Random(seed, "history"));

@@ -138,10 +138,10 @@ test("one that has lost its disk finds the members of now, though its settings n
   expect(await propose(cluster, "with its vote")).toBe("committed");
 });
 
-test("the only controller keeps its place alone", async () => {
+test("a controller configured as the only voter adds no member", async () => {
   using cluster = await three({ size: 1 });
   const added = cluster.world.run(cluster.leader!.life!.quorum!.addMember({ nodeId: 2, address: "c2:7071" }, patient));
-  await expect(added).rejects.toMatchObject({ message: expect.stringContaining("one controller, and keeps it") });
+  await expect(added).rejects.toMatchObject({ message: expect.stringContaining("first restart it with all future controllers") });
 });
 
 test("two of five that are lost at once can be removed one after the other", async () => {

@@ -34,10 +34,14 @@ export function clusterProblems(config: ServerConfig): readonly string[] {
   const isNamed = ids.includes(config["node.id"]);
   // One that is not named waits until it is added to those that are.
   if (isController && problems.length === 0 && !isNamed && ids.length === 1)
-    problems.push(`${key} names only controller ${ids[0]}, which stays the only one, and this controller is ${config["node.id"]}`);
+    problems.push(
+      `${key} names only controller ${ids[0]}, and this controller is ${config["node.id"]}: to grow the quorum, list all controllers on every node`,
+    );
   if (!isController && isNamed) problems.push(`${key} names node ${config["node.id"]}, which has not the role of a controller`);
   if (config["cluster.id"] === "") {
-    problems.push("cluster.id is needed where there are several nodes: the same for all of them; `varve cluster id` draws one");
+    problems.push(
+      "cluster.id is needed where there are several nodes: the same for all of them; `varve cluster id` draws one, and a node with data keeps the one in its meta.properties",
+    );
   }
   const address = config["advertised.cluster.listener"] || config["cluster.listener"];
   if (isWildcard(hostOf(address) ?? ""))
