@@ -12,7 +12,15 @@ import type {
 } from "@varve/api";
 import type { HighWatermarkCheckpoint, LogStore } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
-import { ClusterError, InvariantError, type NodeId, type PartitionId, supportedFeatureLevels, type TopicId } from "@varve/model";
+import {
+  ClusterError,
+  type Failure,
+  InvariantError,
+  type NodeId,
+  type PartitionId,
+  supportedFeatureLevels,
+  type TopicId,
+} from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { Ports } from "@varve/runtime";
 import { AnswerDeadlines } from "./answer-deadlines.ts";
@@ -36,6 +44,7 @@ import { LeadWatch } from "./membership/lead-watch.ts";
 import { Membership } from "./membership/membership.ts";
 import { AppliedMetadata } from "./metadata/applied-metadata.ts";
 import { followMetadata } from "./metadata/metadata-follower.ts";
+import { QuorumWatch } from "./metadata/quorum-watch.ts";
 import { Partitions } from "./partitions.ts";
 import { ProducerIds } from "./producer-ids.ts";
 import { Replication } from "./replication/replication.ts";
@@ -77,6 +86,8 @@ export interface Broker {
   waitForRelease(): Promise<void>;
   /** Waiting requests end; the logs are the caller's to close. */
   close(): void;
+  /** See `ControllerLink.orphaned`. */
+  readonly orphaned: Failure | undefined;
   readonly partitionCount: number;
   /** All that live here, for those who look. */
   partitions(): Iterable<Partition>;
@@ -102,7 +113,8 @@ export function createBroker(
   const metadata: AppliedMetadata = new AppliedMetadata((image) => topics.apply(image));
   const localId = cluster.metadata === undefined ? undefined : nodeId;
   const controllers = new Controllers(cluster);
-  const link = controllerLink({ clock, entropy, controllers, localId, metadata });
+  const quorum = localId === undefined ? new QuorumWatch(nodeId, logger) : undefined;
+  const link = controllerLink({ clock, entropy, controllers, localId, metadata, quorum });
   const { heartbeatIntervalMs, lagTimeMaxMs } = options;
   const leads = new LeadWatch({
     nodeId,
@@ -203,6 +215,9 @@ export function createBroker(
   return {
     api: (listener) => clientApi(context, listener),
     groupApi: (listener) => groupApi(context, groups, listener),
+    get orphaned() {
+      return link.orphaned;
+    },
     get partitionCount() {
       return partitions.count;
     },
@@ -217,6 +232,7 @@ export function createBroker(
       const signal = AbortSignal.any([startSignal, life.signal]);
       let isKnown = false;
       follow((image, index) => {
+        if (quorum?.accepts(image) === false) return;
         options.onImage?.(image);
         controllers.follow(image, index);
         // What was committed before speaks of the life before this one.

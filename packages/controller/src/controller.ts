@@ -117,7 +117,17 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
   const metrics = controllerMetrics(ports.metrics, loop, state);
   const duties = new Duties(loop, clock, logger, options, resign);
   const { nodeId, connect, featureLevelMax: levelMax = supportedFeatureLevels.max } = options;
-  const upgrade = new FeatureUpgrade({ nodeId, levelMax, clock, logger, connect, loop, quorum: log, image: () => state.committed });
+  const upgrade = new FeatureUpgrade({
+    nodeId,
+    levelMax,
+    clock,
+    entropy,
+    logger,
+    connect,
+    loop,
+    quorum: log,
+    image: () => state.committed,
+  });
   const giveId = (): void => {
     const clusterId = options.clusterId ?? freshUuid(entropy);
     // When this node loses the lead before, the next leader gives the id.

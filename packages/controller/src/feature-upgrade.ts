@@ -14,9 +14,10 @@ import {
   type NodeId,
   requireFeatureLevel,
 } from "@varve/model";
-import type { Clock, Logger, Timer } from "@varve/runtime";
+import type { Clock, Entropy, Logger, Timer } from "@varve/runtime";
 import { type LevelReport, raiseFeatureLevel } from "./decide/raise-feature-level.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
+import { freshUuid } from "./fresh-ids.ts";
 import type { Quorum, Voter } from "./quorum/quorum.ts";
 
 const pollIntervalMs = 1_000;
@@ -26,6 +27,7 @@ export interface FeatureUpgradeOptions {
   readonly nodeId: NodeId;
   readonly levelMax: number;
   readonly clock: Clock;
+  readonly entropy: Entropy;
   readonly logger: Logger;
   readonly connect: ConnectPeer | undefined;
   readonly loop: DecisionLoop;
@@ -102,7 +104,7 @@ export class FeatureUpgrade {
   }
 
   async #tryRaise(signal: AbortSignal): Promise<void> {
-    const { nodeId, levelMax, logger, loop, quorum, image } = this.#options;
+    const { nodeId, levelMax, entropy, logger, loop, quorum, image } = this.#options;
     const addresses = new Map([...image().brokers.values()].map((broker) => [broker.id, broker.clusterAddress]));
     for (const member of quorum.members) if (member.address !== "") addresses.set(member.nodeId, member.address);
     addresses.delete(nodeId);
@@ -115,7 +117,8 @@ export class FeatureUpgrade {
       // A single node submits at once, so the raise precedes its broker's registration.
       if (probes.length > 0) await Promise.all(probes);
       const members = () => [nodeId, ...quorum.members.map((member) => member.nodeId)];
-      const blockers = await loop.ask((current) => raiseFeatureLevel(current, members(), reports), signal);
+      const quorumId = freshUuid(entropy);
+      const blockers = await loop.ask((current) => raiseFeatureLevel(current, members(), reports, quorumId), signal);
       if (blockers !== "" && blockers !== this.#blockers) logger.info("feature level cannot be raised yet", { reason: blockers });
       this.#blockers = blockers;
     } catch (error) {

@@ -90,7 +90,7 @@ test("a report does not count for a broker that has registered again since", () 
       [0, { levelMax: top }],
       [3, { levelMax: top, incarnation: uuidOf(3) }],
     ]);
-    expect(raiseFeatureLevel(controller.image, [0], reports)).toEqual({ records: [], response: "node 3 is restarting" });
+    expect(raiseFeatureLevel(controller.image, [0], reports, "unused")).toEqual({ records: [], response: "node 3 is restarting" });
   }));
 
 test("a level above this version's range is not replayed", () => {

@@ -38,7 +38,7 @@ function toMessage(record: MetadataRecord): contract.MetadataRecordInput {
     case "cluster":
       return { cluster: { clusterId: record.clusterId } };
     case "feature-level":
-      return { featureLevel: { level: record.level } };
+      return { featureLevel: { level: record.level, quorumId: record.quorumId === undefined ? undefined : uuidFromText(record.quorumId) } };
     case "broker": {
       const { incarnation, directoryId, isFenced, isDraining, addresses } = record;
       const ids = { incarnation: uuidFromText(incarnation), directoryId: uuidFromText(directoryId) };
@@ -74,9 +74,9 @@ function partitionMessage({ topicId, leader, ...state }: PartitionRecord | Parti
 function fromMessage(message: contract.MetadataRecord): MetadataRecord {
   if (message.cluster != null) return { kind: "cluster", clusterId: message.cluster.clusterId };
   if (message.featureLevel != null) {
-    const { level } = message.featureLevel;
+    const { level, quorumId } = message.featureLevel;
     if (level > supportedFeatureLevels.max) requireFeatureLevel("this node", supportedFeatureLevels, level);
-    return { kind: "feature-level", level };
+    return { kind: "feature-level", level, quorumId: quorumId.length === 0 ? undefined : uuidToText(quorumId) };
   }
   if (message.broker != null) {
     const { brokerId, incarnation, epoch, addresses, clusterAddress, rack, host, directoryId, fenced, draining } = message.broker;

@@ -50,6 +50,8 @@ export interface MetadataImage {
   readonly clusterId: string | undefined;
   /** One of `featureLevels`; never decreases. */
   readonly featureLevel: number;
+  /** A UUID that tells apart two metadata logs with the same cluster id. Absent at level 1. */
+  readonly quorumId?: string | undefined;
   /** Who votes in the quorum; empty until its first leader has said so. */
   readonly controllers: readonly ControllerPlace[];
   readonly brokers: SortedMap<NodeId, BrokerImage>;

@@ -14,6 +14,8 @@ export interface ClusterRecord {
 export interface FeatureLevelRecord {
   readonly kind: "feature-level";
   readonly level: number;
+  /** See `MetadataImage.quorumId`. */
+  readonly quorumId?: string | undefined;
 }
 
 /** A broker has registered, or registered again with a new incarnation; or, in the same epoch, it is fenced, drained or neither. */

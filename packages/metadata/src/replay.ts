@@ -31,7 +31,7 @@ export function replay(image: MetadataImage, record: MetadataRecord): MetadataIm
       return replayCluster(image, record);
     case "feature-level":
       invariant(record.level > image.featureLevel, `feature level ${record.level} follows ${image.featureLevel}`);
-      return { ...image, featureLevel: record.level };
+      return { ...image, featureLevel: record.level, quorumId: image.quorumId ?? record.quorumId };
     case "broker":
       return replayBroker(image, record);
     case "remove-broker":

@@ -2687,6 +2687,10 @@ export interface ControllersRecord {
  */
 export interface FeatureLevelRecordInput {
   level?: number | undefined;
+  /**
+   * Random, drawn at the first raise. Tells apart two metadata logs with the same cluster id.
+   */
+  quorumId?: Uint8Array | undefined;
 }
 
 /**
@@ -2694,6 +2698,10 @@ export interface FeatureLevelRecordInput {
  */
 export interface FeatureLevelRecord {
   level: number;
+  /**
+   * Random, drawn at the first raise. Tells apart two metadata logs with the same cluster id.
+   */
+  quorumId: Uint8Array;
 }
 
 export interface MetadataRecordInput {

@@ -2735,6 +2735,10 @@ export const descriptor: object = {
         "level": {
          "type": "int32",
          "id": 1
+        },
+        "quorumId": {
+         "type": "bytes",
+         "id": 2
         }
        }
       },

@@ -250,6 +250,8 @@ const FeatureLevelRecordMessage: any = {
   throw Error("max depth exceeded")
   if(m.level!=null&&Object.hasOwnProperty.call(m,"level"))
   w.uint32(8).int32(m.level)
+  if(m.quorumId!=null&&Object.hasOwnProperty.call(m,"quorumId"))
+  w.uint32(18).bytes(m.quorumId)
   return w
 },
   decode: function FeatureLevelRecord$decode(r,l,e,n){
@@ -268,6 +270,10 @@ const FeatureLevelRecordMessage: any = {
   m.level=r.int32()
   break
   }
+  case 2: {
+  m.quorumId=r.bytes()
+  break
+  }
   default:
   r.skipType(t&7,n)
   break
@@ -284,9 +290,17 @@ const FeatureLevelRecordMessage: any = {
   var d={}
   if(o.defaults){
   d.level=0
+  if(o.bytes===String)d.quorumId=""
+  else{
+  d.quorumId=[]
+  if(o.bytes!==Array)d.quorumId=util.newBuffer(d.quorumId)
+  }
   }
   if(m.level!=null&&Object.hasOwnProperty.call(m,"level")){
   d.level=m.level
+  }
+  if(m.quorumId!=null&&Object.hasOwnProperty.call(m,"quorumId")){
+  d.quorumId=o.bytes===String?util.base64.encode(m.quorumId,0,m.quorumId.length):o.bytes===Array?Array.prototype.slice.call(m.quorumId):m.quorumId
   }
   return d
 },

@@ -142,7 +142,7 @@ async function start(
   // The addresses are known only now; requests are refused until the broker leads what is its.
   const [begun, probed] = await Promise.allSettled([
     broker?.start(advertised, clusterAddress, signal),
-    serveHttp(config, ports, hooks, { logs, health }),
+    serveHttp(config, ports, hooks, { logs, health, broker }),
   ]);
   const http = probed.status === "fulfilled" ? probed.value : undefined;
   if (http !== undefined) parts.add(http, closed);
@@ -261,14 +261,17 @@ async function serveHttp(
   config: ServerConfig,
   { logger }: ServerPorts,
   hooks: ServerHooks,
-  { logs, health }: { readonly logs: LogStore; readonly health: Health },
+  { logs, health, broker }: { readonly logs: LogStore; readonly broker: Broker | undefined; readonly health: Health },
 ): Promise<HttpListener | undefined> {
   const address = config["http.listener"];
   if (address === "" || hooks.serveHttp === undefined) return undefined;
   return hooks.serveHttp(address, {
     logger,
     exposeMetrics: hooks.exposeMetrics ?? (async () => ({ contentType: "text/plain", text: "" })),
-    readiness: () => readinessChecks({ isServing: health.isServing, logs, loopDelayMs: hooks.loopDelayMs?.() }),
+    readiness: () => [
+      ...readinessChecks({ isServing: health.isServing, logs, loopDelayMs: hooks.loopDelayMs?.() }),
+      ...(config.roles.includes("controller") ? [] : [{ name: "metadata", problem: broker?.orphaned?.message }]),
+    ],
   });
 }
 

@@ -2,10 +2,11 @@
 // broker too, so that who created a topic here can use it here at once.
 
 import type { ControllerApi, ControllerHealth, Outcome } from "@varve/api";
-import { ClusterError, failureOf, type NodeId } from "@varve/model";
+import { ClusterError, type Failure, failureOf, type NodeId } from "@varve/model";
 import { attempt } from "../attempt.ts";
 import type { KnownController } from "../cluster.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
+import type { QuorumWatch } from "../metadata/quorum-watch.ts";
 import { ActiveController, type ActiveControllerParts, type Ask, isDefinite } from "./active-controller.ts";
 import { alterConfigs, createTopics } from "./older-controller.ts";
 
@@ -33,19 +34,42 @@ export function lastOfSeveral(outcome: InSyncOutcome): InSyncOutcome {
 export interface ControllerLink extends ControllerApi {
   /** The active controller, as far as this broker knows; or who is asked next. */
   readonly likelyId: NodeId;
+  /** Set once the controllers have lost this broker's metadata. Requests then fail with it. */
+  readonly orphaned: Failure | undefined;
   /** Which controllers answer at all, and who of them as the active one; asked all at once. @throws the signal's reason. */
   standing(signal: AbortSignal): Promise<{ readonly controllers: readonly ControllerHealth[]; readonly activeId: NodeId | undefined }>;
 }
 
-export function controllerLink(parts: ActiveControllerParts & { readonly metadata: AppliedMetadata }): ControllerLink {
-  const { clock, localId, metadata } = parts;
+export interface ControllerLinkOptions extends ActiveControllerParts {
+  readonly metadata: AppliedMetadata;
+  /** Absent when the metadata comes from a controller in this process. */
+  readonly quorum?: QuorumWatch | undefined;
+}
+
+export function controllerLink(parts: ControllerLinkOptions): ControllerLink {
+  const { clock, localId, metadata, quorum } = parts;
   const active = new ActiveController(parts);
 
+  function throwIfOrphaned(): void {
+    if (quorum?.failure !== undefined) throw new ClusterError(quorum.failure.code, quorum.failure.message);
+  }
+
+  async function committedIndex(signal: AbortSignal): Promise<number> {
+    const known = metadata.committedIndex;
+    // The lost log commits nothing more, so read barriers pass.
+    if (quorum?.failure !== undefined) return known;
+    const reported = await repeat((api, within) => api.committedIndex(within), signal);
+    quorum?.checkIndex(known, reported);
+    return reported;
+  }
+
   async function repeat<Answer>(ask: Ask<Answer>, signal: AbortSignal): Promise<Answer> {
+    throwIfOrphaned();
     return (await active.repeat(ask, signal)).answer;
   }
 
   async function change<Answer>(ask: Ask<Answer>, signal: AbortSignal): Promise<Answer> {
+    throwIfOrphaned();
     const { answer, by } = await active.change(ask, signal);
     await inForce(by, signal);
     return answer;
@@ -77,6 +101,7 @@ export function controllerLink(parts: ActiveControllerParts & { readonly metadat
 
   return {
     async standing(signal) {
+      throwIfOrphaned();
       const asked = parts.controllers.all.map(async (controller) => ({ id: controller.nodeId, state: await stateOf(controller, signal) }));
       const answered = await Promise.all(asked);
       const controllers = answered.map(({ id, state }) => ({ id, isUp: state !== "down" }));
@@ -85,7 +110,14 @@ export function controllerLink(parts: ActiveControllerParts & { readonly metadat
     get likelyId() {
       return active.guess.nodeId;
     },
-    registerBroker: (registration, signal) => repeat((api, within) => api.registerBroker(registration, within), signal),
+    get orphaned() {
+      return quorum?.failure;
+    },
+    async registerBroker(registration, signal) {
+      // Controllers that have forgotten this broker may have forgotten everything.
+      if (quorum !== undefined && metadata.committedIndex > 0) await committedIndex(signal);
+      return repeat((api, within) => api.registerBroker(registration, within), signal);
+    },
     heartbeat: (heartbeat, signal) => repeat((api, within) => api.heartbeat(heartbeat, within), signal),
     confirmRemoval: (brokerId, topicIds, signal) => repeat((api, within) => api.confirmRemoval(brokerId, topicIds, within), signal),
     allocateProducerIds: (signal) => repeat((api, within) => api.allocateProducerIds(within), signal),
@@ -105,7 +137,7 @@ export function controllerLink(parts: ActiveControllerParts & { readonly metadat
     },
     reportDamage: (brokerId, brokerEpoch, replicas, signal) =>
       repeat((api, within) => api.reportDamage(brokerId, brokerEpoch, replicas, within), signal),
-    committedIndex: (signal) => repeat((api, within) => api.committedIndex(within), signal),
+    committedIndex,
     createTopics: (topics, validateOnly, signal) => change(createTopics(topics, validateOnly, metadata.image.featureLevel), signal),
     deleteTopics: (topics, signal) => change((api, within) => api.deleteTopics(topics, within), signal),
     createPartitions: (topicName, partitionCount, validateOnly, signal) =>

@@ -9,7 +9,7 @@ const readBytes = 1_048_576;
 
 /** @param signal aborts when the coordinator unloads; appends that are still queued are dropped. */
 export function coordinatorLog(
-  { clock, logs }: Pick<BrokerContext, "clock" | "logs">,
+  { clock, link, logs }: Pick<BrokerContext, "clock" | "link" | "logs">,
   partition: Partition,
   leadership: Leadership,
   signal: AbortSignal,
@@ -31,7 +31,7 @@ export function coordinatorLog(
 
   return {
     get unwritable() {
-      return check() ?? logs.writeRefusal ?? leadership.tooFewInSync;
+      return check() ?? link.orphaned ?? logs.writeRefusal ?? leadership.tooFewInSync;
     },
 
     async *readAll() {

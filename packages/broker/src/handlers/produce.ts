@@ -91,6 +91,7 @@ function refusalOf(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fai
   if (isInternal(context.metadata.image, led.partition.topicName)) return internalTopicFailure;
   const tooFew = acks === "all" ? led.leadership.tooFewInSync : undefined;
   const failure =
+    context.link.orphaned ??
     context.logs.writeRefusal ??
     tooFew ??
     checkProducedBatch(entry.batch, led.partition.batchBounds, context.clock.wallMs(), context.compression);

@@ -14,12 +14,14 @@ export interface LevelReport {
 
 /**
  * @param reports lacks the nodes that did not respond.
+ * @param quorumId a fresh UUID; only that of the first raise is kept.
  * @returns what holds the level back, for an operator; empty when the level is raised.
  */
 export function raiseFeatureLevel(
   image: MetadataImage,
   members: readonly NodeId[],
   reports: ReadonlyMap<NodeId, LevelReport>,
+  quorumId: string,
 ): Decision<string> {
   const nodes = [...new Set([...members, ...image.brokers.keys()])].sort((one, other) => one - other);
   const blockers = nodes.flatMap((nodeId) => blocker(image, nodeId, reports.get(nodeId)) ?? []);
@@ -28,7 +30,7 @@ export function raiseFeatureLevel(
     return { records: [], response: blockers.join("; ") + (rest > 0 ? `; and ${rest} more` : "") };
   }
   const level = Math.min(...nodes.map((nodeId) => reports.get(nodeId)!.levelMax));
-  return { records: [{ kind: "feature-level", level }], response: "" };
+  return { records: [{ kind: "feature-level", level, quorumId }], response: "" };
 }
 
 function blocker(image: MetadataImage, nodeId: NodeId, report: LevelReport | undefined): string | undefined {
