@@ -51,11 +51,32 @@ export interface LogBounds {
   readonly highWatermark: Offset;
 }
 
+export interface LogPositionQuery {
+  readonly id: PartitionId;
+  /** The leader epoch whose end is wanted; -1 for none. */
+  readonly epoch: number;
+}
+
+export interface LogPosition {
+  readonly id: PartitionId;
+  /** Of the responding broker. */
+  readonly incarnation: string;
+  readonly logStart: Offset;
+  readonly logEnd: Offset;
+  readonly durableEnd: Offset;
+  /** -1 for an empty log. */
+  readonly lastEpoch: number;
+  /** Where the queried epoch ends; 0 if the log lacks it. */
+  readonly epochEnd: Offset;
+}
+
 /** Calls that any node serves. A node that predates feature levels rejects them with UNSUPPORTED_VERSION. */
 export interface NodeApi {
   describeNode(signal: AbortSignal): Promise<NodeDescription>;
   /** Omits partitions that the node does not lead. For monitoring only: a deposed leader may respond. */
   logBounds(partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly LogBounds[]>;
+  /** Served even before the broker registers. Omits logs that are missing, offline or corrupt. */
+  logPositions(queries: readonly LogPositionQuery[], signal: AbortSignal): Promise<readonly LogPosition[]>;
 }
 
 /** What a node offers to the other nodes of its cluster. Opening a stream may throw `ClusterError`, which refuses it. */

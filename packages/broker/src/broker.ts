@@ -6,6 +6,8 @@ import type {
   GroupApi,
   LeaderMessage,
   LogBounds,
+  LogPosition,
+  LogPositionQuery,
   PeerIdentity,
   PeerStream,
   PeerStreamEvents,
@@ -39,6 +41,7 @@ import { exportGroupLag } from "./group-lag/group-lag.ts";
 import { logBounds } from "./group-lag/log-bounds.ts";
 import { groupApi } from "./groups/group-api.ts";
 import { GroupCoordinator, type GroupOptions } from "./groups/group-coordinator.ts";
+import { logPositions } from "./handlers/log-positions.ts";
 import { type DrainingParts, drain, waitForRelease } from "./membership/draining.ts";
 import { LeadWatch } from "./membership/lead-watch.ts";
 import { Membership } from "./membership/membership.ts";
@@ -80,6 +83,8 @@ export interface Broker {
   acceptReplication(from: PeerIdentity, stream: PeerStream<LeaderMessage>): PeerStreamEvents<FollowerMessage>;
   /** `NodeApi.logBounds`. */
   logBounds(ids: readonly PartitionId[]): readonly LogBounds[];
+  /** `NodeApi.logPositions`. */
+  logPositions(queries: readonly LogPositionQuery[]): readonly LogPosition[];
   /** Hands its leaderships to others, for at most so long; resolves at once where there are no others. */
   drain(graceMs: number): Promise<void>;
   /** For a broker that has drained and whose stop is known: resolves when no write waits for it any more, or soon. */
@@ -258,6 +263,7 @@ export function createBroker(
     },
     acceptReplication: (from, stream) => replication.accept(from, stream),
     logBounds: localBounds,
+    logPositions: (queries) => logPositions(logs, incarnation, queries),
     async drain(graceMs) {
       await drain(draining, graceMs);
       // The listener closes connections next, which must not count as members disconnecting.

@@ -91,7 +91,7 @@ export class FakeController {
       openSnapshot: unplayed,
       openReplication: unplayed,
       openPresence: unplayed,
-      node: { describeNode: unplayed, logBounds: unplayed },
+      node: { describeNode: unplayed, logBounds: unplayed, logPositions: unplayed },
       close: async () => {},
     });
     const voters = [{ nodeId: this.nodeId, address: "controller:7071" }];

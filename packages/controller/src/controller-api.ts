@@ -3,6 +3,7 @@
 
 import type { ControllerApi } from "@varve/api";
 import type { BrokerImage } from "@varve/metadata";
+import type { NodeId } from "@varve/model";
 import type { Entropy } from "@varve/runtime";
 import { allocateProducerIds } from "./decide/allocate-producer-ids.ts";
 import { alterConfigs } from "./decide/alter-configs.ts";
@@ -18,10 +19,12 @@ import { registerBroker } from "./decide/register-broker.ts";
 import { removeBroker } from "./decide/remove-broker.ts";
 import { reportDamage } from "./decide/report-damage.ts";
 import { setControllers } from "./decide/set-controllers.ts";
+import { type Contest, contestsOf, fingerprint } from "./decide/unclean-recovery.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
 import type { FeatureUpgrade } from "./feature-upgrade.ts";
 import { freshTopicIds } from "./fresh-ids.ts";
 import { requestTopicsMax } from "./limits.ts";
+import { type SurveyPorts, surveyLogs } from "./log-survey.ts";
 import type { Quorum } from "./quorum/quorum.ts";
 import type { Sessions } from "./sessions.ts";
 
@@ -32,6 +35,7 @@ export function controllerApi(
   entropy: Entropy,
   defaults: TopicDefaults,
   quorum: Pick<Quorum, "addMember" | "committedIndex" | "removeMember" | "voters">,
+  surveyPorts: SurveyPorts,
 ): ControllerApi {
   return {
     async registerBroker(registration, signal) {
@@ -39,7 +43,20 @@ export function controllerApi(
       if (upgrade.isBootstrapping) await upgrade.poll();
       const isSelf = ({ id }: BrokerImage) => id === registration.brokerId;
       const isAlive = (broker: BrokerImage) => sessions.isAlive(broker) && (isSelf(broker) || !sessions.isInDoubt(broker));
-      return loop.submit((image) => registerBroker(image, registration, isAlive), signal);
+      let surveyed: readonly Contest[] = [];
+      let successors: ReadonlyMap<string, NodeId> = new Map();
+      // Repeats while brokers that share these partitions register or are fenced during the survey.
+      for (;;) {
+        const result = await loop.submit<{ readonly epoch: number } | { readonly contests: readonly Contest[] }>((image) => {
+          const contests = contestsOf(image, registration);
+          if (contests.length === 0) return registerBroker(image, registration, isAlive);
+          if (fingerprint(contests) !== fingerprint(surveyed)) return { records: [], response: { contests } };
+          return registerBroker(image, registration, isAlive, successors);
+        }, signal);
+        if ("epoch" in result) return result;
+        surveyed = result.contests;
+        successors = await surveyLogs(surveyPorts, registration, surveyed, signal);
+      }
     },
     heartbeat(request, signal) {
       const { brokerId, brokerEpoch } = request;

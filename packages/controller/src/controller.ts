@@ -161,7 +161,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     await log.close();
     identified.reject(new ClusterError("NOT_CONTROLLER", "this controller was closed before it knew its cluster"));
   };
-  const api = controllerApi(loop, duties.sessions, upgrade, entropy, options.defaults, log);
+  const api = controllerApi(loop, duties.sessions, upgrade, entropy, options.defaults, log, { clock, logger, connect });
 
   return {
     api,

@@ -31,7 +31,10 @@ function withPeers(versions: Versions, script: (controller: Controller, nextPoll
       featureLevelMax: top,
       connect(address, nodeId) {
         processes.start(address);
-        return { ...processes.connect(address, nodeId), node: { describeNode: () => describeNode(nodeId), logBounds: async () => [] } };
+        return {
+          ...processes.connect(address, nodeId),
+          node: { describeNode: () => describeNode(nodeId), logBounds: async () => [], logPositions: async () => [] },
+        };
       },
     });
     await controller.api.registerBroker(registration(0, uuidOf(7)), patient);

@@ -28,6 +28,7 @@ interface Contents {
   readonly CommittedIndex: [contract.CommittedIndexRequestInput, contract.CommittedIndexRequest];
   readonly DescribeNode: [contract.DescribeNodeRequestInput, contract.DescribeNodeRequest];
   readonly LogBounds: [contract.LogBoundsRequestInput, contract.LogBoundsRequest];
+  readonly LogPositions: [contract.LogPositionsRequestInput, contract.LogPositionsRequest];
 }
 
 type ClusterCodecs = {
@@ -62,6 +63,7 @@ export const clusterMethods: ClusterCodecs = {
   CommittedIndex: clusterMethod("CommittedIndex"),
   DescribeNode: clusterMethod("DescribeNode"),
   LogBounds: clusterMethod("LogBounds"),
+  LogPositions: clusterMethod("LogPositions"),
 };
 
 export const quorumMethod = "/varve.v1.Cluster/Quorum";

@@ -2198,6 +2198,366 @@ const LogBoundsResultMessage: any = {
 },
 };
 
+const LogPositionsRequestMessage: any = {
+  ctor: class {},
+  encode: function LogPositionsRequest$encode(m,w,q){
+  if(!w)
+  w=Writer.create()
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  if(m.queries!=null&&m.queries.length){
+  for(var i=0;i<m.queries.length;++i)
+  LogPositionQueryMessage.encode(m.queries[i],w.uint32(10).fork(),q+1).ldelim()
+  }
+  return w
+},
+  decode: function LogPositionsRequest$decode(r,l,e,n){
+  if(!(r instanceof Reader))
+  r=Reader.create(r)
+  if(n===undefined)n=0
+  if(n>Reader.recursionLimit)
+  throw Error("maximum nesting depth exceeded")
+  var c=l===undefined?r.len:r.pos+l,m=new this.ctor
+  while(r.pos<c){
+  var t=r.uint32()
+  if(t===e)
+  break
+  switch(t>>>3){
+  case 1: {
+  if(!(m.queries&&m.queries.length))
+  m.queries=[]
+  m.queries.push(LogPositionQueryMessage.decode(r,r.uint32(),undefined,n+1))
+  break
+  }
+  default:
+  r.skipType(t&7,n)
+  break
+  }
+  }
+  return m
+},
+  toObject: function LogPositionsRequest$toObject(m,o,q){
+  if(!o)
+  o={}
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  var d={}
+  if(o.arrays||o.defaults){
+  d.queries=[]
+  }
+  if(m.queries&&m.queries.length){
+  d.queries=[]
+  for(var j=0;j<m.queries.length;++j){
+  d.queries[j]=LogPositionQueryMessage.toObject(m.queries[j],o,q+1)
+  }
+  }
+  return d
+},
+};
+
+const LogPositionQueryMessage: any = {
+  ctor: class {},
+  encode: function LogPositionQuery$encode(m,w,q){
+  if(!w)
+  w=Writer.create()
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  if(m.topicId!=null&&Object.hasOwnProperty.call(m,"topicId"))
+  w.uint32(10).bytes(m.topicId)
+  if(m.partition!=null&&Object.hasOwnProperty.call(m,"partition"))
+  w.uint32(16).int32(m.partition)
+  if(m.epoch!=null&&Object.hasOwnProperty.call(m,"epoch"))
+  w.uint32(24).int32(m.epoch)
+  return w
+},
+  decode: function LogPositionQuery$decode(r,l,e,n){
+  if(!(r instanceof Reader))
+  r=Reader.create(r)
+  if(n===undefined)n=0
+  if(n>Reader.recursionLimit)
+  throw Error("maximum nesting depth exceeded")
+  var c=l===undefined?r.len:r.pos+l,m=new this.ctor
+  while(r.pos<c){
+  var t=r.uint32()
+  if(t===e)
+  break
+  switch(t>>>3){
+  case 1: {
+  m.topicId=r.bytes()
+  break
+  }
+  case 2: {
+  m.partition=r.int32()
+  break
+  }
+  case 3: {
+  m.epoch=r.int32()
+  break
+  }
+  default:
+  r.skipType(t&7,n)
+  break
+  }
+  }
+  return m
+},
+  toObject: function LogPositionQuery$toObject(m,o,q){
+  if(!o)
+  o={}
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  var d={}
+  if(o.defaults){
+  if(o.bytes===String)d.topicId=""
+  else{
+  d.topicId=[]
+  if(o.bytes!==Array)d.topicId=util.newBuffer(d.topicId)
+  }
+  d.partition=0
+  d.epoch=0
+  }
+  if(m.topicId!=null&&Object.hasOwnProperty.call(m,"topicId")){
+  d.topicId=o.bytes===String?util.base64.encode(m.topicId,0,m.topicId.length):o.bytes===Array?Array.prototype.slice.call(m.topicId):m.topicId
+  }
+  if(m.partition!=null&&Object.hasOwnProperty.call(m,"partition")){
+  d.partition=m.partition
+  }
+  if(m.epoch!=null&&Object.hasOwnProperty.call(m,"epoch")){
+  d.epoch=m.epoch
+  }
+  return d
+},
+};
+
+const LogPositionsResponseMessage: any = {
+  ctor: class {},
+  encode: function LogPositionsResponse$encode(m,w,q){
+  if(!w)
+  w=Writer.create()
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  if(m.positions!=null&&m.positions.length){
+  for(var i=0;i<m.positions.length;++i)
+  LogPositionMessage.encode(m.positions[i],w.uint32(10).fork(),q+1).ldelim()
+  }
+  return w
+},
+  decode: function LogPositionsResponse$decode(r,l,e,n){
+  if(!(r instanceof Reader))
+  r=Reader.create(r)
+  if(n===undefined)n=0
+  if(n>Reader.recursionLimit)
+  throw Error("maximum nesting depth exceeded")
+  var c=l===undefined?r.len:r.pos+l,m=new this.ctor
+  while(r.pos<c){
+  var t=r.uint32()
+  if(t===e)
+  break
+  switch(t>>>3){
+  case 1: {
+  if(!(m.positions&&m.positions.length))
+  m.positions=[]
+  m.positions.push(LogPositionMessage.decode(r,r.uint32(),undefined,n+1))
+  break
+  }
+  default:
+  r.skipType(t&7,n)
+  break
+  }
+  }
+  return m
+},
+  toObject: function LogPositionsResponse$toObject(m,o,q){
+  if(!o)
+  o={}
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  var d={}
+  if(o.arrays||o.defaults){
+  d.positions=[]
+  }
+  if(m.positions&&m.positions.length){
+  d.positions=[]
+  for(var j=0;j<m.positions.length;++j){
+  d.positions[j]=LogPositionMessage.toObject(m.positions[j],o,q+1)
+  }
+  }
+  return d
+},
+};
+
+const LogPositionMessage: any = {
+  ctor: class {},
+  encode: function LogPosition$encode(m,w,q){
+  if(!w)
+  w=Writer.create()
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  if(m.topicId!=null&&Object.hasOwnProperty.call(m,"topicId"))
+  w.uint32(10).bytes(m.topicId)
+  if(m.partition!=null&&Object.hasOwnProperty.call(m,"partition"))
+  w.uint32(16).int32(m.partition)
+  if(m.incarnation!=null&&Object.hasOwnProperty.call(m,"incarnation"))
+  w.uint32(26).bytes(m.incarnation)
+  if(m.logStart!=null&&Object.hasOwnProperty.call(m,"logStart"))
+  w.uint32(32).int64(m.logStart)
+  if(m.durableEnd!=null&&Object.hasOwnProperty.call(m,"durableEnd"))
+  w.uint32(40).int64(m.durableEnd)
+  if(m.lastEpoch!=null&&Object.hasOwnProperty.call(m,"lastEpoch"))
+  w.uint32(48).int32(m.lastEpoch)
+  if(m.epochEnd!=null&&Object.hasOwnProperty.call(m,"epochEnd"))
+  w.uint32(56).int64(m.epochEnd)
+  if(m.logEnd!=null&&Object.hasOwnProperty.call(m,"logEnd"))
+  w.uint32(64).int64(m.logEnd)
+  return w
+},
+  decode: function LogPosition$decode(r,l,e,n){
+  if(!(r instanceof Reader))
+  r=Reader.create(r)
+  if(n===undefined)n=0
+  if(n>Reader.recursionLimit)
+  throw Error("maximum nesting depth exceeded")
+  var c=l===undefined?r.len:r.pos+l,m=new this.ctor
+  while(r.pos<c){
+  var t=r.uint32()
+  if(t===e)
+  break
+  switch(t>>>3){
+  case 1: {
+  m.topicId=r.bytes()
+  break
+  }
+  case 2: {
+  m.partition=r.int32()
+  break
+  }
+  case 3: {
+  m.incarnation=r.bytes()
+  break
+  }
+  case 4: {
+  m.logStart=r.int64()
+  break
+  }
+  case 5: {
+  m.durableEnd=r.int64()
+  break
+  }
+  case 6: {
+  m.lastEpoch=r.int32()
+  break
+  }
+  case 7: {
+  m.epochEnd=r.int64()
+  break
+  }
+  case 8: {
+  m.logEnd=r.int64()
+  break
+  }
+  default:
+  r.skipType(t&7,n)
+  break
+  }
+  }
+  return m
+},
+  toObject: function LogPosition$toObject(m,o,q){
+  if(!o)
+  o={}
+  if(q===undefined)q=0
+  if(q>util.recursionLimit)
+  throw Error("max depth exceeded")
+  var d={}
+  if(o.defaults){
+  if(o.bytes===String)d.topicId=""
+  else{
+  d.topicId=[]
+  if(o.bytes!==Array)d.topicId=util.newBuffer(d.topicId)
+  }
+  d.partition=0
+  if(o.bytes===String)d.incarnation=""
+  else{
+  d.incarnation=[]
+  if(o.bytes!==Array)d.incarnation=util.newBuffer(d.incarnation)
+  }
+  if(util.Long){
+  var n=new util.Long(0,0,false)
+  d.logStart=o.longs===String?n.toString():o.longs===Number?n.toNumber():typeof BigInt!=="undefined"&&o.longs===BigInt?n.toBigInt():n
+  }else
+  d.logStart=o.longs===String?"0":typeof BigInt!=="undefined"&&o.longs===BigInt?BigInt("0"):0
+  if(util.Long){
+  var n=new util.Long(0,0,false)
+  d.durableEnd=o.longs===String?n.toString():o.longs===Number?n.toNumber():typeof BigInt!=="undefined"&&o.longs===BigInt?n.toBigInt():n
+  }else
+  d.durableEnd=o.longs===String?"0":typeof BigInt!=="undefined"&&o.longs===BigInt?BigInt("0"):0
+  d.lastEpoch=0
+  if(util.Long){
+  var n=new util.Long(0,0,false)
+  d.epochEnd=o.longs===String?n.toString():o.longs===Number?n.toNumber():typeof BigInt!=="undefined"&&o.longs===BigInt?n.toBigInt():n
+  }else
+  d.epochEnd=o.longs===String?"0":typeof BigInt!=="undefined"&&o.longs===BigInt?BigInt("0"):0
+  if(util.Long){
+  var n=new util.Long(0,0,false)
+  d.logEnd=o.longs===String?n.toString():o.longs===Number?n.toNumber():typeof BigInt!=="undefined"&&o.longs===BigInt?n.toBigInt():n
+  }else
+  d.logEnd=o.longs===String?"0":typeof BigInt!=="undefined"&&o.longs===BigInt?BigInt("0"):0
+  }
+  if(m.topicId!=null&&Object.hasOwnProperty.call(m,"topicId")){
+  d.topicId=o.bytes===String?util.base64.encode(m.topicId,0,m.topicId.length):o.bytes===Array?Array.prototype.slice.call(m.topicId):m.topicId
+  }
+  if(m.partition!=null&&Object.hasOwnProperty.call(m,"partition")){
+  d.partition=m.partition
+  }
+  if(m.incarnation!=null&&Object.hasOwnProperty.call(m,"incarnation")){
+  d.incarnation=o.bytes===String?util.base64.encode(m.incarnation,0,m.incarnation.length):o.bytes===Array?Array.prototype.slice.call(m.incarnation):m.incarnation
+  }
+  if(m.logStart!=null&&Object.hasOwnProperty.call(m,"logStart")){
+  if(typeof BigInt!=="undefined"&&o.longs===BigInt)
+  d.logStart=typeof m.logStart==="number"?BigInt(m.logStart):util.Long.fromBits(m.logStart.low>>>0,m.logStart.high>>>0,false).toBigInt()
+  else if(typeof m.logStart==="number")
+  d.logStart=o.longs===String?String(m.logStart):m.logStart
+  else
+  d.logStart=o.longs===String?util.Long.prototype.toString.call(m.logStart):o.longs===Number?new util.LongBits(m.logStart.low>>>0,m.logStart.high>>>0).toNumber():m.logStart
+  }
+  if(m.durableEnd!=null&&Object.hasOwnProperty.call(m,"durableEnd")){
+  if(typeof BigInt!=="undefined"&&o.longs===BigInt)
+  d.durableEnd=typeof m.durableEnd==="number"?BigInt(m.durableEnd):util.Long.fromBits(m.durableEnd.low>>>0,m.durableEnd.high>>>0,false).toBigInt()
+  else if(typeof m.durableEnd==="number")
+  d.durableEnd=o.longs===String?String(m.durableEnd):m.durableEnd
+  else
+  d.durableEnd=o.longs===String?util.Long.prototype.toString.call(m.durableEnd):o.longs===Number?new util.LongBits(m.durableEnd.low>>>0,m.durableEnd.high>>>0).toNumber():m.durableEnd
+  }
+  if(m.lastEpoch!=null&&Object.hasOwnProperty.call(m,"lastEpoch")){
+  d.lastEpoch=m.lastEpoch
+  }
+  if(m.epochEnd!=null&&Object.hasOwnProperty.call(m,"epochEnd")){
+  if(typeof BigInt!=="undefined"&&o.longs===BigInt)
+  d.epochEnd=typeof m.epochEnd==="number"?BigInt(m.epochEnd):util.Long.fromBits(m.epochEnd.low>>>0,m.epochEnd.high>>>0,false).toBigInt()
+  else if(typeof m.epochEnd==="number")
+  d.epochEnd=o.longs===String?String(m.epochEnd):m.epochEnd
+  else
+  d.epochEnd=o.longs===String?util.Long.prototype.toString.call(m.epochEnd):o.longs===Number?new util.LongBits(m.epochEnd.low>>>0,m.epochEnd.high>>>0).toNumber():m.epochEnd
+  }
+  if(m.logEnd!=null&&Object.hasOwnProperty.call(m,"logEnd")){
+  if(typeof BigInt!=="undefined"&&o.longs===BigInt)
+  d.logEnd=typeof m.logEnd==="number"?BigInt(m.logEnd):util.Long.fromBits(m.logEnd.low>>>0,m.logEnd.high>>>0,false).toBigInt()
+  else if(typeof m.logEnd==="number")
+  d.logEnd=o.longs===String?String(m.logEnd):m.logEnd
+  else
+  d.logEnd=o.longs===String?util.Long.prototype.toString.call(m.logEnd):o.longs===Number?new util.LongBits(m.logEnd.low>>>0,m.logEnd.high>>>0).toNumber():m.logEnd
+  }
+  return d
+},
+};
+
 const MetadataUpdateMessage: any = {
   ctor: class {},
   encode: function MetadataUpdate$encode(m,w,q){
@@ -2420,7 +2780,7 @@ const MetadataEntryMessage: any = {
 },
 };
 
-export const messages: Readonly<Record<"Hello" | "CallerMessage" | "Nothing" | "RemoveControllerRequest" | "RemoveControllerResponse" | "RegisterBrokerRequest" | "LostPartition" | "RegisterBrokerResponse" | "HeartbeatRequest" | "HeartbeatResponse" | "ConfirmRemovalRequest" | "ConfirmRemovalResponse" | "AllocateProducerIdsRequest" | "AllocateProducerIdsResponse" | "ReportDamageRequest" | "DamagedReplica" | "ReportDamageResponse" | "DamageResult" | "AlterInSyncRequest" | "InSyncChange" | "InSyncReplica" | "AlterInSyncResponse" | "InSyncResult" | "CommittedIndexRequest" | "CommittedIndexResponse" | "FeatureLevelRange" | "DescribeNodeRequest" | "DescribeNodeResponse" | "LogBoundsRequest" | "LogBoundsPartition" | "LogBoundsResponse" | "LogBoundsResult" | "MetadataUpdate" | "MetadataSnapshotPart" | "MetadataEntry", any>> = {
+export const messages: Readonly<Record<"Hello" | "CallerMessage" | "Nothing" | "RemoveControllerRequest" | "RemoveControllerResponse" | "RegisterBrokerRequest" | "LostPartition" | "RegisterBrokerResponse" | "HeartbeatRequest" | "HeartbeatResponse" | "ConfirmRemovalRequest" | "ConfirmRemovalResponse" | "AllocateProducerIdsRequest" | "AllocateProducerIdsResponse" | "ReportDamageRequest" | "DamagedReplica" | "ReportDamageResponse" | "DamageResult" | "AlterInSyncRequest" | "InSyncChange" | "InSyncReplica" | "AlterInSyncResponse" | "InSyncResult" | "CommittedIndexRequest" | "CommittedIndexResponse" | "FeatureLevelRange" | "DescribeNodeRequest" | "DescribeNodeResponse" | "LogBoundsRequest" | "LogBoundsPartition" | "LogBoundsResponse" | "LogBoundsResult" | "LogPositionsRequest" | "LogPositionQuery" | "LogPositionsResponse" | "LogPosition" | "MetadataUpdate" | "MetadataSnapshotPart" | "MetadataEntry", any>> = {
   Hello: HelloMessage,
   CallerMessage: CallerMessageMessage,
   Nothing: NothingMessage,
@@ -2453,6 +2813,10 @@ export const messages: Readonly<Record<"Hello" | "CallerMessage" | "Nothing" | "
   LogBoundsPartition: LogBoundsPartitionMessage,
   LogBoundsResponse: LogBoundsResponseMessage,
   LogBoundsResult: LogBoundsResultMessage,
+  LogPositionsRequest: LogPositionsRequestMessage,
+  LogPositionQuery: LogPositionQueryMessage,
+  LogPositionsResponse: LogPositionsResponseMessage,
+  LogPosition: LogPositionMessage,
   MetadataUpdate: MetadataUpdateMessage,
   MetadataSnapshotPart: MetadataSnapshotPartMessage,
   MetadataEntry: MetadataEntryMessage,

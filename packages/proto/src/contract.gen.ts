@@ -957,6 +957,7 @@ export interface ClusterDefinition {
   ElectLeaders: MethodDefinition<CallerMessageInput, ElectLeadersResponseInput, CallerMessage, ElectLeadersResponse>
   Heartbeat: MethodDefinition<CallerMessageInput, HeartbeatResponseInput, CallerMessage, HeartbeatResponse>
   LogBounds: MethodDefinition<CallerMessageInput, LogBoundsResponseInput, CallerMessage, LogBoundsResponse>
+  LogPositions: MethodDefinition<CallerMessageInput, LogPositionsResponseInput, CallerMessage, LogPositionsResponse>
   Metadata: MethodDefinition<CallerMessageInput, MetadataUpdateInput, CallerMessage, MetadataUpdate>
   Presence: MethodDefinition<CallerMessageInput, NothingInput, CallerMessage, Nothing>
   Quorum: MethodDefinition<CallerMessageInput, NothingInput, CallerMessage, Nothing>
@@ -1323,6 +1324,92 @@ export interface LogBoundsResult {
   partition: number;
   logStart: number;
   highWatermark: number;
+}
+
+export interface LogPositionInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * Of the responding broker.
+   */
+  incarnation?: Uint8Array | undefined;
+  logStart?: number | undefined;
+  durableEnd?: number | undefined;
+  /**
+   * -1 for an empty log.
+   */
+  lastEpoch?: number | undefined;
+  /**
+   * Where the queried epoch ends; 0 if the log lacks it.
+   */
+  epochEnd?: number | undefined;
+  logEnd?: number | undefined;
+}
+
+export interface LogPosition {
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * Of the responding broker.
+   */
+  incarnation: Uint8Array;
+  logStart: number;
+  durableEnd: number;
+  /**
+   * -1 for an empty log.
+   */
+  lastEpoch: number;
+  /**
+   * Where the queried epoch ends; 0 if the log lacks it.
+   */
+  epochEnd: number;
+  logEnd: number;
+}
+
+export interface LogPositionQueryInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * The leader epoch whose end is wanted; -1 for none.
+   */
+  epoch?: number | undefined;
+}
+
+export interface LogPositionQuery {
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * The leader epoch whose end is wanted; -1 for none.
+   */
+  epoch: number;
+}
+
+export interface LogPositionsRequestInput {
+  /**
+   * At most 1,000.
+   */
+  queries?: readonly LogPositionQueryInput[] | undefined;
+}
+
+export interface LogPositionsRequest {
+  /**
+   * At most 1,000.
+   */
+  queries: readonly LogPositionQuery[];
+}
+
+export interface LogPositionsResponseInput {
+  /**
+   * Omits logs that are missing, offline or corrupt.
+   */
+  positions?: readonly LogPositionInput[] | undefined;
+}
+
+export interface LogPositionsResponse {
+  /**
+   * Omits logs that are missing, offline or corrupt.
+   */
+  positions: readonly LogPosition[];
 }
 
 export interface LostPartitionInput {

@@ -1021,6 +1021,10 @@ export const descriptor: object = {
          "requestType": "CallerMessage",
          "responseType": "LogBoundsResponse"
         },
+        "LogPositions": {
+         "requestType": "CallerMessage",
+         "responseType": "LogPositionsResponse"
+        },
         "Quorum": {
          "requestType": "CallerMessage",
          "requestStream": true,
@@ -1469,6 +1473,76 @@ export const descriptor: object = {
         "highWatermark": {
          "type": "int64",
          "id": 4
+        }
+       }
+      },
+      "LogPositionsRequest": {
+       "fields": {
+        "queries": {
+         "rule": "repeated",
+         "type": "LogPositionQuery",
+         "id": 1
+        }
+       }
+      },
+      "LogPositionQuery": {
+       "fields": {
+        "topicId": {
+         "type": "bytes",
+         "id": 1
+        },
+        "partition": {
+         "type": "int32",
+         "id": 2
+        },
+        "epoch": {
+         "type": "int32",
+         "id": 3
+        }
+       }
+      },
+      "LogPositionsResponse": {
+       "fields": {
+        "positions": {
+         "rule": "repeated",
+         "type": "LogPosition",
+         "id": 1
+        }
+       }
+      },
+      "LogPosition": {
+       "fields": {
+        "topicId": {
+         "type": "bytes",
+         "id": 1
+        },
+        "partition": {
+         "type": "int32",
+         "id": 2
+        },
+        "incarnation": {
+         "type": "bytes",
+         "id": 3
+        },
+        "logStart": {
+         "type": "int64",
+         "id": 4
+        },
+        "durableEnd": {
+         "type": "int64",
+         "id": 5
+        },
+        "lastEpoch": {
+         "type": "int32",
+         "id": 6
+        },
+        "epochEnd": {
+         "type": "int64",
+         "id": 7
+        },
+        "logEnd": {
+         "type": "int64",
+         "id": 8
         }
        }
       },

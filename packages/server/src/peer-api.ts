@@ -17,6 +17,7 @@ export function peerApi({ quorum, controller, broker }: Offered, description: No
     node: {
       describeNode: async () => description,
       logBounds: async (ids) => needed(broker, "broker").logBounds(ids),
+      logPositions: async (queries) => needed(broker, "broker").logPositions(queries),
     },
     acceptQuorum: (from, stream) => needed(quorum, "controller").acceptQuorum(from, stream),
     acceptSnapshot: (from, stream) => needed(quorum, "controller").acceptSnapshot(from, stream),

@@ -110,7 +110,7 @@ export class PlayedNode {
     const controller = new Proxy({} as ControllerApi, { get: (_, name) => Reflect.get(this.controller, name) });
     return {
       controller,
-      node: { describeNode: () => Promise.reject(new Error("not played")), logBounds: async () => [] },
+      node: { describeNode: () => Promise.reject(new Error("not played")), logBounds: async () => [], logPositions: async () => [] },
       acceptQuorum: take("quorum"),
       acceptSnapshot: take("snapshot"),
       acceptMetadata: take("metadata"),

@@ -97,7 +97,7 @@ export class Wires {
         openSnapshot: unused,
         openMetadata: unused,
         openPresence: unused,
-        node: { describeNode: unused, logBounds: unused },
+        node: { describeNode: unused, logBounds: unused, logPositions: unused },
         openReplication: (events) => {
           const stream = this.#openStream(from, nodeId, events);
           opened.push(stream);

@@ -13,10 +13,11 @@ import {
   replay,
   type TopicImage,
 } from "@varve/metadata";
-import { baseFeatureLevels, ClusterError, hostOf, partitionKey, requireFeatureLevel, uuidFromText } from "@varve/model";
+import { baseFeatureLevels, ClusterError, hostOf, type NodeId, partitionKey, requireFeatureLevel, uuidFromText } from "@varve/model";
 import { brokersMax, lostPartitionsMax } from "../limits.ts";
 import { changesOfBroker } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
+import { wasRelaxed } from "./unclean-recovery.ts";
 
 const brokerIdMax = 2 ** 31 - 1;
 
@@ -25,6 +26,7 @@ const brokerIdMax = 2 ** 31 - 1;
  * that differs replaces the one before it.
  *
  * @param isAlive whether the process of a registered broker is known to run. Of another one than this, "no" is always a safe answer.
+ * @param successors by partition key, replicas whose logs extend this broker's and lead instead.
  * @throws {ClusterError} INVALID_REQUEST, with what is wrong; INCONSISTENT_CLUSTER_ID; DUPLICATE_BROKER_REGISTRATION; POLICY_VIOLATION;
  *   UNSUPPORTED_VERSION.
  */
@@ -32,6 +34,7 @@ export function registerBroker(
   image: MetadataImage,
   registration: BrokerRegistration,
   isAlive: (broker: BrokerImage) => boolean,
+  successors: ReadonlyMap<string, NodeId> = new Map(),
 ): Decision<{ readonly epoch: number }> {
   check(registration);
   const { clusterId, startedClean, lostPartitions, featureLevels = baseFeatureLevels, ...broker } = registration;
@@ -57,17 +60,19 @@ export function registerBroker(
   const isLost = ({ topicId }: TopicImage, partition: number) => !hasLogs || lost.has(partitionKey({ topicId, partition }));
   const isLossy = ({ inSyncReplicas, eligibleReplicas }: PartitionState, topic: TopicImage, partition: number): boolean => {
     if (before === undefined || isLost(topic, partition)) return true;
-    // What counts is the topic's durability while the incarnation before ran.
-    const isRelaxed = topic.config.durability === "replicated" || before.epoch <= topic.relaxedUntilEpoch;
-    if (startedClean || !isRelaxed) return false;
-    // It may lack the newest records. Where nobody else is known to have them, it has the most that is left.
+    if (startedClean || !wasRelaxed(topic, before)) return false;
+    // It may lack the newest records. Where nobody else is known to have them, it leads unless there is a successor.
     return [...inSyncReplicas, ...eligibleReplicas].some((node) => node !== brokerId);
   };
   const others = new Set([...image.brokers.values()].filter((other) => other.id !== brokerId && isAlive(other)).map(({ id }) => id));
+  const handover = ({ topicId }: TopicImage, partition: number) => {
+    const successor = successors.get(partitionKey({ topicId, partition }));
+    return successor === undefined ? {} : { inSyncReplicas: [successor], lossy: brokerId };
+  };
   const changes = changesOfBroker(replay(image, record), brokerId, (state, topic, partition) => ({
     restarted: brokerId,
     keepsPlace: !state.inSyncReplicas.some((node) => others.has(node)),
-    ...(isLossy(state, topic, partition) ? { lossy: brokerId, isLogLost: isLost(topic, partition) } : {}),
+    ...(isLossy(state, topic, partition) ? { lossy: brokerId, isLogLost: isLost(topic, partition) } : handover(topic, partition)),
   }));
   return { records: [record, ...changes], response: { epoch } };
 }

@@ -1,6 +1,6 @@
 // The operations of `NodeApi`, as both ends encode them.
 
-import type { LogBounds, NodeApi, NodeDescription } from "@varve/api";
+import type { LogBounds, LogPosition, LogPositionQuery, NodeApi, NodeDescription } from "@varve/api";
 import { baseFeatureLevels, type PartitionId, uuidFromText } from "@varve/model";
 import { clusterMethods } from "@varve/proto";
 import type { Nothing } from "../admin/cluster.ts";
@@ -30,3 +30,29 @@ export const logBounds: Operation<NodeApi, readonly PartitionId[], readonly LogB
   fromResult: (results) => ({ results: results.map(({ id, ...offsets }) => ({ ...fromPartitionId(id), ...offsets })) }),
   call: (api, partitions, signal) => api.logBounds(partitions, signal),
 });
+
+export const logPositions: Operation<NodeApi, readonly LogPositionQuery[], readonly LogPosition[]> = operation(
+  clusterMethods.LogPositions,
+  {
+    toRequest: ({ queries }) => bounded(queries, "queries").map((query) => ({ id: toPartitionId(query), epoch: query.epoch })),
+    fromRequest: (queries) => ({ queries: queries.map(({ id, epoch }) => ({ ...fromPartitionId(id), epoch })) }),
+    toResult: ({ positions }) =>
+      bounded(positions, "positions").map((position) => ({
+        id: toPartitionId(position),
+        incarnation: toUuid(position.incarnation, "incarnation"),
+        logStart: toOffset(position.logStart, "log_start"),
+        logEnd: toOffset(position.logEnd, "log_end"),
+        durableEnd: toOffset(position.durableEnd, "durable_end"),
+        lastEpoch: position.lastEpoch,
+        epochEnd: toOffset(position.epochEnd, "epoch_end"),
+      })),
+    fromResult: (positions) => ({
+      positions: positions.map(({ id, incarnation, ...rest }) => ({
+        ...fromPartitionId(id),
+        incarnation: uuidFromText(incarnation),
+        ...rest,
+      })),
+    }),
+    call: (api, queries, signal) => api.logPositions(queries, signal),
+  },
+);

@@ -10,7 +10,7 @@ import { inRequestOrder } from "../admin/topics.ts";
 import { callUnary } from "../call-unary.ts";
 import { controllerCallMsMax, entriesMax, passedOnCallMsMax, passedOnCallsMax } from "../limits.ts";
 import * as operations from "./controller-operations.ts";
-import { describeNode, logBounds } from "./node-operations.ts";
+import { describeNode, logBounds, logPositions } from "./node-operations.ts";
 
 type Ask = <Request, Result>(
   operation: operations.ControllerOperation<Request, Result>,
@@ -46,6 +46,11 @@ export function peerCalls(
       const bounds = [];
       for (const some of portions(partitions)) bounds.push(...(await call(logBounds, some, signal, controllerCallMsMax)));
       return bounds;
+    },
+    async logPositions(queries, signal) {
+      const positions = [];
+      for (const some of portions(queries)) positions.push(...(await call(logPositions, some, signal, controllerCallMsMax)));
+      return positions;
     },
   };
   const controller = controllerApi(async (operation, request, signal) => {

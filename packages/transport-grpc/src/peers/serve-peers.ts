@@ -13,7 +13,7 @@ import { type Answer, UnaryCall } from "../unary-call.ts";
 import { AcceptedStream, type AcceptedStreamContext, type AcceptPeerStream } from "./accepted-stream.ts";
 import { controllerOperations } from "./controller-operations.ts";
 import { callerOf } from "./greeting.ts";
-import { describeNode, logBounds } from "./node-operations.ts";
+import { describeNode, logBounds, logPositions } from "./node-operations.ts";
 import { type StreamKind, streamKinds } from "./stream-kinds.ts";
 
 export interface ServePeersOptions {
@@ -87,6 +87,7 @@ class PeerServer implements PeerListener {
       ...controllerOperations.map((operation) => this.#unary(operation, api.controller)),
       this.#unary(describeNode, api.node),
       this.#unary(logBounds, api.node),
+      this.#unary(logPositions, api.node),
       this.#stream(kinds.quorum, (from, stream) => api.acceptQuorum(from, stream)),
       this.#stream(kinds.snapshot, (from, stream) => api.acceptSnapshot(from, stream)),
       this.#stream(kinds.metadata, (from, stream) => api.acceptMetadata(from, stream)),
