@@ -12,6 +12,7 @@ import { MetadataCache } from "./metadata-cache.ts";
 import { connectBounds, withDefaults } from "./options.ts";
 import { UnknownOptions } from "./unknown-options.ts";
 import { Varve } from "./varve.ts";
+import { resolveWildcardHosts } from "./wildcard-hosts.ts";
 
 /** Defaults and bounds of the numbers are in `connectBounds`. */
 export interface ConnectOptions {
@@ -64,7 +65,7 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     retryBackoffMs,
     retryBackoffMsMax,
     onUnreachable,
-    dial: (address) => grpcCaller({ network, address, clock, callTimeoutMs: requestTimeoutMs }),
+    dial: (address) => resolveWildcardHosts(grpcCaller({ network, address, clock, callTimeoutMs: requestTimeoutMs })),
   });
   const { metadataMaxAgeMs, unknownTopicMs } = settings;
   const metadata = new MetadataCache({ clock, entropy, brokers, requestTimeoutMs, metadataMaxAgeMs, unknownTopicMs });

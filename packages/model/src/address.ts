@@ -15,3 +15,9 @@ export function isWildcard(host: string): boolean {
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127\.[0-9]{1,3}\.[0-9]{1,3}\.[0-9]{1,3}$/.test(host);
 }
+
+/** `address`, with the host of `reachable` if its own is a wildcard. The port stays. */
+export function replaceWildcard(address: string, reachable: string): string {
+  if (!isWildcard(hostOf(address) ?? "")) return address;
+  return reachable.slice(0, reachable.lastIndexOf(":")) + address.slice(address.lastIndexOf(":"));
+}

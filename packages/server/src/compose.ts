@@ -8,6 +8,7 @@ import { DataDirectoryError, HighWatermarkCheckpoint, type LogStore, openLogStor
 import { type ServerConfig, uuidToText } from "@varve/model";
 import { DiskError, type MessageNetwork, type Ports } from "@varve/runtime";
 import { connectPeers, type GrpcListener, Health, type PeerListener, type Peers, serveGrpc, servePeers } from "@varve/transport-grpc";
+import { advertisedAddresses } from "./advertised.ts";
 import { votersOf } from "./config/voters.ts";
 import type { ExitReason } from "./exit-codes.ts";
 import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
@@ -137,8 +138,8 @@ async function start(
   const health = new Health();
   const listener = broker && parts.add(await listenForClients(config, ports, broker, health), (open) => open.drain(0));
   const addresses = listener?.addresses ?? [];
-  const advertised = config["advertised.listener"].length === 0 ? addresses : config["advertised.listener"];
   const clusterAddress = config["advertised.cluster.listener"] || (clusterListener?.address ?? "");
+  const advertised = advertisedAddresses(config, addresses, clusterAddress, logger);
   // The addresses are known only now; requests are refused until the broker leads what is its.
   const [begun, probed] = await Promise.allSettled([
     broker?.start(advertised, clusterAddress, signal),
