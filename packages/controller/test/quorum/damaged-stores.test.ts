@@ -205,12 +205,14 @@ test("a single controller rejects a voter list that omits it or is unusable", as
   );
   for (const wrong of [
     { ...options, voters },
-    { ...options, nodeId: 4, voters, connect },
+    { ...options, nodeId: 4 },
     { ...options, nodeId: 4, voters: voters.slice(0, 1), connect },
     { ...options, voters: [...voters, ...voters], connect },
   ]) {
     await expect(open(wrong)).rejects.toThrow(ClusterError);
   }
+  // A joining node may hold only the part of the log from before it was added.
+  expect(await open({ ...options, nodeId: 2, voters, connect })).toMatchObject({ kind: "finished" });
   expect(await open(options)).toMatchObject({ kind: "finished" });
 });
 
