@@ -26,7 +26,7 @@ export async function retentionStart(state: LogState, nowMs: number, highWaterma
     bytesLeft -= segment.bytes;
     if (segment.end <= state.logStart) continue;
     const isTooMuch = retentionBytes >= 0 && bytesLeft >= retentionBytes;
-    if (!isTooMuch && !(await isTooOld(state, segment, nowMs))) break;
+    if (!isTooMuch && !(await isTooOld(state, segment, nowMs, segment === candidates.at(-1)))) break;
     start = segment.end;
   }
   return state.generation === generation && start > state.logStart ? start : undefined;
@@ -79,16 +79,17 @@ export async function deleteBelowStart(state: LogState): Promise<number> {
   return deleted;
 }
 
-async function isTooOld(state: LogState, segment: ClosedSegment, nowMs: number): Promise<boolean> {
+async function isTooOld(state: LogState, segment: ClosedSegment, nowMs: number, isNewest: boolean): Promise<boolean> {
   const retentionMs = state.config["retention.ms"];
   if (retentionMs < 0) return false;
-  return nowMs - (await newestMs(state, segment)) > retentionMs;
+  const timestampMs = await maxTimestampOfClosed(state, segment);
+  if (timestampMs >= 0 && nowMs - timestampMs <= retentionMs) return false;
+  // Records that arrive with old timestamps, as in a backfill, must not vanish at the next check.
+  return (timestampMs >= 0 && !isNewest) || nowMs - (await lastWriteMs(state, segment)) > retentionMs;
 }
 
-/** The largest time in the segment; when it bears none, the time of its last write. One whose file is gone is as old as can be. */
-async function newestMs(state: LogState, segment: ClosedSegment): Promise<number> {
-  const timestampMs = await maxTimestampOfClosed(state, segment);
-  if (timestampMs >= 0) return timestampMs;
+/** 0 for a segment whose file is gone. */
+async function lastWriteMs(state: LogState, segment: ClosedSegment): Promise<number> {
   try {
     return await state.context.ports.disk.modifiedMs(segment.path);
   } catch (error) {

@@ -22,8 +22,9 @@ test("retention by age takes whole segments from the front, below the high water
     // The third is old enough before the second is; the front decides.
     expect(await log.retentionStart(startMs + 1_400, toOffset(8))).toBe(2);
     expect(await log.retentionStart(startMs + 1_501, toOffset(8))).toBe(6);
-    expect(await log.retentionStart(startMs + 9_000_000, toOffset(7))).toBe(6);
-    expect(await log.retentionStart(startMs + 9_000_000, toOffset(8))).toBe(8);
+    expect(await log.retentionStart(Number.MAX_SAFE_INTEGER, toOffset(7))).toBe(6);
+    expect(await log.retentionStart(startMs + 9_000_000, toOffset(8))).toBe(6);
+    expect(await log.retentionStart(Number.MAX_SAFE_INTEGER, toOffset(8))).toBe(8);
     expect(await log.retentionStart(startMs + 9_000_000, toOffset(3))).toBe(2);
     log.raiseStart(toOffset(5));
     expect(await log.deleteBelowStart()).toBe(2);
@@ -47,7 +48,7 @@ test("a segment whose file is gone is old enough to go", async () => {
     await first.close();
     const log = await openSegmentedLog(contextOf(ports), folder, config, { kind: "all" }, zero);
     for (const suffix of ["log", "timeindex"]) await ports.disk.unlink(`${folder}/00000000000000000000.${suffix}`);
-    expect(await log.retentionStart(startMs + 10_000, toOffset(3))).toBe(3);
+    expect(await log.retentionStart(startMs + 10_000, toOffset(3))).toBe(2);
   });
 });
 
@@ -91,7 +92,7 @@ test("a time index that claims a segment to be older than it is deletes nothing"
   await world.run(async (ports) => {
     const log = await openSegmentedLog(contextOf(ports), folder, config, { kind: "all" }, zero);
     expect(await log.retentionStart(startMs + 500, toOffset(2))).toBeUndefined();
-    expect(await log.retentionStart(startMs + 1_001, toOffset(2))).toBe(2);
+    expect(await log.retentionStart(startMs + 1_001, toOffset(2))).toBe(1);
   });
 });
 
