@@ -24,6 +24,12 @@ export function orders(count: number): ProducerRecord[] {
   return Array.from({ length: count }, (_, total) => ({ key: `c${total % 7}`, value: JSON.stringify({ total }) }));
 }
 
+export async function recordsOf(varve: Varve, topic: string): Promise<ConsumerRecord[]> {
+  const records: ConsumerRecord[] = [];
+  for await (const record of varve.consume(topic, { from: "earliest", until: "end" })) records.push(record);
+  return records;
+}
+
 export async function onStage(body: (stage: Stage) => Promise<void>, options: ClusterOptions = {}): Promise<void> {
   await using cluster = await startCluster({ brokers: 1, clock: "virtual", ...options });
   const varve = await cluster.run(cluster.connect());
@@ -37,7 +43,7 @@ export async function onStage(body: (stage: Stage) => Promise<void>, options: Cl
       await varve.send(name, records);
     },
     async read(topic) {
-      const records = await Array.fromAsync(varve.consume(topic, { from: "earliest", until: "end" }));
+      const records = await recordsOf(varve, topic);
       return records.sort((one, other) => one.partition - other.partition).map(describeRecord);
     },
     replay: (spec, more) => runReplay(varve, { ...defaultSpec, ...spec }, { ports, ...more }),

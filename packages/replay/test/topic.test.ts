@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { partitionOfKey, toOffset } from "@varve/client";
 import { expect, test } from "vitest";
 import { planReplay, type ReplaySpec, verifyReplay } from "../src/index.ts";
-import { defaultSpec, onStage, orders } from "./stage.ts";
+import { defaultSpec, onStage, orders, recordsOf } from "./stage.ts";
 
 test("a missing target is created like the source and gets identical records", () =>
   onStage(async ({ varve, create, read, replay, cluster }) => {
@@ -60,7 +60,7 @@ test("a target with another partition count is partitioned by key, in order per 
     await create("orders", orders(70));
     await create("copy", [], { partitions: 5 });
     await replay();
-    const records = await Array.fromAsync(varve.consume("copy", { from: "earliest", until: "end" }));
+    const records = await recordsOf(varve, "copy");
     for (const { partition, key } of records) expect(partition).toBe(partitionOfKey(key!, 5));
     for (const [key, same] of Map.groupBy(records, (record) => record.keyText())) {
       expect(same.map((record) => ({ key, value: record.text() }))).toEqual(orders(70).filter((order) => order.key === key));
