@@ -10,6 +10,7 @@ import { loadGrpcNetwork } from "@varve/transport-grpc";
 import { type RunningServer, startServer } from "./compose.ts";
 import { type ExitReason, exitCodes } from "./exit-codes.ts";
 import { serveHttp } from "./http/listener.ts";
+import { LoopDelay, loopDelayWindowMs } from "./loop-delay.ts";
 
 export interface NodeServerOptions {
   readonly config: ServerConfig;
@@ -19,6 +20,8 @@ export interface NodeServerOptions {
 
 /** How often the event loop's delay is sampled. */
 const loopDelaySampleMs = 100;
+/** How long a stall counts against readiness. */
+const readinessWindowMs = 5_000;
 
 /**
  * Resolves when clients are served. From then on a failed disk, a broken invariant or an error that nobody handles ends the process, with
@@ -38,12 +41,19 @@ export async function startNodeServer({ config, pretty }: NodeServerOptions, sig
   const loopDelay = monitorEventLoopDelay({ resolution: loopDelaySampleMs });
   loopDelay.enable();
   // A sample is the time from one timer to the next: on a loop that is never held up, exactly its resolution.
-  const loopDelayMs = () => Math.max(0, loopDelay.percentile(99) / 1e6 - loopDelaySampleMs);
+  const percentileMs = () => Math.max(0, loopDelay.percentile(99) / 1e6 - loopDelaySampleMs);
   metrics.gauge({ name: "varve_loop_delay_seconds", help: "Event loop delay, 99th percentile since the last scrape." }, () => {
-    const seconds = loopDelayMs() / 1000;
+    const seconds = percentileMs() / 1000;
     loopDelay.reset();
     return seconds;
   });
+  const stalls = new LoopDelay(loopDelaySampleMs, performance.now());
+  setInterval(() => stalls.sample(performance.now()), loopDelaySampleMs).unref();
+  const loopDelayMs = (windowMs = readinessWindowMs) => stalls.maxMs(performance.now(), windowMs);
+  metrics.gauge(
+    { name: "varve_loop_delay_max_seconds", help: "Longest event loop stall in the last minute." },
+    () => loopDelayMs(loopDelayWindowMs) / 1000,
+  );
   let network: Promise<MessageNetwork> | undefined;
   const loadNetwork = () => {
     network ??= loadGrpcNetwork();

@@ -13,6 +13,7 @@ import {
   type MetricOptions,
   type Metrics,
 } from "../metrics.ts";
+import { descriptorLimit, openDescriptors } from "./descriptors.ts";
 
 export interface NodeMetrics extends Metrics {
   /** What a scrape answers, in Prometheus' text format. */
@@ -181,12 +182,15 @@ class PromMetrics implements NodeMetrics {
     this.#add(readable(description, "gauge", readings));
   }
 
-  /** The three figures of a process that every dashboard asks for, under the names that all exporters use. */
+  /** The figures of a process that every dashboard asks for, under the names that all exporters use. */
   #addProcess(): void {
     const startSeconds = performance.timeOrigin / 1_000;
     const start = { name: "process_start_time_seconds", help: "Start of the process, seconds since the Unix epoch." };
     this.#gauge(start, () => startSeconds);
     this.#gauge({ name: "process_resident_memory_bytes", help: "Resident memory of the process." }, () => process.memoryUsage.rss());
+    const limit = descriptorLimit();
+    this.#gauge({ name: "process_max_fds", help: "Limit on open file descriptors." }, () => limit ?? []);
+    this.#gauge({ name: "process_open_fds", help: "Open file descriptors." }, () => openDescriptors(limit) ?? []);
     const cpu = { name: "process_cpu_seconds_total", help: "CPU time of the process, user and system." };
     const cpuSeconds = () => {
       const { user, system } = process.cpuUsage();
