@@ -2,15 +2,16 @@
 // It opens and names files; what is in one is file.ts, who may use the directory is lock.ts.
 
 import { closeSync, constants, fstat, fsyncSync, mkdirSync, open, openSync, statSync } from "node:fs";
-import { mkdir, open as openFolder, readdir, rename, rmdir, stat, statfs, unlink } from "node:fs/promises";
+import { mkdir, readdir, rename, rmdir, stat, statfs, unlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { InvariantError } from "@varve/model";
 import type { Disk, DiskFile, DiskLock } from "../disk.ts";
 import { descriptorLimit } from "./descriptors.ts";
-import { diskError, syncError } from "./disk-error.ts";
+import { diskError } from "./disk-error.ts";
 import { NodeFile } from "./file.ts";
 import { lockDirectory, lockFileName } from "./lock.ts";
+import { canSyncDirectories, syncDirectory } from "./sync-directory.ts";
 
 const openDescriptor = promisify(open);
 const statDescriptor = promisify(fstat);
@@ -73,12 +74,7 @@ class NodeDisk implements Disk {
   }
 
   syncFolder(path: string): Promise<void> {
-    return attempt(path, "sync the folder", async () => {
-      await using handle = await openFolder(this.#folder(path), "r");
-      await handle.sync().catch((error: unknown) => {
-        throw syncError(error, path);
-      });
-    });
+    return attempt(path, "sync the folder", () => syncDirectory(this.#folder(path), path));
   }
 
   async modifiedMs(path: string): Promise<number> {
@@ -86,8 +82,10 @@ class NodeDisk implements Disk {
   }
 
   async space(): Promise<{ readonly totalBytes: number; readonly freeBytes: number }> {
-    const { bsize, blocks, bavail } = await attempt("", "ask for free space", () => statfs(this.#root));
-    return { totalBytes: bsize * blocks, freeBytes: bsize * bavail };
+    // Block counts are in units of frsize, which older Node versions omit. On virtiofs, bsize is far larger.
+    const { bsize, frsize, blocks, bavail } = await attempt("", "ask for free space", () => statfs(this.#root));
+    const blockBytes = frsize || bsize;
+    return { totalBytes: blockBytes * blocks, freeBytes: blockBytes * bavail };
   }
 
   async lock(): Promise<DiskLock> {
@@ -133,6 +131,7 @@ function made(path: string): boolean {
     if (code === "ENOENT") return false;
     throw error;
   }
+  if (!canSyncDirectories()) return true;
   const parent = openSync(dirname(path), constants.O_RDONLY);
   try {
     fsyncSync(parent);

@@ -1,7 +1,7 @@
 // The key-value store over LevelDB (`level`): every write is one batch, synced. It is loaded when the first store is opened.
 // LevelDB orders keys by their UTF-8 bytes and the port by code unit, which is the same below U+D800: keys stay there.
 
-import { mkdir, open } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { dirname } from "node:path";
 import { CorruptionError, InvariantError } from "@varve/model";
 import type { Level } from "level";
@@ -9,6 +9,7 @@ import { DiskError } from "../disk.ts";
 import type { KeyValueStore, OpenKeyValueStore, StoreOperation } from "../key-value-store.ts";
 import { pathBelow } from "./disk.ts";
 import { diskError } from "./disk-error.ts";
+import { syncDirectory } from "./sync-directory.ts";
 
 /** LevelDB keeps this much of what it read in memory, in bytes: our stores are read once, at the start. */
 const cacheBytes = 1_048_576;
@@ -39,7 +40,11 @@ class LevelStore implements KeyValueStore {
         ? { type: "put" as const, key: requireOrdered(operation.key), value: operation.value }
         : { type: "del" as const, key: requireOrdered(operation.key) },
     );
-    const writing = this.#written.then(() => this.#level.batch(batch, { sync: true }));
+    const writing = this.#written.then(async () => {
+      await this.#level.batch(batch, { sync: true });
+      // On macOS, LevelDB's fsync stops at the drive's cache. Node's uses F_FULLFSYNC, which flushes all of it.
+      if (process.platform === "darwin") await syncDirectory(this.#level.location);
+    });
     this.#written = writing.catch(() => {});
     await this.#attempt(`write ${operations.length} operations`, () => writing);
   }
@@ -97,17 +102,13 @@ function storeError(error: unknown, folder: string, action: string): DiskError |
   return diskError(cause, folder, action);
 }
 
-async function syncFolder(path: string): Promise<void> {
-  await using folder = await open(path, "r");
-  await folder.sync();
-}
-
 /** LevelDB syncs its own folder; the names on the way to it, up to the data directory's, are ours to make durable. */
 async function syncParents(dataFolder: string, path: string): Promise<void> {
   const parents: string[] = [];
   for (let folder = path; folder !== dataFolder; folder = dirname(folder)) parents.push(dirname(folder));
   // All have ended when it throws: none is at work on a directory that somebody else may have by then.
-  for (const synced of await Promise.allSettled(parents.map(syncFolder))) if (synced.status === "rejected") throw synced.reason;
+  for (const synced of await Promise.allSettled(parents.map((parent) => syncDirectory(parent))))
+    if (synced.status === "rejected") throw synced.reason;
 }
 
 /**
