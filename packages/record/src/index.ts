@@ -25,6 +25,7 @@ export { decompressedBytesMax, decompressedFreeBytes, decompressedRatioMax } fro
 export * from "./header.ts";
 export { batchHeaderBytes, batchLengthOffsetBytes, checksummedAt } from "./layout.ts";
 export { murmur2, partitionForKey } from "./murmur2.ts";
+export { checkProducedBatch, type ProduceBounds } from "./produced-batch.ts";
 export { type LogRecord, type OpenOptions, type RecordHeader, RecordReader, readRecords } from "./record-reader.ts";
 export { sequenceMinus, sequencePlus } from "./sequence.ts";
-export { checkProducedBatch, checkStoredBatch, type ProduceBounds, type WalkEnd, walkBatches } from "./validate.ts";
+export { checkStoredBatch, type WalkEnd, walkBatches } from "./validate.ts";

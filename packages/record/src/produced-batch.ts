@@ -1,0 +1,141 @@
+// Validates a client's batch against its topic's settings. Records are parsed only when the topic bounds their age.
+
+import { type Compression, codecs, type Failure, failureOf } from "@varve/model";
+import { decompressedBytesCap } from "./decompressed-size.ts";
+import * as header from "./header.ts";
+import * as layout from "./layout.ts";
+import { RecordReader } from "./record-reader.ts";
+import { checkFrame, hasSafeTimes, hex, invalid, wrongChecksum } from "./validate.ts";
+
+/** What a topic allows a producer to send. */
+export interface ProduceBounds {
+  /** `max.message.bytes` */
+  readonly batchBytesMax: number;
+  /** `segment.bytes` */
+  readonly segmentBytesMax: number;
+  /** `message.timestamp.type`; with LogAppendTime the producer's times are replaced, and not held against the bounds. */
+  readonly timestampType: "CreateTime" | "LogAppendTime";
+  /** `message.timestamp.before.max.ms` */
+  readonly timestampBeforeMaxMs: number;
+  /** `message.timestamp.after.max.ms` */
+  readonly timestampAfterMaxMs: number;
+}
+
+/**
+ * Checks what a client sends for one partition in one request.
+ *
+ * @param bytes exactly one batch.
+ * @returns undefined when a leader may stamp and store the bytes as they are.
+ * Source: Kafka's LogValidator, and stricter; the differences are listed in test/produced-batch.test.ts.
+ */
+export function checkProducedBatch(bytes: Uint8Array, bounds: ProduceBounds, nowMs: number, compression: Compression): Failure | undefined {
+  if (bytes.length === 0) return invalid("one batch is expected for each partition of a request, there is none");
+  const frame = checkFrame(bytes, 0, "INVALID_RECORD");
+  if (frame !== undefined) return frame;
+  const sizeBytes = header.batchSize(bytes, 0);
+  if (sizeBytes > bounds.batchBytesMax) return tooLarge("MESSAGE_TOO_LARGE", sizeBytes, bounds.batchBytesMax, "max.message.bytes");
+  if (sizeBytes > bounds.segmentBytesMax) return tooLarge("RECORD_LIST_TOO_LARGE", sizeBytes, bounds.segmentBytesMax, "segment.bytes");
+  if (!header.hasValidChecksum(bytes, 0, compression)) return wrongChecksum(bytes, 0);
+  if (sizeBytes !== bytes.length) {
+    return invalid(
+      `one batch is expected for each partition of a request; behind its ${sizeBytes} bytes are ${bytes.length - sizeBytes} more`,
+    );
+  }
+  return (
+    checkAttributes(header.attributesOf(bytes, 0)) ??
+    checkOffsets(bytes) ??
+    checkProducer(bytes) ??
+    checkTimes(bytes, bounds, nowMs, compression)
+  );
+}
+
+function checkAttributes(attributes: number): Failure | undefined {
+  if ((attributes & layout.unknownAttributeBits) !== 0) {
+    return invalid(`attributes 0x${hex(attributes & 0xffff)} set bits that mean nothing`);
+  }
+  if (header.isControl(attributes)) return invalid("a control batch is the cluster's own; no client may send one");
+  if (header.isTransactional(attributes)) return invalid("transactions are not supported; send the batch without the transactional bit");
+  if (header.hasDeleteHorizon(attributes)) return invalid("the delete-horizon bit is compaction's own; no client may set it");
+  if (header.isLogAppendTime(attributes)) {
+    return { code: "INVALID_TIMESTAMP", message: "the LogAppendTime bit is the broker's own; no client may set it" };
+  }
+  const codec = attributes & layout.codecMask;
+  if (codec >= codecs.length) {
+    return {
+      code: "UNSUPPORTED_COMPRESSION_TYPE",
+      message: `codec ${codec} is not one of 0 to ${codecs.length - 1} (${codecs.join(", ")})`,
+    };
+  }
+  return undefined;
+}
+
+function checkOffsets(bytes: Uint8Array): Failure | undefined {
+  const baseOffset = header.baseOffsetOf(bytes, 0);
+  if (baseOffset !== 0) return invalid(`baseOffset is ${baseOffset}; a producer sends 0, the leader assigns the offsets`);
+  const recordCount = header.recordCountOf(bytes, 0);
+  if (recordCount < 1) return invalid(`recordCount is ${recordCount}; a batch holds at least one record`);
+  const lastOffsetDelta = header.lastOffsetDeltaOf(bytes, 0);
+  if (lastOffsetDelta !== recordCount - 1) {
+    return invalid(`lastOffsetDelta is ${lastOffsetDelta}, recordCount ${recordCount}: it must be one less`);
+  }
+  return checkCount(bytes, recordCount);
+}
+
+/** Every record takes an offset: a count that cannot be true would use them up, and segments with them. */
+function checkCount(bytes: Uint8Array, recordCount: number): Failure | undefined {
+  const sectionBytes = bytes.length - layout.recordsAt;
+  const isCompressed = (header.attributesOf(bytes, 0) & layout.codecMask) !== 0;
+  const recordsBytesMax = isCompressed ? decompressedBytesCap(sectionBytes) : sectionBytes;
+  if (recordCount * layout.recordBytesMin <= recordsBytesMax) return undefined;
+  const where = isCompressed ? `${sectionBytes} compressed bytes` : `${sectionBytes} bytes`;
+  return invalid(`recordCount is ${recordCount}; ${where} hold ${Math.floor(recordsBytesMax / layout.recordBytesMin)} records at most`);
+}
+
+function checkProducer(bytes: Uint8Array): Failure | undefined {
+  const id = header.producerIdOf(bytes, 0);
+  // Epoch and sequence mean nothing then; widespread clients leave 0 in them.
+  if (id === layout.none) return undefined;
+  if (!Number.isSafeInteger(id) || id < 0) return invalid(`producerId is ${id}; it is -1 or 0 to 2^53 - 1`);
+  const epoch = header.producerEpochOf(bytes, 0);
+  if (epoch < 0) return invalid(`producerEpoch is ${epoch} with producerId ${id}; it must be at least 0`);
+  const sequence = header.baseSequenceOf(bytes, 0);
+  return sequence < 0 ? invalid(`baseSequence is ${sequence} with producerId ${id}; it must be at least 0`) : undefined;
+}
+
+function checkTimes(bytes: Uint8Array, bounds: ProduceBounds, nowMs: number, compression: Compression): Failure | undefined {
+  if (!hasSafeTimes(bytes, 0)) return badTime("a time lies outside ±(2^53 - 1) ms");
+  if (bounds.timestampType === "LogAppendTime") return undefined;
+  const failure = checkTime("maxTimestamp", header.maxTimestampOf(bytes, 0), bounds, nowMs);
+  if (failure !== undefined || bounds.timestampBeforeMaxMs >= Number.MAX_SAFE_INTEGER) return failure;
+  // The header does not hold the oldest timestamp.
+  const reader = new RecordReader(compression);
+  try {
+    reader.open(bytes, 0, { verify: false });
+    while (reader.next()) {
+      const outOfRange = checkTime("record timestamp", reader.timestamp, bounds, nowMs);
+      if (outOfRange !== undefined) return outOfRange;
+    }
+    return undefined;
+  } catch (error) {
+    return failureOf(error);
+  }
+}
+
+function checkTime(field: string, time: number, bounds: ProduceBounds, nowMs: number): Failure | undefined {
+  if (time === layout.none) return undefined;
+  if (time > nowMs + bounds.timestampAfterMaxMs) {
+    return badTime(`${field} ${time} is more than ${bounds.timestampAfterMaxMs} ms ahead of ${nowMs}`);
+  }
+  if (time < nowMs - bounds.timestampBeforeMaxMs) {
+    return badTime(`${field} ${time} is more than ${bounds.timestampBeforeMaxMs} ms behind ${nowMs}`);
+  }
+  return undefined;
+}
+
+function badTime(message: string): Failure {
+  return { code: "INVALID_TIMESTAMP", message };
+}
+
+function tooLarge(code: "MESSAGE_TOO_LARGE" | "RECORD_LIST_TOO_LARGE", sizeBytes: number, limit: number, key: string): Failure {
+  return { code, message: `the batch has ${sizeBytes} bytes; ${key} is ${limit}` };
+}
