@@ -133,7 +133,7 @@ test("frames of garbage, of lengths that lie and of other encodings end their st
         [frame(Buffer.alloc(100, 0xff)), "identity"],
         [frame(cut), "identity"],
         [frame(request, 0xffff_ffff), "identity"],
-        [frame(request, 8_388_609), "identity"],
+        [frame(request, 12_582_913), "identity"],
         [frame(gzipSync(Buffer.alloc(67_108_864)), undefined, 1), "gzip"],
         [frame(request, undefined, 1), "gzip"],
         [frame(request, undefined, 1), "rot13"],

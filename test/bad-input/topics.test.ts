@@ -119,7 +119,7 @@ test("configurations: unknown keys, keys that every object has, and values outsi
       { "": "" },
       { "max.message.bytes": "0" },
       { "max.message.bytes": "-1" },
-      { "max.message.bytes": "8388609" },
+      { "max.message.bytes": "12582913" },
       { "segment.bytes": "0" },
       { "segment.bytes": "1e9" },
       { "retention.ms": "-2" },

@@ -52,7 +52,8 @@ export const producerBounds = {
   },
   batchBytes: { default: 65_536, min: 1_024, max: 4_194_304, about: "A batch is full at this size, before compression." },
   batchBytesMax: {
-    default: batchBytesMax as number,
+    // The most that brokers from before feature level 2 accept.
+    default: 8_387_584,
     min: 1_024,
     max: batchBytesMax as number,
     about:

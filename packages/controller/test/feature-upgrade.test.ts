@@ -58,6 +58,11 @@ test.each([
   ["min.compaction.lag.ms", "1"],
   ["max.compaction.lag.ms", "1"],
   ["min.cleanable.dirty.ratio", "0.1"],
+  ["compression.type", "producer"],
+  ["flush.ms", "1000"],
+  ["flush.messages", "10"],
+  ["segment.jitter.ms", "1000"],
+  ["max.message.bytes", "10MiB"],
 ])("%s=%s names the nodes in the way, and works as soon as they are upgraded", (key, value) => {
   const versions: Versions = { 1: "old", 2: "down" };
   return withPeers(versions, async ({ api }) => {

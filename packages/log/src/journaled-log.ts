@@ -8,6 +8,7 @@ import type { PassResources, PassResult } from "./compaction/pass.ts";
 import { isCompacted } from "./compaction/plan.ts";
 import { mayPass } from "./disk-verdict.ts";
 import { Endings } from "./endings.ts";
+import { FlushSchedule } from "./flush-schedule.ts";
 import { Gates } from "./gate.ts";
 import { JournalPartition } from "./journal/journal-partition.ts";
 import type { JournaledLogOptions } from "./journaled-log-options.ts";
@@ -39,6 +40,7 @@ export class JournaledLog implements PartitionLog {
   readonly #endings: Endings;
   readonly #pins = new Pins();
   readonly #reads: PendingReads;
+  readonly #flushes: FlushSchedule;
 
   constructor(options: JournaledLogOptions) {
     const { id, segments, config } = options;
@@ -47,6 +49,7 @@ export class JournaledLog implements PartitionLog {
     this.#options = options;
     this.#config = config;
     this.#reads = new PendingReads(options.clock);
+    this.#flushes = new FlushSchedule(options.clock, () => this.#unlessRefused(this.#flush()));
     const account = {
       get position() {
         return segments.position;
@@ -283,6 +286,7 @@ export class JournaledLog implements PartitionLog {
 
   /** After `quiesce`: writes what a clean opening needs; all of it is on the disk when it resolves. */
   async close(): Promise<void> {
+    this.#flushes.cancel();
     await this.#pins.released();
     await this.segments.close();
   }
@@ -363,7 +367,7 @@ export class JournaledLog implements PartitionLog {
   #write(batches: Uint8Array): Failure | undefined {
     if (!this.#gates.end.isOpen) throw new InvariantError(`${partitionKey(this.id)}: an append came without room`);
     const { segments } = this;
-    const segmentBase = segments.activeBase;
+    const { activeBase: segmentBase, logEnd } = segments;
     try {
       segments.appendStamped(batches);
     } catch (error) {
@@ -372,6 +376,7 @@ export class JournaledLog implements PartitionLog {
     }
     this.#options.journal.append(this.partition, segmentBase, batches);
     this.#options.onAppended(batches.length);
+    if (!this.partition.isJournaled) this.#flushes.appended(segments.logEnd - logEnd, this.#config);
     return undefined;
   }
 
@@ -450,7 +455,11 @@ export class JournaledLog implements PartitionLog {
     await this.#changeEnd(async () => {
       if (!segments.hasResidue) await this.#roll();
     });
-    await this.#changeStart(() => this.#options.journal.syncSegments(this.partition));
+    await this.#flush();
+  }
+
+  #flush(): Promise<void> {
+    return this.#changeStart(() => this.#options.journal.syncSegments(this.partition));
   }
 
   async #roll(): Promise<void> {

@@ -24,6 +24,7 @@ export interface MaintenanceOptions {
   readonly logs: () => Iterable<JournaledLog>;
   readonly cleaner: LogCleaner | undefined;
   readonly retentionCheckMs: number;
+  readonly checkSpace: () => void;
   readonly scrubBytesPerSecond: number;
   readonly hasPeers?: boolean;
   readonly onFailure: (error: unknown) => void;
@@ -63,6 +64,7 @@ export class Maintenance {
 
   async #retain(): Promise<void> {
     const { clock } = this.#options;
+    this.#options.checkSpace();
     const nowMs = clock.wallMs();
     let budgetEndsMs = clock.monotonicMs() + stepBudgetMs;
     for (const log of [...this.#options.logs()]) {

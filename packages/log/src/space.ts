@@ -1,5 +1,5 @@
 // Whether there is room on the disk: appends are refused before it is full, and taken again by themselves when there is room. It asks the
-// disk when enough was appended since it last did, and from time to time while it refuses; never while nothing is written. What the disk has
+// disk when enough was appended since it last did, from time to time while it refuses, and at every retention check. What the disk has
 // refused for any other reason that may pass is tried again by the same timer, and keeps nobody else from going on.
 
 import type { Failure } from "@varve/model";
@@ -59,7 +59,7 @@ export class SpaceWatch {
     this.#appendedBytes += bytes;
     if (this.#appendedBytes * appendedShare < this.#options.freeBytesMin) return;
     this.#appendedBytes = 0;
-    this.#ask();
+    this.ask();
   }
 
   /** The disk has refused what it may take later, see `mayPass`. */
@@ -86,7 +86,8 @@ export class SpaceWatch {
     this.#timer?.cancel();
   }
 
-  #ask(): void {
+  /** Runs `check` in the background, unless one is running. */
+  ask(): void {
     if (this.#isAsking || this.#isClosed) return;
     this.#isAsking = true;
     this.check().then(
@@ -124,7 +125,7 @@ export class SpaceWatch {
     if (this.#isClosed) return;
     this.#timer ??= this.#options.clock.setTimer(spacePollMs, () => {
       this.#timer = undefined;
-      this.#ask();
+      this.ask();
     });
   }
 }

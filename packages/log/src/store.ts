@@ -96,7 +96,7 @@ export class JournaledLogStore implements LogStore {
     const logs = () => this.#logs.values();
     const cleaner =
       options.cleaner && new LogCleaner({ ...ports, ...options, ...options.cleaner, logs, raiseFormat: () => this.raiseFormat() });
-    this.#maintenance = new Maintenance({ ...ports, ...options, cleaner, logs, onFailure });
+    this.#maintenance = new Maintenance({ ...ports, ...options, cleaner, logs, checkSpace: () => this.#space.ask(), onFailure });
   }
 
   /** Begins a life over what was opened: its checkpoint is durable when it resolves, and makes all frames of earlier lives void. */

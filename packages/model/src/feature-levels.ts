@@ -1,5 +1,6 @@
 // Feature levels: what a cluster may write once every node understands it. See docs/upgrading.md.
 
+import { baseBatchBytesMax, parseTopicConfig } from "./config/topic-config.ts";
 import { ClusterError } from "./errors.ts";
 
 export const featureLevels = {
@@ -26,6 +27,8 @@ export interface ConfigGate {
   readonly level: number;
   readonly key: string;
   readonly value?: string;
+  /** Gates only numbers larger than this. */
+  readonly above?: number;
 }
 
 const configGates: readonly ConfigGate[] = [
@@ -34,21 +37,30 @@ const configGates: readonly ConfigGate[] = [
   { level: featureLevels.compaction, key: "max.compaction.lag.ms" },
   { level: featureLevels.compaction, key: "min.cleanable.dirty.ratio" },
   { level: featureLevels.compaction, key: "min.compaction.lag.ms" },
+  { level: featureLevels.compaction, key: "compression.type" },
+  { level: featureLevels.compaction, key: "flush.messages" },
+  { level: featureLevels.compaction, key: "flush.ms" },
+  { level: featureLevels.compaction, key: "segment.jitter.ms" },
+  { level: featureLevels.compaction, key: "max.message.bytes", above: baseBatchBytesMax },
 ];
 
 /** The first gate that `config` does not pass in a cluster at `clusterLevel`. */
 export function closedGate(config: ReadonlyMap<string, string>, clusterLevel: number): ConfigGate | undefined {
-  return configGates.find(({ level, key, value }) => {
+  return configGates.find(({ level, key, value, above }) => {
     const text = config.get(key);
     if (level <= clusterLevel || text === undefined) return false;
+    if (above !== undefined) {
+      const parsed = parseTopicConfig(new Map([[key, text]]));
+      return "values" in parsed && Number(Object.values(parsed.values)[0]) > above;
+    }
     return value === undefined || text.split(",").some((item) => item.trim() === value);
   });
 }
 
 /** @param cause names the nodes that hold the level back. */
-export function gateError(topicName: string, { level, key, value }: ConfigGate, clusterLevel: number, cause: string): ClusterError {
+export function gateError(topicName: string, { level, key, value, above }: ConfigGate, clusterLevel: number, cause: string): ClusterError {
   const setting = value === undefined ? key : `${key}=${value}`;
-  const problem = `${setting} needs feature level ${level}, but the cluster is at level ${clusterLevel}`;
+  const problem = `${setting}${above === undefined ? "" : ` above ${above}`} needs feature level ${level}, but the cluster is at level ${clusterLevel}`;
   return new ClusterError("UNSUPPORTED_VERSION", `${topicName}: ${problem}: ${cause}`);
 }
 

@@ -1,7 +1,16 @@
 // The batches that compaction writes: filtered, emptied, and gap batches. The log cleaner decides
 // which records stay. Layout: docs/formats/segment.md, "Compacted segments".
 
-import { ClusterError, type Codec, type Compression, codecs, type Failure, failureOf, topicConfigTable } from "@varve/model";
+import {
+  baseBatchBytesMax,
+  ClusterError,
+  type Codec,
+  type Compression,
+  codecs,
+  type Failure,
+  failureOf,
+  topicConfigTable,
+} from "@varve/model";
 import { decompressedBytesCap } from "./decompressed-size.ts";
 import * as header from "./header.ts";
 import { writeInt16, writeInt32, writeInt64 } from "./integers.ts";
@@ -81,9 +90,11 @@ export class BatchFilter {
 
   /** Keeps the codec, unless the result would exceed the readers' ratio cap or the size limit. */
   #compress(batch: Uint8Array, records: Uint8Array): { codec: Codec; section: Uint8Array } {
+    // A batch that older clients could fetch must stay within their limit.
+    const bytesMax = header.batchSize(batch, 0) <= baseBatchBytesMax ? baseBatchBytesMax : topicConfigTable["max.message.bytes"].max;
     for (const codec of new Set([header.codecOf(header.attributesOf(batch, 0)), ...codecs])) {
       const section = codec === "none" ? records : this.#compression.compress(codec, records);
-      const fits = layout.recordsAt + section.length <= topicConfigTable["max.message.bytes"].max;
+      const fits = layout.recordsAt + section.length <= bytesMax;
       if (fits && records.length <= decompressedBytesCap(section.length)) return { codec, section };
     }
     throw new ClusterError("MESSAGE_TOO_LARGE", `the batch at offset ${header.baseOffsetOf(batch, 0)} is too large to rewrite`);

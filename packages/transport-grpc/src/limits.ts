@@ -3,7 +3,7 @@
 // Messages
 
 /** A longer message ends its stream with RESOURCE_EXHAUSTED. Source: correctness.md 9.1, request frame. */
-export const messageBytesMax = 8_388_608;
+export const messageBytesMax = 12_582_912;
 /** A longer unary request is refused with INVALID_REQUEST before it is decoded. */
 export const adminRequestBytesMax = 1_048_576;
 /** Elements of one repeated field of a request, and entries of a produce or fetch request. Objects are bounded, not only bytes. */
@@ -118,7 +118,7 @@ export const peerMessageBytesMax = 16_777_216;
  * Batches in one entry of a replication message, and in one message on the wire: the largest batch that a topic may allow. A `LeaderMessage` that
  * holds more in several entries goes out as several. Source: max.message.bytes.
  */
-export const replicationMessageBytesMax = 8_388_608;
+export const replicationMessageBytesMax = 12_582_912;
 /** Entries of one replication message on the wire; more go out as several. */
 export const replicationEntriesMax = 1_000;
 /** Characters of the sentence with which a leader refuses a partition; the rest is cut off. */

@@ -291,9 +291,9 @@ test("a message of 1,000 entries is read, one of 1,001 is refused, and nobody se
 
 test("batches of more than 8 MiB go out as several messages; one entry holds the largest batch that a topic may allow, and no more", () => {
   expect(replicationMessageBytesMax).toBe(topicConfigTable["max.message.bytes"].max);
-  const entries = [batches(5_000_000), batches(3_000_000), batches(1_000_000), batches(replicationMessageBytesMax), batches(0), batches(1)];
+  const entries = [batches(9_000_000), batches(3_000_000), batches(1_000_000), batches(replicationMessageBytesMax), batches(0), batches(1)];
   expect(leaderMessageParts({ entries }).map((part) => part.map((entry) => entries.indexOf(entry)))).toEqual([[0, 1], [2], [3, 4], [5]]);
-  expect(() => leaderMessageParts({ entries: [batches(replicationMessageBytesMax + 1)] })).toThrow(/the limit is 8388608/);
+  expect(() => leaderMessageParts({ entries: [batches(replicationMessageBytesMax + 1)] })).toThrow(/the limit is 12582912/);
 });
 
 test("the longest message that can be sent is below the network's limit", () => {

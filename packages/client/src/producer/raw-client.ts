@@ -32,7 +32,7 @@ export class RawClient {
 
   /**
    * Writes batches with acks=all, retrying them unchanged for `requestTimeoutMs` plus their upload time.
-   * @param batches at most one per partition, and under 8 MiB in total.
+   * @param batches at most one per partition, and under 12 MiB in total.
    * @returns the base offset of each. After an error, any of them may have been stored.
    */
   append(batches: readonly RawBatch[], signal?: AbortSignal): Promise<readonly Offset[]> {

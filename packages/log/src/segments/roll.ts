@@ -1,5 +1,6 @@
 // Ends the active segment and begins the next, and says when that is due.
 
+import { murmur2 } from "@varve/record";
 import { createOrEmpty } from "./files.ts";
 import { ActiveSegment } from "./segment.ts";
 import { sealIndexes, writeBaseSnapshot } from "./side-files.ts";
@@ -16,11 +17,20 @@ export function mustRoll(state: LogState, batchBytes: number, nowMs: number): bo
   const indexBytesMax = config["segment.index.bytes"];
   return (
     active.bytes + batchBytes > config["segment.bytes"] ||
-    nowMs - active.openedMs > config["segment.ms"] ||
+    isTooOld(state, nowMs) ||
     (active.offsets.count + 1) * offsetFormat.entryBytes > indexBytesMax ||
     (active.times.count + timeEntriesReserved) * timeFormat.entryBytes > indexBytesMax ||
     active.end - active.base > relativeOffsetMax
   );
+}
+
+function isTooOld({ active, config }: LogState, nowMs: number): boolean {
+  const leftMs = config["segment.ms"] - (nowMs - active.openedMs);
+  const jitterMsMax = Math.min(config["segment.jitter.ms"], config["segment.ms"]);
+  if (leftMs >= jitterMsMax) return false;
+  // Derived from the path, so that a restart does not draw again.
+  active.jitter ??= (murmur2(Uint8Array.from(active.path, (character) => character.charCodeAt(0))) >>> 0) / 2 ** 32;
+  return leftMs < active.jitter * jitterMsMax;
 }
 
 /** See `SegmentedLog.roll`. */

@@ -36,6 +36,8 @@ export class ActiveSegment {
   end: Offset;
   /** When its first batch came, as far as that is known: what `segment.ms` counts from. */
   openedMs: number;
+  /** Its fraction of `segment.jitter.ms`, from 0 to 1; set on first use. */
+  jitter: number | undefined;
   /** Largest time of the first batch; -1 when it bears none or there is none. */
   firstTimestampMs: number = none;
   maxTimestampMs: number = none;

@@ -3,6 +3,9 @@
 import type { Table, Values } from "./property.ts";
 import { parseValue } from "./property.ts";
 
+/** The largest batch that nodes and clients from before feature level 2 can transfer. */
+export const baseBatchBytesMax = 8_388_608;
+
 export const topicConfigTable = {
   "cleanup.policy": {
     type: "list",
@@ -22,9 +25,9 @@ export const topicConfigTable = {
     type: "bytes",
     default: 1_048_588,
     min: 61,
-    max: 8_388_608,
+    max: 12_582_912,
     restart: false,
-    about: "Largest record batch that a producer may send.",
+    about: "Largest record batch that a producer may send. Above 8 MiB it needs feature level 2, and clients of that release.",
   },
   "message.timestamp.after.max.ms": {
     type: "ms",
@@ -40,7 +43,7 @@ export const topicConfigTable = {
     min: 0,
     max: 9_007_199_254_740_991,
     restart: false,
-    about: "How far a batch's time may lie behind the broker's clock.",
+    about: "How far a record's time may lie behind the broker's clock. Setting it makes the broker parse every record.",
   },
   "message.timestamp.type": {
     type: "choice",
@@ -142,6 +145,37 @@ export const topicConfigTable = {
     max: 1,
     restart: false,
     about: "Compaction starts when this fraction of a partition's closed segments, in bytes, is not yet compacted.",
+  },
+  "compression.type": {
+    type: "choice",
+    choices: ["producer"],
+    default: "producer",
+    restart: false,
+    about: "Batches keep the producer's codec; the broker does not recompress them.",
+  },
+  "flush.ms": {
+    type: "ms",
+    default: 9_007_199_254_740_991,
+    min: 0,
+    max: 9_007_199_254_740_991,
+    restart: false,
+    about: "With durability=replicated, an fsync starts this long after a write, or after 5 s if that is sooner. Acks do not wait for it.",
+  },
+  "flush.messages": {
+    type: "count",
+    default: 9_007_199_254_740_991,
+    min: 1,
+    max: 9_007_199_254_740_991,
+    restart: false,
+    about: "With durability=replicated, an fsync starts after this many records. Acks do not wait for it.",
+  },
+  "segment.jitter.ms": {
+    type: "ms",
+    default: 0,
+    min: 0,
+    max: 9_007_199_254_740_991,
+    restart: false,
+    about: "Each segment rolls up to this much earlier than segment.ms, so that partitions do not all roll at once.",
   },
 } as const;
 topicConfigTable satisfies Table;
