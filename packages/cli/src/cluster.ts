@@ -8,14 +8,14 @@ interface Call {
   readonly flags: { readonly bootstrap: string; readonly timeout: number; readonly format?: string };
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
+  /** Set by `produce` and `consume`, which report every outage as text. */
+  readonly isStreaming?: boolean;
 }
 
 /** @throws {ClusterError} NETWORK_EXCEPTION when no broker answers within --timeout; what `work` throws. */
-export async function withCluster<T>({ flags, say, signal }: Call, work: (varve: Varve) => Promise<T>): Promise<T> {
+export async function withCluster<T>({ flags, say, signal, isStreaming }: Call, work: (varve: Varve) => Promise<T>): Promise<T> {
   const { connect } = await import("@varve/client");
-  // Commands that stream records print progress to standard error. For the others, a script that
-  // uses --format json parses it as one JSON object.
-  const isStreaming = "quiet" in flags;
+  // With --format json, scripts parse the standard error of other commands as JSON.
   const mayTell = isStreaming || flags.format !== "json" || process.stderr.isTTY === true;
   const tell = () => mayTell && say(`varve: no response from ${flags.bootstrap} yet; still trying. Is a broker running there?`);
   const slow = setTimeout(tell, patienceMs);

@@ -35,7 +35,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   if (file !== "-") await refuseFolder(file);
   const open = () => (file === "-" ? process.stdin : createReadStream(file, { highWaterMark: chunkBytes }));
 
-  return withCluster(invocation, async (varve) => {
+  return withCluster({ ...invocation, isStreaming: true }, async (varve) => {
     const rules = await TopicRules.load(varve, topic, signal);
     const tracker = new ResumeTracker(remainder, rules.partitionCount);
     const upload = new Upload({ varve, topic, flags, headers, rules, tracker, warnings, signal });
