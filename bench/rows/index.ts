@@ -2,6 +2,7 @@
 
 import type { Row } from "../row.ts";
 import { clusterStart } from "./cluster-start.ts";
+import { compaction } from "./compaction.ts";
 import { gapKill, gapStop } from "./failover.ts";
 import { fetch1m } from "./fetch.ts";
 import { groupConsume, groupTakeover, idleGroups } from "./groups.ts";
@@ -38,4 +39,5 @@ export const rows: readonly Row[] = [
   groupConsume,
   groupTakeover,
   idleGroups,
+  compaction,
 ];

@@ -42,7 +42,7 @@ export interface TopicPartitions {
 }
 
 export interface AssignedTopic extends TopicPartitions {
-  /** Empty if the topic has been deleted. */
+  /** May be empty for a deleted topic that is still being revoked. */
   readonly topicName: string;
   /**
    * Partitions with this number or higher were created after the group subscribed. Without a

@@ -84,6 +84,17 @@ test(
 );
 
 test(
+  "a topic deleted under a running group and recreated after it stops is read from its start",
+  withShard(async (rig) => {
+    const a = await rig.join("a");
+    await rig.setTopic("t", 0);
+    await a.heartbeat({ memberEpoch: -1 });
+    await rig.setTopic("t", 2);
+    expect((await rig.join("b")).assignment).toMatchObject([{ firstAddedPartition: 0 }]);
+  }),
+);
+
+test(
   "retention counts from when the last subscriber left",
   withShard(async (rig) => {
     const a = await rig.join("a", { sessionTimeoutMs: 10 * retentionMs });

@@ -134,13 +134,17 @@ export class RecordReader {
     this.rewind();
   }
 
-  /** Opens a batch whose checksum was verified. @returns whether all of its records parse. */
+  /**
+   * Opens a batch whose checksum was verified.
+   * @returns whether all of its records parse.
+   * @throws {ClusterError} if this process lacks the codec, since other readers may have it.
+   */
   tryOpen(batch: Uint8Array): boolean {
     try {
       this.open(batch, 0, { verify: false });
       while (this.next());
     } catch (error) {
-      if (error instanceof ClusterError) return false;
+      if (error instanceof ClusterError && error.code !== "UNSUPPORTED_COMPRESSION_TYPE") return false;
       throw error;
     }
     this.rewind();

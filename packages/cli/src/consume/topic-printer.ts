@@ -14,6 +14,8 @@ const stopCheckMs = 100;
 const commitIntervalMs = 100;
 /** Bounds the last commit after Ctrl-C, in case the cluster is unreachable. */
 const closeTimeoutMs = 5_000;
+/** A pager may block standard output for hours. */
+const processingTimeoutMs = 86_400_000;
 /** Twice the default time after which the coordinator removes a disconnected member. */
 const takeoverWaitMs = 2_000;
 const lostPartitionCodes: readonly string[] = ["STALE_MEMBER_EPOCH", "UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"];
@@ -102,6 +104,7 @@ export class TopicPrinter {
         commitIntervalMs,
         clientId: `varve-cli-${process.pid}`,
         closeTimeoutMs,
+        processingTimeoutMs,
         onAssigned: (assigned) => {
           for (const { partition } of assigned) this.everAssigned.add(partition);
         },

@@ -27,15 +27,17 @@ export function nextTopics(group: Group, members: Iterable<MemberSettings>, cont
   const unsubscribed: GroupTopic[] = [];
   for (const topicId of new Set([...group.topics.keys(), ...wanted])) {
     const image = context.topics.get(topicId);
-    if (image === undefined) continue;
     const known = group.topics.get(topicId);
+    if (image === undefined || !wanted.has(topicId)) {
+      // A deleted topic stays too, so that its name identifies a recreated one.
+      unsubscribed.push(isSubscribed(known) ? { ...known!, unsubscribedAtMs: context.nowMs } : known!);
+      continue;
+    }
     const partitionCount = image.partitions.size;
     if (known === undefined) {
       // A topic that an earlier subscription covers must have been created after it.
       const firstAddedPartition = wantedBefore.has(topicId) || knownNames.has(image.name) ? 0 : partitionCount;
       subscribed.push({ topicId, topicName: image.name, partitionCount, firstAddedPartition, unsubscribedAtMs: undefined });
-    } else if (!wanted.has(topicId)) {
-      unsubscribed.push(isSubscribed(known) ? { ...known, unsubscribedAtMs: context.nowMs } : known);
     } else {
       const isCurrent = isSubscribed(known) && known.partitionCount === partitionCount;
       subscribed.push(isCurrent ? known : { ...known, partitionCount, unsubscribedAtMs: undefined });
