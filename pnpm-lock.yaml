@@ -644,6 +644,9 @@ importers:
       '@varve/record':
         specifier: workspace:*
         version: link:../packages/record
+      '@varve/replay':
+        specifier: workspace:*
+        version: link:../packages/replay
       '@varve/runtime':
         specifier: workspace:*
         version: link:../packages/runtime
