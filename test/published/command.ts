@@ -34,7 +34,9 @@ export async function checkCommand(project: Project, bin: string): Promise<void>
     await varve("topic", "create", "orders", "--partitions", "1");
     await varve("produce", "orders", "orders.txt");
     assert.equal(await varve("consume", "orders"), orders);
-    // The filter library is loaded on first use, so only a filter shows that it was installed.
+    // The CSV and filter libraries are loaded on first use, so only using them shows that they were installed.
+    project.write("refunds.csv", "id,reason\n7,late\n");
+    await varve("produce", "orders", "refunds.csv", "-i", "csv");
     assert.match(await varve("replay", "run", "orders", "--where", "value.total > 1", "--to-stdout"), /^.*total\W+9.*\n$/);
   });
   await assert.rejects(project.run(command, "errors", "NO_SUCH", "--format", "json"), /"code":"NOT_FOUND".*"help":"`varve errors`/);

@@ -32,8 +32,8 @@ export async function checkNodeApis(project: Project): Promise<void> {
   project.write("sources.json", JSON.stringify({ extends: join(root, "tsconfig.json"), compilerOptions, files }));
   const output = await project.run("node", tsc, "-p", "sources.json").catch((error: Error) => error.message);
   const errors = output.split("\n").filter((line) => line.includes("error TS"));
-  // These two have a fallback. Their errors also show that the old types were used.
-  const hasFallback = (line: string) => /node\/(?:compression\.ts.*zstd|lock\.ts.*node:sqlite)/i.test(line);
+  // These have a fallback. Their errors also show that the old types were used.
+  const hasFallback = (line: string) => /node\/(?:compression\.ts.*zstd|disk\.ts.*frsize|lock\.ts.*node:sqlite)/i.test(line);
   assert.ok(errors.some(hasFallback), output);
   assert.deepEqual(
     errors.filter((line) => !hasFallback(line)),
