@@ -1,6 +1,6 @@
 // Sends the records of the input until it ends, a record fails or the command is interrupted.
 
-import { ClusterError, type Producer, partitionOfKey, type Varve } from "@varve/client";
+import { ClusterError, type Producer, partitionOfKey, producerBounds, type Varve } from "@varve/client";
 import { type Headers, InputError, type InputRecord, type InputRecords } from "./input-record.ts";
 import { Outcome } from "./outcome.ts";
 import type { ProduceFlags } from "./reader.ts";
@@ -42,6 +42,7 @@ export class Upload {
       compression: flags.compression,
       lingerMs: flags.linger,
       batchBytes: flags["batch-bytes"],
+      batchBytesMax: producerBounds.batchBytesMax.max,
       deliveryTimeoutMs: flags.timeout,
       extendOnProgress: true,
       stopOnError: flags.acks !== "none",
