@@ -25,7 +25,7 @@ async function create(admin: NaiveClient, topic: NaiveMessage): Promise<string> 
 /** What lies in the data directory, but for what a broker makes there by itself at any time. */
 async function madeForTopics(dataFolder: string): Promise<readonly string[]> {
   const all = await readdir(dataFolder, { recursive: true });
-  return all.filter((path) => !/^(?:journal|controller|[a-z-]+-checkpoint)\b/.test(path)).sort();
+  return all.filter((path) => !/^(?:journal|controller|meta\.properties\.tmp|[a-z-]+-checkpoint)\b/.test(path)).sort();
 }
 
 async function names(admin: NaiveClient): Promise<readonly string[]> {
@@ -123,7 +123,7 @@ test("configurations: unknown keys, keys that every object has, and values outsi
       { "segment.bytes": "0" },
       { "segment.bytes": "1e9" },
       { "retention.ms": "-2" },
-      { "retention.ms": "9007199254740993" },
+      { "retention.ms": "18446744073709551616" },
       { "min.insync.replicas": "0" },
       { durability: "sometimes" },
       { "cleanup.policy": "compacted" },

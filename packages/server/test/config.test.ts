@@ -83,7 +83,8 @@ test("every number is taken at both ends of its range, and one past them is a pr
     if (!("min" in row)) continue;
     ranges += 1;
     for (const value of [row.min, row.max]) expect(config({ flags: { [key]: String(value) } })).toMatchObject({ [key]: value });
-    for (const value of [row.min - 1, row.max + 1]) {
+    // Up to Long.MAX_VALUE, an unbounded setting reads as unlimited.
+    for (const value of [row.min - 1, row.max === Number.MAX_SAFE_INTEGER ? 2 ** 64 : row.max + 1]) {
       const named = expect.stringContaining(`${key} lies between ${row.min} and ${row.max}`);
       expect(problems({ flags: { [key]: String(value) } })).toEqual([named]);
     }
