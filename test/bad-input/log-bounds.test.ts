@@ -85,7 +85,7 @@ test("of 10,001 producers of a partition the one that has not written for longes
     expect((await append(log, produced(0, 0))).kind).toBe("duplicate");
     await append(log, produced(10_000, 0));
     expect((await append(log, produced(1, 0))).kind).toBe("duplicate");
-    expect((await append(log, produced(0, 0))).kind).toBe("appended");
+    expect(await append(log, produced(0, 0))).toMatchObject({ failure: { code: "UNKNOWN_PRODUCER_ID" } });
   }));
 
 test("a producer's last five batches are known when they come again, the sixth from last is out of order", () =>

@@ -14,6 +14,7 @@ const moods = fc.constantFrom<LeaderMood>(
   "store",
   "store",
   "throttle",
+  "evicted",
   "too-large",
   "store-late",
   "fail-stored",
@@ -262,6 +263,23 @@ test("a log that lost what it had acknowledged is told of with acks all, and gon
     if (acks === "all")
       expect(driver.outcomes.get("v3")?.error).toMatchObject({ code: "OUT_OF_ORDER_SEQUENCE_NUMBER", outcome: "refused" });
   }
+});
+
+test.each([false, true])("after an eviction a batch is resent only if it cannot have been stored (in doubt: %s)", (isInDoubt) => {
+  const driver = new QueueDriver();
+  inFlight(driver, 1);
+  if (isInDoubt) {
+    driver.leaderReads(0, "store-late");
+    driver.answerArrives(0);
+    driver.pass(400);
+    driver.pump();
+  }
+  driver.leaderReads(0, "evicted");
+  driver.answerArrives(0);
+  driver.send();
+  driver.heal();
+  expect(numbersIn(driver)).toEqual([0, 1, 2]);
+  expect(driver.outcomes.get("v1")?.error?.outcome).toBe(isInDoubt ? "unknown" : undefined);
 });
 
 test("after an election one batch goes alone, also to a broker that led before: it may have lost what it knew of the producer", () => {

@@ -13,7 +13,7 @@ import { FakePartition, failed } from "./fake-partition.ts";
 import { compression } from "./stage.ts";
 
 /** What the leader does with a message. */
-export type LeaderMood = "store" | "throttle" | "too-large" | "store-late" | "fail-stored" | "fail-unstored";
+export type LeaderMood = "store" | "throttle" | "evicted" | "too-large" | "store-late" | "fail-stored" | "fail-unstored";
 
 interface Message {
   readonly batch: PendingBatch;
@@ -233,6 +233,8 @@ export class QueueDriver {
         return this.partition.append(bytes);
       case "throttle":
         return failed("THROTTLING_QUOTA_EXCEEDED");
+      case "evicted":
+        return failed("UNKNOWN_PRODUCER_ID");
       case "too-large":
         return failed("MESSAGE_TOO_LARGE");
       case "store-late": {

@@ -203,6 +203,8 @@ export interface LogStoreOptions {
   readonly cleaner?: { readonly backoffMs: number; readonly keyMapBytesMax: number };
   /** Producers that have not written for so long are forgotten. */
   readonly producerExpiryMs: number;
+  /** Producer entries over all logs; tests lower it. */
+  readonly brokerProducersMax?: number;
   /** Bytes per second that the background scrub reads; 0 is off. */
   readonly scrubBytesPerSecond: number;
   /** Only for those who want everything to happen early and often; see journal/tuning.ts. */

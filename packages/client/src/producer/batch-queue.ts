@@ -382,10 +382,12 @@ export class BatchQueue {
   #gap(nowMs: number, batch: PendingBatch, failure: Failure): void {
     const run = this.#run!;
     const isFirst = this.#sent[0] === batch;
+    // A broker that evicted this producer's state has lost no records.
+    const showsLoss = this.#options.acks === "all" && !run.followsDoubt && failure.code !== "UNKNOWN_PRODUCER_ID";
     if (!isFirst || batch.isOvertaken || run.resumption(batch) === "take-back") {
       // Only the echo of what became of the batch before it: that one is tried again, or was given up and this one gets another number.
       this.#again(nowMs, batch, failure);
-    } else if (run.isBehindBreak(batch) || batch.isDoubtful || (this.#options.acks === "all" && !run.followsDoubt)) {
+    } else if (run.isBehindBreak(batch) || batch.isDoubtful || showsLoss) {
       // Either it is in doubt together with the one before it, or the log has lost what it had acknowledged. Nobody may repeat it unasked.
       run.disagree(batch);
       this.#giveUp(batch, failure);

@@ -30,6 +30,7 @@ export async function closeLog(state: LogState): Promise<void> {
 export async function dropLog(state: LogState, dispose?: (folder: string) => Promise<void>): Promise<void> {
   await quiesce(state);
   const { disk } = state.context.ports;
+  state.producers.clear();
   state.tail.clear();
   dropIndexes(state);
   for (const path of pathsOf(state)) await state.context.files.forget(path);

@@ -3,6 +3,7 @@
 import type { Ports } from "@varve/runtime";
 import { IndexCache } from "./index-cache.ts";
 import { OpenFiles } from "./open-files.ts";
+import { ProducerBudget } from "./producer-eviction.ts";
 import { TailPool } from "./tail.ts";
 import { WriteFiles } from "./write-files.ts";
 
@@ -20,6 +21,7 @@ export interface SegmentContext {
   readonly tail: TailPool;
   readonly files: OpenFiles;
   readonly writeFiles: WriteFiles;
+  readonly producerBudget: ProducerBudget;
   readonly indexes: IndexCache;
   /** Producers that have not written for so long are forgotten. */
   readonly producerExpiryMs: number;
@@ -34,6 +36,7 @@ export function createSegmentContext(
   options: {
     readonly tailBytesMax: number;
     readonly openFilesMax: number;
+    readonly brokerProducersMax?: number;
     readonly writeFilesMax?: number;
     readonly producerExpiryMs: number;
     readonly checkpointIntervalBytes?: number;
@@ -47,6 +50,7 @@ export function createSegmentContext(
     tail: new TailPool(options.tailBytesMax),
     files: new OpenFiles(ports.disk, Math.min(options.openFilesMax, share(8))),
     writeFiles: new WriteFiles(ports, options.writeFilesMax ?? share(2)),
+    producerBudget: new ProducerBudget(options.brokerProducersMax),
     indexes: new IndexCache(indexCacheBytesMax),
     producerExpiryMs: options.producerExpiryMs,
     checkpointIntervalBytes: options.checkpointIntervalBytes ?? checkpointIntervalBytes,

@@ -97,7 +97,8 @@ export class DiskSegmentedLog implements SegmentedLog {
   }
 
   checkProducer(batch: Uint8Array, nowMs: number): ProducerCheck {
-    return this.#state.producers.check(batch, nowMs, this.#state.context.producerExpiryMs);
+    const { producers, context, config } = this.#state;
+    return producers.check(batch, nowMs, context.producerExpiryMs, config["message.timestamp.type"] === "CreateTime");
   }
 
   appendStamped(batches: Uint8Array): void {

@@ -4,6 +4,7 @@
 
 import type { Compression, Offset } from "@varve/model";
 import type { EpochStart } from "./epochs.ts";
+import type { EvictedBounds } from "./producer-eviction.ts";
 import { type Producer, producerBatchesMax, strangerProducer } from "./producers.ts";
 import { readInt32, readInt64, writeInt32, writeInt64 } from "./sparse-index.ts";
 
@@ -33,6 +34,7 @@ export interface RestartPoint {
 export interface ProducerSnapshot {
   readonly producers: readonly Producer[];
   readonly restart: RestartPoint | undefined;
+  readonly evicted?: EvictedBounds;
 }
 
 const kafkaVersion = 1;
@@ -45,6 +47,7 @@ const ourHeaderBytes = 3;
 const restartBytes = 64;
 const epochBytes = 12;
 const batchBytes = 24;
+const evictedBytes = 18;
 const none = -1;
 
 /** @param restart undefined at a segment's base, where all but the producers begins anew. */
@@ -52,17 +55,25 @@ export function encodeProducerSnapshot(
   producers: Iterable<Producer>,
   restart: RestartPoint | undefined,
   compression: Compression,
+  evicted?: EvictedBounds,
 ): Uint8Array {
   const sorted = [...producers].sort((a, b) => a.id - b.id);
   const older = sorted.reduce((count, producer) => count + Math.max(0, producer.lastSequences.length - 1), 0);
-  const hasOurs = restart !== undefined || older > 0;
+  const hasOurs = restart !== undefined || older > 0 || evicted !== undefined;
   const oursAt = entriesAt + sorted.length * entryBytes;
-  const oursBytes = ourHeaderBytes + bytesOfRestart(restart) + sorted.length + older * batchBytes;
+  const oursBytes =
+    ourHeaderBytes + bytesOfRestart(restart) + sorted.length + older * batchBytes + (evicted === undefined ? 0 : evictedBytes);
   const bytes = new Uint8Array(oursAt + (hasOurs ? oursBytes : 0));
   writeInt16(bytes, 0, kafkaVersion);
   writeInt32(bytes, countAt, sorted.length);
   for (const [index, producer] of sorted.entries()) writeEntry(bytes, entriesAt + index * entryBytes, producer);
   if (hasOurs) writeOurs(bytes, oursAt, sorted, restart);
+  if (evicted !== undefined) {
+    const at = bytes.length - evictedBytes;
+    writeInt64(bytes, at, evicted.id);
+    writeInt16(bytes, at + 8, evicted.epoch);
+    writeInt64(bytes, at + 10, evicted.timestampMs);
+  }
   writeInt32(bytes, crcAt, compression.crc32c(bytes.subarray(countAt)));
   return bytes;
 }
@@ -143,7 +154,9 @@ function readOurs(bytes: Uint8Array, oursAt: number, producers: readonly Produce
     }
     if (newest !== undefined) addBatch(producer, ...newest);
   }
-  return { producers, restart };
+  if (at + evictedBytes > bytes.length) return { producers, restart };
+  const evicted = { id: readInt64(bytes, at), epoch: readInt16(bytes, at + 8), timestampMs: readInt64(bytes, at + 10) };
+  return { producers, restart, evicted };
 }
 
 function writeRestart(bytes: Uint8Array, at: number, restart: RestartPoint): void {

@@ -1,5 +1,5 @@
 // Producers that have written here, each with its last batches: what tells a repeated batch from a new one and from a lost one. The state
-// follows from the batches in the log alone, so leaders and followers have the same. On disk: producer-snapshot.ts.
+// follows from the batches in the log alone, apart from evictions. On disk: producer-snapshot.ts.
 // Source: kafka-protocol.md 3.10; Kafka's ProducerStateManager and ProducerAppendInfo.
 
 import { ClusterError, type Compression, type Failure, type Offset } from "@varve/model";
@@ -17,12 +17,13 @@ import {
   sequenceMinus,
   sequencePlus,
 } from "@varve/record";
+import { EvictionGuard, ProducerBudget } from "./producer-eviction.ts";
 
 /** Batches of one producer that a repeat is recognised among: as many as a client may have in flight. */
 export const producerBatchesMax = 5;
 /**
  * Producers remembered in one partition. One more, and the one that has not written for longest is forgotten (one with an open transaction
- * last of all): should it come back, its next batch is taken as a stranger's first, whatever its sequence, and a repeat is not recognised.
+ * last of all). See producer-eviction.ts for what happens when it returns.
  */
 export const producersMax = 10_000;
 
@@ -58,8 +59,11 @@ export class ProducerTable {
   /** The one that has not written for longest first. */
   #producers = new Map<number, Producer>();
   readonly #compression: Compression;
+  readonly #budget: ProducerBudget;
+  readonly evicted: EvictionGuard = new EvictionGuard();
 
-  constructor(compression: Compression) {
+  constructor(compression: Compression, budget: ProducerBudget = new ProducerBudget()) {
+    this.#budget = budget;
     this.#compression = compression;
   }
 
@@ -76,21 +80,37 @@ export class ProducerTable {
   }
 
   clear(): void {
-    this.#producers.clear();
+    for (const id of this.#producers.keys()) this.#remove(id);
+    this.evicted.clear();
+  }
+
+  /** Drops a producer before it has expired. */
+  evict(id: number, nowMs: number): void {
+    const { epoch, timestampsMs, lastSeenMs } = this.#producers.get(id)!;
+    this.evicted.add({ id, epoch, timestampMs: Math.max(none, ...timestampsMs) }, lastSeenMs, nowMs);
+    this.#remove(id);
   }
 
   /** Takes a producer as a snapshot tells it, in the place of one with its id. */
   restore(producer: Producer): void {
-    this.#producers.delete(producer.id);
+    this.#remove(producer.id);
+    this.#makeSpace(producer.lastSeenMs);
+    this.#budget.add(producer, this);
     this.#producers.set(producer.id, producer);
-    this.#forgetBeyondMax();
   }
 
   /** What a client's batch is to what the log holds. Allocates nothing for a new one. */
-  check(batch: Uint8Array, nowMs: number, expiryMs: number): ProducerCheck {
+  check(batch: Uint8Array, nowMs: number, expiryMs: number, keepsTimestamps = true): ProducerCheck {
     const id = producerIdOf(batch, 0);
     if (id < 0) return isNew;
     const producer = this.#producers.get(id);
+    if (producer === undefined && this.evicted.rejects(batch, nowMs, keepsTimestamps)) {
+      const cause = "too many producers wrote to this broker recently; reuse producers instead of creating new ones";
+      return refused(
+        "UNKNOWN_PRODUCER_ID",
+        `the state of producer ${id} may have been evicted, so a duplicate cannot be ruled out: ${cause}`,
+      );
+    }
     if (producer === undefined || isExpired(producer, nowMs, expiryMs)) return isNew;
     const epoch = producerEpochOf(batch, 0);
     const sequence = baseSequenceOf(batch, 0);
@@ -128,7 +148,7 @@ export class ProducerTable {
     const id = producerIdOf(bytes, at);
     if (id < 0) return;
     const attributes = attributesOf(bytes, at);
-    const producer = this.#touch(id, producerEpochOf(bytes, at));
+    const producer = this.#touch(id, producerEpochOf(bytes, at), nowMs);
     producer.lastSeenMs = nowMs;
     producer.lastTimestampMs = maxTimestampOf(bytes, at);
     if (isControl(attributes)) return this.#noteMarker(producer, bytes, at);
@@ -147,18 +167,24 @@ export class ProducerTable {
     let expired = 0;
     for (const producer of this.#producers.values()) {
       if (!isExpired(producer, nowMs, expiryMs)) continue;
-      this.#producers.delete(producer.id);
+      this.#remove(producer.id);
       expired += 1;
     }
     return expired;
   }
 
-  #touch(id: number, epoch: number): Producer {
+  #remove(id: number): void {
+    const producer = this.#producers.get(id);
+    if (producer !== undefined) this.#budget.remove(producer);
+    this.#producers.delete(id);
+  }
+
+  #touch(id: number, epoch: number, nowMs: number): Producer {
     const known = this.#producers.get(id);
     if (known === undefined) {
       const producer = strangerProducer(id, epoch);
-      this.#producers.set(id, producer);
-      this.#forgetBeyondMax();
+      producer.lastSeenMs = nowMs;
+      this.restore(producer);
       return producer;
     }
     // The map's order is the order of writing.
@@ -173,8 +199,8 @@ export class ProducerTable {
     producer.coordinatorEpoch = coordinatorEpochOf(bytes, at, this.#compression) ?? producer.coordinatorEpoch;
   }
 
-  #forgetBeyondMax(): void {
-    if (this.#producers.size <= producersMax) return;
+  #makeSpace(nowMs: number): void {
+    if (this.#producers.size < producersMax) return;
     let oldest: Producer | undefined;
     for (const producer of this.#producers.values()) {
       oldest ??= producer;
@@ -182,7 +208,7 @@ export class ProducerTable {
       oldest = producer;
       break;
     }
-    if (oldest !== undefined) this.#producers.delete(oldest.id);
+    if (oldest !== undefined) this.evict(oldest.id, nowMs);
   }
 }
 

@@ -42,6 +42,7 @@ export async function restoreProducers(
   state.producers.clear();
   for (const producer of [...snapshot.producers].sort(byLastWrite)) state.producers.restore(producer);
   const nowMs = state.context.ports.clock.monotonicMs();
+  if (snapshot.evicted !== undefined) state.producers.evicted.add(snapshot.evicted, nowMs, nowMs);
   for (const segment of segments) {
     if (segment.end <= snapshot.offset) continue;
     if (segment.base >= end) return;

@@ -5,7 +5,7 @@ import type { Offset } from "@varve/model";
 import { mayPass } from "../disk-verdict.ts";
 import { replaceFile, unlinkIfThere } from "./files.ts";
 import { segmentPath } from "./names.ts";
-import { encodeProducerSnapshot } from "./producer-snapshot.ts";
+import { encodeProducerSnapshot, type RestartPoint } from "./producer-snapshot.ts";
 import type { LogState } from "./state.ts";
 
 /** Snapshots that are kept besides those at the bases of segments and the newest: one that the last mark has surely passed. */
@@ -30,11 +30,11 @@ export function checkpointWhenDue(state: LogState): Promise<void> | undefined {
 
 /** Writes them for the end as it is when this is called; appends may go on meanwhile. */
 export async function writeCheckpoint(state: LogState): Promise<void> {
-  const { active, context, producers } = state;
-  const { disk, compression } = context.ports;
+  const { active, context } = state;
+  const { disk } = context.ports;
   const offset = active.end;
   const [offsetEntries, timeEntries] = [active.offsets.count, active.times.count];
-  const snapshot = encodeProducerSnapshot(producers.all(), active.restartPoint(state.epochs.entries), compression);
+  const snapshot = encodeSnapshot(state, active.restartPoint(state.epochs.entries));
   state.checkpointBytes = active.bytes;
   // The snapshot vouches for the index entries, so they are on the disk before it.
   for (const [index, entries] of [
@@ -59,11 +59,16 @@ export async function sealIndexes(state: LogState): Promise<void> {
 
 /** The snapshot for a segment that begins at the present end. */
 export async function writeBaseSnapshot(state: LogState): Promise<void> {
-  const { active, context, producers } = state;
-  await writeSnapshot(state, active.end, encodeProducerSnapshot(producers.all(), undefined, context.ports.compression));
+  const { active } = state;
+  await writeSnapshot(state, active.end, encodeSnapshot(state, undefined));
   // Once the segments below are deleted, nothing else tells of their producers.
   state.unsynced.sideFiles.push(segmentPath(state.folder, active.end, "snapshot"));
   state.unsynced.folder = true;
+}
+
+function encodeSnapshot({ producers, context }: LogState, restart: RestartPoint | undefined): Uint8Array {
+  const { compression, clock } = context.ports;
+  return encodeProducerSnapshot(producers.all(), restart, compression, producers.evicted.bounds(clock.monotonicMs()));
 }
 
 async function writeSnapshot(state: LogState, offset: Offset, bytes: Uint8Array): Promise<void> {

@@ -101,7 +101,7 @@ export class LogState {
     this.file = file;
     this.cleaner = new CleanerState(context, folder);
     this.scrubFrom = logStart;
-    this.producers = new ProducerTable(context.ports.compression);
+    this.producers = new ProducerTable(context.ports.compression, context.producerBudget);
     this.tail = new LogTail(context.tail);
   }
 
