@@ -70,9 +70,10 @@ function run(
 }
 
 async function huntBySeeds(copy: string, kind: string, count: number, running: Set<ChildProcess>): Promise<Finding | undefined> {
-  const { output } = await run(copy, ["test/sim/bugs/hunt.ts", String(count), String(firstSeed), kind], running);
+  const { output, code } = await run(copy, ["test/sim/bugs/hunt.ts", String(count), String(firstSeed), kind], running);
   const line = output.trim().split("\n").at(-1) ?? "";
-  if (running.size === 0 && line === "") return undefined;
+  // Killed: it timed out, or another search found the bug first.
+  if (code === null) return undefined;
   if (!line.startsWith("{")) throw new Error(`the simulation ended by itself: ${line}`);
   const { seeds, found } = JSON.parse(line) as { readonly seeds: number; readonly found?: string };
   return found === undefined ? undefined : { by: "seeds", count: seeds, what: found };
