@@ -1566,7 +1566,7 @@ export interface ReplicaBatchesInput {
   highWatermark?: number | undefined;
   logStartOffset?: number | undefined;
   /**
-   * Whole record batches back to back, which continue at the follower's log end; at most 8 MiB in one message.
+   * Whole record batches back to back, which continue at the follower's log end; at most 12 MiB in one message.
    */
   batches?: Uint8Array | undefined;
   /**
@@ -1585,7 +1585,7 @@ export interface ReplicaBatches {
   highWatermark: number;
   logStartOffset: number;
   /**
-   * Whole record batches back to back, which continue at the follower's log end; at most 8 MiB in one message.
+   * Whole record batches back to back, which continue at the follower's log end; at most 12 MiB in one message.
    */
   batches: Uint8Array;
   /**
