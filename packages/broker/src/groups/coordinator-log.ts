@@ -4,6 +4,7 @@ import type { CoordinatorLog } from "@varve/coordinator";
 import { ClusterError, type Failure, type Offset } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
+import { unreadable } from "../handlers/unreadable.ts";
 
 const readBytes = 1_048_576;
 
@@ -40,7 +41,8 @@ export function coordinatorLog(
       const end = partition.log.logEnd;
       throwIfFailed(await new Promise<Failure | undefined>((resolve) => leadership.whenCommitted(end, resolve)));
       for (let from = partition.log.logStart; from < end; ) {
-        const result = await partition.read(leadership, from, readBytes);
+        const result = await Promise.resolve(partition.read(leadership, from, readBytes)).catch(unreadable);
+        if ("code" in result) throw new ClusterError(result.code, result.message);
         throwIfFailed();
         if (result.kind !== "batches" || result.nextOffset <= from) {
           const why = result.kind === "damaged" ? result.error.message : "the log no longer has it";
