@@ -82,6 +82,8 @@ test.each<[string, Flags, unknown, unknown]>([
   [numbers, { ...json, "key-column": "id" }, "9007199254740993", numbers],
   [`{"key":{"a": 1.0},"value":${numbers}}`, json, '{"a":1.0}', numbers],
   ['[{\n "a b": 1.0\n}]', json, undefined, '{"a b":1.0}'],
+  [String.raw`{"key":["\u00e9\ud83d\ude00\/\\u0041\u0022"],"value":1}`, json, JSON.stringify(['é😀/\\u0041"']), "1"],
+  ["sql\nSELECT 1;\n", { ...csv, delimiter: "," }, undefined, '{"sql":"SELECT 1;"}'],
   ['{"value":1}', { input: "json-value" }, undefined, '{"value":1}'],
   ['{"value":{"b64":"dGVhcw"}}', json, undefined, "teas"],
   ['id,7\n"Ash, Inc","two\r\n""lines"""', { ...csv, "key-column": "id" }, "Ash, Inc", '{"id":"Ash, Inc","7":"two\\r\\n\\"lines\\""}'],
@@ -97,6 +99,7 @@ test.each<[string, string | Buffer, Flags, unknown[]]>([
   ["line 2): not UTF-8", latin1("a\né\n"), {}, ["a", "\ufffd"]],
   ["empty record", "a\n\n", {}, ["a", ""]],
   ["stored whole", '{"value":3,"unit":"kg"}\n{"value":4}', json, ['{"value":3,"unit":"kg"}', '{"value":4}']],
+  ["another partition", '{"key":7.0,"value":1}', json, ["1"]],
   ["null is stored", '{"key":"a"}', json, [null]],
   ["taken as the header", "a,1\nb,2", csv, ['{"a":"b","1":"2"}']],
   ["white space", "a, b\n1, 2", csv, ['{"a":"1","b":" 2"}']],
@@ -127,6 +130,7 @@ test.each<[RegExp, string | Buffer, Flags, number]>([
   [/^2: .*--skip-lines/, "Orders,\na,b\n1,2\n", csv, 0],
   [/^1: .*two columns named "a"/, "a,a\n1,2\n", csv, 0],
   [/^1: .*no column "id"/, "a,b\n1,2\n", { ...csv, "key-column": "id" }, 0],
+  [/^3: .*--delimiter/, "sql\nBEGIN\nSELECT 1;\n", csv, 1],
   [/^1: the delimiter could be/, "a,b;c\n", csv, 0],
 ])("stops with %s", async (message, content, flags, count) => {
   const { error, records } = await read(content, flags);

@@ -17,6 +17,8 @@ const preamble = /^(?:"?sep=(.)"?\r?\n)?(?:[ \t\r,;|]*\n)*/;
 /** The parser holds back a few bytes at the end of a chunk. */
 const lookaheadBytes = 16;
 const quoteHint = ", or is a quote not closed?";
+const unknownDelimiter =
+  "the row has a comma, semicolon, tab or pipe and the first row has none; --skip-lines skips a title, --delimiter sets the delimiter";
 const problems: Readonly<Record<string, string>> = {
   CSV_QUOTE_NOT_CLOSED: "a quote is not closed",
   CSV_INVALID_CLOSING_QUOTE: 'text follows a closing quote; a quote inside a field is written as ""',
@@ -33,14 +35,16 @@ export async function* readRows(source: Source, delimiter: string | undefined): 
   let rowStart = 0;
   const rows: Row[] = [];
   const chosen = delimiter ?? declared;
+  const candidates = chosen === undefined ? detectDelimiter(firstRowOf(head), line) : [chosen];
   const parser = new Parser({
-    delimiter: chosen === undefined ? detectDelimiter(firstRowOf(head), line) : Buffer.from(chosen),
+    delimiter: candidates.map((candidate) => Buffer.from(candidate)),
     record_delimiter: ["\r\n", "\n", "\r"],
     // Keeps the bytes, so that invalid UTF-8 is reported and not replaced.
     encoding: "latin1",
     relax_column_count: true,
     on_record(cells: string[], { bytes }) {
       if (bytes - rowStart > recordBytesMax) throw tooLong(line, recordBytesMax, quoteHint);
+      if (candidates.length > 1 && cells.length > 1) throw new InputError(line, unknownDelimiter);
       rows.push({ line, inputBytes: bytes - rowStart, cells: cells.map((cell) => toUtf8(cell, line)) });
       rowStart = bytes;
       // The parser's own count takes a quoted CRLF for two lines.

@@ -69,7 +69,7 @@ function isEnvelope(json: string): boolean {
 function keyMember(json: string, keyColumn: string, line: number): Field {
   const member = membersOf(json).findLast(([name]) => name === keyColumn);
   if (member === undefined) throw new InputError(line, `there is no field ${excerpt(keyColumn)} for --key-column`);
-  return toField(compact(member[1]), line);
+  return toKey(member[1], line);
 }
 
 function fromEnvelope(json: string, line: number, inputBytes: number, warnings: Warnings): InputRecord {
@@ -87,13 +87,27 @@ function fromEnvelope(json: string, line: number, inputBytes: number, warnings: 
   return {
     line,
     inputBytes,
-    // Spacing must not move a structured key to another partition.
-    key: key === undefined ? undefined : toField(compact(key), line),
+    key: key === undefined ? undefined : envelopeKey(key, line, warnings),
     value: toField(value ?? "null", line),
     headers: toHeaders(headers, line),
     timestamp: toNumber("timestamp", timestamp, line),
     partition: toNumber("partition", partition, line),
   };
+}
+
+/** Spacing and escapes must not move a structured key to another partition. */
+function toKey(source: string, line: number): Field {
+  if (source[0] === '"') return toField(source, line);
+  const unescaped = source.replaceAll(/(?:\\u[\da-f]{4})+|\\./gi, (escaped) => JSON.stringify(JSON.parse(`"${escaped}"`)).slice(1, -1));
+  return toField(compact(unescaped), line);
+}
+
+/** The first release parsed and printed keys that are not strings, apart from long integers. */
+function envelopeKey(source: string, line: number, warnings: Warnings): Field {
+  const key = toKey(source, line);
+  const isJson = source[0] !== '"' && typeof key === "string";
+  if (isJson && !/\d{16}/.test(key) && key !== JSON.stringify(JSON.parse(key))) warnings.add("keySpelling", line);
+  return key;
 }
 
 /** A string gives its text, `{"b64": …}` its bytes, and any other JSON its source. */
