@@ -29,6 +29,7 @@ test.each([
     };
     await world.run(admin.createTopic({ name: "t" }));
     await sendAll(cluster, "t", values);
+    await world.run(admin.groups.seek("g", { offset: 7 }, { topics: ["t"] }));
     // A snapshot follows 1,000 records; each change writes two.
     for (let at = 1; hasSnapshot && at <= 510; at++) {
       await world.run(admin.alterConfigs("t", { set: { "retention.bytes": `${at}GiB`, "retention.ms": `${at}d` } }));
@@ -58,6 +59,7 @@ test.each([
 
     await stop(cluster, first);
     await sendAll(cluster, "t", ["grown"]);
+    expect(await world.run(admin.groups.offsets("g"))).toMatchObject([{ offset: 7 }]);
     first.loseDisk();
     await start(cluster, first);
     expect(await readAll(cluster, "t")).toEqual([...values, "growing", "grown"]);

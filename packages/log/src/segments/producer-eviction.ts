@@ -5,8 +5,8 @@ import { maxTimestampOf, producerEpochOf, producerIdOf } from "@varve/record";
 
 /** Producer entries over all partitions of a broker. */
 export const brokerProducersMax = 500_000;
-/** How long after its last write an evicted producer is assumed to retry. */
-export const evictedRetryWindowMs = 900_000;
+/** How long after its last write an evicted producer may retry: the SDK's longest delivery timeout. */
+export const evictedRetryWindowMs = 86_400_000;
 /** A rejection keeps the guard up this long, for the batches in flight behind it. */
 const inFlightWindowMs = 60_000;
 const rejectedProducersMax = 100;
