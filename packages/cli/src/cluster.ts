@@ -5,10 +5,10 @@ import type { Varve } from "@varve/client";
 import { printable } from "./table.ts";
 
 interface Call {
-  readonly flags: { readonly bootstrap: string; readonly timeout: number; readonly format?: string };
+  readonly flags: { readonly bootstrap: string; readonly timeout: number; readonly format?: string; readonly quiet?: boolean };
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
-  /** Set by `produce` and `consume`, which report every outage as text. */
+  /** Set by `produce` and `consume`, which report every outage as text unless --quiet is given. */
   readonly isStreaming?: boolean;
 }
 
@@ -21,7 +21,7 @@ export async function withCluster<T>({ flags, say, signal, isStreaming }: Call, 
   const slow = setTimeout(tell, patienceMs);
   let isConnected = false;
   const onUnreachable = (address: string) => {
-    if (isStreaming && isConnected)
+    if (isStreaming && isConnected && !flags.quiet)
       say(`varve: cannot reach ${printable(address)}; retrying. Is that broker down, or its advertised.listener wrong?`);
   };
   const requestTimeoutMs = Math.min(flags.timeout, requestMsMax);
