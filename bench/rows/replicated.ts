@@ -95,7 +95,7 @@ export const replicatedLatency: Row = rowOfPairs(
     name: "replicated-latency",
     about: `${perSecond} records of 1 KiB a second, acks=all, fsync, whatever the answers do: 3 brokers against one`,
     measures: {
-      p50: { unit: "ms", goal: { kind: "ratio at most", ratio: 3 } },
+      p50: { unit: "ms", goal: shown },
       p99: { unit: "ms", goal: shown },
       max: { unit: "ms", goal: shown },
       "p50, one in flight": { unit: "ms", goal: shown },

@@ -5,12 +5,11 @@ import { isIPv6 } from "node:net";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { CorruptionError, type ServerConfig } from "@varve/model";
 import type { MessageNetwork } from "@varve/runtime";
-import { memoryFlags, nodeCompression, nodeLogger, nodeMetrics, nodePorts } from "@varve/runtime/node";
+import { LoopDelay, loopDelayWindowMs, memoryFlags, nodeCompression, nodeLogger, nodeMetrics, nodePorts } from "@varve/runtime/node";
 import { loadGrpcNetwork } from "@varve/transport-grpc";
 import { type RunningServer, startServer } from "./compose.ts";
 import { type ExitReason, exitCodes } from "./exit-codes.ts";
 import { serveHttp } from "./http/listener.ts";
-import { LoopDelay, loopDelayWindowMs } from "./loop-delay.ts";
 
 export interface NodeServerOptions {
   readonly config: ServerConfig;

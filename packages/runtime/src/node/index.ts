@@ -6,6 +6,7 @@ export { nodeDisk } from "./disk.ts";
 export { nodeEntropy } from "./entropy.ts";
 export { lockHolder } from "./lock.ts";
 export { type LogLevel, type LogOptions, logLevels, type NodeLogger, nodeLogger } from "./logger.ts";
+export { LoopDelay, loopDelayWindowMs } from "./loop-delay.ts";
 export { memoryFlags } from "./memory-flags.ts";
 export { type NodeMetrics, nodeMetrics } from "./metrics.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";

@@ -1,7 +1,7 @@
 // The windowed maximum of event loop stalls.
 
 import { expect, test } from "vitest";
-import { LoopDelay } from "../src/loop-delay.ts";
+import { LoopDelay } from "../src/node/loop-delay.ts";
 
 test("a stall is reported, however often it is read, until it leaves the window", () => {
   const delay = new LoopDelay(100, 0);
