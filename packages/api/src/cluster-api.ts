@@ -30,7 +30,7 @@ import type { FetchRequest, FetchResult, ProduceRequest, ProduceResult } from ".
 export interface ClusterApi {
   /**
    * Appends are made in the order of the calls, before the first turn of the loop where the log has room. Resolves when each entry
-   * has its outcome; at once, with no results, for acks "none".
+   * has its outcome. For acks "none", the transport sends no response.
    */
   produce(request: ProduceRequest, signal: AbortSignal): Promise<readonly ProduceResult[]>;
   fetch(request: FetchRequest, signal: AbortSignal): Promise<readonly FetchResult[]>;

@@ -1,4 +1,4 @@
-// Every bound of the gRPC transport, in one place. docs/limits.md names each with the test that goes one past it.
+// Every bound of the gRPC transport, in one place. See docs/limits.md.
 
 // Messages
 

@@ -176,9 +176,10 @@ export class GroupCoordinator {
       await new Promise<void>((resolve) => closed.addEventListener("abort", () => resolve()));
       if (shard.groupCount > 0) this.#logger.info("unloaded groups", { ...fields, reason: failureOf(closed.reason).message });
     } catch (error) {
-      const reason = failureOf(error).message;
+      const { code, message: reason } = failureOf(error);
       if (signal.aborted) return;
-      this.#logger.error("failed to load groups", { ...fields, reason });
+      // A rejected disk read usually succeeds on a retry; corrupt or unknown records need an operator.
+      this.#logger[code === "KAFKA_STORAGE_ERROR" ? "warn" : "error"]("failed to load groups", { ...fields, reason });
       this.#slots.set(partition, { kind: "failed", reason });
       await sleep(this.#context.clock, retryBackoffMs, signal).catch(failureOf);
     } finally {
