@@ -80,8 +80,8 @@ export class Membership {
     const { groupId, memberId } = request;
     store.signal.throwIfAborted();
     const sessionOf = (id: string) => this.#sessions.get(groupId)!.get(id)!;
-    const isDisconnected = (id: string) => sessionOf(id).isDisconnected;
-    this.#accept(groupId, admit(store.state, request, isDisconnected, context()));
+    const isPresumedDead = (id: string) => sessionOf(id).isPresumedDead;
+    this.#accept(groupId, admit(store.state, request, isPresumedDead, context()));
 
     const group = store.state.get(groupId)!;
     const { sessionTimeoutMs, disconnectTimeoutMs, instanceId } = group.members.get(memberId)!;

@@ -13,6 +13,7 @@ export class Session {
   readonly #deadlines = new Map<ExpiryCause, Timer>();
   #connection: AbortSignal | undefined;
   #disconnectTimeoutMs: number | undefined;
+  #hasExpired = false;
   #held: { readonly request: GroupHeartbeatRequest; readonly timer: Timer; readonly resolve: () => void } | undefined;
 
   constructor(clock: Clock, onExpired: (cause: ExpiryCause) => void) {
@@ -20,9 +21,9 @@ export class Session {
     this.#onExpired = onExpired;
   }
 
-  /** False for a member that this coordinator has loaded but not heard from. */
-  get isDisconnected(): boolean {
-    return this.#connection?.aborted ?? false;
+  /** The connection has closed, or a deadline has passed and the removal is not written yet. */
+  get isPresumedDead(): boolean {
+    return this.#hasExpired || this.#connection?.aborted === true;
   }
 
   get heldRequest(): GroupHeartbeatRequest | undefined {
@@ -36,12 +37,13 @@ export class Session {
     else
       this.#deadlines.set(
         cause,
-        this.#clock.setTimer(delayMs, () => this.#onExpired(cause)),
+        this.#clock.setTimer(delayMs, () => this.#expired(cause)),
       );
   }
 
   /** @param disconnectTimeoutMs undefined if the member outlives its connection. */
   attach(connection: AbortSignal, disconnectTimeoutMs: number | undefined): void {
+    this.#hasExpired = false;
     this.#disconnectTimeoutMs = disconnectTimeoutMs;
     if (connection === this.#connection) return;
     this.#detach();
@@ -77,6 +79,11 @@ export class Session {
     connection.addEventListener("abort", () => {
       for (const session of sessions) session.#disconnected();
     });
+  }
+
+  #expired(cause: ExpiryCause): void {
+    this.#hasExpired = true;
+    this.#onExpired(cause);
   }
 
   #disconnected(): void {

@@ -93,6 +93,18 @@ test.each([
 );
 
 test(
+  "an expired static member whose removal cannot be written does not make its successor give up",
+  withShard(async (rig) => {
+    await rig.join("a", { instanceId: "i" });
+    rig.log.unwritable = { message: "1 of 2 replicas are in sync" };
+    await rig.pass(31_000);
+    await expect(rig.join("a2", { instanceId: "i" })).rejects.toMatchObject({ code: "COORDINATOR_NOT_AVAILABLE" });
+    rig.log.unwritable = undefined;
+    expect((await rig.join("a2", { instanceId: "i" })).partitions).toHaveLength(2);
+  }),
+);
+
+test(
   "a delayed join does not revive the epoch of a removed member",
   withShard(async (rig) => {
     const a = await rig.join("a");

@@ -11,11 +11,11 @@ import { memberLabel, memberTombstones } from "./leave.ts";
 import { epochOf, rebalance } from "./rebalance.ts";
 import { topicIdsOf } from "./subscribed-topics.ts";
 
-/** @param isDisconnected whether the connection of another member is known to have closed. */
+/** @param isPresumedDead whether another member has disconnected or timed out. */
 export function admit(
   groups: Groups,
   request: GroupHeartbeatRequest,
-  isDisconnected: (memberId: string) => boolean,
+  isPresumedDead: (memberId: string) => boolean,
   context: DecisionContext,
 ): GroupRecord[] {
   const { groupId, memberId, memberEpoch, settings } = request;
@@ -29,7 +29,7 @@ export function admit(
   const holder =
     instanceId === undefined ? undefined : [...group.members.keys()].find((id) => group.members.get(id)!.instanceId === instanceId);
   if (holder === undefined) return addMember(group, memberId, settings, context);
-  if (group.current.get(holder)!.epoch !== staticLeaveEpoch && !isDisconnected(holder)) {
+  if (group.current.get(holder)!.epoch !== staticLeaveEpoch && !isPresumedDead(holder)) {
     throw new ClusterError("UNRELEASED_INSTANCE_ID", `instance id ${JSON.stringify(instanceId)} is in use by member ${holder}`);
   }
   return replaceStaticMember(group, holder, memberId, settings, context);
