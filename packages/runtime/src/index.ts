@@ -9,3 +9,4 @@ export * from "./metrics.ts";
 export * from "./network.ts";
 export * from "./ports.ts";
 export * from "./steps.ts";
+export * from "./tcp.ts";

@@ -1,0 +1,44 @@
+// The TCP port: ordered byte streams, for protocols that do their own framing.
+
+export interface TcpEvents {
+  /** The chunk belongs to the receiver. Chunk boundaries are unrelated to those of the writes. */
+  data(chunk: Uint8Array): void;
+  /** Called once, for any cause. A peer's FIN closes the socket after its data has been delivered. */
+  closed(): void;
+}
+
+export interface TcpSocket {
+  /** Both are `host:port`, with an IPv6 host in brackets. */
+  readonly localAddress: string;
+  readonly remoteAddress: string;
+  /**
+   * Sends the chunks with one vectored write, without copying them.
+   * @param done called once, asynchronously, when the kernel has taken them or the socket has closed.
+   */
+  write(chunks: readonly Uint8Array[], done: () => void): void;
+  /** Stops `data` events, so that TCP flow control slows the peer down. */
+  pause(): void;
+  resume(): void;
+  /** Closes after pending writes. No further `data` is delivered. */
+  end(): void;
+  /** Closes now and drops pending writes. */
+  destroy(): void;
+}
+
+export interface TcpListener {
+  /** `host:port` with the bound port. */
+  readonly address: string;
+  /** Stops accepting. Open sockets stay open. */
+  close(): void;
+}
+
+/** Events are never delivered from inside a call to the socket. */
+export interface TcpNetwork {
+  /**
+   * @param address `host:port`; port 0 picks a free one.
+   * @throws if the address cannot be bound.
+   */
+  listen(address: string, accept: (socket: TcpSocket) => TcpEvents): Promise<TcpListener>;
+  /** No event precedes the result. The signal cancels only the attempt. */
+  connect(address: string, events: TcpEvents, signal: AbortSignal): Promise<TcpSocket>;
+}
