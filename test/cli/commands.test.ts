@@ -271,7 +271,7 @@ describe("produce and consume", () => {
     [["produce", "json", join(folder, "no-such-file")], 3, "there is no such file"],
     [["consume", "json", "--from", "yesterday"], 2, "--from is start, end"],
     [["produce", "json", "-K", ""], 2, "--key-separator is empty"],
-    [["produce", "json", "-H", "x", "--linger", "soon"], 2, "--linger is a whole number"],
+    [["produce", "json", "-H", "x", "--linger", "soon"], 2, "--linger must be a whole number"],
     [["topic", "frobnicate"], 2, "unknown command 'frobnicate'"],
     [["topic", "create"], 2, "missing required argument 'topic'"],
     [["topic", "ls", "--nope"], 2, "unknown option '--nope'"],

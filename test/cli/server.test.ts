@@ -22,10 +22,10 @@ describe("server", () => {
     expect(code).toBe(78);
     expect(out).toBe("");
     for (const problem of [
-      "node.id is a whole number",
+      "node.id must be a whole number",
       '"no.such.setting" is not a setting',
       "VARVE_NO_SUCH names no setting",
-      "open.files lies between",
+      "open.files must be between",
       "not loopback",
     ]) {
       expect(err).toContain(problem);

@@ -100,9 +100,9 @@ test.each([
   [
     "timeout",
     "30 seconds",
-    { problem: '--timeout is a whole number of milliseconds or a duration such as 30s, 1h30m or 7d, not "30 seconds"' },
+    { problem: '--timeout must be a whole number of milliseconds or a duration such as 30s, 1h30m or 7d, not "30 seconds"' },
   ],
-  ["acks", "most", { problem: '--acks is one of all, leader, none, not "most"' }],
+  ["acks", "most", { problem: '--acks must be one of all, leader, none, not "most"' }],
   ["batch-bytes", "64KiB", { value: 65_536 }],
   ["header", ["a=1", "b=2"], { value: ["a=1", "b=2"] }],
   ["quiet", true, { value: true }],

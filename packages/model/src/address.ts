@@ -1,4 +1,4 @@
-// Addresses as people write them: `host:port` or `[v6]:port`.
+// Parses and classifies `host:port` and `[v6]:port` addresses.
 
 /** The host; undefined when the text is neither form. */
 export function hostOf(address: string): string | undefined {
@@ -7,7 +7,7 @@ export function hostOf(address: string): string | undefined {
   return match[1] ?? match[2];
 }
 
-/** Whether it stands for all addresses of a machine: to be listened on, and nothing to connect to. `0.0.0.0`, `::`, however many zeros. */
+/** True for bind-only hosts that mean all interfaces: `0.0.0.0` or `::`, in any spelling. */
 export function isWildcard(host: string): boolean {
   return /^[0:.]+$/.test(host);
 }

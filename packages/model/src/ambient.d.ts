@@ -1,5 +1,5 @@
-// The few things of the platform that pure packages may use: cancelling and text. Everything else of
-// the platform reaches them through a port (packages/runtime). `AbortSignal.timeout` is a timer, and missing on purpose.
+// The platform globals that pure packages may use; everything else goes through a port in
+// packages/runtime. `AbortSignal.timeout` is omitted because it would bypass the simulated clock.
 
 interface AbortSignal {
   readonly aborted: boolean;

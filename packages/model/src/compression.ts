@@ -1,4 +1,4 @@
-// Checksums and codecs as a port: record batches need them, the platform has them.
+// The port that supplies checksums and compression codecs to record batches.
 
 /** Codecs by Kafka's number in a batch's attributes, bits 0–2. */
 export const codecs = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
@@ -10,8 +10,8 @@ export interface Compression {
   /** @returns fresh bytes in Kafka's framing of `codec`. */
   compress(codec: Exclude<Codec, "none">, bytes: Uint8Array): Uint8Array;
   /**
-   * @param outputBytesMax the output is cut off there: no input makes this call hold more than that.
-   * @throws {DecompressionError} on damaged input, trailing bytes, or an output over `outputBytesMax`.
+   * @param outputBytesMax decompression stops at this size, which bounds memory for any input.
+   * @throws {DecompressionError} on corrupt input, trailing bytes, or output over the limit.
    */
   decompress(codec: Exclude<Codec, "none">, bytes: Uint8Array, outputBytesMax: number): Uint8Array;
 }

@@ -1,5 +1,5 @@
-// The error table: Kafka's names and numbers, which never change, and the one error class that carries them.
-// `about` is a sentence for whoever meets the error: what it means, then what to do.
+// The error table, with Kafka's names and codes, and the error class that carries them.
+// `about` tells the user what the error means, then what to do.
 
 export interface ErrorRow {
   readonly code: number;
@@ -12,36 +12,39 @@ export const errorTable = {
   UNKNOWN_SERVER_ERROR: {
     code: -1,
     retriable: false,
-    about: "The server met a state that it has no name for. Its log says which; report it with that line.",
+    about: "The server hit an unexpected error. Report it with the matching line of the server's log.",
   },
   OFFSET_OUT_OF_RANGE: {
     code: 1,
     retriable: false,
-    about: "The offset is not in the log. Ask for the earliest or latest offset and go on from there.",
+    about: "The offset is outside the log, possibly because retention deleted it. Reset to the earliest or latest offset.",
   },
   CORRUPT_MESSAGE: {
     code: 2,
     retriable: true,
-    about:
-      "A record batch does not match its checksum or its own lengths. Send it again; if it comes from the disk, run `varve log verify`.",
+    about: "A record batch failed its checksum or length checks. Resend it; if it was read from disk, run `varve log verify`.",
   },
   UNKNOWN_TOPIC_OR_PARTITION: {
     code: 3,
     retriable: true,
-    about: "No such topic or partition here. Create it, or look at `varve topic ls`.",
+    about: "The topic or partition does not exist. Create it, or check the name with `varve topic ls`.",
   },
-  LEADER_NOT_AVAILABLE: { code: 5, retriable: true, about: "Nobody leads the partition now: an election is under way. Retry." },
+  LEADER_NOT_AVAILABLE: {
+    code: 5,
+    retriable: true,
+    about: "The partition has no leader, usually because an election is in progress. Retry.",
+  },
   NOT_LEADER_OR_FOLLOWER: {
     code: 6,
     retriable: true,
-    about: "This broker does not lead the partition now; whether an earlier attempt was stored is unknown. Refresh the metadata and retry.",
+    about: "This broker is not the partition's leader. An earlier attempt may have been stored. Refresh the metadata and retry.",
   },
   REQUEST_TIMED_OUT: {
     code: 7,
     retriable: true,
-    about: "The answer took longer than the request allows; whether it took effect is unknown. Retry.",
+    about: "The request timed out, but may have taken effect. Retry.",
   },
-  BROKER_NOT_AVAILABLE: { code: 8, retriable: false, about: "The broker is not up. Start it, or name another one." },
+  BROKER_NOT_AVAILABLE: { code: 8, retriable: false, about: "The broker is down. Start it, or use another one." },
   MESSAGE_TOO_LARGE: {
     code: 10,
     retriable: false,
@@ -50,7 +53,7 @@ export const errorTable = {
   NETWORK_EXCEPTION: {
     code: 13,
     retriable: true,
-    about: "The connection ended before the answer came; whether the request took effect is unknown. Retry.",
+    about: "The connection closed before the response arrived. The request may have taken effect. Retry.",
   },
   INVALID_TOPIC_EXCEPTION: {
     code: 17,
@@ -65,18 +68,18 @@ export const errorTable = {
   NOT_ENOUGH_REPLICAS: {
     code: 19,
     retriable: true,
-    about: "Fewer replicas are in sync than min.insync.replicas. Bring brokers back, then retry.",
+    about: "The ISR is smaller than min.insync.replicas. Restart the brokers that are down, then retry.",
   },
   NOT_ENOUGH_REPLICAS_AFTER_APPEND: {
     code: 20,
     retriable: true,
-    about: "The batch was written, but too few replicas are in sync to promise it. Retry.",
+    about: "The batch was appended, but the ISR shrank below min.insync.replicas before it was committed. Retry.",
   },
-  INVALID_REQUIRED_ACKS: { code: 21, retriable: false, about: "acks is none, leader or all." },
+  INVALID_REQUIRED_ACKS: { code: 21, retriable: false, about: "acks must be none (0), leader (1) or all (-1)." },
   TOPIC_AUTHORIZATION_FAILED: {
     code: 29,
     retriable: false,
-    about: "The principal may not use this topic. Whoever administers the cluster can allow it.",
+    about: "The principal is not authorized to use this topic. Ask the cluster's administrator for access.",
   },
   INVALID_TIMESTAMP: {
     code: 32,
@@ -86,13 +89,13 @@ export const errorTable = {
   UNSUPPORTED_VERSION: {
     code: 35,
     retriable: false,
-    about: "The other side speaks a version that this one does not know. Upgrade the older of the two.",
+    about: "A client or node does not support this version or feature. Upgrade the older side.",
   },
-  TOPIC_ALREADY_EXISTS: { code: 36, retriable: false, about: "A topic of this name exists. Go on with it, or choose another name." },
+  TOPIC_ALREADY_EXISTS: { code: 36, retriable: false, about: "The topic already exists. Use it, or choose another name." },
   INVALID_PARTITIONS: {
     code: 37,
     retriable: false,
-    about: "The partition count is not in the allowed range, or not above the present one. The message says what is.",
+    about: "The partition count is out of range, or is not an increase. The message gives the valid range.",
   },
   INVALID_REPLICATION_FACTOR: {
     code: 38,
@@ -102,54 +105,62 @@ export const errorTable = {
   INVALID_REPLICA_ASSIGNMENT: {
     code: 39,
     retriable: false,
-    about: "The replica assignment names unknown or repeated brokers. `varve cluster nodes` lists those that are.",
+    about: "The replica assignment has unknown or duplicate brokers. `varve cluster nodes` lists the brokers.",
   },
-  INVALID_CONFIG: { code: 40, retriable: false, about: "A configuration key or value is not valid; the message says which and what is." },
+  INVALID_CONFIG: {
+    code: 40,
+    retriable: false,
+    about: "A setting has an unknown key or an invalid value. The message says what is allowed.",
+  },
   NOT_CONTROLLER: {
     code: 41,
     retriable: true,
-    about: "This node does not lead the controller quorum now. Refresh the metadata and retry.",
+    about: "This node is not the active controller. Refresh the metadata and retry.",
   },
-  INVALID_REQUEST: { code: 42, retriable: false, about: "The request contradicts itself or its contract; the message says where." },
-  UNSUPPORTED_FOR_MESSAGE_FORMAT: { code: 43, retriable: false, about: "Only record batches of magic 2 are stored." },
-  POLICY_VIOLATION: { code: 44, retriable: false, about: "A limit of the cluster forbids it; the message names the limit." },
+  INVALID_REQUEST: { code: 42, retriable: false, about: "The request is malformed or inconsistent. See the message for details." },
+  UNSUPPORTED_FOR_MESSAGE_FORMAT: { code: 43, retriable: false, about: "Only record batch format v2 (magic 2) is supported." },
+  POLICY_VIOLATION: { code: 44, retriable: false, about: "The request exceeds a cluster limit, which the message names." },
   OUT_OF_ORDER_SEQUENCE_NUMBER: {
     code: 45,
     retriable: false,
-    about: "The producer's sequence does not continue what the log holds: a batch before it is missing. Begin again with a new producer.",
+    about: "The producer's sequence numbers have a gap: an earlier batch is missing from the log. Create a new producer.",
   },
-  DUPLICATE_SEQUENCE_NUMBER: { code: 46, retriable: false, about: "The batch was stored before, too long ago to say at which offset." },
+  DUPLICATE_SEQUENCE_NUMBER: { code: 46, retriable: false, about: "The batch is already stored, but its offset is no longer known." },
   INVALID_PRODUCER_EPOCH: { code: 47, retriable: false, about: "A newer instance of this producer exists. Stop the older one." },
-  INVALID_TXN_STATE: { code: 48, retriable: false, about: "The transactional operation does not fit the transaction's state." },
+  INVALID_TXN_STATE: { code: 48, retriable: false, about: "The operation is not valid in the transaction's current state." },
   KAFKA_STORAGE_ERROR: {
     code: 56,
     retriable: true,
     about: "The partition's log is offline on this broker: its disk failed or is full. See the broker's log.",
   },
-  UNKNOWN_PRODUCER_ID: { code: 59, retriable: false, about: "The log no longer knows this producer id. Ask for a new one." },
+  UNKNOWN_PRODUCER_ID: {
+    code: 59,
+    retriable: false,
+    about: "The partition has no state for this producer id; it may have expired. Request a new id.",
+  },
   FETCH_SESSION_ID_NOT_FOUND: {
     code: 70,
     retriable: true,
-    about: "The server does not know this stream's state any more. Open a new one.",
+    about: "The broker does not have this fetch session. Start a new one.",
   },
   ELIGIBLE_LEADERS_NOT_AVAILABLE: {
     code: 83,
     retriable: true,
     about:
-      "No broker that holds everything that was acknowledged is up. Start one of the partition's replicas; `varve partition elect --unclean` gives up what only they hold.",
+      "Every replica known to have all acknowledged records is down. Start one, or accept data loss with `varve partition elect --unclean`.",
   },
-  ELECTION_NOT_NEEDED: { code: 84, retriable: true, about: "The broker that should lead the partition does." },
-  NO_REASSIGNMENT_IN_PROGRESS: { code: 85, retriable: false, about: "The partition's replicas are not being moved." },
+  ELECTION_NOT_NEEDED: { code: 84, retriable: true, about: "The partition already has the requested leader." },
+  NO_REASSIGNMENT_IN_PROGRESS: { code: 85, retriable: false, about: "The partition is not being reassigned." },
   PREFERRED_LEADER_NOT_AVAILABLE: {
     code: 80,
     retriable: true,
-    about: "The first replica is not in sync, so it cannot lead. Wait until it has caught up.",
+    about: "The preferred replica is not in the ISR. Wait for it to catch up.",
   },
-  INVALID_UPDATE_VERSION: { code: 95, retriable: false, about: "The partition has changed since the sender last looked at it." },
+  INVALID_UPDATE_VERSION: { code: 95, retriable: false, about: "The request is based on stale partition state." },
   INELIGIBLE_REPLICA: {
     code: 107,
     retriable: false,
-    about: "The replica may not be in sync now: its broker is fenced, or has registered again.",
+    about: "The replica cannot join the ISR: its broker is fenced or has re-registered.",
   },
   FENCED_LEADER_EPOCH: {
     code: 74,
@@ -159,30 +170,30 @@ export const errorTable = {
   UNKNOWN_LEADER_EPOCH: {
     code: 75,
     retriable: true,
-    about: "The request carries a newer leader epoch than the broker has learned yet. Retry.",
+    about: "The request carries a newer leader epoch than the broker's. Retry.",
   },
   UNSUPPORTED_COMPRESSION_TYPE: {
     code: 76,
     retriable: false,
     about: "The batch's codec is not one of none, gzip, snappy, lz4, zstd, or is not installed.",
   },
-  STALE_BROKER_EPOCH: { code: 77, retriable: false, about: "The broker has registered again since it sent this." },
+  STALE_BROKER_EPOCH: { code: 77, retriable: false, about: "The broker has re-registered since it sent the request." },
   OFFSET_NOT_AVAILABLE: {
     code: 78,
     retriable: true,
-    about: "The leader is new and does not know its high watermark yet, or nobody says whether it leads still. Retry.",
+    about: "The leader has not yet established its high watermark, or cannot confirm its leadership. Retry.",
   },
-  INVALID_RECORD: { code: 87, retriable: false, about: "The broker refuses this record batch; the message says which field is wrong." },
+  INVALID_RECORD: { code: 87, retriable: false, about: "The record batch failed validation. The message names the invalid field." },
   THROTTLING_QUOTA_EXCEEDED: {
     code: 89,
     retriable: true,
-    about: "Too much at once: the sender is over its share of memory or rate. Slow down and retry.",
+    about: "The client exceeded its memory or rate limit. Back off and retry.",
   },
-  DUPLICATE_RESOURCE: { code: 92, retriable: false, about: "The request names the same thing twice." },
+  DUPLICATE_RESOURCE: { code: 92, retriable: false, about: "The request lists the same resource twice." },
   INCONSISTENT_TOPIC_ID: {
     code: 103,
     retriable: true,
-    about: "The topic id does not belong to the topic any more: it was deleted and created again.",
+    about: "The topic id is stale: the topic was deleted and recreated.",
   },
   INCONSISTENT_CLUSTER_ID: {
     code: 104,
@@ -192,7 +203,7 @@ export const errorTable = {
   UNKNOWN_TOPIC_ID: {
     code: 100,
     retriable: true,
-    about: "No topic has this id here: it was deleted, or the broker has not learned of it yet. Refresh the metadata and retry.",
+    about: "The topic was deleted, or the broker has not learned of it yet. Refresh the metadata and retry.",
   },
   DUPLICATE_BROKER_REGISTRATION: {
     code: 101,
@@ -202,7 +213,7 @@ export const errorTable = {
   BROKER_ID_NOT_REGISTERED: {
     code: 102,
     retriable: false,
-    about: "No broker with this id is registered: there never was one, or it has been removed. `varve cluster nodes` lists those that are.",
+    about: "No broker is registered with this id. `varve cluster nodes` lists the brokers.",
   },
   OFFSET_METADATA_TOO_LARGE: {
     code: 12,
@@ -261,6 +272,21 @@ export const errorTable = {
     retriable: false,
     about: "The topic pattern is not valid RE2 syntax, which has no lookaround or backreferences.",
   },
+  ILLEGAL_GENERATION: { code: 22, retriable: false, about: "The request is from another generation of the group. The member must rejoin." },
+  INCONSISTENT_GROUP_PROTOCOL: {
+    code: 23,
+    retriable: false,
+    about: "The member shares no protocol or assignor with the group. Configure all members alike.",
+  },
+  REBALANCE_IN_PROGRESS: { code: 27, retriable: false, about: "The group is rebalancing. The member must rejoin." },
+  MEMBER_ID_REQUIRED: { code: 79, retriable: false, about: "The member must join again with the member id from this response." },
+  FENCED_INSTANCE_ID: { code: 82, retriable: false, about: "A newer member has taken over this instance id. Give each process its own." },
+  MISMATCHED_ENDPOINT_TYPE: {
+    code: 114,
+    retriable: false,
+    about: "A request for a controller was sent to a broker, or the reverse. Check the address.",
+  },
+  UNSUPPORTED_ENDPOINT_TYPE: { code: 115, retriable: false, about: "The requested endpoint type is not supported." },
 } as const;
 errorTable satisfies Readonly<Record<string, ErrorRow>>;
 
@@ -268,12 +294,12 @@ export type ErrorCode = keyof typeof errorTable;
 
 const nameOf: ReadonlyMap<number, ErrorCode> = new Map(Object.entries(errorTable).map(([name, { code }]) => [code, name as ErrorCode]));
 
-/** The name of Kafka's number; UNKNOWN_SERVER_ERROR for one that the table lacks. 0 is no error and has no name. */
+/** The name of a non-zero Kafka error code; UNKNOWN_SERVER_ERROR if the table lacks it. */
 export function errorName(code: number): ErrorCode {
   return nameOf.get(code) ?? "UNKNOWN_SERVER_ERROR";
 }
 
-/** An operation failed: callers match on `code`, people read `message` (what, where, which value). */
+/** A failed operation. Programs should match on `code`; the text of `message` may change. */
 export class ClusterError extends Error {
   override readonly name: string = "ClusterError";
   readonly code: ErrorCode;
@@ -287,25 +313,25 @@ export class ClusterError extends Error {
     return errorTable[this.code].retriable;
   }
 
-  /** What the code means and what to do about it, for people. */
+  /** What the code means and what to do about it. */
   get help(): string {
     return errorTable[this.code].about;
   }
 }
 
-/** A failure as part of an answer, where the rest of the answer is good. */
+/** The error of one item, such as a partition, in an otherwise successful response. */
 export interface Failure {
   readonly code: ErrorCode;
   readonly message: string;
 }
 
-/** What `error` is to a caller: itself when it is a `ClusterError`, else UNKNOWN_SERVER_ERROR with its message. */
+/** Converts any thrown value. Anything but a `ClusterError` becomes UNKNOWN_SERVER_ERROR. */
 export function toFailure(error: unknown): Failure {
   if (error instanceof ClusterError) return { code: error.code, message: error.message };
   return { code: "UNKNOWN_SERVER_ERROR", message: error instanceof Error ? error.message : String(error) };
 }
 
-/** The failure that `error` is to a caller of an operation. Rethrows what no handler may catch: anything but a `ClusterError`. */
+/** Converts a `ClusterError` and rethrows anything else, so that handlers cannot swallow bugs. */
 export function failureOf(error: unknown): Failure {
   if (error instanceof ClusterError) return { code: error.code, message: error.message };
   throw error;

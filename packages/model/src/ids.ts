@@ -1,14 +1,13 @@
-// Identities: topics, partitions, brokers, and the UUIDs behind them in Kafka's 22-character text.
+// Topic, partition and node ids, and Kafka's 22-character text form of a UUID.
 
 declare const topicIdBrand: unique symbol;
 
-/** A topic's identity: 16 bytes as 22 characters of base64url. Never reused, also not by a topic of the same name. */
+/** 16 bytes as 22 base64url characters. A recreated topic gets a new id. */
 export type TopicId = string & { readonly [topicIdBrand]: true };
 
-/** A broker's or controller's number in the cluster, 0 to 2^31 - 1. */
+/** A broker or controller id, 0 to 2^31 - 1. */
 export type NodeId = number;
 
-/** One partition of one topic, by identity. */
 export interface PartitionId {
   readonly topicId: TopicId;
   readonly partition: number;
@@ -39,20 +38,20 @@ export function uuidFromText(text: string): Uint8Array {
   if (text.length !== 22) throw new RangeError(`a UUID has 22 characters, not ${text.length}`);
   const bytes = new Uint8Array(16);
   let bits = 0;
-  let held = 0;
+  let bitCount = 0;
   let at = 0;
   for (const letter of text) {
     const digit = digitOf.get(letter);
     if (digit === undefined) throw new RangeError(`"${letter}" is not a character of base64url`);
     bits = ((bits & 0xffff) << 6) | digit;
-    held += 6;
-    if (held >= 8) {
-      held -= 8;
-      bytes[at] = (bits >> held) & 0xff;
+    bitCount += 6;
+    if (bitCount >= 8) {
+      bitCount -= 8;
+      bytes[at] = (bits >> bitCount) & 0xff;
       at += 1;
     }
   }
-  if ((bits & 0xf) !== 0) throw new RangeError(`"${text}" has bits behind its 16 bytes`);
+  if ((bits & 0xf) !== 0) throw new RangeError(`"${text}" has non-zero bits after its 16 bytes`);
   return bytes;
 }
 

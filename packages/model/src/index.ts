@@ -1,4 +1,4 @@
-// Our words: ids, offsets, the error table, configuration tables. No behaviour, no I/O, no dependencies.
+// Types that every package shares: ids, offsets, errors and settings. No I/O or dependencies.
 
 export * from "./address.ts";
 export * from "./compression.ts";

@@ -1,25 +1,28 @@
-// The two errors that no handler catches: we are wrong, or the disk is wrong.
+// Errors that request handlers do not catch: bugs and data corruption.
 
-/** The program contradicts itself; the process must end. */
+/** A bug: an internal invariant is violated, and the process must exit. */
 export class InvariantError extends Error {
   override readonly name = "InvariantError";
 }
 
-/** What stands on the disk is not what was written there; the range goes offline and is never served. */
+/** Stored data differs from what was written. The affected range is never served. */
 export class CorruptionError extends Error {
   override readonly name = "CorruptionError";
   readonly file: string;
   readonly position: number;
 
-  /** @param file path below the data directory. @param position byte where the damage begins. */
-  constructor(file: string, position: number, what: string, options?: { cause?: unknown }) {
-    super(`${file} at byte ${position}: ${what}`, options);
+  /**
+   * @param file path relative to the data directory.
+   * @param position byte at which the corruption starts.
+   */
+  constructor(file: string, position: number, message: string, options?: { cause?: unknown }) {
+    super(`${file} at byte ${position}: ${message}`, options);
     this.file = file;
     this.position = position;
   }
 }
 
 /** @throws {InvariantError} when `condition` does not hold. Kept on in production. */
-export function invariant(condition: boolean, what: string): asserts condition {
-  if (!condition) throw new InvariantError(what);
+export function invariant(condition: boolean, message: string): asserts condition {
+  if (!condition) throw new InvariantError(message);
 }

@@ -1,4 +1,4 @@
-// Positions in a partition, as branded numbers: an offset is not a count, and a count is not an offset.
+// Offsets are branded numbers, so that the compiler keeps them apart from counts.
 
 declare const offsetBrand: unique symbol;
 

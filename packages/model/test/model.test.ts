@@ -1,4 +1,4 @@
-// The words agree with Kafka's own tables: error numbers, topic names, UUID texts, topic configuration.
+// Checks error codes, topic names, UUIDs and topic settings against Kafka's own tables.
 
 import { readFileSync } from "node:fs";
 import {
@@ -38,7 +38,7 @@ describe("the error table", () => {
     expect(errorName(31_000)).toBe("UNKNOWN_SERVER_ERROR");
   });
 
-  test("only a ClusterError is a failure of an operation; an invariant that broke goes on up", () => {
+  test("failureOf converts a ClusterError and rethrows an InvariantError", () => {
     expect(failureOf(new ClusterError("INVALID_REQUEST", "no entries"))).toEqual({ code: "INVALID_REQUEST", message: "no entries" });
     expect(() => failureOf(new InvariantError("two leaders"))).toThrow(InvariantError);
   });
@@ -71,7 +71,7 @@ describe("UUIDs", () => {
 });
 
 describe("topic configuration", () => {
-  test("keys that Kafka has as well have Kafka's default and least value", () => {
+  test("keys that Kafka has as well have Kafka's default and minimum", () => {
     // Where we differ on purpose: segment.bytes may be smaller (tests and tiny topics), "for ever" is 2^53 - 1,
     // and what is acknowledged survives the loss of a broker without anybody asking for it.
     const safer = new Map([["min.insync.replicas", "2"]]);
@@ -102,7 +102,7 @@ describe("topic configuration", () => {
     for (const text of ["", "50%", "1.1", "-0.5", "NaN", "0x1"]) expect(parse(text)).toHaveProperty("problems");
   });
 
-  test("all problems are told at once, also for keys that every object has", () => {
+  test("all problems are reported together, including Object.prototype keys", () => {
     const parsed = parseTopicConfig(
       new Map([
         ["__proto__", "1"],

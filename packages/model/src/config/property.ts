@@ -1,9 +1,9 @@
-// What one configuration property is: a row of a table of literals. Types, parser, help and the reference page derive from it.
+// The schema of a setting. Its type, parser, help text and reference entry derive from it.
 
 import { parseDuration, parseSize } from "./units.ts";
 
 interface Common {
-  /** A sentence for the operator. */
+  /** Description shown in help and in the reference page. */
   readonly about: string;
   /** Whether a change needs a restart of the process. */
   readonly restart: boolean;
@@ -32,7 +32,7 @@ type ValueOf<P extends Property> = P extends { type: "choice"; choices: readonly
           ? boolean
           : number;
 
-/** The values of a table, each with the type that its row says. */
+/** A table's parsed values, each typed according to its property. */
 export type Values<T extends Table> = { readonly [K in keyof T]: ValueOf<T[K]> };
 
 /** Every property at its default. */
@@ -46,7 +46,7 @@ const quantities = {
   count: { parse: () => undefined, forms: "a whole number" },
 };
 
-/** One value from its text ("64MiB", "7d", "true", "a,b"). @returns the value, or a sentence that says what is wrong. */
+/** Parses a value such as "64MiB", "7d", "true" or "a,b". Returns it, or an error message. */
 export function parseValue(key: string, property: Property, text: string): { value: unknown } | { problem: string } {
   switch (property.type) {
     case "text":
@@ -54,26 +54,26 @@ export function parseValue(key: string, property: Property, text: string): { val
     case "boolean":
       if (text === "true" || text === "1") return { value: true };
       if (text === "false" || text === "0") return { value: false };
-      return { problem: `${key} is true or false, not "${text}"` };
+      return { problem: `${key} must be true or false, not "${text}"` };
     case "choice":
       if (property.choices.includes(text)) return { value: text };
-      return { problem: `${key} is one of ${property.choices.join(", ")}, not "${text}"` };
+      return { problem: `${key} must be one of ${property.choices.join(", ")}, not "${text}"` };
     case "list": {
       const items = text === "" ? [] : text.split(",").map((item) => item.trim());
-      const strange = items.find((item) => item === "" || (property.choices !== undefined && !property.choices.includes(item)));
-      if (strange === undefined) return { value: items };
-      return { problem: `${key} lists ${property.choices?.join(", ") ?? "names"} between commas, not "${strange}"` };
+      const invalid = items.find((item) => item === "" || (property.choices !== undefined && !property.choices.includes(item)));
+      if (invalid === undefined) return { value: items };
+      return { problem: `${key} must be a comma-separated list of ${property.choices?.join(", ") ?? "names"}, not "${invalid}"` };
     }
     case "ratio": {
       const value = /^([0-9]+(\.[0-9]*)?|\.[0-9]+)(e-?[0-9]+)?$/i.test(text) ? Number(text) : Number.NaN;
       if (value >= property.min && value <= property.max) return { value };
-      return { problem: `${key} is a decimal number from ${property.min} to ${property.max}, not "${text}"` };
+      return { problem: `${key} must be a decimal number from ${property.min} to ${property.max}, not "${text}"` };
     }
     default: {
       const { parse, forms } = quantities[property.type];
       const unsigned = text.replace(/^-/, "");
       const magnitude = /^\d+$/.test(unsigned) ? Number(unsigned) : parse(unsigned);
-      if (magnitude === undefined) return { problem: `${key} is ${forms}, not "${text}"` };
+      if (magnitude === undefined) return { problem: `${key} must be ${forms}, not "${text}"` };
       // Subtracting avoids -0.
       const value = unsigned === text ? magnitude : 0 - magnitude;
       // Kafka configurations write "unlimited" as Long.MAX_VALUE.
@@ -85,10 +85,10 @@ export function parseValue(key: string, property: Property, text: string): { val
 
 function checkNumber(key: string, { min, max }: { min: number; max: number }, value: number): { value: number } | { problem: string } {
   if (Number.isSafeInteger(value) && value >= min && value <= max) return { value };
-  return { problem: `${key} lies between ${min} and ${max}, not at ${value}` };
+  return { problem: `${key} must be between ${min} and ${max}, not ${value}` };
 }
 
-/** A value as `parseValue` reads it. */
+/** The inverse of `parseValue`. */
 export function printValue(value: unknown): string {
   return Array.isArray(value) ? value.join(",") : String(value);
 }

@@ -1,4 +1,4 @@
-// What a server process can be configured with. File keys are these names; `VARVE_NODE_ID` and `--node-id` are `node.id`.
+// Server settings. The file key `node.id` is also `VARVE_NODE_ID` and `--node-id`.
 
 import type { Table, Values } from "./property.ts";
 
@@ -9,64 +9,63 @@ export const serverConfigTable = {
     min: 0,
     max: 2_147_483_647,
     restart: true,
-    about: "This node's number in the cluster; never changes and is never given to another.",
+    about: "Unique id of this node. It must never change or be reused.",
   },
   "cluster.id": {
     type: "text",
     default: "",
     restart: true,
-    about: "The cluster that the node belongs to, as a UUID of 22 characters; empty takes the one in the data directory, or draws one.",
+    about: "Cluster id, a 22-character UUID. If empty, it is read from the data directory or generated.",
   },
   roles: {
     type: "list",
     choices: ["broker", "controller"],
     default: ["broker", "controller"],
     restart: true,
-    about: "What the process is: a broker, a controller, or both.",
+    about: "Whether the node is a broker, a controller, or both.",
   },
-  "data.dir": { type: "text", default: ".data", restart: true, about: "The folder for everything that lasts; made when missing." },
+  "data.dir": { type: "text", default: ".data", restart: true, about: "Directory for all persistent data; created if missing." },
   listener: {
     type: "list",
     default: ["127.0.0.1:7070"],
     restart: true,
-    about: "host:port for clients; port 0 takes a free one. Several, where clients come from several networks.",
+    about: "host:port to listen on for clients, one per client network. Port 0 picks a free port.",
   },
   "advertised.listener": {
     type: "list",
     default: [],
     restart: true,
-    about: "host:port that the clients of each listener are told to use, in the listeners' order; empty are their own.",
+    about: "host:port advertised to the clients of each listener, in the same order. Defaults to the listeners' addresses.",
   },
   "controller.quorum.voters": {
     type: "list",
     default: [],
     restart: true,
-    about: "The cluster's controllers when it begins, each as id@host:port of its cluster.listener; empty: this node is the whole cluster.",
+    about: "Initial controllers, each as id@host:port of its cluster.listener. If empty, the node runs as a single-node cluster.",
   },
   "cluster.listener": {
     type: "text",
     default: "127.0.0.1:7071",
     restart: true,
-    about: "host:port for the other nodes of the cluster; opened where controller.quorum.voters names any.",
+    about: "host:port to listen on for other nodes. Opened only if controller.quorum.voters is set.",
   },
   "advertised.cluster.listener": {
     type: "text",
     default: "",
     restart: true,
-    about: "host:port that other nodes are told to use; empty is the cluster listener's own. Needed where that is 0.0.0.0 or [::].",
+    about: "host:port advertised to other nodes. Defaults to cluster.listener; required if that is 0.0.0.0 or [::].",
   },
   "broker.host": {
     type: "text",
     default: "",
     restart: true,
-    about:
-      "The machine that the broker runs on, where several share one: two replicas of a partition are never put on one machine while there is another.",
+    about: "Name of the machine, if several brokers share one. A partition's replicas go to different machines when possible.",
   },
   "broker.rack": {
     type: "text",
     default: "",
     restart: true,
-    about: "The rack or zone that the broker stands in: replicas of a partition are spread over racks.",
+    about: "The broker's rack or zone. A partition's replicas are spread across racks.",
   },
   "broker.session.timeout.ms": {
     type: "ms",
@@ -74,8 +73,7 @@ export const serverConfigTable = {
     min: 100,
     max: 600_000,
     restart: true,
-    about:
-      "A broker that the controller has not heard from for so long leads nothing any more. One whose process has ended is noticed at once.",
+    about: "The controller fences a broker after this long without a heartbeat. A process exit is detected immediately.",
   },
   "broker.heartbeat.interval.ms": {
     type: "ms",
@@ -83,7 +81,7 @@ export const serverConfigTable = {
     min: 10,
     max: 60_000,
     restart: true,
-    about: "How often a broker tells the controller that it is there; less than half of broker.session.timeout.ms.",
+    about: "Interval between heartbeats to the controller. Must be less than half of broker.session.timeout.ms.",
   },
   "controller.quorum.election.timeout.ms": {
     type: "ms",
@@ -91,7 +89,7 @@ export const serverConfigTable = {
     min: 50,
     max: 60_000,
     restart: true,
-    about: "A controller that has heard nothing from the active one for so long, up to twice as long, stands for election.",
+    about: "A controller starts an election after one to two times this long without a message from the active controller.",
   },
   "replica.lag.time.max.ms": {
     type: "ms",
@@ -99,26 +97,26 @@ export const serverConfigTable = {
     min: 100,
     max: 600_000,
     restart: true,
-    about: "A follower whose disk has not caught up with its leader for so long is not in sync any more.",
+    about: "A follower leaves the ISR if its log on disk has not caught up with the leader for this long.",
   },
   "http.listener": {
     type: "text",
     default: "127.0.0.1:9644",
     restart: true,
-    about: "host:port for /metrics, /healthz, /livez and /readyz; empty serves none.",
+    about: "host:port for /metrics, /healthz, /livez and /readyz. Empty disables them.",
   },
   insecure: {
     type: "boolean",
     default: false,
     restart: true,
-    about: "Allows listeners on other addresses than loopback, without encryption and without authentication.",
+    about: "Allow non-loopback listeners without encryption or authentication.",
   },
   "log.level": {
     type: "choice",
     choices: ["debug", "info", "warn", "error"],
     default: "info",
     restart: true,
-    about: "The least serious lines that are logged.",
+    about: "Minimum level of log lines.",
   },
   "num.partitions": {
     type: "count",
@@ -126,7 +124,7 @@ export const serverConfigTable = {
     min: 1,
     max: 10_000,
     restart: true,
-    about: "Partitions of a topic that does not say how many.",
+    about: "Default partition count of new topics.",
   },
   "default.replication.factor": {
     type: "count",
@@ -134,9 +132,9 @@ export const serverConfigTable = {
     min: 1,
     max: 32_767,
     restart: true,
-    about: "Replicas of a topic that does not say how many; where there are fewer brokers, one on each.",
+    about: "Default replication factor of new topics, capped at the number of brokers.",
   },
-  "journal.files": { type: "count", default: 8, min: 2, max: 64, restart: true, about: "Files in the journal's ring." },
+  "journal.files": { type: "count", default: 8, min: 2, max: 64, restart: true, about: "Number of files in the journal ring." },
   "journal.file.bytes": {
     type: "bytes",
     default: 33_554_432,
@@ -151,7 +149,7 @@ export const serverConfigTable = {
     min: 65_536,
     max: 1_073_741_824,
     restart: true,
-    about: "Writes wait while so many bytes wait for their sync.",
+    about: "Backpressure starts when this many bytes are waiting for fsync.",
   },
   "tail.bytes": {
     type: "bytes",
@@ -159,7 +157,7 @@ export const serverConfigTable = {
     min: 0,
     max: 17_179_869_184,
     restart: true,
-    about: "Memory for the newest batches of all partitions, from which readers at the end are served.",
+    about: "Size of the in-memory cache of the newest batches, shared by all partitions.",
   },
   "open.files": {
     type: "count",
@@ -167,7 +165,7 @@ export const serverConfigTable = {
     min: 16,
     max: 1_000_000,
     restart: true,
-    about: "Segment files held open for reading; fewer under a low ulimit -n.",
+    about: "Maximum number of segment files kept open for reading; reduced under a low ulimit -n.",
   },
   "disk.free.bytes": {
     type: "bytes",
@@ -175,7 +173,7 @@ export const serverConfigTable = {
     min: 0,
     max: 9_007_199_254_740_991,
     restart: true,
-    about: "Writes are refused while less than this is free on the disk.",
+    about: "Writes are rejected while free disk space is below this.",
   },
   "log.retention.check.interval.ms": {
     type: "ms",
@@ -183,7 +181,7 @@ export const serverConfigTable = {
     min: 1,
     max: 86_400_000,
     restart: true,
-    about: "How often old segments are looked for.",
+    about: "How often retention checks for segments to delete.",
   },
   "log.cleaner.backoff.ms": {
     type: "ms",
@@ -207,7 +205,7 @@ export const serverConfigTable = {
     min: 1,
     max: 9_007_199_254_740_991,
     restart: true,
-    about: "A producer that has not written for so long is forgotten.",
+    about: "A producer's idempotence state expires after this long without a write.",
   },
   "scrub.bytes.per.second": {
     type: "bytes",
@@ -215,7 +213,7 @@ export const serverConfigTable = {
     min: 0,
     max: 1_073_741_824,
     restart: true,
-    about: "Pace at which old segments are read and checked in the background; 0 is off.",
+    about: "Rate at which old segments are checked for corruption in the background. 0 disables the check.",
   },
   "memory.pool.bytes": {
     type: "bytes",
@@ -223,7 +221,7 @@ export const serverConfigTable = {
     min: 16_777_216,
     max: 68_719_476_736,
     restart: true,
-    about: "Memory for the requests of all clients together that have not been answered.",
+    about: "Memory for in-flight requests, shared by all clients.",
   },
   connections: {
     type: "count",
@@ -231,7 +229,7 @@ export const serverConfigTable = {
     min: 1,
     max: 1_000_000,
     restart: true,
-    about: "Connections of clients at once; the streams of one more are refused.",
+    about: "Maximum number of client connections. Streams on further connections are rejected.",
   },
   "connection.streams": {
     type: "count",
@@ -239,7 +237,7 @@ export const serverConfigTable = {
     min: 1,
     max: 100_000,
     restart: true,
-    about: "Streams that one connection may have open.",
+    about: "Maximum number of open streams per connection.",
   },
   "offsets.topic.num.partitions": {
     type: "count",
@@ -303,7 +301,7 @@ export const serverConfigTable = {
     min: 0,
     max: 900_000,
     restart: true,
-    about: "How long requests in flight may take when the server is told to stop.",
+    about: "How long shutdown waits for in-flight requests.",
   },
 } as const;
 serverConfigTable satisfies Table;

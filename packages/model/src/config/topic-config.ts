@@ -1,4 +1,4 @@
-// What a topic can be configured with: Kafka's keys and defaults, and `durability`, which Kafka lacks.
+// Topic settings: Kafka's keys and defaults, plus Varve's `durability`.
 
 import type { Table, Values } from "./property.ts";
 import { parseValue } from "./property.ts";
@@ -19,7 +19,7 @@ export const topicConfigTable = {
     choices: ["fsync", "replicated"],
     default: "fsync",
     restart: false,
-    about: "When a write is answered: fsync once it is on the disks of the in-sync replicas, replicated once it is in their memory.",
+    about: "When a write is acknowledged: once the in-sync replicas have it on disk (fsync) or in memory (replicated).",
   },
   "max.message.bytes": {
     type: "bytes",
@@ -35,7 +35,7 @@ export const topicConfigTable = {
     min: 0,
     max: 9_007_199_254_740_991,
     restart: false,
-    about: "How far a batch's time may lie ahead of the broker's clock.",
+    about: "How far a batch's timestamp may be ahead of the broker's clock.",
   },
   "message.timestamp.before.max.ms": {
     type: "ms",
@@ -43,14 +43,14 @@ export const topicConfigTable = {
     min: 0,
     max: 9_007_199_254_740_991,
     restart: false,
-    about: "How far a record's time may lie behind the broker's clock. Setting it makes the broker parse every record.",
+    about: "How far a record's timestamp may be behind the broker's clock. Setting it makes the broker parse every record.",
   },
   "message.timestamp.type": {
     type: "choice",
     choices: ["CreateTime", "LogAppendTime"],
     default: "CreateTime",
     restart: false,
-    about: "Whose time a record bears: its producer's, or the broker's at the append.",
+    about: "Whether records carry the producer's timestamp or the broker's append time.",
   },
   "min.insync.replicas": {
     type: "count",
@@ -58,13 +58,13 @@ export const topicConfigTable = {
     min: 1,
     max: 32_767,
     restart: false,
-    about: "How many replicas must hold a record before it is answered and shown; all of them where there are fewer.",
+    about: "Replicas that must have a record before it is acknowledged and visible to consumers; capped at the replication factor.",
   },
   "unclean.leader.election.enable": {
     type: "boolean",
     default: false,
     restart: false,
-    about: "Whether a replica that may lack acknowledged records may lead when no other is there. Records are lost by it.",
+    about: "Elect an out-of-sync replica if no other is available. This can lose acknowledged records.",
   },
   "retention.bytes": {
     type: "bytes",
@@ -72,7 +72,7 @@ export const topicConfigTable = {
     min: -1,
     max: 9_007_199_254_740_991,
     restart: false,
-    about: "Old segments go while the partition is larger than this; -1 is no bound.",
+    about: "The oldest segments are deleted while the partition is larger than this. -1 is unlimited.",
   },
   "retention.ms": {
     type: "ms",
@@ -80,7 +80,7 @@ export const topicConfigTable = {
     min: -1,
     max: 9_007_199_254_740_991,
     restart: false,
-    about: "Segments go when their newest record is older than this; -1 is for ever.",
+    about: "A segment is deleted when its newest record is older than this. -1 is unlimited.",
   },
   "segment.bytes": {
     type: "bytes",
@@ -88,7 +88,7 @@ export const topicConfigTable = {
     min: 4096,
     max: 2_147_483_647,
     restart: false,
-    about: "A segment is closed and a new one begun at this size.",
+    about: "The active segment rolls at this size.",
   },
   "segment.ms": {
     type: "ms",
@@ -96,7 +96,7 @@ export const topicConfigTable = {
     min: 1,
     max: 9_007_199_254_740_991,
     restart: false,
-    about: "A segment is closed and a new one begun at this age, counted from its first record's time.",
+    about: "The active segment rolls at this age, measured from its first record's timestamp.",
   },
   "index.interval.bytes": {
     type: "bytes",
@@ -104,7 +104,7 @@ export const topicConfigTable = {
     min: 0,
     max: 2_147_483_647,
     restart: false,
-    about: "An index entry is written after so many bytes of the log.",
+    about: "Bytes of log between index entries.",
   },
   "segment.index.bytes": {
     type: "bytes",
@@ -112,7 +112,7 @@ export const topicConfigTable = {
     min: 24,
     max: 104_857_600,
     restart: false,
-    about: "A segment is closed when its offset or time index reaches this size.",
+    about: "The active segment rolls when its offset or time index reaches this size.",
   },
   "delete.retention.ms": {
     type: "ms",
@@ -189,7 +189,7 @@ export function parseTopicConfig(texts: ReadonlyMap<string, string>): { values: 
   const problems: string[] = [];
   for (const [key, text] of texts) {
     if (!Object.hasOwn(topicConfigTable, key)) {
-      problems.push(`${JSON.stringify(key)} is not a topic configuration; they are ${Object.keys(topicConfigTable).join(", ")}`);
+      problems.push(`${JSON.stringify(key)} is not a topic configuration; valid keys are ${Object.keys(topicConfigTable).join(", ")}`);
       continue;
     }
     const parsed = parseValue(key, topicConfigTable[key as TopicConfigKey], text);
