@@ -3,6 +3,7 @@
 export * from "./admin.ts";
 export * from "./cluster-api.ts";
 export * from "./controller-api.ts";
+export * from "./coordinator-api.ts";
 export * from "./data.ts";
 export * from "./groups.ts";
 export * from "./peers.ts";

@@ -1,0 +1,157 @@
+// The group operations that only Kafka clients use: the classic protocol, KIP-848 heartbeats with
+// partial updates, and offsets addressed by topic name.
+
+import type { Outcome } from "./admin.ts";
+import type { GroupApi, GroupState, TopicPartitions } from "./groups.ts";
+
+export type ClassicGroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable";
+
+export interface ClientIdentity {
+  readonly clientId: string;
+  readonly clientHost: string;
+}
+
+export interface MemberIdentity {
+  /** Empty if the sender has none. */
+  readonly memberId: string;
+  /** Set for a static member (KIP-345). */
+  readonly instanceId: string | undefined;
+}
+
+/** The sender of a request, and the generation or member epoch that it believes to be current. */
+export interface MemberGeneration extends MemberIdentity {
+  readonly groupId: string;
+  readonly generation: number;
+}
+
+export interface GroupProtocol {
+  readonly name: string;
+  readonly metadata: Uint8Array;
+}
+
+export interface JoinGroupRequest extends MemberIdentity, ClientIdentity {
+  readonly groupId: string;
+  readonly sessionTimeoutMs: number;
+  readonly rebalanceTimeoutMs: number;
+  /** Such as "consumer" or "connect". */
+  readonly protocolType: string;
+  /** In order of preference. */
+  readonly protocols: readonly GroupProtocol[];
+  readonly reason: string | undefined;
+  /** The client can fetch a member id first and then join with it (KIP-394). */
+  readonly requiresMemberId: boolean;
+  /** The client understands `skipAssignment` (KIP-814). */
+  readonly canSkipAssignment: boolean;
+}
+
+export interface JoinedGroup {
+  readonly kind: "joined";
+  readonly memberId: string;
+  readonly generation: number;
+  readonly protocolName: string;
+  readonly leaderId: string;
+  /** A static leader has restarted, and the group keeps its assignment. */
+  readonly skipAssignment: boolean;
+  /** Empty except for the leader. */
+  readonly members: readonly (MemberIdentity & { readonly metadata: Uint8Array })[];
+}
+
+export type JoinGroupResponse = JoinedGroup | { readonly kind: "member-id-required"; readonly memberId: string };
+
+export interface SyncGroupRequest extends MemberGeneration {
+  /** Checked against the group's if set, as is `protocolName`. */
+  readonly protocolType: string | undefined;
+  readonly protocolName: string | undefined;
+  /** Ignored unless the leader sends them. */
+  readonly assignments: readonly { readonly memberId: string; readonly assignment: Uint8Array }[];
+}
+
+export interface SyncGroupResponse {
+  readonly protocolType: string;
+  readonly protocolName: string;
+  readonly assignment: Uint8Array;
+}
+
+export interface LeavingMember extends MemberIdentity {
+  readonly reason: string | undefined;
+}
+
+/** An undefined field is unchanged since the member's last heartbeat. */
+export interface ConsumerHeartbeatRequest extends MemberIdentity, ClientIdentity {
+  readonly groupId: string;
+  readonly memberEpoch: number;
+  readonly rackId: string | undefined;
+  readonly rebalanceTimeoutMs: number | undefined;
+  readonly topicNames: readonly string[] | undefined;
+  /** Empty removes the pattern. */
+  readonly topicPattern: string | undefined;
+  readonly assignor: string | undefined;
+  readonly owned: readonly TopicPartitions[] | undefined;
+}
+
+export interface ConsumerHeartbeatResponse {
+  readonly memberId: string;
+  readonly memberEpoch: number;
+  readonly heartbeatIntervalMs: number;
+  /** Undefined if unchanged. */
+  readonly assignment: readonly TopicPartitions[] | undefined;
+}
+
+export interface NamedPartition {
+  readonly topicName: string;
+  readonly partition: number;
+}
+
+export interface NamedOffset extends NamedPartition {
+  /** Kafka clients reset a position by committing a negative offset, which `GroupApi` hides. */
+  readonly offset: number;
+  readonly leaderEpoch: number | undefined;
+  readonly metadata: string;
+}
+
+/** As in Kafka, a group that only ever had offsets is classic, with an empty protocol type. */
+export type GroupListing = { readonly groupId: string; readonly protocolType: string } & (
+  | { readonly type: "classic"; readonly state: ClassicGroupState }
+  | { readonly type: "consumer"; readonly state: GroupState }
+);
+
+export interface ClassicGroupDescription {
+  readonly state: ClassicGroupState;
+  readonly protocolType: string;
+  /** Empty while a classic group rebalances, as are the members' metadata and assignments. */
+  readonly protocolName: string;
+  readonly members: readonly (MemberIdentity & ClientIdentity & { readonly metadata: Uint8Array; readonly assignment: Uint8Array })[];
+}
+
+/**
+ * Fails over as `GroupApi` does. A request from a classic member can also reject with
+ * UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION or REBALANCE_IN_PROGRESS.
+ * Byte arrays in requests are copied before the call returns.
+ */
+export interface CoordinatorApi extends GroupApi {
+  /**
+   * Resolves when the next generation has formed, which can take a whole rebalance timeout.
+   * @throws {ClusterError} INCONSISTENT_GROUP_PROTOCOL, INVALID_SESSION_TIMEOUT, GROUP_MAX_SIZE_REACHED.
+   */
+  joinGroup(request: JoinGroupRequest, signal: AbortSignal): Promise<JoinGroupResponse>;
+  /** Resolves when the leader's assignment is committed. @throws {ClusterError} MESSAGE_TOO_LARGE. */
+  syncGroup(request: SyncGroupRequest, signal: AbortSignal): Promise<SyncGroupResponse>;
+  classicHeartbeat(sender: MemberGeneration): Promise<void>;
+  /** Removes members of either protocol, by member id or instance id. One outcome per member. */
+  leaveGroup(groupId: string, members: readonly LeavingMember[]): Promise<readonly Outcome<void>[]>;
+  /** As `heartbeat`, but never held. A join without a member id is given one. */
+  consumerHeartbeat(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse>;
+  /** One outcome per offset. A negative generation commits to a group without members. */
+  commitNamedOffsets(sender: MemberGeneration, offsets: readonly NamedOffset[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+  /** All offsets of the group. An unknown group has none. */
+  fetchNamedOffsets(groupId: string, signal: AbortSignal): Promise<readonly NamedOffset[]>;
+  /**
+   * One outcome per partition: UNKNOWN_TOPIC_OR_PARTITION, GROUP_SUBSCRIBED_TO_TOPIC.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND; NON_EMPTY_GROUP if the members are not consumers.
+   */
+  deleteNamedOffsets(groupId: string, partitions: readonly NamedPartition[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+  /** The groups that this broker coordinates. */
+  listLocalGroups(): Promise<readonly GroupListing[]>;
+  /** A group of either protocol, in classic terms. @throws {ClusterError} GROUP_ID_NOT_FOUND. */
+  describeAsClassic(groupId: string, signal: AbortSignal): Promise<ClassicGroupDescription>;
+}
