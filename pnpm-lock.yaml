@@ -606,6 +606,25 @@ importers:
         specifier: 7.6.5
         version: 7.6.5
 
+  packages/transport-kafka:
+    dependencies:
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../api
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../model
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../record
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../runtime
+    devDependencies:
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../sim
+
   test:
     dependencies:
       '@arethetypeswrong/core':

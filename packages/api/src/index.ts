@@ -1,6 +1,7 @@
 // The operations that a cluster offers, to clients and between its nodes, in no protocol.
 
 export * from "./admin.ts";
+export * from "./broker-api.ts";
 export * from "./cluster-api.ts";
 export * from "./controller-api.ts";
 export * from "./coordinator-api.ts";

@@ -170,6 +170,11 @@ export function stampBatch(bytes: Uint8Array, at: number, baseOffset: number, le
 /** Gives all records the time of the append: `maxTimestamp`, its bit, and a new checksum over the whole batch. */
 export function stampLogAppendTime(bytes: Uint8Array, at: number, timeMs: number, compression: Compression): void {
   writeInt16(bytes, at + layout.attributesAt, attributesOf(bytes, at) | layout.logAppendTimeBit);
+  stampMaxTimestamp(bytes, at, timeMs, compression);
+}
+
+/** Also updates the checksum. */
+export function stampMaxTimestamp(bytes: Uint8Array, at: number, timeMs: number, compression: Compression): void {
   writeInt64(bytes, at + layout.maxTimestampAt, timeMs);
   stampChecksum(bytes, at, compression);
 }

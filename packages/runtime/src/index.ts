@@ -5,6 +5,7 @@ export * from "./disk.ts";
 export * from "./entropy.ts";
 export * from "./key-value-store.ts";
 export * from "./logger.ts";
+export * from "./memory-pool.ts";
 export * from "./metrics.ts";
 export * from "./network.ts";
 export * from "./ports.ts";

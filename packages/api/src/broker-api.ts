@@ -1,0 +1,47 @@
+// What a broker offers to the transports in its own process, beyond the calls that gRPC carries.
+
+import type { Offset, PartitionId } from "@varve/model";
+import type {
+  BrokerDescription,
+  ClusterDescription,
+  ListedOffset,
+  ListOffsetsEntry,
+  OffsetPosition,
+  Outcome,
+  TopicReference,
+  TopicSummary,
+} from "./admin.ts";
+import type { ClusterApi } from "./cluster-api.ts";
+
+export interface OffsetLookup extends Omit<ListOffsetsEntry, "position"> {
+  /** "max-timestamp" finds the first record with the highest timestamp. */
+  readonly position: OffsetPosition | { readonly kind: "max-timestamp" };
+}
+
+export interface EpochLookup {
+  readonly id: PartitionId;
+  /** The epoch whose end is wanted. */
+  readonly epoch: number;
+  /** The current leader epoch as the client knows it; undefined skips the check. */
+  readonly leaderEpoch: number | undefined;
+}
+
+export interface EpochEndOffset {
+  /** The requested epoch, or the highest one below it that has records. */
+  readonly epoch: number;
+  readonly endOffset: Offset;
+}
+
+export interface ClusterLayout extends ClusterDescription {
+  /** `rack` is empty if not set. */
+  readonly brokers: readonly (BrokerDescription & { readonly rack: string })[];
+}
+
+export interface BrokerApi extends ClusterApi {
+  describeCluster(signal: AbortSignal): Promise<ClusterLayout>;
+  listOffsets(entries: readonly OffsetLookup[], signal: AbortSignal): Promise<readonly Outcome<ListedOffset>[]>;
+  /** Reads this broker's metadata. Cheap enough for the data path. */
+  findTopic(topic: TopicReference): TopicSummary | undefined;
+  /** Served by the leader. The value is undefined for a negative or future epoch. */
+  endOfEpoch(lookup: EpochLookup): Outcome<EpochEndOffset | undefined>;
+}

@@ -1,0 +1,279 @@
+// One client connection. Requests run one at a time unless a handler allows pipelining, and responses
+// leave in request order. Every limit applies backpressure by not reading from the socket.
+
+import { ClusterError, InvariantError } from "@varve/model";
+import type { Logger, MemoryPool, MemoryShare, TcpEvents, TcpSocket } from "@varve/runtime";
+import { apiName, dispatch } from "./dispatch.ts";
+import type { RequestContext } from "./handler.ts";
+import {
+  connectionUnsentBytesMax,
+  type KafkaLimits,
+  requestsInFlightMax,
+  stallMsMax,
+  transferBytesPerMsMin,
+  unpooledRequestBytesMax,
+} from "./limits.ts";
+import type { CloseReason, KafkaMetrics } from "./metrics.ts";
+import { requestSizeProblem } from "./request-size.ts";
+import { FrameBuffer } from "./wire/frame-buffer.ts";
+import { type RequestHeader, readRequestHeader } from "./wire/frames.ts";
+import { ProtocolError } from "./wire/protocol-error.ts";
+import { Reader } from "./wire/reader.ts";
+import { byteLengthOf } from "./wire/writer.ts";
+
+/** What the connections of a listener share. */
+export interface ConnectionHost {
+  readonly services: Omit<RequestContext, "version" | "clientId" | "session" | "signal" | "allowPipelining">;
+  readonly limits: KafkaLimits;
+  readonly pool: MemoryPool;
+  readonly logger: Logger;
+  readonly metrics: KafkaMetrics;
+  addUnsentBytes(change: number): void;
+  /** Calls `advance` again shortly. */
+  retryLater(connection: Connection): void;
+  /** The socket is closed and no request is left. May be called again. */
+  remove(connection: Connection): void;
+}
+
+interface Exchange {
+  readonly pooledBytes: number;
+  isPipelined: boolean;
+  response: readonly Uint8Array[] | undefined;
+}
+
+/** Requests started before other connections get a turn. */
+const requestsPerTurnMax = 64;
+
+export class Connection implements TcpEvents {
+  readonly #socket: TcpSocket;
+  readonly #host: ConnectionHost;
+  readonly #memory: MemoryShare;
+  readonly #input = new FrameBuffer();
+  readonly #closing = new AbortController();
+  /** In request order, until the response is written. */
+  readonly #inFlight: Exchange[] = [];
+  /** The request that has its memory and is still arriving. */
+  #receiving: { readonly pooledBytes: number; readonly deadlineMs: number } | undefined;
+  #unsentBytes = 0;
+  #pendingWrites = 0;
+  #lastProgressMs: number;
+  #startedThisTurn = 0;
+  #clientId: string | undefined;
+  #isReading = true;
+  #isPaused = false;
+  #isClosed = false;
+  #isDestroyed = false;
+  #isFlushQueued = false;
+
+  constructor(socket: TcpSocket, host: ConnectionHost) {
+    this.#socket = socket;
+    this.#host = host;
+    this.#memory = host.pool.join();
+    this.#lastProgressMs = this.#nowMs;
+  }
+
+  data(chunk: Uint8Array): void {
+    if (!this.#isReading) return;
+    this.#host.metrics.receivedBytes.add(chunk.length);
+    this.#input.push(chunk);
+    this.advance();
+  }
+
+  /** Requests already received still run: an acks=0 producer closes right after its last write. */
+  closed(): void {
+    this.#isClosed = true;
+    this.#abortWaits();
+    this.advance();
+  }
+
+  /** Ends long polls, responds to the requests in flight, and closes. */
+  drain(): void {
+    this.#stopReading();
+    this.#abortWaits();
+    this.advance();
+  }
+
+  destroy(): void {
+    this.#stopReading();
+    this.#addUnsentBytes(-this.#unsentBytes);
+    this.#isDestroyed = true;
+    this.#socket.destroy();
+  }
+
+  /** How long responses have been waiting to be sent; undefined if none is. */
+  get sendDelayMs(): number | undefined {
+    return this.#unsentBytes > 0 ? this.#nowMs - this.#lastProgressMs : undefined;
+  }
+
+  dropSlowReader(): void {
+    this.#fail("stalled", "the client does not read its responses");
+    this.destroy();
+  }
+
+  /** Closes the connection if its client is idle or stalled. */
+  checkDeadlines(): void {
+    const quietMs = this.#nowMs - this.#lastProgressMs;
+    if (this.#pendingWrites > 0 && quietMs > transferMs(this.#unsentBytes)) {
+      this.dropSlowReader();
+    } else if (this.#receiving !== undefined) {
+      if (this.#nowMs > this.#receiving.deadlineMs) this.#fail("stalled", "the rest of a request did not arrive");
+    } else if (this.#inFlight.length === 0 && this.#pendingWrites === 0) {
+      this.#memory.rest();
+      if (quietMs <= this.#host.limits.idleMsMax) return;
+      this.#host.metrics.closedConnections.add(1, { reason: "idle" });
+      this.destroy();
+    }
+  }
+
+  /** Starts as many received requests as the limits allow. */
+  advance(): void {
+    while (this.#canStart) {
+      const frame = this.#nextFrame();
+      if (frame === undefined) break;
+      const exchange = { pooledBytes: this.#receiving!.pooledBytes, isPipelined: false, response: undefined };
+      this.#receiving = undefined;
+      this.#inFlight.push(exchange);
+      this.#countStart();
+      void this.#serve(frame, exchange);
+    }
+    // The socket is read until bytes queue up, so a close is noticed during a long poll.
+    const hasBacklog = this.#isReading && this.#input.hasBacklog;
+    if (this.#isClosed) {
+      if (!hasBacklog && this.#inFlight.length === 0) this.#dispose();
+    } else if (!this.#isReading && this.#inFlight.length === 0) {
+      this.#socket.end();
+    } else if (hasBacklog !== this.#isPaused) {
+      this.#isPaused = hasBacklog;
+      if (hasBacklog) this.#socket.pause();
+      else this.#socket.resume();
+    }
+  }
+
+  get #nowMs(): number {
+    return this.#host.services.clock.monotonicMs();
+  }
+
+  get #canStart(): boolean {
+    if (!this.#isReading || this.#inFlight.at(-1)?.isPipelined === false || this.#startedThisTurn === requestsPerTurnMax) return false;
+    if (this.#receiving !== undefined) return true;
+    const hasMemory = this.#memory.heldBytes < this.#memory.windowBytes && this.#unsentBytes <= connectionUnsentBytesMax;
+    return hasMemory && this.#inFlight.length < requestsInFlightMax;
+  }
+
+  #countStart(): void {
+    this.#startedThisTurn += 1;
+    if (this.#startedThisTurn < requestsPerTurnMax) return;
+    this.#host.services.clock.defer(() => {
+      this.#startedThisTurn = 0;
+      this.advance();
+    });
+  }
+
+  #nextFrame(): Uint8Array | undefined {
+    const size = this.#input.size();
+    if (size === undefined) return undefined;
+    if (this.#receiving === undefined) this.#admit(size);
+    return this.#receiving && this.#input.frame();
+  }
+
+  /** Reserves memory for a whole request, so partly received ones cannot block each other. */
+  #admit(size: number): void {
+    const problem = requestSizeProblem(size);
+    if (problem !== undefined) return this.#fail("protocol", problem);
+    const isFree = size <= unpooledRequestBytesMax && this.#inFlight.length === 0;
+    const pooledBytes = isFree ? 0 : Math.min(size, this.#host.pool.limits.poolBytesMax);
+    if (isFree || this.#memory.take(pooledBytes)) this.#receiving = { pooledBytes, deadlineMs: this.#nowMs + transferMs(size) };
+    else this.#host.retryLater(this);
+  }
+
+  async #serve(frame: Uint8Array, exchange: Exchange): Promise<void> {
+    let header: RequestHeader | undefined;
+    try {
+      const reader = new Reader(frame);
+      header = readRequestHeader(reader);
+      this.#clientId = header.clientId ?? "";
+      this.#host.metrics.requests.add(1, { api: apiName(header.apiKey) });
+      exchange.response = await dispatch(header, reader, {
+        ...this.#host.services,
+        version: header.version,
+        clientId: this.#clientId,
+        session: this.#socket,
+        signal: this.#closing.signal,
+        allowPipelining: () => {
+          exchange.isPipelined = true;
+        },
+      });
+    } catch (error) {
+      if (error instanceof InvariantError || !(error instanceof Error)) throw error;
+      const isExpected = error instanceof ProtocolError || error instanceof ClusterError;
+      if (!isExpected) this.#host.logger.error("Kafka request handler failed", { error });
+      exchange.response = [];
+      this.#fail(error instanceof ProtocolError ? "protocol" : "error", error.message, header);
+    }
+    this.#memory.give(exchange.pooledBytes);
+    if (this.#unsentBytes === 0) this.#lastProgressMs = this.#nowMs;
+    this.#addUnsentBytes(byteLengthOf(exchange.response));
+    // One group commit acks many requests. Waiting a microtask lets their responses share a write.
+    if (this.#isFlushQueued) return;
+    this.#isFlushQueued = true;
+    await undefined;
+    this.#isFlushQueued = false;
+    this.#flush();
+    this.advance();
+  }
+
+  #flush(): void {
+    const ready = this.#inFlight.findIndex(({ response }) => response === undefined);
+    const chunks = this.#inFlight.splice(0, ready < 0 ? this.#inFlight.length : ready).flatMap(({ response }) => response!);
+    const bytes = byteLengthOf(chunks);
+    if (this.#isClosed || bytes === 0) return this.#addUnsentBytes(-bytes);
+    this.#host.metrics.sentBytes.add(bytes);
+    this.#pendingWrites += 1;
+    this.#socket.write(chunks, () => {
+      this.#pendingWrites -= 1;
+      this.#lastProgressMs = this.#nowMs;
+      this.#addUnsentBytes(-bytes);
+      this.advance();
+    });
+  }
+
+  #addUnsentBytes(change: number): void {
+    if (this.#isDestroyed) return;
+    this.#unsentBytes += change;
+    this.#host.addUnsentBytes(change);
+  }
+
+  /** Logs the cause and closes. Earlier requests still get their responses. */
+  #fail(reason: CloseReason, cause: string, header?: RequestHeader): void {
+    if (!this.#isReading) return;
+    const { logger, metrics } = this.#host;
+    metrics.closedConnections.add(1, { reason });
+    logger.warn("closing Kafka connection", {
+      client: this.#socket.remoteAddress,
+      clientId: this.#clientId?.slice(0, 100),
+      api: header && `${apiName(header.apiKey)} v${header.version}`,
+      cause,
+    });
+    this.drain();
+  }
+
+  #abortWaits(): void {
+    if (!this.#closing.signal.aborted) this.#closing.abort(new ClusterError("NETWORK_EXCEPTION", "the connection is closing"));
+  }
+
+  #stopReading(): void {
+    this.#isReading = false;
+    this.#memory.give(this.#receiving?.pooledBytes ?? 0);
+    this.#receiving = undefined;
+  }
+
+  #dispose(): void {
+    this.#stopReading();
+    this.#memory.rest();
+    this.#host.remove(this);
+  }
+}
+
+function transferMs(bytes: number): number {
+  return stallMsMax + bytes / transferBytesPerMsMin;
+}

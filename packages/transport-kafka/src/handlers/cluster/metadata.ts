@@ -1,0 +1,93 @@
+// Metadata: brokers, partition leaders, and automatic topic creation.
+
+import type { TopicReference } from "@varve/api";
+import { type ErrorCode, errorTable, failureOf, offsetsTopicName, validateTopicName } from "@varve/model";
+import type { Handler, RequestContext } from "../../handler.ts";
+import { autoCreatedTopicsMax } from "../../limits.ts";
+import { Metadata } from "../../schemas/index.ts";
+import { type Request, zeroUuid } from "../../wire/schema.ts";
+import { attempt, endpointOf, errorNumber } from "../values.ts";
+import { advertisedController, allTopicNames, partitionMetadata } from "./topic-metadata.ts";
+
+/** Leaders of existing topics must not stay hidden behind a controller that does not respond. */
+const autoCreateWaitMs = 2_000;
+
+export const metadata: Handler<typeof Metadata> = {
+  schema: Metadata,
+  async handle(request, context) {
+    const { api, signal } = context;
+    const references = await requestedTopics(request, context);
+    const creationErrors =
+      context.autoCreateTopics && request.allowAutoTopicCreation ? await createMissing(references, context) : undefined;
+    const [cluster, outcomes] = await Promise.all([api.describeCluster(signal), api.describeTopics(references, signal)]);
+    const reachable = new Set(cluster.brokers.map(({ id }) => id));
+    return {
+      clusterId: cluster.clusterId,
+      controllerId: advertisedController(cluster),
+      brokers: cluster.brokers.map(({ id, address, rack }) => ({ nodeId: id, ...endpointOf(address, context), rack: rack || null })),
+      topics: outcomes.map((outcome, at) => {
+        if (outcome.kind === "ok") {
+          const { name, topicId, partitions } = outcome.value;
+          return {
+            name,
+            topicId,
+            isInternal: name === offsetsTopicName,
+            partitions: partitions.map((partition) => partitionMetadata(partition, reachable)),
+          };
+        }
+        const reference = references[at]!;
+        if ("topicId" in reference) return { ...reference, name: null, errorCode: errorNumber(outcome.failure.code) };
+        const { name } = reference;
+        const code = nameError(name) ?? creationErrors?.get(name) ?? outcome.failure.code;
+        return { name, errorCode: errorNumber(code) };
+      }),
+    };
+  },
+};
+
+/** Without duplicates, so a small request cannot multiply the size of its response. */
+async function requestedTopics({ topics }: Request<typeof Metadata>, context: RequestContext): Promise<readonly TopicReference[]> {
+  const wantsAll = topics === null || (context.version === 0 && topics.length === 0);
+  if (wantsAll) return (await allTopicNames(context)).map((name) => ({ name }));
+  const references = new Map<string, TopicReference>();
+  for (const { name, topicId } of topics) {
+    if (topicId === zeroUuid) references.set(`name ${name}`, { name: name ?? "" });
+    else references.set(topicId, { topicId });
+  }
+  return [...references.values()];
+}
+
+/** @returns the error to report for each topic, should it still be missing. */
+async function createMissing(
+  references: readonly TopicReference[],
+  { api, clock, signal }: RequestContext,
+): Promise<ReadonlyMap<string, ErrorCode>> {
+  const names = references
+    .flatMap((reference) => ("name" in reference && api.findTopic(reference) === undefined ? [reference.name] : []))
+    .filter((name) => name !== offsetsTopicName && nameError(name) === undefined);
+  const errors = new Map<string, ErrorCode>(names.map((name) => [name, "LEADER_NOT_AVAILABLE"]));
+  if (names.length === 0) return errors;
+  const topics = names
+    .slice(0, autoCreatedTopicsMax)
+    .map((name) => ({ name, partitionCount: undefined, replicationFactor: undefined, config: new Map() }));
+  const timeout = Promise.withResolvers<undefined>();
+  const timer = clock.setTimer(autoCreateWaitMs, () => timeout.resolve(undefined));
+  const created = await Promise.race([attempt(() => api.createTopics(topics, false, signal)), timeout.promise]);
+  timer.cancel();
+  if (created?.kind !== "ok") return errors;
+  for (const [at, outcome] of created.value.entries()) {
+    if (outcome.kind === "ok") continue;
+    const { code } = outcome.failure;
+    if (code !== "TOPIC_ALREADY_EXISTS" && !errorTable[code].retriable) errors.set(names[at]!, code);
+  }
+  return errors;
+}
+
+function nameError(name: string): ErrorCode | undefined {
+  try {
+    validateTopicName(name);
+    return undefined;
+  } catch (error) {
+    return failureOf(error).code;
+  }
+}

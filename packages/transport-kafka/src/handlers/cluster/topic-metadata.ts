@@ -1,0 +1,42 @@
+// Cluster and topic descriptions shared by Metadata, DescribeCluster and DescribeTopicPartitions.
+
+import type { ClusterDescription, PartitionDescription } from "@varve/api";
+import type { NodeId } from "@varve/model";
+import type { RequestContext } from "../../handler.ts";
+import type { Metadata } from "../../schemas/index.ts";
+import type { Decoded } from "../../wire/schema.ts";
+import { errorNumber } from "../values.ts";
+
+type PartitionMetadata = Decoded<typeof Metadata.response>["topics"][number]["partitions"][number];
+
+/** In order, without internal topics. */
+export async function allTopicNames({ api, signal }: RequestContext): Promise<readonly string[]> {
+  const names: string[] = [];
+  for (;;) {
+    const { topics, more } = await api.listTopics(names.at(-1) ?? "", undefined, signal);
+    names.push(...topics.map(({ name }) => name));
+    if (!more) return names;
+  }
+}
+
+/** Clients send admin requests to this node, so it must be a live broker. Any broker forwards them. */
+export function advertisedController({ controllerId, brokers }: ClusterDescription): NodeId {
+  return (brokers.find(({ id }) => id === controllerId) ?? brokers[0])?.id ?? -1;
+}
+
+/** @param reachable the unfenced brokers that have this listener. */
+export function partitionMetadata(
+  { partition, leader, leaderEpoch, replicas, inSyncReplicas }: PartitionDescription,
+  reachable: ReadonlySet<NodeId>,
+): PartitionMetadata {
+  const hasLeader = leader !== undefined && reachable.has(leader);
+  return {
+    errorCode: hasLeader ? 0 : errorNumber("LEADER_NOT_AVAILABLE"),
+    partitionIndex: partition,
+    leaderId: hasLeader ? leader : -1,
+    leaderEpoch,
+    replicaNodes: replicas,
+    isrNodes: inSyncReplicas,
+    offlineReplicas: replicas.filter((id) => !reachable.has(id)),
+  };
+}

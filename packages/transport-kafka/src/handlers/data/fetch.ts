@@ -1,0 +1,98 @@
+// Fetch. Every request is a full one: session id 0 in the response declines a fetch session (KIP-227).
+
+import type { FetchEntry, FetchResult } from "@varve/api";
+import type { ErrorCode, Failure, Offset } from "@varve/model";
+import { batchSize, lastOffsetOf, recordCountOf } from "@varve/record";
+import type { Handler, RequestContext } from "../../handler.ts";
+import { fetchBytesMax, fetchBytesUnderPressureMax, fetchWaitMsMax } from "../../limits.ts";
+import { Fetch } from "../../schemas/index.ts";
+import type { Request } from "../../wire/schema.ts";
+import { errorNumber, optionalEpoch } from "../values.ts";
+import { PartitionCall } from "./partition-call.ts";
+import { partitionError } from "./partition-errors.ts";
+
+const invalidOffset: Failure = { code: "OFFSET_OUT_OF_RANGE", message: "the offset is negative or too large" };
+
+export const fetch: Handler<typeof Fetch> = {
+  schema: Fetch,
+  async handle(request, context) {
+    const { api, version } = context;
+    if (request.sessionId !== 0 && request.sessionEpoch > 0) return { errorCode: errorNumber("FETCH_SESSION_ID_NOT_FOUND") };
+    const call = new PartitionCall<FetchEntry>(api);
+    for (const { topic, topicId, partitions } of request.topics) {
+      for (const { partition, fetchOffset, partitionMaxBytes, currentLeaderEpoch } of partitions) {
+        call.add(version >= 13 ? { topicId } : { name: topic }, partition, (id) => {
+          if (fetchOffset < 0 || !Number.isSafeInteger(fetchOffset)) return invalidOffset;
+          return {
+            id,
+            from: fetchOffset as Offset,
+            maxBytes: Math.max(1, partitionMaxBytes),
+            leaderEpoch: optionalEpoch(currentLeaderEpoch),
+          };
+        });
+      }
+    }
+    const nextResult = await call.run((entries) => read(call.hasRejections ? { ...request, maxWaitMs: 0 } : request, entries, context));
+    return {
+      responses: request.topics.map(({ topic, topicId, partitions }) => ({
+        topic,
+        topicId,
+        partitions: partitions.map(({ partition: partitionIndex }) => {
+          const result = nextResult();
+          if (result.kind === "failed") return { partitionIndex, errorCode: fetchError(result.failure.code, version), highWatermark: -1 };
+          const { highWatermark, logStart, chunks } = result;
+          // Without transactions, everything below the high watermark is stable.
+          return { partitionIndex, highWatermark, lastStableOffset: highWatermark, logStartOffset: logStart, records: chunks };
+        }),
+      })),
+    };
+  },
+};
+
+/**
+ * Compaction leaves empty batches in place of removed records. Clients that track their position by
+ * record (kafkajs) would fetch those forever, so the read continues until it finds a record.
+ */
+async function read(
+  request: Request<typeof Fetch>,
+  requested: readonly FetchEntry[],
+  { api, signal, sendPressure }: RequestContext,
+): Promise<readonly FetchResult[]> {
+  const bounds = {
+    minBytes: request.minBytes,
+    maxBytes: Math.min(Math.max(1, request.maxBytes), fetchBytesMax),
+    bytesMaxNow: () => (sendPressure() > 1 ? fetchBytesUnderPressureMax : fetchBytesMax),
+  };
+  const entries = [...requested];
+  for (let maxWaitMs = Math.min(request.maxWaitMs, fetchWaitMsMax); ; maxWaitMs = 0) {
+    const results = await api.fetch({ ...bounds, maxWaitMs, entries }, signal);
+    let hasSkipped = false;
+    for (const [at, result] of results.entries()) {
+      const from = endOfEmptyBatches(result);
+      if (from === undefined) continue;
+      entries[at] = { ...entries[at]!, from };
+      hasSkipped = true;
+    }
+    if (!hasSkipped || signal.aborted) return results;
+  }
+}
+
+/** Undefined unless the result holds only empty batches and more of the log follows. */
+function endOfEmptyBatches(result: FetchResult): Offset | undefined {
+  if (result.kind === "failed") return undefined;
+  let end = result.highWatermark;
+  for (const chunk of result.chunks) {
+    for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
+      if (recordCountOf(chunk, at) > 0) return undefined;
+      end = (lastOffsetOf(chunk, at) + 1) as Offset;
+    }
+  }
+  return end < result.highWatermark ? end : undefined;
+}
+
+function fetchError(code: ErrorCode, version: number): number {
+  const expected: ErrorCode[] = ["CORRUPT_MESSAGE"];
+  if (version >= 6) expected.push("KAFKA_STORAGE_ERROR");
+  if (version >= 13) expected.push("UNKNOWN_TOPIC_ID");
+  return partitionError(code, expected);
+}

@@ -1,0 +1,31 @@
+// OffsetForLeaderEpoch: lets a consumer detect log truncation after a leader change (KIP-320).
+
+import type { EpochLookup } from "@varve/api";
+import type { Handler } from "../../handler.ts";
+import { OffsetForLeaderEpoch } from "../../schemas/index.ts";
+import { optionalEpoch } from "../values.ts";
+import { PartitionCall } from "./partition-call.ts";
+import { partitionError } from "./partition-errors.ts";
+
+export const offsetForLeaderEpoch: Handler<typeof OffsetForLeaderEpoch> = {
+  schema: OffsetForLeaderEpoch,
+  async handle(request, { api }) {
+    const call = new PartitionCall<EpochLookup>(api);
+    for (const { topic, partitions } of request.topics) {
+      for (const { partition, leaderEpoch, currentLeaderEpoch } of partitions) {
+        call.add({ name: topic }, partition, (id) => ({ id, epoch: leaderEpoch, leaderEpoch: optionalEpoch(currentLeaderEpoch) }));
+      }
+    }
+    const nextResult = await call.run(async (entries) => entries.map((entry) => api.endOfEpoch(entry)));
+    return {
+      topics: request.topics.map(({ topic, partitions }) => ({
+        topic,
+        partitions: partitions.map(({ partition }) => {
+          const result = nextResult();
+          if (result.kind === "failed") return { partition, errorCode: partitionError(result.failure.code) };
+          return { partition, leaderEpoch: result.value?.epoch, endOffset: result.value?.endOffset };
+        }),
+      })),
+    };
+  },
+};

@@ -1,0 +1,86 @@
+// Produce. Unlike Kafka, the connection does not wait for the ack before it starts the next request,
+// so pipelined requests share one group commit.
+
+import type { Acks, ProduceEntry, ProduceResult } from "@varve/api";
+import { type ErrorCode, errorTable, type Failure, topicNameLengthMax } from "@varve/model";
+import type { Handler, Session } from "../../handler.ts";
+import { produceTimeoutMsMax } from "../../limits.ts";
+import { Produce } from "../../schemas/index.ts";
+import { ProtocolError } from "../../wire/protocol-error.ts";
+import { FirstBatchGuard, isFirstBatch } from "./first-batch-guard.ts";
+import { fillMaxTimestamp } from "./max-timestamp.ts";
+import { PartitionCall } from "./partition-call.ts";
+import { partitionError } from "./partition-errors.ts";
+
+const acksByNumber: ReadonlyMap<number, Acks> = new Map([
+  [-1, "all"],
+  [0, "none"],
+  [1, "leader"],
+]);
+const invalidAcks: Failure = { code: "INVALID_REQUIRED_ACKS", message: "acks must be -1, 0 or 1" };
+const noBatch = new Uint8Array(0);
+const guards = new WeakMap<Session, FirstBatchGuard>();
+
+export const produce: Handler<typeof Produce> = {
+  schema: Produce,
+  // Older librdkafka compresses only if version 0 is advertised (KAFKA-18659). 0 to 2 are rejected.
+  versions: { min: 0, max: Produce.versions.max },
+  async handle(request, { api, version, session, signal, compression, allowPipelining }) {
+    const acks = acksByNumber.get(request.acks);
+    if (!guards.has(session)) guards.set(session, new FirstBatchGuard());
+    const guard = guards.get(session)!;
+    const call = new PartitionCall<ProduceEntry>(api);
+    let hasFirstBatch = false;
+    for (const { name, topicId, partitionData } of request.topicData) {
+      for (const { index, records } of partitionData) {
+        const batch = records?.[0] ?? noBatch;
+        hasFirstBatch ||= isFirstBatch(batch);
+        const failure = acks === undefined ? invalidAcks : guard.check(`${name || topicId}-${index}`, batch);
+        if (failure !== undefined) call.reject(failure);
+        else
+          call.add(
+            version >= 13 ? { topicId } : { name },
+            index,
+            (id) => fillMaxTimestamp(batch, compression) ?? { id, batch, leaderEpoch: undefined },
+          );
+      }
+    }
+    // As in Kafka, the timeout bounds only the wait for replicas.
+    const timeoutMs = acks === "all" && request.timeoutMs > 0 ? Math.min(request.timeoutMs, produceTimeoutMsMax) : produceTimeoutMsMax;
+    const appending = call.run((entries) => api.produce({ acks: acks ?? "all", timeoutMs, entries }, signal));
+    if (!hasFirstBatch) allowPipelining();
+    const nextResult = await appending;
+
+    const responses = request.topicData.map(({ name, topicId, partitionData }) => ({
+      name,
+      topicId,
+      partitionResponses: partitionData.map(({ index, records }) => {
+        const result = nextResult();
+        const batch = records?.[0] ?? noBatch;
+        if (isFirstBatch(batch) && name.length <= topicNameLengthMax)
+          guard.settle(`${name || topicId}-${index}`, batch, retriableFailure(result));
+        if (result.kind === "stored")
+          return { index, baseOffset: result.baseOffset, logAppendTimeMs: result.appendTimeMs, logStartOffset: result.logStart };
+        const { code, message } = result.failure;
+        // Closing is the only way to make an acks=0 producer refresh its metadata.
+        if (acks === "none") throw new ProtocolError(`a write with acks=0 failed with ${code}: ${message}`);
+        return { index, errorCode: produceError(code, version), errorMessage: message, baseOffset: -1 };
+      }),
+    }));
+    return acks === "none" ? undefined : { responses };
+  },
+};
+
+function retriableFailure(result: ProduceResult): Failure | undefined {
+  if (result.kind === "stored") return undefined;
+  const { code } = result.failure;
+  if (!errorTable[code].retriable && code !== "BROKER_NOT_AVAILABLE") return undefined;
+  return { code: "NOT_LEADER_OR_FOLLOWER", message: `the producer's first batch failed with ${code} and must be retried first` };
+}
+
+function produceError(code: ErrorCode, version: number): number {
+  const expected: ErrorCode[] = ["CORRUPT_MESSAGE", "REQUEST_TIMED_OUT", "NOT_ENOUGH_REPLICAS", "NOT_ENOUGH_REPLICAS_AFTER_APPEND"];
+  if (version >= 4) expected.push("KAFKA_STORAGE_ERROR");
+  if (version >= 13) expected.push("UNKNOWN_TOPIC_ID");
+  return partitionError(code, expected);
+}

@@ -1,0 +1,29 @@
+// Converts between Varve's values and their form in Kafka messages.
+
+import type { Outcome } from "@varve/api";
+import { type ErrorCode, errorTable, failureOf, hostOf, replaceWildcard } from "@varve/model";
+import type { RequestContext } from "../handler.ts";
+
+/** 0 for no error. */
+export function errorNumber(code: ErrorCode | undefined): number {
+  return code === undefined ? 0 : errorTable[code].code;
+}
+
+/** Turns a `ClusterError` into a failed outcome. */
+export async function attempt<T>(call: () => T | Promise<T>): Promise<Outcome<T>> {
+  try {
+    return { kind: "ok", value: await call() };
+  } catch (error) {
+    return { kind: "failed", failure: failureOf(error) };
+  }
+}
+
+/** Kafka sends -1 for an unknown epoch. */
+export function optionalEpoch(epoch: number): number | undefined {
+  return epoch < 0 ? undefined : epoch;
+}
+
+/** Kafka clients cannot dial a wildcard host, so it becomes the one this client connected to. */
+export function endpointOf(address: string, { session }: RequestContext): { readonly host: string; readonly port: number } {
+  return { host: hostOf(replaceWildcard(address, session.localAddress)) ?? "", port: Number(address.slice(address.lastIndexOf(":") + 1)) };
+}

@@ -1,0 +1,39 @@
+// Limits of the Kafka listener.
+
+/** A larger request closes its connection. */
+export const requestBytesMax = 33_554_432;
+/** A connection with nothing in flight may read a request of this size even when the memory pool is full. */
+export const unpooledRequestBytesMax = 65_536;
+/** Array elements and tagged fields in one request. More close the connection. */
+export const elementsPerMessageMax = 200_000;
+/** Pipelined requests of one connection. The broker then stops reading from it. */
+export const requestsInFlightMax = 128;
+/** Unsent responses of one connection. The broker then stops reading from it. */
+export const connectionUnsentBytesMax = 65_536;
+/** A partly received request, or a response, may stall this long before the connection is closed. */
+export const stallMsMax = 60_000;
+/** Large transfers get extra time, as on a link of 200 kbit/s. */
+export const transferBytesPerMsMin = 25;
+
+/** A Produce request with a longer timeout gets this one. */
+export const produceTimeoutMsMax = 300_000;
+/** A Fetch request with a longer wait gets this one. */
+export const fetchWaitMsMax = 60_000;
+/** Batches in one Fetch response. A larger first batch is returned whole. */
+export const fetchBytesMax = 6_291_456;
+/** Batches in one Fetch response while the unsent responses of all connections exceed their limit. */
+export const fetchBytesUnderPressureMax = 65_536;
+/** Topics that one Metadata request creates. The client's retry creates the next ones. */
+export const autoCreatedTopicsMax = 100;
+
+/** Limits that come from broker settings. */
+export interface KafkaLimits {
+  /** Further connections are closed at once. */
+  readonly connectionsMax: number;
+  /** A connection with nothing in flight is closed after this long without a request. */
+  readonly idleMsMax: number;
+  /** Unsent responses of all connections. Fetch responses shrink above it; at twice as much the slowest readers are closed. */
+  readonly unsentBytesMax: number;
+}
+
+export const defaultKafkaLimits: KafkaLimits = { connectionsMax: 10_000, idleMsMax: 600_000, unsentBytesMax: 134_217_728 };

@@ -1,0 +1,154 @@
+// Accepts Kafka clients, and owns what their connections share: limits, timers and shutdown.
+
+import type { BrokerApi, CoordinatorApi } from "@varve/api";
+import type { MemoryPool, Ports, TcpEvents, TcpListener, TcpNetwork, TcpSocket, Timer } from "@varve/runtime";
+import { Connection, type ConnectionHost } from "./connection.ts";
+import { defaultKafkaLimits, type KafkaLimits } from "./limits.ts";
+import { kafkaMetrics } from "./metrics.ts";
+
+/** One address to listen on, with APIs that report the brokers' addresses in the same network. */
+export interface KafkaEndpoint {
+  /** `host:port`; port 0 picks a free one. */
+  readonly address: string;
+  readonly api: BrokerApi;
+  readonly groups: CoordinatorApi;
+}
+
+export interface KafkaListenerOptions extends Pick<Ports, "clock" | "entropy" | "compression" | "logger" | "metrics"> {
+  readonly tcp: TcpNetwork;
+  readonly endpoints: readonly KafkaEndpoint[];
+  /** Memory for requests in flight, shared with the other transports. */
+  readonly pool: MemoryPool;
+  readonly limits?: Partial<KafkaLimits>;
+  readonly autoCreateTopics: boolean;
+  /** Connections are closed while this is false: a starting broker would report every topic as unknown. */
+  readonly isServing: () => boolean;
+}
+
+export interface KafkaListener {
+  /** One per endpoint, with the bound port. */
+  readonly addresses: readonly string[];
+  /** Stops accepting, responds to the requests in flight for at most `graceMs`, and closes. Idempotent. */
+  drain(graceMs: number): Promise<void>;
+}
+
+const deadlineCheckIntervalMs = 10_000;
+const memoryRetryMs = 5;
+const ignoreEvents: TcpEvents = { data() {}, closed() {} };
+
+/** @throws if an address cannot be bound; nothing is left open then. */
+export async function serveKafka(options: KafkaListenerOptions): Promise<KafkaListener> {
+  const server = new KafkaServer(options);
+  try {
+    for (const endpoint of options.endpoints) await server.listen(endpoint);
+    return server;
+  } catch (error) {
+    await server.drain(0);
+    throw error;
+  }
+}
+
+class KafkaServer implements KafkaListener {
+  readonly #options: KafkaListenerOptions;
+  readonly #shared: Omit<ConnectionHost, "services">;
+  readonly #listeners: TcpListener[] = [];
+  readonly #connections = new Set<Connection>();
+  /** In order of arrival. */
+  readonly #waitingForMemory = new Set<Connection>();
+  #unsentBytes = 0;
+  #deadlineTimer: Timer | undefined;
+  #retryTimer: Timer | undefined;
+  #draining: Promise<void> | undefined;
+  #onEmpty: (() => void) | undefined;
+
+  constructor(options: KafkaListenerOptions) {
+    this.#options = options;
+    this.#shared = {
+      limits: { ...defaultKafkaLimits, ...options.limits },
+      pool: options.pool,
+      logger: options.logger,
+      metrics: kafkaMetrics(options.metrics, () => this.#connections.size),
+      addUnsentBytes: (change) => {
+        this.#unsentBytes += change;
+        if (change > 0 && this.#unsentBytes > 2 * this.#shared.limits.unsentBytesMax) this.#dropSlowReaders();
+      },
+      retryLater: (connection) => this.#retryLater(connection),
+      remove: (connection) => {
+        this.#connections.delete(connection);
+        if (this.#connections.size === 0) this.#onEmpty?.();
+      },
+    };
+  }
+
+  get addresses(): readonly string[] {
+    return this.#listeners.map(({ address }) => address);
+  }
+
+  async listen({ address, api, groups }: KafkaEndpoint): Promise<void> {
+    const { tcp, logger, clock, entropy, compression, autoCreateTopics } = this.#options;
+    const sendPressure = () => this.#unsentBytes / this.#shared.limits.unsentBytesMax;
+    const host = { ...this.#shared, services: { api, groups, clock, entropy, compression, autoCreateTopics, sendPressure } };
+    const listener = await tcp.listen(address, (socket) => this.#accept(socket, host));
+    this.#listeners.push(listener);
+    logger.info("Kafka listener started", { address: listener.address });
+  }
+
+  drain(graceMs: number): Promise<void> {
+    this.#draining ??= this.#drain(graceMs);
+    return this.#draining;
+  }
+
+  async #drain(graceMs: number): Promise<void> {
+    for (const listener of this.#listeners) listener.close();
+    for (const connection of this.#connections) connection.drain();
+    this.#deadlineTimer?.cancel();
+    this.#retryTimer?.cancel();
+    if (this.#connections.size === 0) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = this.#options.clock.setTimer(graceMs, resolve);
+    this.#onEmpty = resolve;
+    await promise;
+    timer.cancel();
+    for (const connection of this.#connections) connection.destroy();
+  }
+
+  #accept(socket: TcpSocket, host: ConnectionHost): TcpEvents {
+    const isFull = this.#connections.size >= host.limits.connectionsMax;
+    if (isFull) host.metrics.closedConnections.add(1, { reason: "limit" });
+    if (isFull || !this.#options.isServing()) {
+      socket.destroy();
+      return ignoreEvents;
+    }
+    const connection = new Connection(socket, host);
+    this.#connections.add(connection);
+    this.#scheduleDeadlineCheck();
+    return connection;
+  }
+
+  #dropSlowReaders(): void {
+    const delays = [...this.#connections].map((connection) => ({ connection, delayMs: connection.sendDelayMs ?? -1 }));
+    for (const { connection } of delays.sort((a, b) => b.delayMs - a.delayMs)) {
+      if (this.#unsentBytes <= this.#shared.limits.unsentBytesMax) return;
+      connection.dropSlowReader();
+    }
+  }
+
+  #scheduleDeadlineCheck(): void {
+    this.#deadlineTimer ??= this.#options.clock.setTimer(deadlineCheckIntervalMs, () => {
+      this.#deadlineTimer = undefined;
+      for (const connection of this.#connections) connection.checkDeadlines();
+      if (this.#connections.size > 0) this.#scheduleDeadlineCheck();
+    });
+  }
+
+  /** Polls, because another transport may be the one that frees memory. */
+  #retryLater(connection: Connection): void {
+    this.#waitingForMemory.add(connection);
+    this.#retryTimer ??= this.#options.clock.setTimer(memoryRetryMs, () => {
+      this.#retryTimer = undefined;
+      const waiting = [...this.#waitingForMemory];
+      this.#waitingForMemory.clear();
+      for (const next of waiting) next.advance();
+    });
+  }
+}

@@ -1,0 +1,53 @@
+// Splits a byte stream into size-prefixed frames. Reading the size and the frame are separate steps,
+// so the caller can check the size and reserve memory before anything is allocated.
+
+import { Reader } from "./reader.ts";
+
+export class FrameBuffer {
+  readonly #chunks: Uint8Array[] = [];
+  #size: number | undefined;
+  /** The size or frame that spans chunks and is being assembled. */
+  #partial: Uint8Array | undefined;
+  #filled = 0;
+
+  /** Whether received bytes are waiting to be read. */
+  get hasBacklog(): boolean {
+    return this.#chunks.length > 0;
+  }
+
+  push(chunk: Uint8Array): void {
+    this.#chunks.push(chunk);
+  }
+
+  /** The unchecked size of the next frame; undefined until it has arrived. */
+  size(): number | undefined {
+    if (this.#size !== undefined) return this.#size;
+    const bytes = this.#take(4);
+    this.#size = bytes && new Reader(bytes).int32();
+    return this.#size;
+  }
+
+  /** The frame whose size was read; undefined until it is complete. Copies only a frame that spans chunks. */
+  frame(): Uint8Array | undefined {
+    const frame = this.#take(this.#size!);
+    if (frame !== undefined) this.#size = undefined;
+    return frame;
+  }
+
+  #take(length: number): Uint8Array | undefined {
+    while (this.hasBacklog) {
+      const chunk = this.#chunks[0]!;
+      const piece = chunk.subarray(0, length - this.#filled);
+      if (piece.length === chunk.length) this.#chunks.shift();
+      else this.#chunks[0] = chunk.subarray(piece.length);
+      if (this.#partial === undefined && piece.length === length) return piece;
+      const bytes = this.#partial ?? new Uint8Array(length);
+      bytes.set(piece, this.#filled);
+      const isComplete = this.#filled + piece.length === length;
+      this.#filled = isComplete ? 0 : this.#filled + piece.length;
+      this.#partial = isComplete ? undefined : bytes;
+      if (isComplete) return bytes;
+    }
+    return undefined;
+  }
+}

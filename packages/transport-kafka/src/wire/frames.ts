@@ -1,0 +1,83 @@
+// Request and response frames: an int32 size, a header, and the message.
+
+import { ApiVersions } from "../schemas/api-versions.ts";
+import { stringCodec } from "./field-codecs.ts";
+import { Reader } from "./reader.ts";
+import { type ApiSchema, type Decoded, type Draft, isFlexible, type Request, type Response } from "./schema.ts";
+import { messageCodec, skipTaggedFields } from "./struct-codec.ts";
+import { byteLengthOf, setInt32, Writer } from "./writer.ts";
+
+export interface RequestHeader {
+  readonly apiKey: number;
+  readonly version: number;
+  readonly correlationId: number;
+  readonly clientId: string | null;
+}
+
+/** The client id keeps its classic encoding in flexible versions. */
+const clientIdCodec = stringCodec({ isFlexible: false, isNullable: true });
+
+/** Reads the part of the header that is the same for every API and version. */
+export function readRequestHeader(reader: Reader): RequestHeader {
+  return { apiKey: reader.int16(), version: reader.int16(), correlationId: reader.int32(), clientId: clientIdCodec.read(reader) };
+}
+
+/** Continues after `readRequestHeader`. Like Kafka, it ignores trailing bytes. */
+export function readRequest<Api extends ApiSchema>(reader: Reader, api: Api, version: number): Request<Api> {
+  if (isFlexible(api, version)) skipTaggedFields(reader);
+  return messageCodec(api, "request", version).read(reader) as Request<Api>;
+}
+
+export function encodeResponse<Api extends ApiSchema>(
+  api: Api,
+  version: number,
+  correlationId: number,
+  response: Response<Api>,
+): readonly Uint8Array[] {
+  return frame((writer) => {
+    writer.int32(correlationId);
+    if (hasFlexibleResponseHeader(api, version)) writer.unsignedVarint(0);
+    messageCodec(api, "response", version).write(writer, response);
+  });
+}
+
+export function encodeRequest<Api extends ApiSchema>(
+  api: Api,
+  header: Omit<RequestHeader, "apiKey">,
+  request: Draft<Api["request"]>,
+): readonly Uint8Array[] {
+  return frame((writer) => {
+    writer.int16(api.key);
+    writer.int16(header.version);
+    writer.int32(header.correlationId);
+    clientIdCodec.write(writer, header.clientId);
+    if (isFlexible(api, header.version)) writer.unsignedVarint(0);
+    messageCodec(api, "request", header.version).write(writer, request);
+  });
+}
+
+/** @param bytes a frame without its size. */
+export function decodeResponse<Api extends ApiSchema>(
+  api: Api,
+  version: number,
+  bytes: Uint8Array,
+): { readonly correlationId: number; readonly response: Decoded<Api["response"]> } {
+  const reader = new Reader(bytes);
+  const correlationId = reader.int32();
+  if (hasFlexibleResponseHeader(api, version)) skipTaggedFields(reader);
+  return { correlationId, response: messageCodec(api, "response", version).read(reader) as Decoded<Api["response"]> };
+}
+
+/** A client must be able to read an ApiVersions response before it knows the broker's versions. */
+function hasFlexibleResponseHeader(api: ApiSchema, version: number): boolean {
+  return api.key !== ApiVersions.key && isFlexible(api, version);
+}
+
+function frame(write: (writer: Writer) => void): readonly Uint8Array[] {
+  const writer = new Writer();
+  writer.int32(0);
+  write(writer);
+  const chunks = writer.finish();
+  setInt32(chunks[0]!, 0, byteLengthOf(chunks) - 4);
+  return chunks;
+}

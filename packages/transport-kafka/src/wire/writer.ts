@@ -1,0 +1,94 @@
+// Writes big-endian primitives into chunks for a vectored write.
+
+const blockBytes = 8192;
+/** Shorter byte arrays are cheaper to copy than to write as a chunk of their own. */
+const referencedBytesMin = 1024;
+
+// Allocating a buffer costs more than encoding a small response, so each writer continues in the
+// unused rest of the previous writer's block.
+const noBlock: Uint8Array = new Uint8Array(0);
+let spareBlock = noBlock;
+
+export class Writer {
+  readonly #chunks: Uint8Array[] = [];
+  #block = spareBlock;
+  #at = 0;
+
+  constructor() {
+    spareBlock = noBlock;
+  }
+
+  int8(value: number): void {
+    const at = this.#reserve(1);
+    this.#block[at] = value;
+  }
+
+  int16(value: number): void {
+    const at = this.#reserve(2);
+    this.#block[at] = value >> 8;
+    this.#block[at + 1] = value;
+  }
+
+  int32(value: number): void {
+    const at = this.#reserve(4);
+    setInt32(this.#block, at, value);
+  }
+
+  int64(value: number | bigint): void {
+    const isBig = typeof value === "bigint";
+    this.int32(isBig ? Number(value >> 32n) : Math.floor(value / 2 ** 32));
+    this.int32(isBig ? Number(value & 0xffff_ffffn) : value);
+  }
+
+  unsignedVarint(value: number): void {
+    let rest = value;
+    for (; rest > 0x7f; rest >>>= 7) this.int8(rest | 0x80);
+    this.int8(rest);
+  }
+
+  /** `bytes` must not change until the chunks have been sent. */
+  raw(bytes: Uint8Array): void {
+    if (bytes.length < referencedBytesMin) {
+      const at = this.#reserve(bytes.length);
+      this.#block.set(bytes, at);
+      return;
+    }
+    this.#endChunk();
+    this.#chunks.push(bytes);
+  }
+
+  /** The writer must not be used afterwards. */
+  finish(): readonly Uint8Array[] {
+    this.#endChunk();
+    spareBlock = this.#block;
+    return this.#chunks;
+  }
+
+  /** @returns where `length` contiguous bytes start in the current block. */
+  #reserve(length: number): number {
+    if (this.#at + length > this.#block.length) {
+      this.#endChunk();
+      this.#block = new Uint8Array(blockBytes);
+    }
+    this.#at += length;
+    return this.#at - length;
+  }
+
+  #endChunk(): void {
+    if (this.#at === 0) return;
+    this.#chunks.push(this.#block.subarray(0, this.#at));
+    this.#block = this.#block.subarray(this.#at);
+    this.#at = 0;
+  }
+}
+
+export function setInt32(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value >> 24;
+  bytes[at + 1] = value >> 16;
+  bytes[at + 2] = value >> 8;
+  bytes[at + 3] = value;
+}
+
+export function byteLengthOf(chunks: readonly Uint8Array[]): number {
+  return chunks.reduce((total, chunk) => total + chunk.length, 0);
+}
