@@ -119,7 +119,9 @@ test("a rolling upgrade loses no record and enables compaction and groups at its
   // Node 1 is rolled back: what it reported earlier must not count.
   await restart(1, release.cli);
   await restart(3, currentCli);
-  // Restarting it once more ensures that the active controller is a new one.
+  // The active controller must be a new one. Node 1 could win the election if it came back at once.
+  await node(1).stop("SIGTERM");
+  await expect.poll(async () => (await old.admin.describeHealth()).controllerId, patiently).toBeOneOf([2, 3]);
   await restart(1, release.cli);
   await expectGated(/: node 1 supports only level 1/);
   expect(await metrics(2)).toContain("varve_feature_level 1\n");
