@@ -681,6 +681,9 @@ importers:
       '@varve/transport-grpc':
         specifier: workspace:*
         version: link:../packages/transport-grpc
+      '@varve/transport-kafka':
+        specifier: workspace:*
+        version: link:../packages/transport-kafka
       kafkajs:
         specifier: 'catalog:'
         version: 2.2.4

@@ -63,17 +63,12 @@ async function read(
     maxBytes: Math.min(Math.max(1, request.maxBytes), fetchBytesMax),
     bytesMaxNow: () => (sendPressure() > 1 ? fetchBytesUnderPressureMax : fetchBytesMax),
   };
-  const entries = [...requested];
+  let entries = requested;
   for (let maxWaitMs = Math.min(request.maxWaitMs, fetchWaitMsMax); ; maxWaitMs = 0) {
     const results = await api.fetch({ ...bounds, maxWaitMs, entries }, signal);
-    let hasSkipped = false;
-    for (const [at, result] of results.entries()) {
-      const from = endOfEmptyBatches(result);
-      if (from === undefined) continue;
-      entries[at] = { ...entries[at]!, from };
-      hasSkipped = true;
-    }
-    if (!hasSkipped || signal.aborted) return results;
+    const ends = results.map(endOfEmptyBatches);
+    if (signal.aborted || ends.every((end) => end === undefined)) return results;
+    entries = entries.map((entry, at) => ({ ...entry, from: ends[at] ?? entry.from }));
   }
 }
 

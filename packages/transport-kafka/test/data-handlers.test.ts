@@ -1,0 +1,75 @@
+// Where Produce and Fetch adapt Varve's behaviour to what Kafka clients expect.
+
+import { errorName } from "@varve/model";
+import { buildGapBatch, stampMaxTimestamp } from "@varve/record";
+import { nodeCompression } from "@varve/runtime/node";
+import { expect, test } from "vitest";
+import { schemas } from "../src/index.ts";
+import { batchOf, failed, fetchOf, produceOf, startRig, stored, tick } from "./rig.ts";
+
+const { Fetch, Produce } = schemas;
+const partitionsOf = (socket, api, version) =>
+  socket.responses(api, version).flatMap(({ response }) => response.responses[0].partitions ?? response.responses[0].partitionResponses);
+
+test.each([
+  ["Produce", 9, "THROTTLING_QUOTA_EXCEEDED", "NOT_LEADER_OR_FOLLOWER"],
+  ["Produce", 9, "UNKNOWN_TOPIC_ID", "UNKNOWN_TOPIC_OR_PARTITION"],
+  ["Produce", 3, "KAFKA_STORAGE_ERROR", "NOT_LEADER_OR_FOLLOWER"],
+  ["Produce", 9, "REQUEST_TIMED_OUT", "REQUEST_TIMED_OUT"],
+  ["Produce", 9, "MESSAGE_TOO_LARGE", "MESSAGE_TOO_LARGE"],
+  ["Fetch", 11, "LEADER_NOT_AVAILABLE", "NOT_LEADER_OR_FOLLOWER"],
+  ["Fetch", 13, "UNKNOWN_TOPIC_ID", "UNKNOWN_TOPIC_ID"],
+  ["Fetch", 4, "OFFSET_OUT_OF_RANGE", "OFFSET_OUT_OF_RANGE"],
+])("%s v%i reports %s as %s", async (name, version, code, expected) => {
+  const { connect, calls } = await startRig();
+  const socket = connect();
+  socket.send(schemas[name], version, name === "Fetch" ? fetchOf() : produceOf());
+  calls[0].resolve(failed(code));
+  await tick();
+  expect(errorName(partitionsOf(socket, schemas[name], version)[0].errorCode)).toBe(expected);
+});
+
+test("a failed acks=0 write closes the connection", async () => {
+  const { connect, calls } = await startRig();
+  const socket = connect();
+  socket.send(Produce, 9, produceOf(batchOf(), 0));
+  calls[0].resolve(failed("NOT_LEADER_OR_FOLLOWER"));
+  await tick();
+  expect([socket.isClosed, socket.written]).toEqual([true, []]);
+});
+
+test("batches behind a rejected first batch fail until it has been retried", async () => {
+  const { connect, calls } = await startRig();
+  const socket = connect();
+  for (const sequence of [0, 1, 2, 0, 1]) socket.send(Produce, 9, produceOf(batchOf({ sequence })));
+  for (const call of calls) {
+    call.resolve(call === calls[0] ? failed("LEADER_NOT_AVAILABLE") : stored(0));
+    await tick();
+  }
+  expect(calls.map(({ request }) => request.entries.length)).toEqual([1, 0, 0, 1, 1]);
+  expect(partitionsOf(socket, Produce, 9).map(({ errorCode }) => errorCode)).toEqual([6, 6, 6, 0, 0]);
+});
+
+test("an unset max timestamp is computed, but corruption is not covered up", async () => {
+  const { connect, calls } = await startRig();
+  const [expected, batch] = [1, 2].map(() => batchOf({ timestamps: [1000, 3000, 2000] }));
+  stampMaxTimestamp(batch, 0, -1, nodeCompression);
+  connect().send(Produce, 7, produceOf(batch));
+  expect([...calls[0].request.entries[0].batch]).toEqual([...expected]);
+  batch[batch.length - 3] ^= 1;
+  connect().send(Produce, 7, produceOf(batch));
+  expect(calls[1].request.entries).toEqual([]);
+});
+
+test("a fetch reads past compacted ranges that hold no record", async () => {
+  const { connect, calls } = await startRig();
+  const socket = connect();
+  const gap = buildGapBatch({ baseOffset: 0, lastOffset: 49, leaderEpoch: 0, maxTimestamp: 1 }, nodeCompression);
+  socket.send(Fetch, 11, fetchOf(10));
+  for (const batch of [gap, batchOf()]) {
+    calls.at(-1).resolve([{ kind: "batches", highWatermark: 51, logStart: 0, chunks: [batch] }]);
+    await tick();
+  }
+  expect(calls.map(({ request }) => request.entries[0].from)).toEqual([10, 50]);
+  expect([...partitionsOf(socket, Fetch, 11)[0].records[0]]).toEqual([...batchOf()]);
+});
