@@ -11,8 +11,9 @@ import {
   entropyContract,
   keyValueStoreContract,
   type Rig,
+  tcpContract,
 } from "@varve/runtime/contract";
-import { nodeClock, nodeCompression, nodeDisk, nodeEntropy, nodeStores } from "@varve/runtime/node";
+import { nodeClock, nodeCompression, nodeDisk, nodeEntropy, nodeStores, nodeTcp } from "@varve/runtime/node";
 
 /** Makes the port in a folder of its own, which is gone afterwards. */
 function inFolder<Port>(make: (folder: string) => Port): Rig<Port> {
@@ -31,3 +32,4 @@ entropyContract("node", nodeEntropy);
 compressionContract("node", () => nodeCompression);
 diskContract("node", inFolder(nodeDisk));
 keyValueStoreContract("node", inFolder(nodeStores));
+tcpContract("node", (script) => script({ server: nodeTcp, client: nodeTcp, listenAddress: "127.0.0.1:0" }, nodeClock));

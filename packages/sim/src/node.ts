@@ -1,7 +1,7 @@
 // A node of a world: a machine with a network, and the process on it, life after life.
 
 import { type Compression, invariant } from "@varve/model";
-import type { Ports } from "@varve/runtime";
+import type { Ports, TcpNetwork } from "@varve/runtime";
 import type { MachineClock } from "./clock.ts";
 import type { PowerCut } from "./disk/content.ts";
 import type { DiskFaults } from "./disk/faults.ts";
@@ -30,7 +30,7 @@ export interface NodeWorld {
 }
 
 /** The ports of one life; its metrics can be read. */
-export type SimPorts = Ports & { readonly metrics: SimMetrics };
+export type SimPorts = Ports & { readonly metrics: SimMetrics; readonly tcp: TcpNetwork };
 
 export class SimNode {
   readonly name: string;
@@ -89,7 +89,12 @@ export class SimNode {
     const ports = this.#machine.boot();
     const life = this.#machine.life;
     invariant(life !== undefined, `node ${this.name} has no life after its boot`);
-    this.#ports = { ...ports, network: this.#world.network.port(life), compression: this.#world.compression };
+    this.#ports = {
+      ...ports,
+      network: this.#world.network.port(life),
+      tcp: this.#world.network.tcpPort(life),
+      compression: this.#world.compression,
+    };
     return this.#ports;
   }
 

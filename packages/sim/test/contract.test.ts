@@ -9,6 +9,7 @@ import {
   type NetworkStage,
   networkContract,
   type Rig,
+  tcpContract,
 } from "@varve/runtime/contract";
 import { createWorld, diskOnly, type MachinePorts, noFaults, type WorldFaults } from "@varve/sim";
 import { noCompression, turn } from "./platform.ts";
@@ -53,3 +54,9 @@ function betweenNodes(seed: number, faults: WorldFaults): Rig<NetworkStage> {
 }
 
 networkContract("sim", betweenNodes(11, noFaults));
+
+tcpContract("sim", async (script) => {
+  using world = createWorld({ seed: 11, turn, compression: noCompression });
+  const { tcp, clock } = world.node("client").ports;
+  await world.run(script({ server: world.node("server").ports.tcp, client: tcp, listenAddress: "server:0" }, clock));
+});

@@ -7,3 +7,4 @@ export * from "./entropy-contract.ts";
 export * from "./key-value-store-contract.ts";
 export * from "./network-contract.ts";
 export * from "./rig.ts";
+export * from "./tcp-contract.ts";

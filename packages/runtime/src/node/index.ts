@@ -11,4 +11,5 @@ export { memoryFlags } from "./memory-flags.ts";
 export { type NodeMetrics, nodeMetrics } from "./metrics.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";
 export { nodeStores } from "./store.ts";
+export { nodeTcp } from "./tcp.ts";
 export { emitWarning } from "./warning.ts";

@@ -2,7 +2,6 @@
 // whatever the wires do to the packets. It knows no streams: see side.ts, which also notices when nothing comes any more.
 
 import { type Planned, quiet } from "../scheduler.ts";
-import type { Frame } from "./frame.ts";
 import type { Wires } from "./wires.ts";
 
 const ackBytes = 40;
@@ -15,7 +14,7 @@ const resendsMax = 15;
 const repeatedAcksMax = 3;
 
 /** The two ends of a pipe. */
-export interface PipeEnds {
+export interface PipeEnds<Frame> {
   readonly from: string;
   readonly to: string;
   /** The next frame to send, asked for when there is room. */
@@ -31,9 +30,9 @@ interface Sent {
   readonly end: number;
 }
 
-export class Pipe {
+export class Pipe<Frame extends { readonly bytes: number }> {
   readonly #wires: Wires;
-  readonly #ends: PipeEnds;
+  readonly #ends: PipeEnds<Frame>;
   /** Frames that have not wholly arrived, with the position after their last byte. */
   readonly #frames: { readonly end: number; readonly frame: Frame }[] = [];
   #framesEnd = 0;
@@ -51,7 +50,7 @@ export class Pipe {
   #breakAt = Number.POSITIVE_INFINITY;
   #broke: () => void = () => {};
 
-  constructor(wires: Wires, ends: PipeEnds) {
+  constructor(wires: Wires, ends: PipeEnds<Frame>) {
     this.#wires = wires;
     this.#ends = ends;
   }

@@ -12,11 +12,11 @@ import type { Wires } from "./wires.ts";
 
 /** A ping goes out after half of it; when it is unanswered and no frame has come for all of it, the connection is lost. */
 const silenceMsMaxDefault = 20_000;
-const resetBytes = 40;
+export const resetBytes = 40;
 /** How often a message that is on its way comes through a pause. */
 const slipRate = 0.25;
 /** How long it takes, on average, until a side hears that its connection broke. */
-const breakNoticeMsMean = 5;
+export const breakNoticeMsMean = 5;
 
 /** Who answers a side's streams, and hears of its end. */
 export interface SideOwner {
@@ -70,8 +70,8 @@ export class Side implements Carrier {
   #lastNumber = 0;
   #isUp = true;
   #isBroken = false;
-  #out: Pipe | undefined;
-  #in: Pipe | undefined;
+  #out: Pipe<Frame> | undefined;
+  #in: Pipe<Frame> | undefined;
   #other: Side | undefined;
   #keepalive: Planned | undefined;
   #awaitsPong = false;
@@ -108,7 +108,7 @@ export class Side implements Carrier {
   /** Makes two sides one connection. */
   static join(wires: Wires, caller: Side, answerer: Side): void {
     const pipe = (from: Side, to: Side) =>
-      new Pipe(wires, {
+      new Pipe<Frame>(wires, {
         from: from.#host.name,
         to: to.#host.name,
         next: () => from.#next(),

@@ -1,0 +1,110 @@
+// The TCP port over node:net.
+
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import type { TcpEvents, TcpNetwork, TcpSocket } from "../tcp.ts";
+
+/** Absorbs a reconnect storm. The kernel caps it at net.core.somaxconn. */
+const backlog = 65_535;
+const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 };
+
+export const nodeTcp: TcpNetwork = {
+  async listen(address, accept) {
+    const server = createServer(socketOptions, (raw) => {
+      // The peer reset the connection while it was in the backlog.
+      if (raw.remoteAddress === undefined) return void raw.destroy();
+      const socket = new NodeSocket(raw);
+      socket.start(accept(socket));
+    });
+    // A failed accept, such as EMFILE, loses only that connection.
+    server.on("error", ignoreError);
+    try {
+      await once(server.listen({ ...parseAddress(address), backlog }), "listening");
+    } catch (cause) {
+      throw new Error(`cannot listen on ${address}: ${(cause as Error).message}`, { cause });
+    }
+    const { port } = server.address() as AddressInfo;
+    return { address: formatAddress(parseAddress(address).host, port), close: () => void server.close() };
+  },
+
+  async connect(address, events, signal) {
+    signal.throwIfAborted();
+    const raw = connect({ ...parseAddress(address), ...socketOptions });
+    const socket = await once(raw, "connect", { signal }).then(
+      () => new NodeSocket(raw),
+      (cause: NodeJS.ErrnoException) => {
+        raw.on("error", ignoreError).destroy();
+        signal.throwIfAborted();
+        throw new Error(`cannot connect to ${address}: ${cause.message || cause.code}`, { cause });
+      },
+    );
+    socket.start(events);
+    return socket;
+  },
+};
+
+class NodeSocket implements TcpSocket {
+  readonly localAddress: string;
+  readonly remoteAddress: string;
+  readonly #raw: Socket;
+
+  constructor(raw: Socket) {
+    this.#raw = raw;
+    this.localAddress = formatAddress(raw.localAddress, raw.localPort);
+    this.remoteAddress = formatAddress(raw.remoteAddress, raw.remotePort);
+  }
+
+  start(events: TcpEvents): void {
+    const raw = this.#raw;
+    // "close" follows every error.
+    raw.on("error", ignoreError);
+    // Node would first wait for pending writes, which the peer may never read.
+    raw.on("end", () => raw.writableEnded || raw.destroy());
+    raw.on("close", () => events.closed());
+    raw.on("data", (chunk: Buffer) => {
+      // A plain view, because Buffer's `slice` does not copy.
+      if (raw.writable) events.data(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
+    });
+  }
+
+  write(chunks: readonly Uint8Array[], done: () => void): void {
+    const raw = this.#raw;
+    if (!raw.writable || chunks.length === 0) return queueMicrotask(done);
+    const last = chunks.length - 1;
+    raw.cork();
+    for (let index = 0; index < last; index++) raw.write(chunks[index]!);
+    raw.write(chunks[last]!, () => done());
+    raw.uncork();
+  }
+
+  pause(): void {
+    if (this.#raw.writable) this.#raw.pause();
+  }
+
+  resume(): void {
+    this.#raw.resume();
+  }
+
+  end(): void {
+    if (!this.#raw.writable) return;
+    // Discard input: closing with unread bytes sends a reset, which can drop the last writes.
+    this.#raw.resume().destroySoon();
+  }
+
+  destroy(): void {
+    this.#raw.destroy();
+  }
+}
+
+function ignoreError(): void {}
+
+function parseAddress(address: string): { readonly host: string; readonly port: number } {
+  const colon = address.lastIndexOf(":");
+  return { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
+}
+
+function formatAddress(host = "", port = 0): string {
+  // A dual-stack listener reports IPv4 addresses as ::ffff:a.b.c.d.
+  const unmapped = host.replace(/^::ffff:(?=\d+\.)/, "");
+  return unmapped.includes(":") ? `[${unmapped}]:${port}` : `${unmapped}:${port}`;
+}

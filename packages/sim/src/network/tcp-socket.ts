@@ -1,0 +1,246 @@
+// One end of a simulated TCP connection: socket buffers, flow control, keepalive and resets.
+// Like a kernel, it keeps working while its process is paused. Retransmission is in pipe.ts.
+
+import type { TcpEvents, TcpSocket } from "@varve/runtime";
+import type { Death, Life } from "../life.ts";
+import type { Random } from "../random.ts";
+import { type Planned, quiet } from "../scheduler.ts";
+import { hashBytes } from "../trace.ts";
+import { Pipe } from "./pipe.ts";
+import { breakNoticeMsMean, resetBytes } from "./side.ts";
+import { joined } from "./stream.ts";
+import type { Wires } from "./wires.ts";
+
+const keepaliveIntervalMs = 30_000;
+const keepaliveTimeoutMs = 60_000;
+
+type Segment = { readonly bytes: number } & (
+  | { readonly kind: "data"; readonly data: Uint8Array }
+  | { readonly kind: "window-update"; readonly credit: number }
+  | { readonly kind: "keepalive" | "fin" }
+);
+
+interface SocketHost {
+  readonly name: string;
+  readonly isPowered: boolean;
+  readonly sockets: Set<SimSocket>;
+}
+
+interface Endpoint {
+  readonly host: SocketHost;
+  readonly life: Life;
+  readonly address: string;
+}
+
+export class SimSocket implements TcpSocket {
+  readonly localAddress: string;
+  readonly remoteAddress: string;
+  readonly isServer: boolean;
+  readonly peer: SimSocket;
+  readonly #wires: Wires;
+  readonly #host: SocketHost;
+  readonly #life: Life;
+  readonly #random: Random;
+  readonly #out: Pipe<Segment>;
+  readonly #control: Segment[] = [];
+  readonly #writes: { unsent: Uint8Array; readonly done: () => void }[] = [];
+  readonly #unread: Uint8Array[] = [];
+  #state: "open" | "ending" | "ended" | "aborted" = "open";
+  #events: TcpEvents | undefined;
+  /** Free bytes in the peer's receive buffer. */
+  #credit: number;
+  #isPaused = false;
+  #isReadScheduled = false;
+  #hasReceivedFin = false;
+  #isBroken = false;
+  #lastReceivedMs: number;
+  #keepalive: Planned | undefined;
+
+  /** Without `client`, creates the client's socket and, as its `peer`, the server's. */
+  constructor(wires: Wires, local: Endpoint, remote: Endpoint, client?: SimSocket) {
+    this.localAddress = local.address;
+    this.remoteAddress = remote.address;
+    this.isServer = client !== undefined;
+    this.#wires = wires;
+    this.#host = local.host;
+    this.#life = local.life;
+    this.#random = wires.randomOf(local.host.name, remote.host.name);
+    this.#credit = wires.faults.streamWindowBytes;
+    this.#lastReceivedMs = wires.scheduler.nowMs;
+    this.peer = client ?? new SimSocket(wires, remote, local, this);
+    this.#out = new Pipe<Segment>(wires, {
+      from: local.host.name,
+      to: remote.host.name,
+      next: () => this.#nextSegment(),
+      arrived: () => this.peer.#acceptsPacket(),
+      received: (segments) => this.peer.#receive(segments),
+    });
+    local.host.sockets.add(this);
+    this.#scheduleKeepalive();
+  }
+
+  /** Hands the socket to its process, ahead of any event. */
+  start(accept: (socket: TcpSocket) => TcpEvents | undefined): void {
+    this.#notify(() => {
+      this.#events = accept(this);
+    });
+  }
+
+  write(chunks: readonly Uint8Array[], done: () => void): void {
+    const unsent = joined(chunks);
+    if (this.#state !== "open" || unsent.length === 0) return this.#notify(done);
+    const { scheduler, node } = this.#life;
+    scheduler.trace.event(scheduler.nowMs, "network.tcp-write", node, this.remoteAddress, hashBytes(unsent));
+    this.#writes.push({ unsent, done });
+    this.#out.pump();
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#scheduleRead();
+  }
+
+  end(): void {
+    if (this.#state !== "open") return;
+    this.#state = "ending";
+    this.#out.pump();
+    this.resume();
+  }
+
+  destroy(): void {
+    if (this.#isClosed) return;
+    this.#close("aborted");
+    this.#sendReset();
+  }
+
+  /** The process died. If the machine is still up, its kernel resets the connection. */
+  died(death: Death): void {
+    if (death === "process") this.destroy();
+    else this.#close("aborted");
+  }
+
+  /** Breaks the connection. Only keepalive detects a silent break. */
+  break(how: "heard" | "silent"): void {
+    if (this.#isBroken) return;
+    const { scheduler } = this.#wires;
+    scheduler.trace.count(`network.fault.break-${how}`);
+    for (const socket of [this, this.peer]) {
+      socket.#isBroken = true;
+      socket.#out.close();
+      if (how === "heard") scheduler.after(socket.#random.exponential(breakNoticeMsMean), () => socket.#close("aborted"));
+    }
+  }
+
+  /** Breaks the connection once `bytes` more have arrived at this end. */
+  breakAfter(bytes: number): void {
+    this.peer.#out.breakAfter(bytes, () => this.break("heard"));
+  }
+
+  get #isClosed(): boolean {
+    return this.#state === "ended" || this.#state === "aborted";
+  }
+
+  #nextSegment(): Segment | undefined {
+    if (this.#isClosed) return undefined;
+    if (this.#control.length > 0) return this.#control.shift();
+    const write = this.#writes[0];
+    if (write === undefined) {
+      if (this.#state === "open") return undefined;
+      this.#close("ended");
+      return { kind: "fin", bytes: 1 };
+    }
+    if (this.#credit === 0) return undefined;
+    const data = write.unsent.subarray(0, Math.min(this.#credit, this.#wires.faults.packetBytesMax));
+    this.#credit -= data.length;
+    write.unsent = write.unsent.subarray(data.length);
+    if (write.unsent.length === 0) {
+      this.#writes.shift();
+      this.#notify(write.done);
+    }
+    return { kind: "data", data, bytes: data.length };
+  }
+
+  #acceptsPacket(): boolean {
+    if (this.peer.#host !== this.#host && this.#random.chance(this.#wires.faults.breakRate)) {
+      this.break(this.#random.chance(0.7) ? "heard" : "silent");
+      return false;
+    }
+    if (this.#state === "aborted" && this.#host.isPowered) this.#sendReset();
+    this.#lastReceivedMs = this.#wires.scheduler.nowMs;
+    return this.#state !== "aborted";
+  }
+
+  #receive(segments: readonly Segment[]): typeof quiet {
+    if (this.#isClosed) return quiet;
+    for (const segment of segments) {
+      if (segment.kind === "data") this.#unread.push(segment.data);
+      else if (segment.kind === "window-update") this.#credit += segment.credit;
+      else if (segment.kind === "fin") this.#hasReceivedFin = true;
+    }
+    this.#out.pump();
+    this.#scheduleRead();
+    return quiet;
+  }
+
+  #scheduleRead(): void {
+    if (this.#isReadScheduled || (this.#unread.length === 0 && !this.#hasReceivedFin)) return;
+    this.#isReadScheduled = true;
+    this.#notify(() => {
+      this.#isReadScheduled = false;
+      if (this.#isClosed) return;
+      if (this.#unread.length === 0) this.#close("ended");
+      else if (!this.#isPaused) this.#read();
+    });
+  }
+
+  /** Merges and splits segments at random. Tiny chunks are common, to split length prefixes. */
+  #read(): void {
+    const random = this.#random;
+    const buffered = joined(this.#unread.splice(0, random.integer(1, 4)));
+    const chunk = random.chance(0.6) ? buffered : buffered.slice(0, random.integer(1, random.pick([4, buffered.length])));
+    if (chunk.length < buffered.length) this.#unread.unshift(buffered.subarray(chunk.length));
+    this.#sendControl({ kind: "window-update", credit: chunk.length, bytes: 1 });
+    this.#scheduleRead();
+    if (this.#state === "open") this.#events?.data(chunk);
+  }
+
+  #scheduleKeepalive(): void {
+    const { scheduler } = this.#wires;
+    this.#keepalive = scheduler.after(keepaliveIntervalMs, () => {
+      if (this.#hasReceivedFin) return quiet;
+      this.#scheduleKeepalive();
+      if (scheduler.nowMs - this.#lastReceivedMs > keepaliveTimeoutMs) this.destroy();
+      else this.#sendControl({ kind: "keepalive", bytes: 1 });
+      return quiet;
+    });
+  }
+
+  #sendControl(segment: Segment): void {
+    this.#control.push(segment);
+    this.#out.pump();
+  }
+
+  #sendReset(): void {
+    this.#wires.send(this.#host.name, this.peer.#host.name, resetBytes, () => this.peer.#close("aborted"));
+  }
+
+  /** After "ended", the pipe still retransmits the segments it holds. */
+  #close(state: "ended" | "aborted"): void {
+    if (this.#isClosed) return;
+    this.#state = state;
+    if (state === "aborted") this.#out.abandon();
+    this.#host.sockets.delete(this);
+    this.#keepalive?.cancel();
+    this.#unread.length = 0;
+    for (const { done } of this.#writes.splice(0)) this.#notify(done);
+    this.#notify(() => this.#events?.closed());
+  }
+
+  #notify(callback: () => void): void {
+    this.#life.scheduler.afterInOrder(0, () => this.#life.deliver(callback));
+  }
+}
