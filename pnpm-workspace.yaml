@@ -25,6 +25,7 @@ catalog:
   pino: 10.4.0
   prom-client: 15.1.3
   protobufjs: 7.6.5
+  protobufjs-cli: 1.3.3
   publint: 0.3.25
   re2js: 2.10.0
   rolldown: 1.2.19

@@ -1,11 +1,10 @@
-// The methods of `varve.v1.Cluster`: paths, and codecs of all messages but those of Replicate, which are encoded by hand around the batches
-// (packages/transport-grpc). A unary request travels as the content of a `CallerMessage`; its codec here is that of the content.
+// Paths and codecs of the `varve.v1.Cluster` methods. A unary method's request codec covers the
+// `content` of its `CallerMessage`. Replicate has custom codecs in packages/transport-grpc.
 
 import type { MethodDefinition } from "@grpc/proto-loader";
-import { messages as admin } from "./admin.gen.ts";
-import { messages as cluster } from "./cluster.gen.ts";
 import { type MessageCodec, messageCodec } from "./codec.ts";
 import type * as contract from "./contract.gen.ts";
+import { varveMessages } from "./messages.gen.ts";
 import type { MethodCodec } from "./methods.ts";
 
 /** The content of each unary request. */
@@ -42,8 +41,6 @@ type ClusterCodecs = {
     : never;
 };
 
-const messages: Readonly<Record<string, unknown>> = { ...admin, ...cluster };
-
 export const clusterMethods: ClusterCodecs = {
   RegisterBroker: clusterMethod("RegisterBroker"),
   Heartbeat: clusterMethod("Heartbeat"),
@@ -73,11 +70,11 @@ export const replicateMethod = "/varve.v1.Cluster/Replicate";
 export const presenceMethod = "/varve.v1.Cluster/Presence";
 
 export const callerMessage: MessageCodec<contract.CallerMessageInput, contract.CallerMessage> = messageCodec(
-  cluster.CallerMessage,
+  varveMessages.CallerMessage,
   "CallerMessage",
 );
 export const metadataUpdate: MessageCodec<contract.MetadataUpdateInput, contract.MetadataUpdate> = messageCodec(
-  cluster.MetadataUpdate,
+  varveMessages.MetadataUpdate,
   "MetadataUpdate",
 );
 
@@ -86,7 +83,7 @@ function clusterMethod<A extends object, B extends object, C extends object, D e
 ): MethodCodec<A, B, C, D> {
   return {
     path: `/varve.v1.Cluster/${name}`,
-    request: messageCodec(messages[`${name}Request`], `${name}Request`),
-    response: messageCodec(messages[`${name}Response`], `${name}Response`),
+    request: messageCodec(varveMessages[`${name}Request`], `${name}Request`),
+    response: messageCodec(varveMessages[`${name}Response`], `${name}Response`),
   };
 }

@@ -1,21 +1,21 @@
-// One message of the contract to bytes and back: the generated functions behind one type, with one error for bytes that are no message.
-// Sizes are bounded by who receives (a transport's limit, a store's record), depth by protobufjs (100).
+// Wraps a generated message class in a typed codec. The caller must bound the message size;
+// protobufjs bounds the nesting depth at 100.
 
 import { ClusterError } from "@varve/model";
 import protobuf from "protobufjs/minimal.js";
 
 export interface MessageCodec<Input, Output> {
-  /** Absent fields and defaults cost nothing. The bytes are fresh. */
+  /** Omits absent fields. The caller owns the returned bytes. */
   encode(message: Input): Uint8Array;
   /**
-   * Unknown fields are skipped, absent ones have their defaults. `bytes` fields are views into `message`; an int64 beyond ±2^53 loses
-   * digits and then is no safe integer: whoever takes one checks.
-   * @throws {ClusterError} INVALID_REQUEST when `message` is no message of this kind.
+   * Skips unknown fields and fills in defaults. `bytes` fields are views into `message`. An int64
+   * beyond ±2^53 loses precision, so callers must check for a safe integer.
+   * @throws {ClusterError} INVALID_REQUEST for a malformed message.
    */
   decode(message: Uint8Array): Output;
 }
 
-/** What generate.ts makes for a message. */
+/** The static methods of a pbjs message class. */
 interface GeneratedMessage {
   encode(message: object): { finish(): Uint8Array };
   decode(reader: protobuf.Reader): object;
@@ -24,15 +24,18 @@ interface GeneratedMessage {
 
 const plainForm: protobuf.IConversionOptions = { longs: Number, defaults: true, oneofs: true };
 
-/** @param generated an export of a `*.gen.ts` codec file. @param name for the error's message. */
+/**
+ * @param generated a message class of messages.gen.ts.
+ * @param name used in error messages.
+ */
 export function messageCodec<Input extends object, Output extends object>(generated: unknown, name: string): MessageCodec<Input, Output> {
-  const kind = generated as GeneratedMessage;
+  const messageClass = generated as GeneratedMessage;
   return {
-    encode: (message) => kind.encode(message).finish(),
+    encode: (message) => messageClass.encode(message).finish(),
     decode(message) {
       try {
-        // The plain reader, also for a Buffer: protobufjs's reader of Buffers takes a string that is cut off for a whole one.
-        return kind.toObject(kind.decode(new protobuf.Reader(message)), plainForm) as Output;
+        // Always use the plain reader: protobufjs's BufferReader accepts truncated strings.
+        return messageClass.toObject(messageClass.decode(new protobuf.Reader(message)), plainForm) as Output;
       } catch (error) {
         throw new ClusterError("INVALID_REQUEST", `not a ${name}: ${error instanceof Error ? error.message : String(error)}`, {
           cause: error,

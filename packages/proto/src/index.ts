@@ -1,4 +1,4 @@
-// The gRPC contract as TypeScript: types of its messages, its methods, and codecs for the messages of control code.
+// Message types, method paths and generated codecs of the gRPC protocol.
 
 export * from "./cluster-methods.ts";
 export * from "./codec.ts";

@@ -1,12 +1,12 @@
-// Records of the metadata log as bytes. What they mean is packages/metadata.
+// Encodes and decodes metadata log records. packages/metadata interprets them.
 
 import { type MessageCodec, messageCodec } from "./codec.ts";
 import type { MetadataRecord, MetadataRecordInput } from "./contract.gen.ts";
-import { messages } from "./metadata.gen.ts";
+import { varveMessages } from "./messages.gen.ts";
 
-const codec: MessageCodec<MetadataRecordInput, MetadataRecord> = messageCodec(messages.MetadataRecord, "MetadataRecord");
+const codec: MessageCodec<MetadataRecordInput, MetadataRecord> = messageCodec(varveMessages.MetadataRecord, "MetadataRecord");
 
-/** The bytes are fresh. */
+/** The caller owns the returned bytes. */
 export function encodeMetadataRecord(record: MetadataRecordInput): Uint8Array {
   return codec.encode(record);
 }

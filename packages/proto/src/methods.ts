@@ -1,12 +1,10 @@
-// The methods of the contract: their paths, and for unary ones and health the codecs of both messages.
-// The messages of Produce and Fetch are encoded by hand around the batches: packages/transport-grpc.
+// Paths and codecs of the client-facing methods. Produce and Fetch have custom codecs in
+// packages/transport-grpc.
 
 import type { MethodDefinition } from "@grpc/proto-loader";
-import { messages as admin } from "./admin.gen.ts";
 import { type MessageCodec, messageCodec } from "./codec.ts";
 import type { AdminDefinition, GroupsDefinition, HealthDefinition } from "./contract.gen.ts";
-import { messages as groups } from "./groups.gen.ts";
-import { messages as health } from "./health.gen.ts";
+import { healthMessages, varveMessages } from "./messages.gen.ts";
 
 /** A method whose messages go through protobufjs. */
 export interface MethodCodec<RequestInput, Request, ResponseInput, Response> {
@@ -63,7 +61,7 @@ export const groupMethods: Codecs<GroupsDefinition> = {
   DeleteGroup: groupMethod("DeleteGroup"),
 };
 
-/** Watch answers with a stream, each message of it encoded as Check's. */
+/** Watch streams the same response message that Check returns. */
 export const healthMethods: Codecs<HealthDefinition> = {
   Check: healthMethod("Check"),
   Watch: healthMethod("Watch"),
@@ -74,8 +72,8 @@ function adminMethod<A extends object, B extends object, C extends object, D ext
 ): MethodCodec<A, B, C, D> {
   return {
     path: `/varve.v1.Admin/${name}`,
-    request: messageCodec(admin[`${name}Request`], `${name}Request`),
-    response: messageCodec(admin[`${name}Response`], `${name}Response`),
+    request: messageCodec(varveMessages[`${name}Request`], `${name}Request`),
+    response: messageCodec(varveMessages[`${name}Response`], `${name}Response`),
   };
 }
 
@@ -86,8 +84,8 @@ function groupMethod<A extends object, B extends object, C extends object, D ext
   const prefix = name === "Heartbeat" ? "GroupHeartbeat" : name;
   return {
     path: `/varve.v1.Groups/${name}`,
-    request: messageCodec(groups[`${prefix}Request`], `${prefix}Request`),
-    response: messageCodec(groups[`${prefix}Response`], `${prefix}Response`),
+    request: messageCodec(varveMessages[`${prefix}Request`], `${prefix}Request`),
+    response: messageCodec(varveMessages[`${prefix}Response`], `${prefix}Response`),
   };
 }
 
@@ -96,7 +94,7 @@ function healthMethod<A extends object, B extends object, C extends object, D ex
 ): MethodCodec<A, B, C, D> {
   return {
     path: `/grpc.health.v1.Health/${name}`,
-    request: messageCodec(health.HealthCheckRequest, "HealthCheckRequest"),
-    response: messageCodec(health.HealthCheckResponse, "HealthCheckResponse"),
+    request: messageCodec(healthMessages.HealthCheckRequest, "HealthCheckRequest"),
+    response: messageCodec(healthMessages.HealthCheckResponse, "HealthCheckResponse"),
   };
 }

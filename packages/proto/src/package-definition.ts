@@ -1,5 +1,5 @@
-// The contract as grpc-js service definitions, for programs that speak gRPC by themselves: reflection, generic tools.
-// Everything of ours encodes without it, since it takes 40 ms to build.
+// grpc-js service definitions for generic tools and clients built at run time. Varve's own codecs
+// do not use them, since they take 40 ms to build.
 
 import type { PackageDefinition } from "@grpc/proto-loader";
 

@@ -1,4 +1,4 @@
-// Shows that the generated codecs agree with protobufjs's reflection over the .proto files, and what damaged bytes give.
+// Checks the generated codecs against protobufjs reflection and against corrupt input.
 
 import { fileURLToPath } from "node:url";
 import { ClusterError } from "@varve/model";
@@ -74,7 +74,7 @@ const kinds = [
       { type: rpc.resolvedResponseType!, encode: method.response.encode, decode: method.response.decode },
     ];
   }),
-  // What brokers ask for as clients do has the messages of Admin.
+  // Forwarded calls reuse the Admin messages.
   ...Object.entries(clusterMethods).flatMap(([name, { request, response }]) => {
     if (Object.hasOwn(adminMethods, name)) return [];
     return [
@@ -98,8 +98,8 @@ test.for(kinds)("$name: what we encode protobufjs decodes to the same fields, an
   );
 });
 
-test.for(kinds)("$name: damaged bytes are decoded to something or refused with INVALID_REQUEST", ({ type, decode }) => {
-  const damaged = fc
+test.for(kinds)("$name: corrupt bytes are decoded to something or rejected with INVALID_REQUEST", ({ type, decode }) => {
+  const corrupt = fc
     .tuple(messages(type), fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }), fc.nat(), fc.uint8Array({ maxLength: 4 }))
     .map(([message, flips, cut, tail]) => {
       const bytes = Buffer.concat([type.encode(type.fromObject(message)).finish(), tail]);
@@ -107,7 +107,7 @@ test.for(kinds)("$name: damaged bytes are decoded to something or refused with I
       return bytes.subarray(0, bytes.length - (cut % (bytes.length + 1)));
     });
   fc.assert(
-    fc.property(damaged, (bytes) => {
+    fc.property(corrupt, (bytes) => {
       try {
         decode(bytes);
       } catch (error) {
@@ -119,12 +119,12 @@ test.for(kinds)("$name: damaged bytes are decoded to something or refused with I
   );
 });
 
-test("a string that is cut off is refused, also in a Buffer", () => {
+test("a string that is cut off is rejected, also in a Buffer", () => {
   const whole = Buffer.from(adminMethods.CreatePartitions.request.encode({ name: "orders" }));
   expect(() => adminMethods.CreatePartitions.request.decode(whole.subarray(0, -1))).toThrow(/not a CreatePartitionsRequest/);
 });
 
-test("groups nested 200 deep are refused", () => {
+test("groups nested 200 deep are rejected", () => {
   const open = new Uint8Array(200).fill((15 << 3) | 3);
   expect(() => adminMethods.ListTopics.request.decode(open)).toThrow(/nesting depth/);
 });

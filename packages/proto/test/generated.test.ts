@@ -1,4 +1,4 @@
-// Shows that the checked-in *.gen.ts are what the .proto files give, and that nothing of them needs more than type stripping.
+// Checks that the committed *.gen.ts files are current and run with type stripping alone.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -6,20 +6,21 @@ import { expect, test } from "vitest";
 import { generate } from "../generate.ts";
 
 const source = fileURLToPath(new URL("../src/", import.meta.url));
+const generated = await generate();
 
-test("the generated files are those that generate.ts makes of the .proto files", () => {
-  const made = generate();
-  expect([...made.keys()].sort()).toEqual(
+test("the generated files match the .proto files", () => {
+  expect([...generated.keys()].sort()).toEqual(
     readdirSync(source)
       .filter((name) => name.endsWith(".gen.ts"))
       .sort(),
   );
-  for (const [name, text] of made) expect(readFileSync(source + name, "utf8"), `run node packages/proto/generate.ts: ${name}`).toBe(text);
+  for (const [name, text] of generated)
+    expect(readFileSync(source + name, "utf8"), `run node packages/proto/generate.ts: ${name}`).toBe(text);
 });
 
 test("the generated files have no enum and no permissive form that the encoders would not take", () => {
-  for (const [name, text] of generate()) {
+  for (const [name, text] of generated) {
     expect(text, name).not.toMatch(/^\s*(export )?(const )?enum /m);
-    expect(text, name).not.toMatch(/\bBuffer\b|\bLong\b(?!\(|\)|\.)/);
+    expect(text, name).not.toMatch(/\bBuffer\b|\bLong\b(?!\(|\)|\.| \? )/);
   }
 });
