@@ -1,4 +1,4 @@
-// One unary call, the calling end: a message out, a half-close, an answer or why none came.
+// Client side of a unary call: sends one message, half-closes and awaits the response.
 
 import { ClusterError, type ErrorCode } from "@varve/model";
 import type { Clock, MessageConnection } from "@varve/runtime";
@@ -8,11 +8,14 @@ export interface UnaryCalls {
   readonly connection: MessageConnection;
   readonly clock: Clock;
   readonly timeoutMs: number;
-  /** What a call fails with that has no answer by then. */
+  /** The error code for a call that times out. */
   readonly timeoutCode: ErrorCode;
 }
 
-/** @throws {ClusterError} the other side's own, or as `fromStatus` has it where none came; the signal's reason when it aborts. */
+/**
+ * Rejects with the signal's reason on abort.
+ * @throws {ClusterError} the server's error, or the transport failure as mapped by `fromStatus`.
+ */
 export function callUnary(calls: UnaryCalls, method: string, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
   const { connection, clock, timeoutMs, timeoutCode } = calls;
   return new Promise((resolve, reject) => {
@@ -20,20 +23,20 @@ export function callUnary(calls: UnaryCalls, method: string, request: Uint8Array
       reject(signal.reason);
       return;
     }
-    let answer: Uint8Array | undefined;
-    /** Why this side gave up, which says more than the status that follows. */
+    let response: Uint8Array | undefined;
+    /** Why the call was cancelled locally; more specific than the resulting status. */
     let cause: unknown;
     const abort = () => {
       cause ??= signal.reason;
       stream.cancel();
     };
     const timer = clock.setTimer(timeoutMs, () => {
-      cause ??= new ClusterError(timeoutCode, `${connection.address}: no answer to ${method} within ${timeoutMs} ms`);
+      cause ??= new ClusterError(timeoutCode, `${connection.address}: no response to ${method} within ${timeoutMs} ms`);
       stream.cancel();
     });
     const stream = connection.open(method, {
       message: (bytes) => {
-        answer = bytes;
+        response = bytes;
       },
       room: () => {},
       ended: () => {},
@@ -41,7 +44,7 @@ export function callUnary(calls: UnaryCalls, method: string, request: Uint8Array
         timer.cancel();
         signal.removeEventListener("abort", abort);
         if (cause !== undefined) reject(cause);
-        else if (status.status === "OK" && answer !== undefined) resolve(answer);
+        else if (status.status === "OK" && response !== undefined) resolve(response);
         else reject(fromStatus(status, connection.address));
       },
     });

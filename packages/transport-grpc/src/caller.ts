@@ -1,5 +1,5 @@
-// The api behind gRPC, the calling end: one server by its address. Admin calls as functions, produce and fetch as streams that tell what
-// happens on them. It connects when first used and again when the connection was lost; it never retries.
+// gRPC client for one broker: admin and group calls, produce and fetch streams. It connects on
+// first use and after a lost connection, but never retries a request.
 
 import type { ClusterApi, GroupApi } from "@varve/api";
 import { healthMethods, servingStatus } from "@varve/proto";
@@ -30,7 +30,10 @@ export interface GrpcCallerOptions {
 
 export interface GrpcCaller {
   readonly address: string;
-  /** Rejects with `ClusterError`: the server's own, or NETWORK_EXCEPTION where none came; with the signal's reason when it aborts. */
+  /**
+   * Calls reject with the server's `ClusterError`, NETWORK_EXCEPTION on a transport failure, or the
+   * signal's reason on abort.
+   */
   readonly admin: Omit<ClusterApi, "produce" | "fetch">;
   /**
    * Rejects as `admin` does. All heartbeats share one stream, which stays open when a heartbeat is
@@ -42,24 +45,24 @@ export interface GrpcCaller {
   openProduce(events: ProduceCallEvents): ProduceCall;
   /** @param windowBytes see `openFetchCall`. */
   openFetch(events: FetchCallEvents, windowBytes?: number): FetchCall;
-  /** Whether the server says that it serves `service` ("" for all). Rejects as `admin` does. */
+  /** Whether `service` ("" for the whole server) reports SERVING. Rejects as `admin` does. */
   checkHealth(service: string, signal: AbortSignal): Promise<boolean>;
-  /** Ends all calls and streams; resolves when they have been told. */
+  /** Cancels all calls and streams, and resolves once they have closed. */
   close(): Promise<void>;
 }
 
-/** A batch that just fitted into a request comes back among the answers for other partitions. */
-const answerBytesMax = messageBytesMax + 1_048_576;
+/** A maximum-size batch must fit in a fetch response along with other partitions' results. */
+const responseBytesMax = messageBytesMax + 1_048_576;
 
 export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
   const { address, clock, network } = options;
-  const connection = network.connect(address, { messageBytesMax: answerBytesMax });
+  const connection = network.connect(address, { messageBytesMax: responseBytesMax });
   const topicIds = new TopicIds();
   const timeoutMs = options.callTimeoutMs ?? callerCallMsDefault;
   const calls: UnaryCalls = { connection, clock, timeoutMs, timeoutCode: "REQUEST_TIMED_OUT" };
   return {
     address,
-    admin: adminOf(calls),
+    admin: adminCaller(calls),
     groups: groupCaller(calls),
     receivedBytes: () => connection.receivedBytes ?? 0,
     openProduce: (events) => openProduceCall(connection, clock, topicIds, events),
@@ -73,7 +76,7 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
   };
 }
 
-function adminOf(calls: UnaryCalls): Omit<ClusterApi, "produce" | "fetch"> {
+function adminCaller(calls: UnaryCalls): Omit<ClusterApi, "produce" | "fetch"> {
   async function call<Request, Result>(operation: AdminOperation<Request, Result>, request: Request, signal: AbortSignal): Promise<Result> {
     return operation.decodeResult(await callUnary(calls, operation.path, operation.encodeRequest(request), signal));
   }

@@ -1,5 +1,5 @@
-// One fetch stream, the calling end: many requests in flight, answers back to the callbacks of their requests, and the window of bytes that
-// the server may send before the caller has released some. It does not retry, reconnect or wait; who asks decides that.
+// Client side of a fetch stream: pipelines requests and grants credit as responses are released.
+// Retries and reconnection are pending to the caller.
 
 import type { FetchRequest, FetchResult } from "@varve/api";
 import { ClusterError, invariant } from "@varve/model";
@@ -12,35 +12,38 @@ import { fromStatus, toClusterError } from "./status.ts";
 import type { TopicIds } from "./topic-ids.ts";
 
 /**
- * Called once for each request: with one result for each entry, or with why no answer came.
- * @param heldBytes what the answer holds of the stream's window, until it is given to `release`; 0 with an error.
+ * Called once per request, with one result per entry or the error that closed the stream.
+ * @param heldBytes window bytes that the response occupies until passed to `release`; 0 on error.
  */
 export type FetchDone = (outcome: readonly FetchResult[] | ClusterError, heldBytes: number) => void;
 
 export interface FetchCallEvents {
-  /** `isReady` was false and is true now. */
+  /** Called when `isReady` becomes true. */
   ready(): void;
-  /** The last call of all: every request has had its outcome. `error` is absent after `end`. */
+  /** The final event, after every request has completed. `error` is undefined after a clean `end`. */
   closed(error: ClusterError | undefined): void;
 }
 
 export interface FetchCall {
-  /** Whether a request may be sent: the stream is open, has room, and fewer than `fetchInFlightMax` in flight. */
+  /** Whether the stream is open, writable and below `fetchInFlightMax` requests. */
   readonly isReady: boolean;
   readonly inFlight: number;
-  /** Asks while `isReady`. Batches in the outcome are the caller's to keep. */
+  /** Requires `isReady`. The caller owns the returned batches. */
   send(request: FetchRequest, done: FetchDone): void;
-  /** The caller is through with `heldBytes` of answers: the server may send as much again. */
+  /** Returns the bytes of consumed responses to the server as credit. */
   release(heldBytes: number): void;
-  /** No more requests from here; the stream closes when all are answered. */
+  /** Half-closes. The stream closes after the last response. */
   end(): void;
-  /** Gives up what is in flight. `closed` follows. */
+  /** Fails all requests in flight. `closed` follows. */
   cancel(): void;
 }
 
 const grantOnly: FetchRequest = { maxWaitMs: 0, minBytes: 0, maxBytes: 0, entries: [] };
 
-/** @param windowBytes answers that may be on their way or unreleased before the server waits; at least `initialCreditBytes`. */
+/**
+ * @param windowBytes response bytes in transit or unreleased at which the server pauses; at least
+ * `initialCreditBytes`.
+ */
 export function openFetchCall(
   connection: MessageConnection,
   clock: Clock,
@@ -59,19 +62,19 @@ class FetchCallStream implements FetchCall, StreamEvents {
   readonly #stream: OutgoingStream;
   readonly #inFlight: RequestsInFlight<FetchDone>;
   #state: "open" | "ending" | "closed" = "open";
-  /** Answers that have come and are not released. */
+  /** Response bytes received but not yet released. */
   #heldBytes = 0;
-  /** Credit that the server does not have yet. */
+  /** Credit not yet sent to the server. */
   #ungrantedBytes: number;
-  #hasRoom = true;
+  #isWritable = true;
   #wasReady = true;
-  /** Why this side gave up, which says more than the status that follows. */
+  /** Why the stream was cancelled locally; more specific than the resulting status. */
   #cause: ClusterError | undefined;
 
   constructor(connection: MessageConnection, clock: Clock, topicIds: TopicIds, windowBytes: number, events: FetchCallEvents) {
     invariant(
       windowBytes >= initialCreditBytes,
-      `a fetch window of ${windowBytes} bytes is below the ${initialCreditBytes} of every stream`,
+      `a fetch window of ${windowBytes} bytes is below the ${initialCreditBytes} bytes of initial credit`,
     );
     this.#topicIds = topicIds;
     this.#windowBytes = windowBytes;
@@ -81,15 +84,15 @@ class FetchCallStream implements FetchCall, StreamEvents {
     this.#inFlight = new RequestsInFlight(clock, {
       address: this.#address,
       receivedBytes: () => connection.receivedBytes ?? 0,
-      giveUp: (cause) => this.#giveUp(cause),
-      // Without credit a server owes no answer.
-      mayAnswer: () => this.#heldBytes + this.#ungrantedBytes < this.#windowBytes,
+      cancel: (cause) => this.#cancelWith(cause),
+      // A server without credit cannot respond.
+      canRespond: () => this.#heldBytes + this.#ungrantedBytes < this.#windowBytes,
     });
     this.#stream = connection.open(fetchMethod, this);
   }
 
   get isReady(): boolean {
-    return this.#state === "open" && this.#hasRoom && this.#inFlight.size < fetchInFlightMax;
+    return this.#state === "open" && this.#isWritable && this.#inFlight.size < fetchInFlightMax;
   }
 
   get inFlight(): number {
@@ -98,19 +101,19 @@ class FetchCallStream implements FetchCall, StreamEvents {
 
   send(request: FetchRequest, done: FetchDone): void {
     invariant(this.isReady, "a fetch request was sent on a stream that is not ready");
-    invariant(request.entries.length > 0, "a fetch request without entries has no answer");
-    const correlation = this.#inFlight.drawCorrelation();
+    invariant(request.entries.length > 0, "a fetch request needs at least one entry");
+    const correlation = this.#inFlight.nextCorrelation();
     this.#inFlight.add(correlation, request.entries.length, request.maxWaitMs, done);
     this.#write(correlation, request);
     this.#wasReady = this.isReady;
   }
 
   release(heldBytes: number): void {
-    invariant(heldBytes <= this.#heldBytes, `${heldBytes} bytes were released of ${this.#heldBytes} that are held`);
+    invariant(heldBytes <= this.#heldBytes, `released ${heldBytes} bytes, but only ${this.#heldBytes} are held`);
     this.#heldBytes -= heldBytes;
     this.#ungrantedBytes += heldBytes;
-    // Requests carry it along; a message for it alone only when the server may run dry.
-    if (this.#state === "open" && this.#hasRoom && this.#ungrantedBytes * 2 >= this.#windowBytes) this.#write(0, grantOnly);
+    // Credit piggybacks on requests. Send it alone only if the server might run out.
+    if (this.#state === "open" && this.#isWritable && this.#ungrantedBytes * 2 >= this.#windowBytes) this.#write(0, grantOnly);
   }
 
   end(): void {
@@ -120,7 +123,7 @@ class FetchCallStream implements FetchCall, StreamEvents {
   }
 
   cancel(): void {
-    this.#giveUp(new ClusterError("NETWORK_EXCEPTION", `${this.#address}: the stream was given up`));
+    this.#cancelWith(new ClusterError("NETWORK_EXCEPTION", `${this.#address}: the stream was cancelled`));
   }
 
   message(bytes: Uint8Array): void {
@@ -128,7 +131,7 @@ class FetchCallStream implements FetchCall, StreamEvents {
     try {
       response = decodeFetchResponse(bytes);
     } catch (error) {
-      this.#giveUp(toClusterError(error));
+      this.#cancelWith(toClusterError(error));
       return;
     }
     const { correlation, results } = response;
@@ -136,41 +139,41 @@ class FetchCallStream implements FetchCall, StreamEvents {
     if (done === undefined) return;
     this.#heldBytes += bytes.length;
     done(results, bytes.length);
-    this.#tellReady();
+    this.#notifyReady();
   }
 
   room(): void {
-    this.#hasRoom = true;
+    this.#isWritable = true;
     this.release(0);
-    this.#tellReady();
+    this.#notifyReady();
   }
 
-  /** The status follows. */
+  /** Nothing to do: `closed` follows with the status. */
   ended(): void {}
 
   closed(status: StreamStatus): void {
-    const isOrderly = status.status === "OK" && this.#state === "ending" && this.#inFlight.size === 0;
-    const error = isOrderly ? undefined : (this.#cause ?? fromStatus(status, this.#address));
+    const isClean = status.status === "OK" && this.#state === "ending" && this.#inFlight.size === 0;
+    const error = isClean ? undefined : (this.#cause ?? fromStatus(status, this.#address));
     this.#state = "closed";
-    const left = this.#inFlight.takeAll();
-    if (error !== undefined) for (const done of left) done(error, 0);
+    const pending = this.#inFlight.takeAll();
+    if (error !== undefined) for (const done of pending) done(error, 0);
     this.#events.closed(error);
   }
 
   #write(correlation: number, request: FetchRequest): void {
     const creditBytes = this.#ungrantedBytes;
     this.#ungrantedBytes = 0;
-    if (!this.#stream.write(encodeFetchRequest(correlation, request, creditBytes, this.#topicIds))) this.#hasRoom = false;
+    if (!this.#stream.write(encodeFetchRequest(correlation, request, creditBytes, this.#topicIds))) this.#isWritable = false;
   }
 
-  #tellReady(): void {
+  #notifyReady(): void {
     const isReady = this.isReady;
     if (isReady === this.#wasReady) return;
     this.#wasReady = isReady;
     if (isReady) this.#events.ready();
   }
 
-  #giveUp(cause: ClusterError): void {
+  #cancelWith(cause: ClusterError): void {
     if (this.#state === "closed") return;
     this.#cause ??= cause;
     this.#stream.cancel();

@@ -1,21 +1,20 @@
-// The messages of the fetch stream, encoded and decoded by hand around the batches: protobuf's bytes (proto/varve/v1/data.proto), without
-// a copy of the batches.
+// Custom protobuf codecs for the fetch messages of data.proto. They avoid copying batches.
 
 import type { FetchEntry, FetchRequest, FetchResult } from "@varve/api";
 import { ClusterError, errorName, errorTable, type Failure, type Offset, type TopicId } from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
 import { entriesMax, fetchBytesMax, fetchWaitMsMax } from "./limits.ts";
-import { invalid, repeatedPartition } from "./request-faults.ts";
+import { invalid, repeatedPartition } from "./request-validation.ts";
 import type { TopicIds } from "./topic-ids.ts";
 import { WireReader } from "./wire-reader.ts";
 import { copiedSize, int32Size, int64Size, lengthSize, uint32Size, utf8Bytes, WireWriter } from "./wire-writer.ts";
 
-/** A message of the client: credit alone when it has no entries, a request to carry out, or one to answer with a failure for each entry. */
+/** A client message: a credit grant, a valid request, or an invalid request whose entries all fail. */
 export type DecodedFetch =
   | { readonly kind: "credit"; readonly creditBytes: number }
   | { readonly kind: "request"; readonly correlation: number; readonly creditBytes: number; readonly request: FetchRequest }
   | {
-      readonly kind: "refused";
+      readonly kind: "invalid";
       readonly correlation: number;
       readonly creditBytes: number;
       readonly entryCount: number;
@@ -24,20 +23,20 @@ export type DecodedFetch =
 
 export interface FetchResponse {
   readonly correlation: number;
-  /** One for each entry of the request, in its order. */
+  /** One per entry, in request order. */
   readonly results: readonly FetchResult[];
 }
 
-const nowhere = "" as TopicId;
+const invalidTopicId = "" as TopicId;
 const noBytes = new Uint8Array(0);
 
-/** Fields of each message: number * 8 + wire type. */
+/** Protobuf tags: field number * 8 + wire type. */
 const requestTag = { correlation: 8, maxWaitMs: 16, minBytes: 24, maxBytes: 32, entries: 42, creditBytes: 48 } as const;
 const entryTag = { topicId: 10, partition: 16, from: 24, maxBytes: 32, leaderEpoch: 40 } as const;
 const responseTag = { correlation: 8, results: 18 } as const;
 const resultTag = { errorCode: 8, errorMessage: 18, highWatermark: 24, logStart: 32, resumeAt: 40, batches: 50 } as const;
 
-/** @throws {ClusterError} INVALID_REQUEST when the bytes are no FetchRequest, or have more than `entriesMax` entries. */
+/** @throws {ClusterError} INVALID_REQUEST if malformed or over `entriesMax` entries. */
 export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): DecodedFetch {
   const reader = new WireReader(message);
   const entries: FetchEntry[] = [];
@@ -67,13 +66,13 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
         const outer = reader.enter();
         const entry = decodeEntry(reader, topicIds);
         reader.leave(outer);
-        if (entry.id.topicId === nowhere) failure ??= invalid(`entry ${entries.length}: a topic id has 16 bytes`);
+        if (entry.id.topicId === invalidTopicId) failure ??= invalid(`entry ${entries.length}: a topic id must have 16 bytes`);
         if (!(entry.from >= 0)) failure ??= invalid(`entry ${entries.length}: from_offset is not in [0, 2^53)`);
         entries.push(entry);
         break;
       }
       case requestTag.creditBytes: {
-        // A grant beyond any number that we count in is still a grant.
+        // Clamp a grant beyond 2^53 instead of rejecting it.
         const granted = reader.uint64();
         creditBytes = Number.isNaN(granted) ? Number.MAX_SAFE_INTEGER : granted;
         break;
@@ -84,7 +83,7 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
   }
   if (entries.length === 0) return { kind: "credit", creditBytes };
   failure ??= repeatedPartition(entries);
-  if (failure !== undefined) return { kind: "refused", correlation, creditBytes, entryCount: entries.length, failure };
+  if (failure !== undefined) return { kind: "invalid", correlation, creditBytes, entryCount: entries.length, failure };
   const request = { maxWaitMs: Math.min(maxWaitMs, fetchWaitMsMax), minBytes, maxBytes: Math.min(maxBytes, fetchBytesMax), entries };
   return { kind: "request", correlation, creditBytes, request };
 }
@@ -117,10 +116,10 @@ function decodeEntry(reader: WireReader, topicIds: TopicIds): FetchEntry {
         reader.skip(tag);
     }
   }
-  return { id: { topicId: topicId ?? nowhere, partition }, from: from as Offset, maxBytes, leaderEpoch };
+  return { id: { topicId: topicId ?? invalidTopicId, partition }, from: from as Offset, maxBytes, leaderEpoch };
 }
 
-/** @param request without entries it only grants credit, and is not answered. */
+/** A request without entries only grants credit and gets no response. */
 export function encodeFetchRequest(correlation: number, request: FetchRequest, creditBytes: number, topicIds: TopicIds): OutgoingMessage {
   let size = 1 + uint32Size(correlation) + 1 + uint32Size(request.maxWaitMs) + 1 + uint32Size(request.minBytes);
   size += 1 + uint32Size(request.maxBytes);
@@ -163,7 +162,7 @@ function entrySize(entry: FetchEntry): number {
   return 1 + lengthSize(16) + 1 + int32Size(entry.id.partition) + 1 + int64Size(entry.from) + 1 + uint32Size(entry.maxBytes) + epoch;
 }
 
-/** @returns a message that holds the batches themselves, and `byteLength`, its length. */
+/** The returned message references large batches instead of copying them. */
 export function encodeFetchResponse(response: FetchResponse): { readonly message: OutgoingMessage; readonly byteLength: number } {
   let byteLength = 1 + uint32Size(response.correlation);
   let attached = 0;
@@ -184,14 +183,14 @@ export function encodeFetchResponse(response: FetchResponse): { readonly message
 }
 
 function resultSize(result: FetchResult): number {
-  const marks = markSize(result.highWatermark) + markSize(result.logStart);
-  if (result.kind === "batches") return marks + 1 + lengthSize(result.byteLength);
+  const offsetsSize = offsetFieldSize(result.highWatermark) + offsetFieldSize(result.logStart);
+  if (result.kind === "batches") return offsetsSize + 1 + lengthSize(result.byteLength);
   const text = lengthSize(utf8Bytes(result.failure.message).length);
-  return 1 + int32Size(errorTable[result.failure.code].code) + 1 + text + marks + markSize(result.resumeAt);
+  return 1 + int32Size(errorTable[result.failure.code].code) + 1 + text + offsetsSize + offsetFieldSize(result.resumeAt);
 }
 
-function markSize(mark: Offset | undefined): number {
-  return mark === undefined ? 0 : 1 + int64Size(mark);
+function offsetFieldSize(offset: Offset | undefined): number {
+  return offset === undefined ? 0 : 1 + int64Size(offset);
 }
 
 function encodeResult(writer: WireWriter, result: FetchResult): void {
@@ -201,10 +200,10 @@ function encodeResult(writer: WireWriter, result: FetchResult): void {
     writer.tag(resultTag.errorMessage);
     writer.bytes(utf8Bytes(result.failure.message));
   }
-  encodeMark(writer, resultTag.highWatermark, result.highWatermark);
-  encodeMark(writer, resultTag.logStart, result.logStart);
+  writeOffsetField(writer, resultTag.highWatermark, result.highWatermark);
+  writeOffsetField(writer, resultTag.logStart, result.logStart);
   if (result.kind === "failed") {
-    encodeMark(writer, resultTag.resumeAt, result.resumeAt);
+    writeOffsetField(writer, resultTag.resumeAt, result.resumeAt);
     return;
   }
   writer.tag(resultTag.batches);
@@ -212,13 +211,16 @@ function encodeResult(writer: WireWriter, result: FetchResult): void {
   for (const chunk of result.chunks) writer.attach(chunk);
 }
 
-function encodeMark(writer: WireWriter, tag: number, mark: Offset | undefined): void {
-  if (mark === undefined) return;
+function writeOffsetField(writer: WireWriter, tag: number, offset: Offset | undefined): void {
+  if (offset === undefined) return;
   writer.tag(tag);
-  writer.int64(mark);
+  writer.int64(offset);
 }
 
-/** @param message becomes the response's: the batches are views into it. @throws {ClusterError} INVALID_REQUEST when it is no FetchResponse. */
+/**
+ * Takes ownership of `message`: the batches are views into it.
+ * @throws {ClusterError} INVALID_REQUEST for a malformed message.
+ */
 export function decodeFetchResponse(message: Uint8Array): FetchResponse {
   const reader = new WireReader(message);
   const results: FetchResult[] = [];
@@ -259,13 +261,13 @@ function decodeResult(reader: WireReader): FetchResult {
         message = reader.text();
         break;
       case resultTag.highWatermark:
-        highWatermark = mark(reader, "high_watermark");
+        highWatermark = readOffset(reader, "high_watermark");
         break;
       case resultTag.logStart:
-        logStart = mark(reader, "log_start_offset");
+        logStart = readOffset(reader, "log_start_offset");
         break;
       case resultTag.resumeAt:
-        resumeAt = mark(reader, "resume_at_offset");
+        resumeAt = readOffset(reader, "resume_at_offset");
         break;
       case resultTag.batches:
         batches = reader.bytes();
@@ -288,7 +290,7 @@ function decodeResult(reader: WireReader): FetchResult {
   };
 }
 
-function mark(reader: WireReader, field: string): Offset {
+function readOffset(reader: WireReader, field: string): Offset {
   const value = reader.int64();
   if (value >= 0) return value as Offset;
   throw new ClusterError("INVALID_REQUEST", `${field} is not in [0, 2^53)`);

@@ -1,5 +1,5 @@
-// One fetch stream, the answering end: requests wait for data beside each other, answers go out while the client has granted credit and takes
-// them off the transport. At most one answer waits for that here; what else has become ready meanwhile is read again when its turn comes.
+// Server side of a fetch stream. Requests wait for data concurrently; responses need credit and a
+// writable transport. At most one response with batches is buffered, and others are reread later.
 
 import type { FetchRequest, FetchResult } from "@varve/api";
 import { ClusterError, type ErrorCode, type Failure, invariant } from "@varve/model";
@@ -8,20 +8,19 @@ import { type DecodedFetch, decodeFetchRequest, encodeFetchResponse, type FetchR
 import { fetchBytesMax, fetchBytesUnderPressureMax, fetchCreditBytesMax, fetchInFlightMax, initialCreditBytes } from "./limits.ts";
 import { drainingMessage, type ServedContext, type ServedStream } from "./served-stream.ts";
 import { failedStatus, okStatus, toClusterError } from "./status.ts";
-import type { RefusalReason } from "./transport-metrics.ts";
+import type { RejectionReason } from "./transport-metrics.ts";
 
 const labels = { method: "fetch" } as const;
 
-/** A request that the api carries out, or will. */
-interface Waiting {
+interface PendingFetch {
   readonly correlation: number;
   readonly request: FetchRequest;
 }
 
-/** An answer that cannot go out yet, and what to ask again should its batches have to be dropped. */
-interface Held {
+/** A response that cannot be sent yet, with the request to reread if its batches are dropped. */
+interface HeldResponse {
   readonly response: FetchResponse;
-  readonly waiting: Waiting | undefined;
+  readonly pending: PendingFetch | undefined;
 }
 
 export class FetchStream implements ServedStream {
@@ -29,164 +28,165 @@ export class FetchStream implements ServedStream {
   readonly #context: ServedContext;
   readonly #onClosed: (stream: ServedStream) => void;
   readonly #abort = new AbortController();
-  /** Of requests that are not answered. */
+  /** Correlation ids of pending requests. */
   readonly #correlations = new Set<number>();
-  /** Not handed to the api yet: it came while no answer could go out, or in the same turn as others. */
-  #fresh: Waiting[] = [];
-  /** Had their answer when none could go out: to be asked for again, without waiting. */
-  #again: Waiting[] = [];
-  #isAskingAgain = false;
-  /** A fresh request was handed to the api in this turn. */
-  #hasAsked = false;
-  /** In the order in which they became ready: any number without batches, at most one with. */
-  #held: Held[] = [];
+  /** Requests not yet passed to the API, because sending is blocked or this turn already read one. */
+  #queued: PendingFetch[] = [];
+  /** Requests whose results were dropped while sending was blocked. They are reread without waiting. */
+  #rereads: PendingFetch[] = [];
+  #isRereading = false;
+  /** Whether a queued request was started in this event loop turn. */
+  #hasReadThisTurn = false;
+  /** UnsentBytes responses, oldest first. At most one has batches. */
+  #held: HeldResponse[] = [];
   #heldBatchesSinceMs: number | undefined;
   #state: "open" | "half-closed" | "finished" = "open";
   #creditBytes = initialCreditBytes;
-  #hasRoom = true;
-  /** Of answers that the transport holds while it has no room. */
+  #isWritable = true;
+  /** Size of the response that filled the transport's buffer. */
   #unsentBytes = 0;
-  /** Of the answer in `#held` that has batches. */
+  /** Batch bytes in `#held`. */
   #heldBytes = 0;
-  #quietSinceMs: number;
+  #lastActivityMs: number;
 
   constructor(stream: IncomingStream, context: ServedContext, onClosed: (stream: ServedStream) => void) {
     this.#stream = stream;
     this.#context = context;
     this.#onClosed = onClosed;
-    this.#quietSinceMs = context.clock.monotonicMs();
+    this.#lastActivityMs = context.clock.monotonicMs();
   }
 
   message(bytes: Uint8Array): void {
     if (this.#state !== "open") return;
     this.#touch();
     try {
-      this.#take(decodeFetchRequest(bytes, this.#context.topicIds));
+      this.#handleRequest(decodeFetchRequest(bytes, this.#context.topicIds));
     } catch (error) {
       const { code, message } = toClusterError(error);
-      this.#refuse("malformed", code, message);
+      this.#reject("malformed", code, message);
     }
   }
 
   room(): void {
-    this.#hasRoom = true;
-    this.#count(0, this.#heldBytes);
+    this.#isWritable = true;
+    this.#setBufferedBytes(0, this.#heldBytes);
     this.#touch();
-    this.#goOn();
+    this.#advance();
   }
 
   ended(): void {
     if (this.#state === "open") this.#state = "half-closed";
-    this.#finishWhenAnswered();
+    this.#finishIfComplete();
   }
 
   closed(): void {
     this.#release();
-    this.#count(0, 0);
+    this.#setBufferedBytes(0, 0);
     this.#onClosed(this);
   }
 
-  /** Nothing is lost by ending at once: a fetch has no effect, and its client asks the next leader. */
+  /** Closes at once: fetches have no side effects, so the client can retry on the next leader. */
   drain(): void {
     this.#finish({ status: "UNAVAILABLE", message: drainingMessage });
   }
 
   sweep(nowMs: number): void {
     if (this.#state === "finished") return;
-    const quietMs = nowMs - this.#quietSinceMs;
+    const quietMs = nowMs - this.#lastActivityMs;
     const { streamIdleMsMax, streamStallMsMax } = this.#context.limits;
-    if (!this.#hasRoom && quietMs >= streamStallMsMax) {
-      this.#refuse("stalled", "THROTTLING_QUOTA_EXCEEDED", `no answer was taken off the stream for ${streamStallMsMax} ms`);
+    if (!this.#isWritable && quietMs >= streamStallMsMax) {
+      this.#reject("stalled", "THROTTLING_QUOTA_EXCEEDED", `the client read no response for ${streamStallMsMax} ms`);
     } else if (this.#correlations.size === 0 && quietMs >= streamIdleMsMax) {
       this.#context.metrics.refusals.add(1, { reason: "idle" });
-      this.#finish({ status: "UNAVAILABLE", message: `nothing came for ${streamIdleMsMax} ms` });
+      this.#finish({ status: "UNAVAILABLE", message: `the stream was idle for ${streamIdleMsMax} ms` });
     } else if (this.#heldBatchesSinceMs !== undefined && nowMs - this.#heldBatchesSinceMs >= streamStallMsMax) {
       this.#dropHeldBatches();
     }
   }
 
-  /** @throws {ClusterError} where the stream cannot go on. */
-  #take(decoded: DecodedFetch): void {
+  /** @throws {ClusterError} if the stream must end. */
+  #handleRequest(decoded: DecodedFetch): void {
     this.#creditBytes = Math.min(this.#creditBytes + decoded.creditBytes, fetchCreditBytesMax);
     if (decoded.kind === "credit") {
-      this.#goOn();
+      this.#advance();
       return;
     }
     const { correlation } = decoded;
-    if (this.#correlations.has(correlation)) throw new ClusterError("INVALID_REQUEST", `correlation ${correlation} is in flight already`);
+    if (this.#correlations.has(correlation)) throw new ClusterError("INVALID_REQUEST", `correlation ${correlation} is already in flight`);
     if (this.#correlations.size === fetchInFlightMax) {
-      this.#refuse("in-flight", "THROTTLING_QUOTA_EXCEEDED", `more than ${fetchInFlightMax} fetch requests are in flight on one stream`);
+      this.#reject("in-flight", "THROTTLING_QUOTA_EXCEEDED", `more than ${fetchInFlightMax} fetch requests are in flight on one stream`);
       return;
     }
     this.#context.metrics.requests.add(1, labels);
     this.#correlations.add(correlation);
     this.#context.fetches.count += 1;
-    if (decoded.kind === "refused") {
-      this.#ready({ correlation, results: failures(decoded.entryCount, decoded.failure) }, undefined);
+    if (decoded.kind === "invalid") {
+      this.#respond({ correlation, results: failures(decoded.entryCount, decoded.failure) }, undefined);
     } else if (this.#context.fetches.count > this.#context.limits.fetchesInProcessMax) {
       this.#context.metrics.refusals.add(1, { reason: "in-flight" });
-      const message = `the server holds ${this.#context.limits.fetchesInProcessMax} fetch requests, as many as it may`;
+      const message = `the server holds ${this.#context.limits.fetchesInProcessMax} fetch requests, which is the limit`;
       const failure = { code: "THROTTLING_QUOTA_EXCEEDED", message } as const;
-      this.#ready({ correlation, results: failures(decoded.request.entries.length, failure) }, undefined);
+      this.#respond({ correlation, results: failures(decoded.request.entries.length, failure) }, undefined);
     } else {
-      this.#fresh.push({ correlation, request: decoded.request });
+      this.#queued.push({ correlation, request: decoded.request });
     }
-    this.#goOn();
+    this.#advance();
   }
 
   get #canSend(): boolean {
-    return this.#hasRoom && this.#creditBytes > 0 && this.#state !== "finished";
+    return this.#isWritable && this.#creditBytes > 0 && this.#state !== "finished";
   }
 
-  /** Sends what is ready and asks for what is not, as far as room and credit allow. */
-  #goOn(): void {
+  /** Sends held responses and starts reads, as far as credit and backpressure allow. */
+  #advance(): void {
     while (this.#canSend) {
       const held = this.#held.shift();
       if (held === undefined) break;
       const heldBytes = batchBytes(held.response);
       if (heldBytes > 0) this.#heldBatchesSinceMs = undefined;
-      this.#count(this.#unsentBytes, this.#heldBytes - heldBytes);
+      this.#setBufferedBytes(this.#unsentBytes, this.#heldBytes - heldBytes);
       this.#send(held.response);
     }
-    if (this.#canSend && !this.#isAskingAgain) {
-      const waiting = this.#again.shift();
-      if (waiting !== undefined) {
-        this.#isAskingAgain = true;
-        this.#ask(waiting, { ...waiting.request, maxWaitMs: 0 }, () => {
-          this.#isAskingAgain = false;
+    if (this.#canSend && !this.#isRereading) {
+      const pending = this.#rereads.shift();
+      if (pending !== undefined) {
+        this.#isRereading = true;
+        this.#read(pending, { ...pending.request, maxWaitMs: 0 }, () => {
+          this.#isRereading = false;
         });
       }
     }
-    if (!this.#canSend || this.#hasAsked) return;
-    const waiting = this.#fresh.shift();
-    if (waiting === undefined) return;
-    // One in a turn of the loop: what is in memory is answered before the next, and so nothing is read that could not go out.
-    this.#hasAsked = true;
-    this.#context.clock.defer(this.#turnOver);
-    this.#ask(waiting, waiting.request, () => {});
+    if (!this.#canSend || this.#hasReadThisTurn) return;
+    const pending = this.#queued.shift();
+    if (pending === undefined) return;
+    // One read per event loop turn: a cached read is sent before the next starts, so none is
+    // wasted.
+    this.#hasReadThisTurn = true;
+    this.#context.clock.defer(this.#onTurnEnd);
+    this.#read(pending, pending.request, () => {});
   }
 
-  readonly #turnOver = (): void => {
-    this.#hasAsked = false;
-    this.#goOn();
+  readonly #onTurnEnd = (): void => {
+    this.#hasReadThisTurn = false;
+    this.#advance();
   };
 
-  /** @param answered called first when the answer is there. */
-  #ask(waiting: Waiting, request: FetchRequest, answered: () => void): void {
+  /** @param onSettled called when the read completes, before its response is handled. */
+  #read(pending: PendingFetch, request: FetchRequest, onSettled: () => void): void {
     const entryCount = request.entries.length;
-    const asked = { ...request, bytesMaxNow: this.#bytesMaxNow };
-    // Where this rejects we are wrong, or the disk is: nobody here may catch that.
-    void this.#context.api.fetch(asked, this.#abort.signal).then(
+    const limitedRequest = { ...request, bytesMaxNow: this.#bytesMaxNow };
+    // Invariant and corruption errors stay unhandled on purpose, to end the process.
+    void this.#context.api.fetch(limitedRequest, this.#abort.signal).then(
       (results) => {
-        answered();
+        onSettled();
         invariant(results.length === entryCount, `${entryCount} fetch entries had ${results.length} results`);
-        this.#ready({ correlation: waiting.correlation, results }, waiting);
-        this.#goOn();
+        this.#respond({ correlation: pending.correlation, results }, pending);
+        this.#advance();
       },
       (error: unknown) => {
-        answered();
-        this.#ready({ correlation: waiting.correlation, results: failures(entryCount, toClusterError(error)) }, waiting);
-        this.#goOn();
+        onSettled();
+        this.#respond({ correlation: pending.correlation, results: failures(entryCount, toClusterError(error)) }, pending);
+        this.#advance();
       },
     );
   }
@@ -196,29 +196,29 @@ export class FetchStream implements ServedStream {
     return fetches.unsentBytes > limits.fetchUnsentBytesMax ? fetchBytesUnderPressureMax : fetchBytesMax;
   };
 
-  #ready(response: FetchResponse, waiting: Waiting | undefined): void {
+  #respond(response: FetchResponse, pending: PendingFetch | undefined): void {
     if (this.#state === "finished") return;
     const bytes = batchBytes(response);
     if (this.#canSend && this.#held.length === 0) {
       this.#send(response);
     } else if (bytes === 0) {
-      this.#held.push({ response, waiting });
+      this.#held.push({ response, pending });
     } else if (this.#heldBatchesSinceMs === undefined) {
       this.#heldBatchesSinceMs = this.#context.clock.monotonicMs();
-      this.#held.push({ response, waiting });
-      this.#count(this.#unsentBytes, bytes);
-    } else if (waiting !== undefined) {
-      this.#again.push(waiting);
+      this.#held.push({ response, pending });
+      this.#setBufferedBytes(this.#unsentBytes, bytes);
+    } else if (pending !== undefined) {
+      this.#rereads.push(pending);
     }
   }
 
-  /** A client may hold back its credit for as long as it likes, but not our memory. */
+  /** Frees the memory held for a client that withholds credit. The request is reread later. */
   #dropHeldBatches(): void {
     const index = this.#held.findIndex(({ response }) => batchBytes(response) > 0);
     const [dropped] = this.#held.splice(index, 1);
     this.#heldBatchesSinceMs = undefined;
-    this.#count(this.#unsentBytes, 0);
-    if (dropped?.waiting !== undefined) this.#again.unshift(dropped.waiting);
+    this.#setBufferedBytes(this.#unsentBytes, 0);
+    if (dropped?.pending !== undefined) this.#rereads.unshift(dropped.pending);
   }
 
   #send(response: FetchResponse): void {
@@ -229,28 +229,28 @@ export class FetchStream implements ServedStream {
     this.#context.metrics.sentBytes.add(byteLength, labels);
     this.#touch();
     if (!this.#stream.write(message)) {
-      this.#hasRoom = false;
-      this.#count(byteLength, this.#heldBytes);
+      this.#isWritable = false;
+      this.#setBufferedBytes(byteLength, this.#heldBytes);
     }
-    this.#finishWhenAnswered();
+    this.#finishIfComplete();
   }
 
-  /** What the process holds for clients that do not take it. */
-  #count(unsentBytes: number, heldBytes: number): void {
+  /** Updates this stream's share of the process-wide count of unsent bytes. */
+  #setBufferedBytes(unsentBytes: number, heldBytes: number): void {
     this.#context.fetches.unsentBytes += unsentBytes - this.#unsentBytes + heldBytes - this.#heldBytes;
     this.#unsentBytes = unsentBytes;
     this.#heldBytes = heldBytes;
   }
 
   #touch(): void {
-    this.#quietSinceMs = this.#context.clock.monotonicMs();
+    this.#lastActivityMs = this.#context.clock.monotonicMs();
   }
 
-  #finishWhenAnswered(): void {
+  #finishIfComplete(): void {
     if (this.#state === "half-closed" && this.#correlations.size === 0) this.#finish(okStatus);
   }
 
-  #refuse(reason: RefusalReason, code: ErrorCode, message: string): void {
+  #reject(reason: RejectionReason, code: ErrorCode, message: string): void {
     this.#context.metrics.refusals.add(1, { reason });
     this.#finish(failedStatus(code, message));
   }
@@ -265,10 +265,10 @@ export class FetchStream implements ServedStream {
     this.#state = "finished";
     this.#context.fetches.count -= this.#correlations.size;
     this.#correlations.clear();
-    this.#fresh = [];
-    this.#again = [];
+    this.#queued = [];
+    this.#rereads = [];
     this.#held = [];
-    this.#count(this.#unsentBytes, 0);
+    this.#setBufferedBytes(this.#unsentBytes, 0);
     this.#heldBatchesSinceMs = undefined;
     this.#abort.abort();
   }

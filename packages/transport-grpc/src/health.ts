@@ -1,15 +1,15 @@
-// gRPC's health service: whether this server wants calls, to be asked (Check) or watched (Watch). The owner of the process says so.
+// The standard gRPC health service: Check and Watch.
 
 import { healthMethods, servingStatus } from "@varve/proto";
 import type { IncomingStream } from "@varve/runtime";
+import type { UnaryHandler } from "./serve-unary.ts";
 import { drainingMessage, type ServedContext, type ServedStream } from "./served-stream.ts";
 import { failedStatus, toClusterError } from "./status.ts";
-import type { Answer } from "./unary-call.ts";
 
-/** Services that can be asked for; "" is the server as a whole. */
+/** Known service names; "" is the whole server. */
 const services: ReadonlySet<string> = new Set(["", "varve.v1.Data", "varve.v1.Admin", "varve.v1.Groups"]);
 
-/** What a process says about itself. It does not serve until it says so. */
+/** The serving status, set by the process. It starts as not serving. */
 export class Health {
   readonly #watchers = new Set<() => void>();
   #isServing = false;
@@ -24,7 +24,7 @@ export class Health {
     for (const watcher of [...this.#watchers]) watcher();
   }
 
-  /** @returns what ends the watching. */
+  /** @returns a function that unsubscribes. */
   watch(watcher: () => void): () => void {
     this.#watchers.add(watcher);
     return () => this.#watchers.delete(watcher);
@@ -35,17 +35,16 @@ function statusOf(health: Health): 1 | 2 {
   return health.isServing ? servingStatus.SERVING : servingStatus.NOT_SERVING;
 }
 
-/** Check: one service's status; NOT_FOUND for a service that is not here, as gRPC's health protocol has it. */
-export function checkHealth(health: Health): Answer {
+/** Handles Check. An unknown service gets NOT_FOUND, as the health protocol requires. */
+export function checkHealth(health: Health): UnaryHandler {
   return (request) => {
     const { service } = healthMethods.Check.request.decode(request);
-    if (!services.has(service))
-      return { status: "NOT_FOUND", message: `there is no service ${JSON.stringify(service.slice(0, 100))} here` };
+    if (!services.has(service)) return { status: "NOT_FOUND", message: `unknown service ${JSON.stringify(service.slice(0, 100))}` };
     return healthMethods.Check.response.encode({ status: statusOf(health) });
   };
 }
 
-/** Watch: the status now, then each change of it, until the caller has enough. */
+/** Handles Watch: sends the current status, then every change. */
 export class HealthWatch implements ServedStream {
   readonly #stream: IncomingStream;
   readonly #context: ServedContext;
@@ -74,10 +73,10 @@ export class HealthWatch implements ServedStream {
     }
   }
 
-  /** Changes are rare and small: what a slow watcher does not take stays in the transport. */
+  /** Updates are rare and small, so backpressure is ignored. */
   room(): void {}
 
-  /** A caller of a server stream has said all with its first message. */
+  /** The client's half-close does not end a server-streaming call. */
   ended(): void {}
 
   closed(): void {
@@ -93,7 +92,7 @@ export class HealthWatch implements ServedStream {
     this.#stream.finish({ status: "UNAVAILABLE", message: drainingMessage });
   }
 
-  /** A watch may be silent for as long as nothing changes. */
+  /** A watch has no idle timeout. */
   sweep(): void {}
 
   #send(status: 1 | 2 | 3): void {

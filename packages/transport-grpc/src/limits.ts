@@ -1,12 +1,12 @@
-// Every bound of the gRPC transport, in one place. See docs/limits.md.
+// Limits of the gRPC transport. See docs/limits.md.
 
 // Messages
 
-/** A longer message ends its stream with RESOURCE_EXHAUSTED. Source: correctness.md 9.1, request frame. */
+/** A larger message ends its stream with RESOURCE_EXHAUSTED. */
 export const messageBytesMax = 12_582_912;
-/** A longer unary request is refused with INVALID_REQUEST before it is decoded. */
+/** A larger unary request is rejected with INVALID_REQUEST before decoding. */
 export const adminRequestBytesMax = 1_048_576;
-/** Elements of one repeated field of a request, and entries of a produce or fetch request. Objects are bounded, not only bytes. */
+/** Elements per repeated field of a request, including produce and fetch entries. */
 export const entriesMax = 1_000;
 
 /** Keys of one topic's configuration in one request. */
@@ -14,30 +14,30 @@ export const topicConfigEntriesMax = 100;
 
 // Produce
 
-/** What a stream may send before it has been granted anything; part of the contract (data.proto). */
+/** Credit of a new stream. Fixed by the protocol (data.proto). */
 export const initialCreditBytes = 65_536;
-/** Most credit that one stream holds, its requests in flight included. */
+/** Maximum credit per stream, including its requests in flight. */
 export const produceWindowBytesMax = 4_194_304;
-/** Requests of one stream that are unanswered; past it the server stops reading the stream until it has answered some. */
+/** Pending requests per stream at which the server pauses reading. */
 export const produceInFlightMax = 1_024;
-/** Entries whose results go out in one message; further answers follow in the next. */
+/** Results per response message; the rest go in further messages. */
 export const resultsPerResponseMax = 4_096;
-/** In force where a request says 0. Source: Kafka's request.timeout.ms. */
+/** Used if a request's timeout is 0. Matches Kafka's request.timeout.ms. */
 export const produceTimeoutMsDefault = 30_000;
-/** A request that asks for more gets this. */
+/** Longer timeouts are clamped to this. */
 export const produceTimeoutMsMax = 300_000;
 
 // Fetch
 
-/** Requests of one stream that are unanswered; one more ends the stream with RESOURCE_EXHAUSTED. */
+/** Pending requests per stream; one more ends the stream with RESOURCE_EXHAUSTED. */
 export const fetchInFlightMax = 100;
-/** A request that asks to wait longer is answered after this. */
+/** Longer waits are clamped to this. */
 export const fetchWaitMsMax = 60_000;
-/** Batches in one answer; a request that asks for more gets this. A first batch that is larger comes whole. */
+/** Batch bytes per response. An oversized first batch is returned whole. */
 export const fetchBytesMax = 6_291_456;
-/** Batches in one answer while `fetchUnsentBytesMax` is exceeded. A first batch that is larger comes whole. */
+/** Replaces `fetchBytesMax` while `fetchUnsentBytesMax` is exceeded. */
 export const fetchBytesUnderPressureMax = 65_536;
-/** Credit that a client can add up; more is of no use to it. */
+/** A stream's accumulated credit is clamped to this. */
 export const fetchCreditBytesMax = 1_073_741_824;
 
 // Consumer groups
@@ -55,28 +55,28 @@ export const heartbeatBytesInProcessMax = 67_108_864;
 
 // Unary calls
 
-/** From the opening of a call to its answer; past it the call ends with DEADLINE_EXCEEDED. */
+/** Server-side deadline, after which the call ends with DEADLINE_EXCEEDED. */
 export const unaryCallMsMax = 60_000;
 
-// Connections and streams: what a deployment may change, with its defaults
+// Configurable connection and stream limits
 
 export interface GrpcLimits {
-  /** Connections that have an open stream. The stream of one more is refused with RESOURCE_EXHAUSTED. */
+  /** Connections with an open stream. Streams of further connections get RESOURCE_EXHAUSTED. */
   readonly connectionsMax: number;
   readonly streamsPerConnectionMax: number;
-  /** Produce and fetch streams among them: each may keep megabytes in the transport. A client needs one of each. */
+  /** Produce and fetch streams, each of which can buffer megabytes. A client needs one of each. */
   readonly dataStreamsPerConnectionMax: number;
   /** Streams of all connections. */
   readonly streamsMax: number;
-  /** What the requests in flight of all produce streams may hold before streams beyond their share are refused. */
+  /** Total bytes of pending produce requests, above which streams over their share are throttled. */
   readonly producePoolBytesMax: number;
-  /** Fetch requests of all streams that are unanswered; further ones are answered with THROTTLING_QUOTA_EXCEEDED. */
+  /** Pending fetches across all streams; further ones fail with THROTTLING_QUOTA_EXCEEDED. */
   readonly fetchesInProcessMax: number;
-  /** Answers that clients have not taken off the transport; past it further answers are asked for in small pieces. */
+  /** Total bytes of unsent fetch responses, above which reads shrink. */
   readonly fetchUnsentBytesMax: number;
-  /** A stream without a message for so long, and with nothing in flight, is ended. Source: Kafka's connections.max.idle.ms. */
+  /** Idle timeout of a stream with nothing in flight, like Kafka's connections.max.idle.ms. */
   readonly streamIdleMsMax: number;
-  /** A stream whose peer takes nothing off the transport for so long is ended. */
+  /** A stream is closed if its client reads nothing for this long. */
   readonly streamStallMsMax: number;
 }
 
@@ -92,62 +92,65 @@ export const defaultGrpcLimits: GrpcLimits = {
   streamStallMsMax: 60_000,
 };
 
-/** Between two looks at streams that may be idle or stalled. */
+/** Interval between checks for idle and stalled streams. */
 export const sweepIntervalMs = 10_000;
 
-// The calling side
+// Client side
 
-/** Produce requests of one stream that wait for their answer. */
+/** Pending produce requests per stream. */
 export const callerProduceInFlightMax = 512;
-/** How long past a request's own time-out its answer may be missing before the stream is given up. */
-export const callerAnswerGraceMs = 10_000;
+/** How long past a request's timeout the client waits before it cancels the stream. */
+export const callerResponseGraceMs = 10_000;
 /** Timeouts allow for a link as slow as this (200 kbit/s) while a request is uploaded. */
 export const uploadBytesPerMsMin = 25;
 /** How long past its timeout a response is awaited while data keeps arriving on its connection. */
 export const callerDownloadMsMax = 600_000;
-/** How long a unary call may take where its caller does not say. */
+/** Default timeout of a unary call. */
 export const callerCallMsDefault = 30_000;
-/** Answers of one fetch stream that may be on their way or unreleased, where its caller does not say. */
+/** Default limit on a fetch stream's response bytes in transit or unreleased. */
 export const fetchWindowBytesDefault = 16_777_216;
 
 // Between the nodes of a cluster
 
-/** A longer message ends its stream with RESOURCE_EXHAUSTED. Nodes send none: the next four bounds keep below it. */
+/**
+ * A larger message ends its stream with RESOURCE_EXHAUSTED. The next four limits keep messages
+ * below it.
+ */
 export const peerMessageBytesMax = 16_777_216;
 /**
- * Batches in one entry of a replication message, and in one message on the wire: the largest batch that a topic may allow. A `LeaderMessage` that
- * holds more in several entries goes out as several. Source: max.message.bytes.
+ * Batch bytes per replication entry and per wire message: the highest allowed max.message.bytes. A
+ * larger `LeaderMessage` is split between entries.
  */
 export const replicationMessageBytesMax = 12_582_912;
-/** Entries of one replication message on the wire; more go out as several. */
+/** Entries per replication message; larger messages are split. */
 export const replicationEntriesMax = 1_000;
-/** Characters of the sentence with which a leader refuses a partition; the rest is cut off. */
-export const refusalCharactersMax = 1_000;
-/** One message of the quorum, one piece of a snapshot, the records of one metadata update. */
+/** A leader's error message for a partition is truncated to this length. */
+export const replicationErrorCharactersMax = 1_000;
+/** Size of one Raft message, snapshot chunk or metadata update. */
 export const peerContentBytesMax = 16_711_680;
 
-/** One request to the controller: the largest that a client may make is passed on, and is a little longer then. */
+/** Size of a controller request. It must fit the largest client request plus forwarding overhead. */
 export const controllerRequestBytesMax = 2_097_152;
 
 /**
- * A node that gives no sign of life for so long is given up; one that stands still for less than half of it keeps its streams, and that half is
- * the session's time-out. Source: broker.session.timeout.ms.
+ * A peer that is silent for this long is disconnected. Streams survive a stall of under half of it,
+ * which matches broker.session.timeout.ms.
  */
 export const peerSilenceMsMax = 12_000;
-/** From the opening of a stream until its caller has said who it is. */
-export const greetingMsMax = 10_000;
-/** How long a stream that was closed here may take to deliver what it holds and to end at the other side; then it is cut. */
+/** Deadline for the `Hello` on a new stream. */
+export const handshakeMsMax = 10_000;
+/** How long a locally closed stream may take to flush and end before it is cancelled. */
 export const peerCloseMsMax = 30_000;
-/** The same once the whole connection is to close. */
-export const peerFarewellMsMax = 500;
-/** How long the controller may take to answer what a node asks for itself. */
+/** Replaces `peerCloseMsMax` once the whole connection is closing. */
+export const peerDisconnectMsMax = 500;
+/** Timeout of a node's own calls to the controller and to other nodes. */
 export const controllerCallMsMax = 5_000;
-/** The same for what a node passes on for a client, which may be much. */
-export const passedOnCallMsMax = 30_000;
-/** Calls of one connection that are passed on and unanswered; one more is refused, so that there is always room for the node's own. */
-export const passedOnCallsMax = 200;
+/** Timeout of calls forwarded for clients, which can be large. */
+export const forwardedCallMsMax = 30_000;
+/** Pending forwarded calls per connection. The cap leaves capacity for the node's own calls. */
+export const forwardedCallsMax = 200;
 
-/** What a node's listener for the others takes. No client shares it. */
+/** Limits of the cluster listener, independent of client traffic. */
 export interface PeerLimits {
   /** Connections that have an open stream; each node has one or two. */
   readonly connectionsMax: number;

@@ -1,5 +1,5 @@
-// The api behind gRPC, the answering end: takes streams as far as the limits allow, gives each to what serves its method, and drains them all
-// when the process wants to stop. What happens on a stream is in produce-stream.ts, fetch-stream.ts, unary-call.ts and health.ts.
+// The client-facing gRPC server: admits streams within the limits, routes each to its method's
+// handler, and drains them on shutdown.
 
 import type { ClusterApi, GroupApi } from "@varve/api";
 import { fetchMethod, groupMethods, healthMethods, produceMethod } from "@varve/proto";
@@ -31,29 +31,29 @@ import {
 } from "./limits.ts";
 import { MemoryPool } from "./memory-pool.ts";
 import { ProduceStream } from "./produce-stream.ts";
+import { UnaryCall, type UnaryHandler } from "./serve-unary.ts";
 import { drainingMessage, type ServedContext, type ServedStream, startingMessage } from "./served-stream.ts";
 import { failedStatus } from "./status.ts";
 import { TopicIds } from "./topic-ids.ts";
 import { type TransportMetrics, transportMetrics } from "./transport-metrics.ts";
-import { type Answer, UnaryCall } from "./unary-call.ts";
 
-/** One network that clients come from. */
-export interface ClientDoor {
-  /** `host:port`; port 0 takes a free one. */
+/** One address that serves clients. */
+export interface ClientEndpoint {
+  /** `host:port`; port 0 picks a free port. */
   readonly address: string;
-  /** What is answered there: of brokers' addresses, those that are good in that network. */
+  /** The API for this endpoint. It advertises the broker addresses reachable from its network. */
   readonly api: ClusterApi;
   /** Without it, the Groups service is UNIMPLEMENTED. */
   readonly groups?: GroupApi | undefined;
 }
 
-export interface GrpcListenerOptions extends ClientDoor {
+export interface GrpcListenerOptions extends ClientEndpoint {
   readonly network: MessageNetwork;
-  /** Where clients come from several networks. Limits, memory and metrics are for all together. */
-  readonly furtherDoors?: readonly ClientDoor[];
-  /** Where they differ from `defaultGrpcLimits`. */
+  /** Endpoints for other client networks. All share limits, memory and metrics. */
+  readonly furtherDoors?: readonly ClientEndpoint[];
+  /** Overrides of `defaultGrpcLimits`. */
   readonly limits?: Partial<GrpcLimits>;
-  /** What the health service says, and whether any other call is taken; set to not serving by `drain`. */
+  /** While not serving, only health calls are accepted. `drain` sets it to not serving. */
   readonly health: Health;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -63,16 +63,19 @@ export interface GrpcListenerOptions extends ClientDoor {
 export interface GrpcListener {
   /** `host:port` with the real port; the first of `addresses`. */
   readonly address: string;
-  /** One for each door, in their order. */
+  /** The bound address of each endpoint, in order. */
   readonly addresses: readonly string[];
   /**
-   * Says NOT_SERVING, takes no new streams but health checks, answers what is in flight, and closes. Resolves when all streams have ended, at
-   * the latest after `graceMs`, when they are cut. A second call waits for the first.
+   * Reports NOT_SERVING, rejects new streams except health checks, completes requests in flight and
+   * closes. Streams still open after `graceMs` are cancelled. Repeated calls share one promise.
    */
   drain(graceMs: number): Promise<void>;
 }
 
-/** Resolves when connections are taken. @throws when the address is taken. */
+/**
+ * Resolves once the server accepts connections.
+ * @throws if an address is in use.
+ */
 export async function serveGrpc(options: GrpcListenerOptions): Promise<GrpcListener> {
   const server = new GrpcServer(options);
   await server.listen();
@@ -88,11 +91,11 @@ interface StreamCounts {
   data: number;
 }
 
-interface OpenDoor {
+interface BoundEndpoint {
   readonly address: string;
   readonly context: ServedContext;
   readonly groups: GroupApi | undefined;
-  readonly unary: ReadonlyMap<string, Answer>;
+  readonly unary: ReadonlyMap<string, UnaryHandler>;
   listener: MessageListener | undefined;
 }
 
@@ -100,7 +103,7 @@ class GrpcServer implements GrpcListener {
   readonly #options: GrpcListenerOptions;
   readonly #limits: GrpcLimits;
   readonly #metrics: TransportMetrics;
-  readonly #doors: readonly OpenDoor[];
+  readonly #endpoints: readonly BoundEndpoint[];
   readonly #streams = new Set<ServedStream>();
   readonly #streamsOfPeer = new Map<string, StreamCounts>();
   #sweep: Timer | undefined;
@@ -118,7 +121,7 @@ class GrpcServer implements GrpcListener {
       streams: () => this.#streams.size,
       connections: () => this.#streamsOfPeer.size,
     });
-    const held = { name: "varve_grpc_produce_held_bytes", help: "Bytes of produce requests that are unanswered." } as const;
+    const held = { name: "varve_grpc_produce_held_bytes", help: "Bytes of pending produce requests." } as const;
     options.metrics.gauge(held, () => producePool.heldBytes);
     this.#options = options;
     const fetches = { count: 0, unsentBytes: 0 };
@@ -135,11 +138,11 @@ class GrpcServer implements GrpcListener {
     };
     this.#limits = limits;
     this.#metrics = metrics;
-    this.#doors = [options, ...furtherDoors].map((door) => ({
-      address: door.address,
-      context: { ...shared, api: door.api },
-      groups: door.groups,
-      unary: answersOf(door, health),
+    this.#endpoints = [options, ...furtherDoors].map((endpoint) => ({
+      address: endpoint.address,
+      context: { ...shared, api: endpoint.api },
+      groups: endpoint.groups,
+      unary: unaryHandlers(endpoint, health),
       listener: undefined,
     }));
   }
@@ -149,23 +152,23 @@ class GrpcServer implements GrpcListener {
   }
 
   get addresses(): readonly string[] {
-    return this.#doors.map(({ address, listener }) => listener?.address ?? address);
+    return this.#endpoints.map(({ address, listener }) => listener?.address ?? address);
   }
 
-  /** @throws when an address is taken; nothing is left open then. */
+  /** @throws if an address is in use, after closing the endpoints already bound. */
   async listen(): Promise<void> {
     const { network, logger } = this.#options;
     const { streamsPerConnectionMax } = this.#limits;
     try {
-      for (const door of this.#doors) {
-        const { address, unary } = door;
+      for (const endpoint of this.#endpoints) {
+        const { address, unary } = endpoint;
         const methods = [produceMethod, fetchMethod, heartbeatMethod, healthWatchMethod, ...unary.keys()];
         const options = { address, messageBytesMax, streamsPerConnectionMax, methods, bulkMethods: [produceMethod] };
-        door.listener = await network.listen(options, (stream) => this.#accept(stream, door));
-        logger.info("gRPC listens", { address: door.listener.address });
+        endpoint.listener = await network.listen(options, (stream) => this.#accept(stream, endpoint));
+        logger.info("gRPC listener started", { address: endpoint.listener.address });
       }
     } catch (error) {
-      await this.#closeDoors(0);
+      await this.#closeEndpoints(0);
       throw error;
     }
   }
@@ -179,21 +182,21 @@ class GrpcServer implements GrpcListener {
     const { clock, health, logger } = this.#options;
     const untilMs = clock.monotonicMs() + graceMs;
     health.set(false);
-    logger.info("gRPC drains", { streams: this.#streams.size, graceMs });
+    logger.info("gRPC listener draining", { streams: this.#streams.size, graceMs });
     for (const stream of [...this.#streams]) if (!(stream instanceof HealthWatch)) stream.drain();
-    await this.#answered(graceMs);
+    await this.#awaitStreamsEnded(graceMs);
     for (const stream of [...this.#streams]) stream.drain();
-    await this.#closeDoors(Math.max(0, untilMs - clock.monotonicMs()));
+    await this.#closeEndpoints(Math.max(0, untilMs - clock.monotonicMs()));
     this.#sweep?.cancel();
-    logger.info("gRPC has closed", { cutStreams: this.#streams.size });
+    logger.info("gRPC listener closed", { cutStreams: this.#streams.size });
   }
 
-  async #closeDoors(graceMs: number): Promise<void> {
-    await Promise.all(this.#doors.map(({ listener }) => listener?.close(graceMs)));
+  async #closeEndpoints(graceMs: number): Promise<void> {
+    await Promise.all(this.#endpoints.map(({ listener }) => listener?.close(graceMs)));
   }
 
-  /** Resolves when only those who watch our health are left, or after `graceMs`. */
-  #answered(graceMs: number): Promise<void> {
+  /** Resolves when only health watches remain, or after `graceMs`. */
+  #awaitStreamsEnded(graceMs: number): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#options.clock.setTimer(graceMs, resolve);
       this.#onEnded = () => {
@@ -205,47 +208,52 @@ class GrpcServer implements GrpcListener {
     });
   }
 
-  #accept(stream: IncomingStream, door: OpenDoor): StreamEvents | StreamStatus {
+  #accept(stream: IncomingStream, endpoint: BoundEndpoint): StreamEvents | StreamStatus {
     const { method, peer } = stream;
     const isHealth = method === healthMethods.Check.path || method === healthWatchMethod;
     if (!this.#options.health.isServing && !isHealth) {
-      // Before the metadata is applied every topic would seem unknown, and a client would believe it.
+      // Until the metadata is applied, clients would wrongly be told that their topics do not
+      // exist.
       return { status: "UNAVAILABLE", message: this.#draining === undefined ? startingMessage : drainingMessage };
     }
     const isData = method === produceMethod || method === fetchMethod;
-    const full = this.#full(peer, isData);
-    if (full !== undefined) {
+    const exceeded = this.#exceededLimit(peer, isData);
+    if (exceeded !== undefined) {
       this.#metrics.refusals.add(1, { reason: "streams" });
-      return failedStatus("THROTTLING_QUOTA_EXCEEDED", full);
+      return failedStatus("THROTTLING_QUOTA_EXCEEDED", exceeded);
     }
-    const served = this.#serve(stream, door, (ended) => this.#ended(ended, peer, isData));
-    if (served === undefined) return { status: "UNIMPLEMENTED", message: `there is no method ${method.slice(0, 100)} here` };
+    const served = this.#serve(stream, endpoint, (ended) => this.#ended(ended, peer, isData));
+    if (served === undefined) return { status: "UNIMPLEMENTED", message: `unknown method ${method.slice(0, 100)}` };
     this.#streams.add(served);
     const counts = this.#streamsOfPeer.get(peer) ?? { all: 0, data: 0 };
     counts.all += 1;
     if (isData) counts.data += 1;
     this.#streamsOfPeer.set(peer, counts);
-    this.#planSweep();
+    this.#scheduleSweep();
     return served;
   }
 
-  /** The limit that one more stream of `peer` would break. */
-  #full(peer: string, isData: boolean): string | undefined {
+  /** Describes the limit that another stream from `peer` would exceed, if any. */
+  #exceededLimit(peer: string, isData: boolean): string | undefined {
     const { connectionsMax, dataStreamsPerConnectionMax, streamsMax, streamsPerConnectionMax } = this.#limits;
     const counts = this.#streamsOfPeer.get(peer);
-    if (this.#streams.size >= streamsMax) return `the server has ${streamsMax} open streams, as many as it may`;
+    if (this.#streams.size >= streamsMax) return `the server has ${streamsMax} open streams, which is the limit`;
     if (counts === undefined) {
       const isFull = this.#streamsOfPeer.size >= connectionsMax;
-      return isFull ? `the server has ${connectionsMax} connections with open streams, as many as it may` : undefined;
+      return isFull ? `the server has ${connectionsMax} connections with open streams, which is the limit` : undefined;
     }
-    if (counts.all >= streamsPerConnectionMax) return `the connection has ${streamsPerConnectionMax} open streams, as many as it may`;
+    if (counts.all >= streamsPerConnectionMax) return `the connection has ${streamsPerConnectionMax} open streams, which is the limit`;
     if (isData && counts.data >= dataStreamsPerConnectionMax) {
-      return `the connection has ${dataStreamsPerConnectionMax} produce and fetch streams, as many as it may`;
+      return `the connection has ${dataStreamsPerConnectionMax} produce and fetch streams, which is the limit`;
     }
     return undefined;
   }
 
-  #serve(stream: IncomingStream, { context, groups, unary }: OpenDoor, onClosed: (stream: ServedStream) => void): ServedStream | undefined {
+  #serve(
+    stream: IncomingStream,
+    { context, groups, unary }: BoundEndpoint,
+    onClosed: (stream: ServedStream) => void,
+  ): ServedStream | undefined {
     switch (stream.method) {
       case produceMethod:
         return new ProduceStream(stream, context, onClosed);
@@ -256,9 +264,9 @@ class GrpcServer implements GrpcListener {
       case healthWatchMethod:
         return new HealthWatch(stream, context, onClosed, this.#options.health);
       default: {
-        const answer = unary.get(stream.method);
+        const handler = unary.get(stream.method);
         const method = stream.method === healthMethods.Check.path ? "health" : operations.has(stream.method) ? "admin" : "groups";
-        return answer === undefined ? undefined : new UnaryCall(stream, context, onClosed, method, answer);
+        return handler === undefined ? undefined : new UnaryCall(stream, context, onClosed, method, handler);
       }
     }
   }
@@ -274,27 +282,27 @@ class GrpcServer implements GrpcListener {
     this.#onEnded();
   }
 
-  /** One timer for all streams, and none while there are none. */
-  #planSweep(): void {
+  /** One timer serves all streams, and stops when there are none. */
+  #scheduleSweep(): void {
     this.#sweep ??= this.#options.clock.setTimer(sweepIntervalMs, () => {
       this.#sweep = undefined;
       const nowMs = this.#options.clock.monotonicMs();
       for (const stream of [...this.#streams]) stream.sweep(nowMs);
-      if (this.#streams.size > 0 && this.#draining === undefined) this.#planSweep();
+      if (this.#streams.size > 0 && this.#draining === undefined) this.#scheduleSweep();
     });
   }
 }
 
-/** Every unary call, by its method. */
-function answersOf({ api, groups }: ClientDoor, health: Health): ReadonlyMap<string, Answer> {
-  const answers = new Map<string, Answer>([[healthMethods.Check.path, checkHealth(health)]]);
+/** The unary handlers, by method path. */
+function unaryHandlers({ api, groups }: ClientEndpoint, health: Health): ReadonlyMap<string, UnaryHandler> {
+  const handlers = new Map<string, UnaryHandler>([[healthMethods.Check.path, checkHealth(health)]]);
   const serve = <Api>(target: Api, operation: Operation<Api, unknown, unknown>) => {
-    answers.set(operation.path, async (bytes, signal) => {
+    handlers.set(operation.path, async (bytes, signal) => {
       const request: unknown = operation.decodeRequest(bytes);
       return operation.encodeResult(await operation.call(target, request, signal));
     });
   };
   for (const operation of operations.values()) serve(api, operation);
   if (groups !== undefined) for (const operation of groupOperations) serve(groups, operation);
-  return answers;
+  return handlers;
 }

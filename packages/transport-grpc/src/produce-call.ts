@@ -1,5 +1,5 @@
-// One produce stream, the calling end: requests out while there is credit and room, answers back to the callbacks of their requests.
-// It does not retry, reconnect or wait; who sends decides that.
+// Client side of a produce stream: pipelines requests within the server's credit. Retries and
+// reconnection are pending to the caller.
 
 import type { ProduceRequest, ProduceResult } from "@varve/api";
 import { ClusterError, invariant } from "@varve/model";
@@ -11,32 +11,35 @@ import { RequestsInFlight } from "./requests-in-flight.ts";
 import { fromStatus, toClusterError } from "./status.ts";
 import type { TopicIds } from "./topic-ids.ts";
 
-/** Called once for each request: with one result for each entry, or with why no answer came (then the outcome is unknown). */
+/**
+ * Called once per request, with one result per entry or a stream error (the outcome is then
+ * unknown).
+ */
 export type ProduceDone = (outcome: readonly ProduceResult[] | ClusterError) => void;
 
 export interface ProduceCallEvents {
-  /** `isReady` was false and is true now. */
+  /** Called when `isReady` becomes true. */
   ready(): void;
-  /** The last call of all: every request has had its outcome. `error` is absent after `end`. */
+  /** The final event, after every request has completed. `error` is undefined after a clean `end`. */
   closed(error: ClusterError | undefined): void;
 }
 
 export interface ProduceCall {
-  /** Whether a request may be sent: the stream is open, has credit and room, and fewer than `callerProduceInFlightMax` in flight. */
+  /** Whether the stream is open, writable, has credit and is below `callerProduceInFlightMax`. */
   readonly isReady: boolean;
-  /** Requests that wait for their answer. */
+  /** Number of requests awaiting a response. */
   readonly inFlight: number;
   /** How long the oldest of them may take to upload on a slow link; 0 if there is none. */
   readonly uploadMsMax: number;
   /**
-   * Sends while `isReady`. Requests are carried out in the order of the calls. The batches must not change until `done`, which with
-   * acks "none" is called at once.
-   * @throws {ClusterError} MESSAGE_TOO_LARGE, and nothing was sent.
+   * Requires `isReady`. Requests are appended in send order. The batches must not change until
+   * `done` is called, which is immediate with acks=none.
+   * @throws {ClusterError} MESSAGE_TOO_LARGE, without sending anything.
    */
   send(request: ProduceRequest, done: ProduceDone): void;
-  /** No more requests from here; the stream closes when all are answered. */
+  /** Half-closes. The stream closes after the last response. */
   end(): void;
-  /** Gives up: what is in flight has an unknown outcome. `closed` follows. */
+  /** Fails all requests in flight with an unknown outcome. `closed` follows. */
   cancel(): void;
 }
 
@@ -52,9 +55,9 @@ class ProduceCallStream implements ProduceCall, StreamEvents {
   readonly #inFlight: RequestsInFlight<ProduceDone>;
   #state: "open" | "ending" | "closed" = "open";
   #creditBytes = initialCreditBytes;
-  #hasRoom = true;
+  #isWritable = true;
   #wasReady = true;
-  /** Why this side gave up, which says more than the status that follows. */
+  /** Why the stream was cancelled locally; more specific than the resulting status. */
   #cause: ClusterError | undefined;
 
   constructor(connection: MessageConnection, clock: Clock, topicIds: TopicIds, events: ProduceCallEvents) {
@@ -64,14 +67,14 @@ class ProduceCallStream implements ProduceCall, StreamEvents {
     this.#inFlight = new RequestsInFlight(clock, {
       address: this.#address,
       receivedBytes: () => connection.receivedBytes ?? 0,
-      giveUp: (cause) => this.#giveUp(cause),
-      mayAnswer: () => true,
+      cancel: (cause) => this.#cancelWith(cause),
+      canRespond: () => true,
     });
     this.#stream = connection.open(produceMethod, this);
   }
 
   get isReady(): boolean {
-    return this.#state === "open" && this.#hasRoom && this.#creditBytes > 0 && this.#inFlight.size < callerProduceInFlightMax;
+    return this.#state === "open" && this.#isWritable && this.#creditBytes > 0 && this.#inFlight.size < callerProduceInFlightMax;
   }
 
   get uploadMsMax(): number {
@@ -84,14 +87,17 @@ class ProduceCallStream implements ProduceCall, StreamEvents {
 
   send(request: ProduceRequest, done: ProduceDone): void {
     invariant(this.isReady, "a produce request was sent on a stream that is not ready");
-    const correlation = this.#inFlight.drawCorrelation();
+    const correlation = this.#inFlight.nextCorrelation();
     const { message, byteLength } = encodeProduceRequest(correlation, request, this.#topicIds);
     if (byteLength > messageBytesMax) {
-      throw new ClusterError("MESSAGE_TOO_LARGE", `a produce request of ${byteLength} bytes, the limit of a message is ${messageBytesMax}`);
+      throw new ClusterError(
+        "MESSAGE_TOO_LARGE",
+        `a produce request of ${byteLength} bytes exceeds the message limit of ${messageBytesMax}`,
+      );
     }
     this.#creditBytes -= byteLength;
     if (request.acks !== "none") this.#inFlight.add(correlation, request.entries.length, request.timeoutMs, done, byteLength);
-    if (!this.#stream.write(message)) this.#hasRoom = false;
+    if (!this.#stream.write(message)) this.#isWritable = false;
     this.#wasReady = this.isReady;
     if (request.acks === "none") done([]);
   }
@@ -103,7 +109,7 @@ class ProduceCallStream implements ProduceCall, StreamEvents {
   }
 
   cancel(): void {
-    this.#giveUp(new ClusterError("NETWORK_EXCEPTION", `${this.#address}: the stream was given up`));
+    this.#cancelWith(new ClusterError("NETWORK_EXCEPTION", `${this.#address}: the stream was cancelled`));
   }
 
   message(bytes: Uint8Array): void {
@@ -111,39 +117,39 @@ class ProduceCallStream implements ProduceCall, StreamEvents {
     try {
       response = decodeProduceResponse(bytes);
     } catch (error) {
-      this.#giveUp(toClusterError(error));
+      this.#cancelWith(toClusterError(error));
       return;
     }
     this.#creditBytes += response.creditBytes;
     for (const { correlation, results } of response.answers) this.#inFlight.take(correlation, results.length)?.(results);
-    this.#tellReady();
+    this.#notifyReady();
   }
 
   room(): void {
-    this.#hasRoom = true;
-    this.#tellReady();
+    this.#isWritable = true;
+    this.#notifyReady();
   }
 
-  /** The status follows. */
+  /** Nothing to do: `closed` follows with the status. */
   ended(): void {}
 
   closed(status: StreamStatus): void {
-    const isOrderly = status.status === "OK" && this.#state === "ending" && this.#inFlight.size === 0;
-    const error = isOrderly ? undefined : (this.#cause ?? fromStatus(status, this.#address));
+    const isClean = status.status === "OK" && this.#state === "ending" && this.#inFlight.size === 0;
+    const error = isClean ? undefined : (this.#cause ?? fromStatus(status, this.#address));
     this.#state = "closed";
-    const left = this.#inFlight.takeAll();
-    if (error !== undefined) for (const done of left) done(error);
+    const pending = this.#inFlight.takeAll();
+    if (error !== undefined) for (const done of pending) done(error);
     this.#events.closed(error);
   }
 
-  #tellReady(): void {
+  #notifyReady(): void {
     const isReady = this.isReady;
     if (isReady === this.#wasReady) return;
     this.#wasReady = isReady;
     if (isReady) this.#events.ready();
   }
 
-  #giveUp(cause: ClusterError): void {
+  #cancelWith(cause: ClusterError): void {
     if (this.#state === "closed") return;
     this.#cause ??= cause;
     this.#stream.cancel();

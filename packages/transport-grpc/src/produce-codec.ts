@@ -1,24 +1,24 @@
-// The messages of the produce stream, encoded and decoded by hand around the batches: protobuf's bytes (proto/varve/v1/data.proto), without
-// an object or a copy that the batch does not need. What the values mean to a topic is the api's business.
+// Custom protobuf codecs for the produce messages of data.proto. They avoid copying batches, and
+// leave topic-level validation to the API.
 
 import type { Acks, ProduceEntry, ProduceRequest, ProduceResult } from "@varve/api";
 import { ClusterError, errorName, errorTable, type Failure, type Offset, type TopicId } from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
 import { entriesMax, produceTimeoutMsDefault, produceTimeoutMsMax } from "./limits.ts";
-import { invalid, repeatedPartition } from "./request-faults.ts";
+import { invalid, repeatedPartition } from "./request-validation.ts";
 import type { TopicIds } from "./topic-ids.ts";
 import { WireReader } from "./wire-reader.ts";
 import { copiedSize, int32Size, int64Size, lengthSize, uint32Size, utf8Bytes, WireWriter } from "./wire-writer.ts";
 
-/** A request as it came: to be carried out, or to be answered with one failure for each entry. */
+/** A valid request, or an invalid one whose entries all fail. */
 export type DecodedProduce =
   | { readonly kind: "request"; readonly correlation: number; readonly request: ProduceRequest }
-  | { readonly kind: "refused"; readonly correlation: number; readonly acks: Acks; readonly entryCount: number; readonly failure: Failure };
+  | { readonly kind: "invalid"; readonly correlation: number; readonly acks: Acks; readonly entryCount: number; readonly failure: Failure };
 
-/** The answer to one request. */
+/** The results of one request. A `ProduceResponse` carries several. */
 export interface ProduceAnswer {
   readonly correlation: number;
-  /** One for each entry of the request, in its order. */
+  /** One per entry, in request order. */
   readonly results: readonly ProduceResult[];
 }
 
@@ -29,10 +29,10 @@ export interface ProduceResponse {
 
 const acksNames: readonly Acks[] = ["all", "leader", "none"];
 const acksNumbers: Readonly<Record<Acks, number>> = { all: 0, leader: 1, none: 2 };
-const nowhere = "" as TopicId;
+const invalidTopicId = "" as TopicId;
 const noBytes = new Uint8Array(0);
 
-/** Fields of each message: number * 8 + wire type. */
+/** Protobuf tags: field number * 8 + wire type. */
 const requestTag = { correlation: 8, acks: 16, timeoutMs: 24, entries: 34 } as const;
 const entryTag = { topicId: 10, partition: 16, leaderEpoch: 24, batch: 34 } as const;
 const responseTag = { answers: 10, creditBytes: 16 } as const;
@@ -40,8 +40,8 @@ const answerTag = { correlation: 8, results: 18 } as const;
 const resultTag = { errorCode: 8, errorMessage: 18, baseOffset: 24, appendTimeMs: 32, logStart: 40 } as const;
 
 /**
- * @param message becomes the request's: the batches are views into it.
- * @throws {ClusterError} INVALID_REQUEST when the bytes are no ProduceRequest, or have more than `entriesMax` entries.
+ * Takes ownership of `message`: the batches are views into it.
+ * @throws {ClusterError} INVALID_REQUEST if malformed or over `entriesMax` entries.
  */
 export function decodeProduceRequest(message: Uint8Array, topicIds: TopicIds): DecodedProduce {
   const reader = new WireReader(message);
@@ -68,7 +68,7 @@ export function decodeProduceRequest(message: Uint8Array, topicIds: TopicIds): D
         const outer = reader.enter();
         const entry = decodeEntry(reader, topicIds);
         reader.leave(outer);
-        if (entry.id.topicId === nowhere) failure ??= invalid(`entry ${entries.length}: a topic id has 16 bytes`);
+        if (entry.id.topicId === invalidTopicId) failure ??= invalid(`entry ${entries.length}: a topic id must have 16 bytes`);
         entries.push(entry);
         break;
       }
@@ -77,9 +77,10 @@ export function decodeProduceRequest(message: Uint8Array, topicIds: TopicIds): D
     }
   }
   const acks = acksNames[acksNumber];
-  if (acks === undefined) failure ??= { code: "INVALID_REQUIRED_ACKS", message: `acks ${acksNumber} is none of ${acksNames.join(", ")}` };
+  if (acks === undefined)
+    failure ??= { code: "INVALID_REQUIRED_ACKS", message: `acks ${acksNumber} is not one of ${acksNames.join(", ")}` };
   failure ??= repeatedPartition(entries);
-  if (failure !== undefined) return { kind: "refused", correlation, acks: acks ?? "all", entryCount: entries.length, failure };
+  if (failure !== undefined) return { kind: "invalid", correlation, acks: acks ?? "all", entryCount: entries.length, failure };
   const limitedMs = timeoutMs === 0 ? produceTimeoutMsDefault : Math.min(timeoutMs, produceTimeoutMsMax);
   return { kind: "request", correlation, request: { acks: acks ?? "all", timeoutMs: limitedMs, entries } };
 }
@@ -108,24 +109,24 @@ function decodeEntry(reader: WireReader, topicIds: TopicIds): ProduceEntry {
         reader.skip(tag);
     }
   }
-  return { id: { topicId: topicId ?? nowhere, partition }, leaderEpoch, batch };
+  return { id: { topicId: topicId ?? invalidTopicId, partition }, leaderEpoch, batch };
 }
 
 /**
- * @returns a message that holds the batches themselves, which must not change until it is answered, and `byteLength`, its length. Nothing is
- * answered with acks "none": then they are copied.
+ * The returned message references the batches, which must not change until the response arrives.
+ * With acks=none there is no response, so they are copied.
  */
 export function encodeProduceRequest(
   correlation: number,
   request: ProduceRequest,
   topicIds: TopicIds,
 ): { readonly message: OutgoingMessage; readonly byteLength: number } {
-  const isAnswered = request.acks !== "none";
+  const expectsResponse = request.acks !== "none";
   let byteLength = 1 + uint32Size(correlation) + 1 + 1 + 1 + uint32Size(request.timeoutMs);
   let attached = 0;
   for (const entry of request.entries) {
     byteLength += 1 + lengthSize(entrySize(entry));
-    if (isAnswered) attached += entry.batch.length - copiedSize(entry.batch.length);
+    if (expectsResponse) attached += entry.batch.length - copiedSize(entry.batch.length);
   }
   const writer = new WireWriter(byteLength - attached);
   writer.tag(requestTag.correlation);
@@ -147,7 +148,7 @@ export function encodeProduceRequest(
     }
     writer.tag(entryTag.batch);
     writer.uint32(entry.batch.length);
-    if (isAnswered) writer.attach(entry.batch);
+    if (expectsResponse) writer.attach(entry.batch);
     else writer.raw(entry.batch);
   }
   return { message: writer.finish(), byteLength };
@@ -158,7 +159,6 @@ function entrySize(entry: ProduceEntry): number {
   return 1 + lengthSize(16) + 1 + int32Size(entry.id.partition) + epoch + 1 + lengthSize(entry.batch.length);
 }
 
-/** @returns a message, and `byteLength`, its length. */
 export function encodeProduceResponse(response: ProduceResponse): { readonly message: OutgoingMessage; readonly byteLength: number } {
   const credit = response.creditBytes === 0 ? 0 : 1 + int64Size(response.creditBytes);
   const sizes: number[] = [];
@@ -215,7 +215,7 @@ function encodeResult(writer: WireWriter, result: ProduceResult): void {
   writer.int64(result.logStart);
 }
 
-/** @throws {ClusterError} INVALID_REQUEST when the bytes are no ProduceResponse. */
+/** @throws {ClusterError} INVALID_REQUEST for a malformed message. */
 export function decodeProduceResponse(message: Uint8Array): ProduceResponse {
   const reader = new WireReader(message);
   const answers: ProduceAnswer[] = [];
@@ -230,7 +230,7 @@ export function decodeProduceResponse(message: Uint8Array): ProduceResponse {
         break;
       }
       case responseTag.creditBytes:
-        creditBytes = offset(reader.uint64(), "credit_bytes");
+        creditBytes = checkRange(reader.uint64(), "credit_bytes");
         break;
       default:
         reader.skip(tag);
@@ -293,13 +293,13 @@ function decodeResult(reader: WireReader): ProduceResult {
   if (Number.isNaN(appendTimeMs)) throw new ClusterError("INVALID_REQUEST", "append_time_ms is beyond 2^53");
   return {
     kind: "stored",
-    baseOffset: offset(baseOffset, "base_offset") as Offset,
+    baseOffset: checkRange(baseOffset, "base_offset") as Offset,
     appendTimeMs,
-    logStart: offset(logStart, "log_start_offset") as Offset,
+    logStart: checkRange(logStart, "log_start_offset") as Offset,
   };
 }
 
-function offset(value: number, field: string): number {
+function checkRange(value: number, field: string): number {
   if (value >= 0) return value;
   throw new ClusterError("INVALID_REQUEST", `${field} is not in [0, 2^53)`);
 }

@@ -1,10 +1,10 @@
-// The requests of one stream that wait for their answers, and one timer for all of them, which finds an answer that is missing for too long.
+// Matches a stream's responses to its pending requests, and detects timeouts with a single timer.
 
 import { ClusterError } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
-import { callerAnswerGraceMs, callerDownloadMsMax, uploadBytesPerMsMin } from "./limits.ts";
+import { callerDownloadMsMax, callerResponseGraceMs, uploadBytesPerMsMin } from "./limits.ts";
 
-interface Waiting<Done> {
+interface PendingRequest<Done> {
   readonly done: Done;
   readonly entryCount: number;
   readonly requestBytes: number;
@@ -12,25 +12,25 @@ interface Waiting<Done> {
 }
 
 export interface RequestsInFlightOptions {
-  /** Of the server, for messages. */
+  /** The server's address, for error messages. */
   readonly address: string;
-  /** An answer is late, or one has come that fits no request. */
-  readonly giveUp: (cause: ClusterError) => void;
-  /** Whether the server may answer at all: while it may not, no answer is late. */
-  readonly mayAnswer: () => boolean;
+  /** Called when a response is overdue or matches no request. */
+  readonly cancel: (cause: ClusterError) => void;
+  /** Whether the server has credit to respond. Timeouts are suspended while it has none. */
+  readonly canRespond: () => boolean;
   /** See `MessageConnection`. */
   readonly receivedBytes: () => number;
 }
 
-/** More than pings and lookups bring between two checks. */
+/** Bytes between two checks that indicate a download, rather than pings and metadata lookups. */
 const downloadBytesMin = 32_768;
 const correlationMax = 0xffff_ffff;
 
-/** `Done`: what is called with the outcome of a request. */
+/** `Done` is the type of a request's completion callback. */
 export class RequestsInFlight<Done> {
   readonly #clock: Clock;
   readonly #options: RequestsInFlightOptions;
-  readonly #waiting = new Map<number, Waiting<Done>>();
+  readonly #pending = new Map<number, PendingRequest<Done>>();
   #requestBytes = 0;
   #receivedWhenArmed = 0;
   #nextCorrelation = 1;
@@ -43,48 +43,51 @@ export class RequestsInFlight<Done> {
   }
 
   get size(): number {
-    return this.#waiting.size;
+    return this.#pending.size;
   }
 
   get oldestRequestBytes(): number {
-    return this.#waiting.values().next().value?.requestBytes ?? 0;
+    return this.#pending.values().next().value?.requestBytes ?? 0;
   }
 
-  /** A number for a request, which no other one in flight has. */
-  drawCorrelation(): number {
+  /** Returns the next correlation id, wrapping from 2^32 - 1 to 1. */
+  nextCorrelation(): number {
     const correlation = this.#nextCorrelation;
     this.#nextCorrelation = correlation === correlationMax ? 1 : correlation + 1;
     return correlation;
   }
 
-  /** @param waitMs how long the server may take for it; the way there and back comes on top. */
+  /** @param waitMs the server-side timeout. The deadline adds a grace period and upload time. */
   add(correlation: number, entryCount: number, waitMs: number, done: Done, requestBytes = 0): void {
     this.#requestBytes += requestBytes;
-    const deadlineMs = this.#clock.monotonicMs() + waitMs + callerAnswerGraceMs + Math.floor(this.#requestBytes / uploadBytesPerMsMin);
-    this.#waiting.set(correlation, { done, entryCount, requestBytes, deadlineMs });
+    const deadlineMs = this.#clock.monotonicMs() + waitMs + callerResponseGraceMs + Math.floor(this.#requestBytes / uploadBytesPerMsMin);
+    this.#pending.set(correlation, { done, entryCount, requestBytes, deadlineMs });
     if (deadlineMs < this.#timerMs) this.#arm(deadlineMs);
   }
 
-  /** An answer has come. @returns who waits for it; undefined when it fits no request, and the stream is given up. */
+  /**
+   * Removes the request and returns its callback. On a mismatch, cancels the stream and returns
+   * undefined.
+   */
   take(correlation: number, resultCount: number): Done | undefined {
-    const waiting = this.#waiting.get(correlation);
-    if (waiting !== undefined && resultCount === waiting.entryCount) {
-      this.#waiting.delete(correlation);
-      this.#requestBytes -= waiting.requestBytes;
-      return waiting.done;
+    const pending = this.#pending.get(correlation);
+    if (pending !== undefined && resultCount === pending.entryCount) {
+      this.#pending.delete(correlation);
+      this.#requestBytes -= pending.requestBytes;
+      return pending.done;
     }
-    const entryCount = waiting?.entryCount ?? "no";
-    const what = `${resultCount} results came for request ${correlation}, which has ${entryCount} entries`;
-    this.#options.giveUp(new ClusterError("INVALID_REQUEST", `${this.#options.address}: ${what}`));
+    const entryCount = pending?.entryCount ?? "no";
+    const detail = `received ${resultCount} results for request ${correlation}, which has ${entryCount} entries`;
+    this.#options.cancel(new ClusterError("INVALID_REQUEST", `${this.#options.address}: ${detail}`));
     return undefined;
   }
 
-  /** No more answers will come. @returns who still waits for one. */
+  /** Removes all requests and returns their callbacks. */
   takeAll(): readonly Done[] {
     this.#disarm();
-    const left = [...this.#waiting.values()].map(({ done }) => done);
-    this.#waiting.clear();
-    return left;
+    const callbacks = [...this.#pending.values()].map(({ done }) => done);
+    this.#pending.clear();
+    return callbacks;
   }
 
   #arm(deadlineMs: number): void {
@@ -93,7 +96,7 @@ export class RequestsInFlight<Done> {
     this.#receivedWhenArmed = this.#options.receivedBytes();
     this.#timer = this.#clock.setTimer(Math.max(0, deadlineMs - this.#clock.monotonicMs()), () => {
       this.#disarm();
-      this.#look();
+      this.#checkDeadlines();
     });
   }
 
@@ -103,16 +106,16 @@ export class RequestsInFlight<Done> {
     this.#timerMs = Number.POSITIVE_INFINITY;
   }
 
-  #look(): void {
+  #checkDeadlines(): void {
     let earliestMs = Number.POSITIVE_INFINITY;
-    for (const { deadlineMs } of this.#waiting.values()) earliestMs = Math.min(earliestMs, deadlineMs);
+    for (const { deadlineMs } of this.#pending.values()) earliestMs = Math.min(earliestMs, deadlineMs);
     if (earliestMs === Number.POSITIVE_INFINITY) return;
-    const { address, giveUp, mayAnswer } = this.#options;
+    const { address, cancel, canRespond } = this.#options;
     const nowMs = this.#clock.monotonicMs();
     const isDownloading = this.#options.receivedBytes() - this.#receivedWhenArmed >= downloadBytesMin;
-    if (!mayAnswer() || (isDownloading && nowMs < earliestMs + callerDownloadMsMax))
-      this.#arm(Math.max(earliestMs, nowMs + callerAnswerGraceMs));
-    else if (earliestMs <= nowMs) giveUp(new ClusterError("NETWORK_EXCEPTION", `${address}: no answer within a request's time-out`));
+    if (!canRespond() || (isDownloading && nowMs < earliestMs + callerDownloadMsMax))
+      this.#arm(Math.max(earliestMs, nowMs + callerResponseGraceMs));
+    else if (earliestMs <= nowMs) cancel(new ClusterError("NETWORK_EXCEPTION", `${address}: no response within the request timeout`));
     // Never a short interval, in which a download could go unnoticed.
     else this.#arm(Math.max(earliestMs, nowMs + downloadBytesMin / uploadBytesPerMsMin));
   }

@@ -1,4 +1,4 @@
-// What the listener knows of each stream that it serves, and what all of them share.
+// The interface between the listener and its stream handlers.
 
 import type { ClusterApi } from "@varve/api";
 import type { Clock, StreamEvents } from "@varve/runtime";
@@ -7,15 +7,17 @@ import type { MemoryPool } from "./memory-pool.ts";
 import type { TopicIds } from "./topic-ids.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
 
-/** A stream in the listener's hands. */
 export interface ServedStream extends StreamEvents {
-  /** Begins to end: takes no further request, answers those in flight, then finishes with UNAVAILABLE. */
+  /** Stops accepting requests, completes those in flight, then finishes with UNAVAILABLE. */
   drain(): void;
-  /** Called now and then: ends what is idle or stalled for too long. @param nowMs monotonic. */
+  /**
+   * Called periodically to close an idle or stalled stream.
+   * @param nowMs monotonic time.
+   */
   sweep(nowMs: number): void;
 }
 
-/** What the streams of one listener share. */
+/** State shared by a listener's streams. */
 export interface ServedContext {
   readonly api: ClusterApi;
   readonly clock: Clock;
@@ -23,9 +25,9 @@ export interface ServedContext {
   readonly topicIds: TopicIds;
   readonly producePool: MemoryPool;
   readonly metrics: TransportMetrics;
-  /** Of a unary request, before it is decoded. */
+  /** Maximum encoded size of a unary request. */
   readonly callBytesMax: number;
-  /** Of all fetch streams: requests that are unanswered, and bytes of answers that wait in the transport for clients who do not take them. */
+  /** Pending requests and unsent response bytes across all fetch streams. */
   readonly fetches: { count: number; unsentBytes: number };
   /** Pending heartbeats of all streams, and their encoded size. */
   readonly heartbeats: { count: number; bytes: number };

@@ -1,10 +1,10 @@
-// How operations that failed as a whole cross the wire: our error code as the status' `error`, with the gRPC status that generic clients
-// and proxies act on beside it; and the way back, where the other side may be no Varve at all.
+// Maps between `ClusterError` and stream statuses. A status carries the exact error name, plus a
+// gRPC code for proxies and generic clients.
 
 import { ClusterError, CorruptionError, type ErrorCode, errorTable, InvariantError } from "@varve/model";
 import type { StatusName, StreamStatus } from "@varve/runtime";
 
-/** Codes that are missing here: UNAVAILABLE where a retry may help, else FAILED_PRECONDITION. */
+/** Unlisted errors map to UNAVAILABLE if retriable, otherwise to FAILED_PRECONDITION. */
 const statusNames: Readonly<Partial<Record<ErrorCode, StatusName>>> = {
   UNKNOWN_SERVER_ERROR: "INTERNAL",
   OFFSET_OUT_OF_RANGE: "OUT_OF_RANGE",
@@ -33,7 +33,7 @@ const statusNames: Readonly<Partial<Record<ErrorCode, StatusName>>> = {
   THROTTLING_QUOTA_EXCEEDED: "RESOURCE_EXHAUSTED",
 };
 
-/** What a status means that names no code of ours: from a proxy, from the transport itself, from another program. */
+/** Fallback for a status without a Varve error name, such as one from a proxy or from grpc-js. */
 const errorCodes: Readonly<Partial<Record<StatusName, ErrorCode>>> = {
   INVALID_ARGUMENT: "INVALID_REQUEST",
   DEADLINE_EXCEEDED: "REQUEST_TIMED_OUT",
@@ -53,17 +53,20 @@ export function failedStatus(error: ErrorCode, message: string): StreamStatus {
   return { status, message, error };
 }
 
-/** @param error what a call of the api rejected with. @throws it again where no handler may catch it. */
+/** Converts an API failure. Rethrows invariant and corruption errors, which must end the process. */
 export function toClusterError(error: unknown): ClusterError {
   if (error instanceof ClusterError) return error;
   if (error instanceof InvariantError || error instanceof CorruptionError) throw error;
   return new ClusterError("UNKNOWN_SERVER_ERROR", error instanceof Error ? error.message : String(error), { cause: error });
 }
 
-/** What the end of a stream means to whoever still waits for an answer on it. @param where the other side, for the message. */
-export function fromStatus(status: StreamStatus, where: string): ClusterError {
+/**
+ * The error for requests still pending when a stream ends.
+ * @param address the peer, for the error message.
+ */
+export function fromStatus(status: StreamStatus, address: string): ClusterError {
   const named = status.error !== undefined && Object.hasOwn(errorTable, status.error) ? (status.error as ErrorCode) : undefined;
   const code = named ?? errorCodes[status.status] ?? "NETWORK_EXCEPTION";
   const hint = named === undefined && status.status === "UNIMPLEMENTED" ? "; if this node runs an older version of Varve, upgrade it" : "";
-  return new ClusterError(code, `${where}: ${status.message === "" ? `the stream ended with ${status.status}` : status.message}${hint}`);
+  return new ClusterError(code, `${address}: ${status.message === "" ? `the stream ended with ${status.status}` : status.message}${hint}`);
 }

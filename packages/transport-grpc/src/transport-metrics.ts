@@ -1,20 +1,20 @@
-// What a listener counts. Labels take the values that stand here and no others.
+// Listener metrics and their fixed label values.
 
 import type { Counter, Metrics } from "@varve/runtime";
 
 export type PeerMethod = "controller" | "quorum" | "snapshot" | "metadata" | "replicate" | "presence";
 export type ServedMethod = "produce" | "fetch" | "admin" | "groups" | "heartbeat" | "health" | PeerMethod;
-export type RefusalReason = "malformed" | "credit" | "memory" | "in-flight" | "streams" | "idle" | "stalled" | "stranger";
+export type RejectionReason = "malformed" | "credit" | "memory" | "in-flight" | "streams" | "idle" | "stalled" | "stranger";
 
 export interface TransportMetrics {
   readonly requests: Counter<"method">;
   readonly receivedBytes: Counter<"method">;
   readonly sentBytes: Counter<"method">;
-  /** Requests refused and streams ended because their client broke a rule or a limit. */
+  /** Requests rejected and streams closed for a protocol violation or an exceeded limit. */
   readonly refusals: Counter<"reason">;
 }
 
-/** @param prefix of the names: clients' listener, or that for the other nodes. */
+/** @param prefix `varve_grpc` for the client listener, `varve_cluster` for the cluster listener. */
 export function transportMetrics(
   metrics: Metrics,
   prefix: "varve_grpc" | "varve_cluster",
@@ -23,12 +23,12 @@ export function transportMetrics(
   metrics.gauge({ name: `${prefix}_streams`, help: "Open streams." }, gauges.streams);
   metrics.gauge({ name: `${prefix}_connections`, help: "Connections that have an open stream." }, gauges.connections);
   return {
-    requests: metrics.counter({ name: `${prefix}_requests_total`, help: "Requests taken.", labels: ["method"] }),
+    requests: metrics.counter({ name: `${prefix}_requests_total`, help: "Requests accepted.", labels: ["method"] }),
     receivedBytes: metrics.counter({ name: `${prefix}_received_bytes_total`, help: "Bytes of messages received.", labels: ["method"] }),
     sentBytes: metrics.counter({ name: `${prefix}_sent_bytes_total`, help: "Bytes of messages sent.", labels: ["method"] }),
     refusals: metrics.counter({
       name: `${prefix}_refusals_total`,
-      help: "Requests refused and streams ended because their caller broke a rule or a limit.",
+      help: "Requests rejected and streams closed for a protocol violation or an exceeded limit.",
       labels: ["reason"],
     }),
   };

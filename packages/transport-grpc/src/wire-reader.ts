@@ -1,10 +1,10 @@
-// Reads protobuf's wire format out of one message, without copying: fields in any order, unknown ones skipped, every length checked
-// against what is left. It knows no message; see produce-codec.ts and fetch-codec.ts. Source: protobuf.dev/programming-guides/encoding.
+// Zero-copy reader of the protobuf wire format (protobuf.dev/programming-guides/encoding). Every
+// length is checked against the remaining bytes.
 
 import { ClusterError, type TopicId } from "@varve/model";
 import type { TopicIds } from "./topic-ids.ts";
 
-/** How deep unknown groups may nest. Source: correctness.md 9.1. */
+/** Maximum nesting depth of unknown groups. */
 export const groupDepthMax = 32;
 
 const varintBytesMax = 10;
@@ -21,10 +21,10 @@ const wireFixed32 = 5;
 
 const utf8 = new TextDecoder();
 
-/** Every method throws `ClusterError` INVALID_REQUEST, with the position, where the bytes are no protobuf message. */
+/** On malformed input, every method throws `ClusterError` INVALID_REQUEST with the byte position. */
 export class WireReader {
   readonly #bytes: Uint8Array;
-  #at = 0;
+  #position = 0;
   #end: number;
   // The last varint: bits 0–27, 28–55, 56–63.
   #low = 0;
@@ -36,12 +36,12 @@ export class WireReader {
     this.#end = message.length;
   }
 
-  /** Whether the message, or the part of it that was entered, has more fields. */
+  /** Whether the current (possibly nested) message has more fields. */
   get more(): boolean {
-    return this.#at < this.#end;
+    return this.#position < this.#end;
   }
 
-  /** The next field: its number times 8 plus its wire type, as the cases of a switch have it. */
+  /** Reads the next tag: field number * 8 + wire type. */
   tag(): number {
     this.#varint();
     const tag = this.#low + this.#middle * twoTo28;
@@ -49,7 +49,7 @@ export class WireReader {
     return tag;
   }
 
-  /** The lower 32 bits, as protobuf has it. */
+  /** Truncates to the low 32 bits, as protobuf specifies. */
   uint32(): number {
     this.#varint();
     return (this.#low | (this.#middle << 28)) >>> 0;
@@ -60,32 +60,32 @@ export class WireReader {
     return this.#low | (this.#middle << 28);
   }
 
-  /** NaN beyond ±(2^53 - 1): the caller names what was wrong. */
+  /** Returns NaN beyond ±(2^53 - 1), so that the caller can name the field in its error. */
   int64(): number {
     this.#varint();
     const upper = this.#high * twoTo28 + this.#middle;
-    return safe((this.#high >= 128 ? upper - twoTo36 : upper) * twoTo28 + this.#low);
+    return safeOrNaN((this.#high >= 128 ? upper - twoTo36 : upper) * twoTo28 + this.#low);
   }
 
   /** NaN beyond 2^53 - 1. */
   uint64(): number {
     this.#varint();
-    return safe((this.#high * twoTo28 + this.#middle) * twoTo28 + this.#low);
+    return safeOrNaN((this.#high * twoTo28 + this.#middle) * twoTo28 + this.#low);
   }
 
   /** A view into the message. */
   bytes(): Uint8Array {
     const end = this.#lengthEnd();
-    const view = this.#bytes.subarray(this.#at, end);
-    this.#at = end;
+    const view = this.#bytes.subarray(this.#position, end);
+    this.#position = end;
     return view;
   }
 
-  /** A topic id, without a view of its own: that costs more than to read it. @returns undefined for bytes of another length. */
+  /** Reads a topic id without allocating a view. Returns undefined unless it has 16 bytes. */
   topicId(topicIds: TopicIds): TopicId | undefined {
     const end = this.#lengthEnd();
-    const begin = this.#at;
-    this.#at = end;
+    const begin = this.#position;
+    this.#position = end;
     return topicIds.text(this.#bytes, begin, end);
   }
 
@@ -94,19 +94,22 @@ export class WireReader {
     return utf8.decode(this.bytes());
   }
 
-  /** Goes into a message that is a field. @returns what `leave` wants back. */
+  /**
+   * Enters a nested message.
+   * @returns the outer message's end, to pass to `leave`.
+   */
   enter(): number {
     const outer = this.#end;
     this.#end = this.#lengthEnd();
     return outer;
   }
 
-  /** Goes back to the message around, once `more` is false. */
+  /** Returns to the outer message. Call it once `more` is false. */
   leave(outer: number): void {
     this.#end = outer;
   }
 
-  /** Steps over a field that the caller does not know. */
+  /** Skips an unknown field. */
   skip(tag: number): void {
     let depth = 0;
     let next = tag;
@@ -116,21 +119,21 @@ export class WireReader {
           this.#varint();
           break;
         case wireFixed64:
-          this.#step(8);
+          this.#skipBytes(8);
           break;
         case wireLength:
-          this.#at = this.#lengthEnd();
+          this.#position = this.#lengthEnd();
           break;
         case wireGroup:
           depth += 1;
           if (depth > groupDepthMax) this.#malformed(`groups nested more than ${groupDepthMax} deep`);
           break;
         case wireGroupEnd:
-          if (depth === 0) this.#malformed("the end of a group that was not begun");
+          if (depth === 0) this.#malformed("an unmatched end-group tag");
           depth -= 1;
           break;
         case wireFixed32:
-          this.#step(4);
+          this.#skipBytes(4);
           break;
         default:
           this.#malformed(`wire type ${next & 7}`);
@@ -140,33 +143,33 @@ export class WireReader {
     }
   }
 
-  #step(length: number): void {
-    if (length > this.#end - this.#at) this.#malformed(`${length} bytes where ${this.#end - this.#at} are left`);
-    this.#at += length;
+  #skipBytes(length: number): void {
+    if (length > this.#end - this.#position) this.#malformed(`${length} bytes where ${this.#end - this.#position} are left`);
+    this.#position += length;
   }
 
   #lengthEnd(): number {
     const length = this.uint32();
-    if (length > this.#end - this.#at) this.#malformed(`a length of ${length} where ${this.#end - this.#at} bytes are left`);
-    return this.#at + length;
+    if (length > this.#end - this.#position) this.#malformed(`a length of ${length} where ${this.#end - this.#position} bytes are left`);
+    return this.#position + length;
   }
 
   #varint(): void {
     const bytes = this.#bytes;
-    const begin = this.#at;
+    const begin = this.#position;
     const end = this.#end;
     this.#middle = 0;
     this.#high = 0;
     // Most varints are one byte: tags, counts, small numbers.
     if (begin < end && bytes[begin]! < 128) {
       this.#low = bytes[begin]!;
-      this.#at = begin + 1;
+      this.#position = begin + 1;
       return;
     }
     let low = 0;
     for (let index = 0; index < varintBytesMax; index += 1) {
       const at = begin + index;
-      if (at >= end) this.#malformed("a number that is cut off");
+      if (at >= end) this.#malformed("a truncated varint");
       const byte = bytes[at]!;
       const bits = byte & 127;
       if (index < 4) low |= bits << (7 * index);
@@ -175,18 +178,18 @@ export class WireReader {
       else this.#high |= (bits & 1) << 7;
       if (byte < 128) {
         this.#low = low;
-        this.#at = at + 1;
+        this.#position = at + 1;
         return;
       }
     }
-    this.#malformed(`a number longer than ${varintBytesMax} bytes`);
+    this.#malformed(`a varint longer than ${varintBytesMax} bytes`);
   }
 
-  #malformed(what: string): never {
-    throw new ClusterError("INVALID_REQUEST", `not a protobuf message: ${what}, at byte ${this.#at} of ${this.#bytes.length}`);
+  #malformed(detail: string): never {
+    throw new ClusterError("INVALID_REQUEST", `not a protobuf message: ${detail}, at byte ${this.#position} of ${this.#bytes.length}`);
   }
 }
 
-function safe(value: number): number {
+function safeOrNaN(value: number): number {
   return Number.isSafeInteger(value) ? value : Number.NaN;
 }

@@ -1,10 +1,10 @@
-// Writes protobuf's wire format into one allocation of a length that was computed before, by the functions beside each writing method.
-// Long bytes are not copied: they go out as parts of the message, between the parts that were written.
+// Writes the protobuf wire format into one buffer, presized with the `…Size` functions. Large byte
+// fields are not copied; they become separate parts of the outgoing message.
 
 import { InvariantError, invariant } from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
 
-/** From here on bytes are attached as they are; below it a copy costs less than a part of its own. */
+/** Smallest size attached by reference. Below it, a copy is cheaper than a separate part. */
 export const attachedBytesMin = 2_048;
 
 const twoTo32 = 0x1_0000_0000;
@@ -28,7 +28,7 @@ export function int64Size(value: number): number {
   return size;
 }
 
-/** Bytes of a field of `length` bytes behind its tag: the length and the content. */
+/** Size of a length-delimited field without its tag. */
 export function lengthSize(length: number): number {
   return uint32Size(length) + length;
 }
@@ -42,40 +42,39 @@ export function copiedSize(length: number): number {
   return length < attachedBytesMin ? length : 0;
 }
 
-/** A message on its way out, perhaps in parts, and how long it is. */
 export interface EncodedMessage {
   readonly message: OutgoingMessage;
   readonly byteLength: number;
 }
 
-/** Tags are given as `number * 8 + wire type`; all of ours are below 128, one byte. */
+/** Supports only one-byte tags (field number * 8 + wire type below 128). */
 export class WireWriter {
   readonly #bytes: Uint8Array;
   readonly #parts: Uint8Array[] = [];
-  /** Where the part begins that is being written. */
-  #partAt = 0;
-  #at = 0;
+  /** Start of the part being written. */
+  #partStart = 0;
+  #position = 0;
 
-  /** @param length of all that is written, attached bytes of `attachedBytesMin` and more not counted. */
+  /** @param length the message size, excluding bytes attached by reference. */
   constructor(length: number) {
     this.#bytes = new Uint8Array(length);
   }
 
   tag(tag: number): void {
-    this.#bytes[this.#at] = tag;
-    this.#at += 1;
+    this.#bytes[this.#position] = tag;
+    this.#position += 1;
   }
 
   /** @param value an integer in [0, 2^32). */
   uint32(value: number): void {
     let rest = value;
     while (rest > 127) {
-      this.#bytes[this.#at] = (rest & 127) | 128;
-      this.#at += 1;
+      this.#bytes[this.#position] = (rest & 127) | 128;
+      this.#position += 1;
       rest >>>= 7;
     }
-    this.#bytes[this.#at] = rest;
-    this.#at += 1;
+    this.#bytes[this.#position] = rest;
+    this.#position += 1;
   }
 
   /** @param value an integer in [-2^31, 2^31). */
@@ -86,33 +85,33 @@ export class WireWriter {
 
   /** @param value a safe integer. */
   int64(value: number): void {
-    if (!Number.isSafeInteger(value)) throw new InvariantError(`${value} does not go into an int64 field`);
+    if (!Number.isSafeInteger(value)) throw new InvariantError(`${value} is not a safe integer, as an int64 field requires`);
     let low = (value % twoTo32) >>> 0;
     // Two's complement: for a negative value the upper word is rounded down, and `low` above is already its lower word.
     let high = Math.floor(value / twoTo32) >>> 0;
     while (high !== 0 || low > 127) {
-      this.#bytes[this.#at] = (low & 127) | 128;
-      this.#at += 1;
+      this.#bytes[this.#position] = (low & 127) | 128;
+      this.#position += 1;
       low = ((low >>> 7) | (high << 25)) >>> 0;
       high >>>= 7;
     }
-    this.#bytes[this.#at] = low;
-    this.#at += 1;
+    this.#bytes[this.#position] = low;
+    this.#position += 1;
   }
 
-  /** The bytes as they are, without a length. */
+  /** Copies bytes without a length prefix. */
   raw(bytes: Uint8Array): void {
-    this.#bytes.set(bytes, this.#at);
-    this.#at += bytes.length;
+    this.#bytes.set(bytes, this.#position);
+    this.#position += bytes.length;
   }
 
-  /** A field of bytes or text behind its tag. */
+  /** Writes a length prefix and the bytes. */
   bytes(bytes: Uint8Array): void {
     this.uint32(bytes.length);
     this.raw(bytes);
   }
 
-  /** Bytes without a length, copied only when they are few. They must not change before the message is sent. */
+  /** Like `raw`, but references large inputs, which must not change until the message is sent. */
   attach(bytes: Uint8Array): void {
     if (bytes.length < attachedBytesMin) {
       this.raw(bytes);
@@ -122,16 +121,16 @@ export class WireWriter {
     this.#parts.push(bytes);
   }
 
-  /** The message, once the whole length is written. */
+  /** Returns the message. The buffer must be exactly full. */
   finish(): OutgoingMessage {
-    invariant(this.#at === this.#bytes.length, `a message of ${this.#bytes.length} bytes was written with ${this.#at}`);
+    invariant(this.#position === this.#bytes.length, `a message of ${this.#bytes.length} bytes was written with ${this.#position}`);
     if (this.#parts.length === 0) return this.#bytes;
     this.#endPart();
     return this.#parts;
   }
 
   #endPart(): void {
-    if (this.#at > this.#partAt) this.#parts.push(this.#bytes.subarray(this.#partAt, this.#at));
-    this.#partAt = this.#at;
+    if (this.#position > this.#partStart) this.#parts.push(this.#bytes.subarray(this.#partStart, this.#position));
+    this.#partStart = this.#position;
   }
 }

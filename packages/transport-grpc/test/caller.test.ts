@@ -1,4 +1,4 @@
-// Shows both ends of unary calls against each other: every operation with its values, failures, deadlines, health.
+// Unary calls end to end: every operation, failures, deadlines and health.
 
 import type { ClusterApi } from "@varve/api";
 import { ClusterError, type Offset } from "@varve/model";
@@ -127,7 +127,7 @@ const operations: readonly { name: keyof ClusterApi; args: readonly unknown[]; r
   },
 ];
 
-test.for(operations)("$name says at the far end what it was asked here, and here what the far end said", ({ name, args, result }) =>
+test.for(operations)("$name round-trips its request and result", ({ name, args, result }) =>
   onStage(async (stage) => {
     let asked: readonly unknown[] = [];
     // The message has names before ids, so that is how the api is asked; the answers come back in the order of the caller.
@@ -159,7 +159,7 @@ test("a failed call rejects with the server's own code and the server's address"
     });
   }));
 
-test("a server that is not there is NETWORK_EXCEPTION, which may be retried, and works once it is there", () =>
+test("an unreachable server gives a retriable NETWORK_EXCEPTION, and works once it is up", () =>
   onStage(async (stage) => {
     const { world, server, client } = stage;
     const caller = callerOf(stage);
@@ -172,7 +172,7 @@ test("a server that is not there is NETWORK_EXCEPTION, which may be retried, and
     expect(client.alive).toBe(true);
   }));
 
-test("a call that is not answered in time rejects with REQUEST_TIMED_OUT, one whose signal aborts with its reason", () =>
+test("a call rejects with REQUEST_TIMED_OUT on timeout, and with the signal's reason on abort", () =>
   onStage(async (stage) => {
     stage.api.admin.initProducerId = () => new Promise(() => {});
     const caller = callerOf(stage);
@@ -186,7 +186,7 @@ test("a call that is not answered in time rejects with REQUEST_TIMED_OUT, one wh
     await expect(caller.admin.initProducerId(controller.signal)).rejects.toThrow("enough");
   }));
 
-test("health is asked for as any operation", () =>
+test("checkHealth reports the serving status", () =>
   onStage(async (stage) => {
     const caller = callerOf(stage);
     expect(await stage.world.run(caller.checkHealth("varve.v1.Data", never))).toBe(true);

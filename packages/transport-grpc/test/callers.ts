@@ -1,4 +1,4 @@
-// The calling side in the tests of both ends: a caller on the client's node, and streams that record what they are told.
+// A test client, and streams that record their events.
 
 import type { ProduceRequest, ProduceResult } from "@varve/api";
 import type { ClusterError } from "@varve/model";

@@ -1,4 +1,4 @@
-// The real .proto files through protobufjs's own parser: what the tests hold our hand-written codecs against.
+// The .proto files parsed by protobufjs, as the reference for the custom codecs.
 
 import { fileURLToPath } from "node:url";
 import type { TopicId } from "@varve/model";

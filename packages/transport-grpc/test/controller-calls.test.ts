@@ -1,5 +1,4 @@
-// Shows that a controller is asked over the network as it would be in the same process, that its callers wait for a bounded time, and that what is
-// no such request is refused before the controller sees it.
+// Controller calls over the network: round trips, timeouts and validation.
 
 import type { ControllerApi, Outcome } from "@varve/api";
 import { ClusterError, type TopicId, uuidFromText, uuidToText } from "@varve/model";
@@ -10,13 +9,13 @@ import {
   controllerCallMsMax,
   controllerRequestBytesMax,
   entriesMax,
-  passedOnCallMsMax,
-  passedOnCallsMax,
+  forwardedCallMsMax,
+  forwardedCallsMax,
 } from "../src/index.ts";
-import { helloTo } from "../src/peers/greeting.ts";
-import { inPeersWorld } from "./peers-rig.ts";
-import { identityOf, incarnationOf } from "./peers-stage.ts";
+import { helloTo } from "../src/peers/handshake.ts";
+import { identityOf, incarnationOf } from "./peer-fixtures.ts";
 import { RecordedStream } from "./rig.ts";
+import { inPeersWorld } from "./simulated-peers.ts";
 
 const topicId = uuidToText(new Uint8Array(16).fill(3)) as TopicId;
 const otherTopicId = uuidToText(new Uint8Array(16).fill(4)) as TopicId;
@@ -70,7 +69,7 @@ const calls: readonly (readonly [name: keyof ControllerApi, request: readonly un
   ["committedIndex", [], 2 ** 52],
 ];
 
-test("every operation arrives as it was asked, and its answer as it was given", () =>
+test("every operation round-trips its request and result", () =>
   inPeersWorld(async ({ world, node, peer }) => {
     for (const [name, request, result] of calls) {
       const asked: unknown[] = [];
@@ -86,7 +85,7 @@ test("every operation arrives as it was asked, and its answer as it was given", 
     }
   }));
 
-test("changes of more partitions than one request holds are asked for one request after the other", () =>
+test("changes beyond the entry limit are split into sequential requests", () =>
   inPeersWorld(async ({ world, node, peer }) => {
     const sizes: number[] = [];
     node.controller = {
@@ -105,7 +104,7 @@ test("changes of more partitions than one request holds are asked for one reques
     expect(sizes).toEqual([1_000, 1_000, 1, 1_000, 1]);
   }));
 
-test("a controller that does not answer is given up after 5 s, or 30 s for what is passed on for a client", () =>
+test("a controller call times out after 5 s, or 30 s if forwarded for a client", () =>
   inPeersWorld(async ({ world, node, peer }) => {
     const signals: AbortSignal[] = [];
     const wait = (signal: AbortSignal) => {
@@ -123,27 +122,27 @@ test("a controller that does not answer is given up after 5 s, or 30 s for what 
     const later = expect(passedOn).rejects.toMatchObject({ code: "NETWORK_EXCEPTION" });
     await world.run(passedOn.catch(() => {}));
     await later;
-    expect(Math.round(world.nowMs - beginMs)).toBe(passedOnCallMsMax);
+    expect(Math.round(world.nowMs - beginMs)).toBe(forwardedCallMsMax);
     await world.runUntil(() => signals.length === 2 && signals.every((signal) => signal.aborted), 100);
   }));
 
-test("200 calls of clients may wait for the controller; one more is refused, and the node's own still pass", () =>
+test("forwarded calls are capped at 200, and the node's own calls still pass", () =>
   inPeersWorld(async ({ world, node, peer }) => {
     const answers: (() => void)[] = [];
     node.controller = { removeBroker: () => new Promise<void>((resolve) => answers.push(resolve)), committedIndex: async () => 3 };
-    const waiting = Array.from({ length: passedOnCallsMax }, () => peer.controller.removeBroker(3, forever));
+    const waiting = Array.from({ length: forwardedCallsMax }, () => peer.controller.removeBroker(3, forever));
     await expect(peer.controller.removeBroker(3, forever)).rejects.toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED" });
     expect(await world.run(peer.controller.committedIndex(forever))).toBe(3);
-    await world.runUntil(() => answers.length === passedOnCallsMax, 1_000);
+    await world.runUntil(() => answers.length === forwardedCallsMax, 1_000);
     for (const answer of answers) answer();
     await world.run(Promise.all(waiting));
     const next = peer.controller.removeBroker(3, forever);
-    await world.runUntil(() => answers.length > passedOnCallsMax, 1_000);
+    await world.runUntil(() => answers.length > forwardedCallsMax, 1_000);
     answers.at(-1)!();
     await world.run(next);
   }));
 
-test("the largest request that a client may make is passed on; one over 2 MiB is refused", () =>
+test("the largest client request is forwarded; one over 2 MiB is rejected", () =>
   inPeersWorld(async ({ world, node, peer }) => {
     const lengths: number[] = [];
     node.controller = { createPartitions: async (name) => void lengths.push(name.length) };
@@ -163,7 +162,7 @@ const tooMany = new Array(entriesMax + 1);
 const idBytes = uuidFromText(topicId);
 
 const malformed: readonly (readonly [what: string, method: keyof typeof clusterMethods, request: Uint8Array, message: RegExp])[] = [
-  ["no hello", "CommittedIndex", callerMessage.encode({}), /says first who it is/],
+  ["no hello", "CommittedIndex", callerMessage.encode({}), /must start with a Hello/],
   ["bytes that are no message", "CommittedIndex", Uint8Array.of(10, 200), /not a CallerMessage/],
   [
     "an incarnation of 3 bytes",
@@ -171,7 +170,7 @@ const malformed: readonly (readonly [what: string, method: keyof typeof clusterM
     callerMessage.encode({ hello: { ...hello, incarnation: new Uint8Array(3) } }),
     /incarnation has 3/,
   ],
-  ["a negative node id", "CommittedIndex", callerMessage.encode({ hello: { ...hello, nodeId: -1 } }), /no node has the id -1/],
+  ["a negative node id", "CommittedIndex", callerMessage.encode({ hello: { ...hello, nodeId: -1 } }), /invalid node id -1/],
   ["content that is no such request", "Heartbeat", callerMessage.encode({ hello, content: Uint8Array.of(8) }), /not a HeartbeatRequest/],
   [
     "a directory id of 15 bytes",
@@ -196,7 +195,7 @@ const malformed: readonly (readonly [what: string, method: keyof typeof clusterM
   ],
 ];
 
-test.each(malformed)("%s: %s is refused, and the controller is not asked", (_, method, request, message) =>
+test.each(malformed)("%s: %s is rejected, and the controller is not asked", (_, method, request, message) =>
   inPeersWorld(async ({ world, node, connectBare }) => {
     node.controller = new Proxy({}, { get: () => () => Promise.reject(new ClusterError("UNKNOWN_SERVER_ERROR", "it was asked")) });
     const call = new RecordedStream(connectBare(), clusterMethods[method].path);

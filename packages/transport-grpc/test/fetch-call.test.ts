@@ -1,4 +1,4 @@
-// Shows both ends of the fetch stream against each other: outcomes, the window that the caller releases, and what is late and what is not.
+// The fetch stream end to end: results, the credit window and timeouts.
 
 import type { Offset } from "@varve/model";
 import { expect, test } from "vitest";
@@ -16,7 +16,7 @@ const fetchRequest = {
   entries: [{ id, from: offset(42), maxBytes: 1_048_576, leaderEpoch: undefined }],
 };
 
-test("every request has its outcome, and says at the far end what it said here", () =>
+test("requests and results round-trip", () =>
   onStage(async (stage) => {
     const { api, world } = stage;
     const { call } = fetchWith(callerOf(stage));
@@ -66,7 +66,7 @@ test("the server sends no more than the window before the caller has released so
     expect(call.inFlight).toBe(0);
   }));
 
-test("more than 100 requests are not sent, and ready is told when one is answered", () =>
+test("the stream is not ready at 100 pending requests, and signals ready after a response", () =>
   onStage(async (stage) => {
     const { api, world } = stage;
     const fetching = fetchWith(callerOf(stage));
@@ -78,7 +78,7 @@ test("more than 100 requests are not sent, and ready is told when one is answere
     expect(fetching.closed).toBeUndefined();
   }));
 
-test("a caller that holds back its own window is not told that the server is late", () =>
+test("requests do not time out while the client withholds credit", () =>
   onStage(async (stage) => {
     const { api, world } = stage;
     const fetching = fetchWith(callerOf(stage), initialCreditBytes);

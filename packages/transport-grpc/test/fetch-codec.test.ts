@@ -1,4 +1,4 @@
-// Shows that the hand-written codec of the fetch stream is protobuf: against protobufjs and the real data.proto, both ways, and under damage.
+// Checks the custom fetch codec against protobufjs and against corrupt input.
 
 import type { FetchRequest, FetchResult } from "@varve/api";
 import { ClusterError, type ErrorCode, errorTable, type Offset } from "@varve/model";
@@ -163,7 +163,7 @@ test("a response of any other implementation is decoded to the same fields", () 
   );
 });
 
-test("damaged messages are decoded to something or refused with INVALID_REQUEST, and never read past their end", () => {
+test("corrupt messages are decoded or rejected with INVALID_REQUEST, and never read past their end", () => {
   const some = requests.map((drawn) => encodeTheirs("FetchRequest", drawn));
   const others = responses.map((response) => lengthChecked(encodeFetchResponse(response)));
   fc.assert(
@@ -189,10 +189,10 @@ test.for([
   { name: "an offset of 2^53", entries: [{ ...goodEntry, fromOffset: "9007199254740992" }] },
   { name: "an offset of -2^63", entries: [{ ...goodEntry, fromOffset: "-9223372036854775808" }] },
   { name: "a partition named twice", entries: [goodEntry, goodEntry] },
-])("$name is refused with a failure for each entry", ({ entries }) => {
+])("$name is rejected with a failure for each entry", ({ entries }) => {
   const decoded = decodeFetchRequest(encodeTheirs("FetchRequest", { correlation: 77, creditBytes: 9, entries }), ids);
   const code = "INVALID_REQUEST";
-  expect(decoded).toMatchObject({ kind: "refused", correlation: 77, creditBytes: 9, entryCount: entries.length, failure: { code } });
+  expect(decoded).toMatchObject({ kind: "invalid", correlation: 77, creditBytes: 9, entryCount: entries.length, failure: { code } });
 });
 
 test("a request without entries is a grant of credit, however large", () => {
@@ -206,13 +206,13 @@ test("waits and sizes are bounded", () => {
   expect(decoded).toMatchObject({ request: { maxWaitMs: 60_000, maxBytes: 6_291_456 } });
 });
 
-test("a request of 1,001 entries is no request", () => {
+test("a request of 1,001 entries is rejected", () => {
   const entries = Array.from({ length: 1_001 }, (_, partition) => ({ ...goodEntry, partition }));
   expect(decodeFetchRequest(encodeTheirs("FetchRequest", { entries: entries.slice(1) }), ids).kind).toBe("request");
   expect(() => decodeFetchRequest(encodeTheirs("FetchRequest", { entries }), ids)).toThrow(/more than 1000 entries/);
 });
 
-test("groups of unknown fields are stepped over to a depth of 32", () => {
+test("groups of unknown fields are skipped to a depth of 32", () => {
   const nested = (depth: number) => Uint8Array.from([...Array<number>(depth).fill(123), ...Array<number>(depth).fill(124)]);
   expect(decodeFetchResponse(nested(32))).toEqual({ correlation: 0, results: [] });
   expect(() => decodeFetchResponse(nested(33))).toThrow(/more than 32 deep/);

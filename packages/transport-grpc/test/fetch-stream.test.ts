@@ -1,4 +1,4 @@
-// Shows the answering end of the fetch stream: requests beside each other, credit, what is held for a client that does not take it, and limits.
+// Server side of the fetch stream: concurrency, credit, slow readers and limits.
 
 import { ClusterError } from "@varve/model";
 import { fetchMethod } from "@varve/proto";
@@ -36,7 +36,7 @@ class Consumer extends RecordedStream {
 
 const mebibyte = new Uint8Array(1_048_576).fill(5);
 
-test("requests wait beside each other, and are answered as their data comes", () =>
+test("requests wait concurrently and complete as their data arrives", () =>
   onStage(async ({ world, api, connect }) => {
     const consumer = new Consumer(connect());
     for (const correlation of [1, 2, 3]) consumer.write(request(correlation));
@@ -52,7 +52,7 @@ test("requests wait beside each other, and are answered as their data comes", ()
     ]);
   }));
 
-test("a client that knows nothing of credit has an answer of any size to its first request", () =>
+test("the first response may have any size without a credit grant", () =>
   onStage(async ({ world, api, connect }) => {
     const consumer = new Consumer(connect());
     api.onFetch = (call) => call.resolve([batches(10, mebibyte, mebibyte)]);
@@ -61,7 +61,7 @@ test("a client that knows nothing of credit has an answer of any size to its fir
     expect(consumer.responses[0]!.results[0]).toMatchObject({ byteLength: 2_097_152 });
   }));
 
-test("without credit nothing is sent or even asked for, and credit sets it going", () =>
+test("nothing is read or sent until credit arrives", () =>
   onStage(async ({ world, api, connect }) => {
     const consumer = new Consumer(connect());
     api.onFetch = (call) => call.resolve([batches(10, mebibyte)]);
@@ -79,7 +79,7 @@ test("without credit nothing is sent or even asked for, and credit sets it going
     await world.runUntil(() => consumer.messages.length === 3);
   }));
 
-test("of the answers that are ready while none can go out, one is held and the others are asked for again in turn", () =>
+test("while sending is blocked, one response is held and the others are reread later", () =>
   onStage(async ({ world, api, connect }) => {
     const consumer = new Consumer(connect());
     for (const correlation of [1, 2, 3, 4]) consumer.write(request(correlation));
@@ -100,7 +100,7 @@ test("of the answers that are ready while none can go out, one is held and the o
     ]);
   }));
 
-test("an answer that has been held for a minute is dropped, and asked for again when its client wants it", () =>
+test("a response held for a minute is dropped, and reread when credit arrives", () =>
   onStage(async ({ world, api, connect }) => {
     const consumer = new Consumer(connect());
     for (const correlation of [1, 2]) consumer.write(request(correlation));
@@ -113,7 +113,7 @@ test("an answer that has been held for a minute is dropped, and asked for again 
     expect(consumer.responses.map(({ results }) => results[0]!.highWatermark)).toEqual([10, 12]);
   }));
 
-test("failures wait for credit too, in any number, and are not asked for again", () =>
+test("error responses wait for credit too, and are never reread", () =>
   onStage(async ({ world, api, connect }) => {
     const consumer = new Consumer(connect());
     api.onFetch = (call) => call.resolve([batches(10, mebibyte)]);
@@ -130,7 +130,7 @@ test("failures wait for credit too, in any number, and are not asked for again",
     expect(api.fetchCalls.length).toBe(1);
   }));
 
-test("a client that takes nothing off the transport holds one answer here, costs nobody else, and is ended after a minute", () =>
+test("a client that never reads holds one response, affects no other, and is closed after a minute", () =>
   onStage(async ({ world, api, connect, server }) => {
     const stuck = new Consumer(connect());
     const other = new Consumer(connect());
@@ -153,7 +153,7 @@ test("a client that takes nothing off the transport holds one answer here, costs
     expect(server.ports.metrics.value("varve_grpc_sent_bytes_total", { method: "fetch" })).toBeLessThan(sentBytes + 2 * mebibyte.length);
   }));
 
-test("while clients leave too much in the transport, answers are asked for in small pieces, until they take it or are gone", () =>
+test("reads shrink while too many bytes are unsent, until clients read or disconnect", () =>
   onStage(
     async ({ world, api, connect }) => {
       api.onFetch = (call) => call.resolve([batches(10, mebibyte.subarray(0, call.request.bytesMaxNow?.()))]);
@@ -178,7 +178,7 @@ test("while clients leave too much in the transport, answers are asked for in sm
     { limits: { fetchUnsentBytesMax: 3_000_000 } },
   ));
 
-test("a client that reads slowly gets everything, in pieces that the transport takes", () =>
+test("a slow reader receives everything", () =>
   onStage(async ({ world, api, connect }) => {
     const consumer = new Consumer(connect());
     api.onFetch = (call) => call.resolve([batches(10, mebibyte)]);
@@ -208,7 +208,7 @@ test("100 requests may be in flight on a stream, one more ends it", () =>
     expect(server.ports.metrics.value("varve_grpc_refusals_total", { reason: "in-flight" })).toBe(1);
   }));
 
-test("requests beyond what the process holds are answered with an error that says so, until others are answered", () =>
+test("requests beyond the process limit are throttled until others complete", () =>
   onStage(
     async ({ world, api, connect }) => {
       const one = new Consumer(connect());
@@ -252,7 +252,7 @@ test.for([
   }),
 );
 
-test("a correlation that is in flight already ends the stream", () =>
+test("a correlation that is already in flight ends the stream", () =>
   onStage(async ({ world, connect }) => {
     const consumer = new Consumer(connect());
     consumer.write(request(1));
@@ -268,7 +268,7 @@ test.for([
   { name: "an offset of 2^63 - 1", entries: [{ ...entry, fromOffset: "9223372036854775807" }] },
   { name: "a topic id of 17 bytes", entries: [{ ...entry, topicId: new Uint8Array(17) }] },
   { name: "a partition that is named twice", entries: [entry, entry] },
-])("a request with $name is answered with INVALID_REQUEST for each entry, and the stream goes on", ({ entries }) =>
+])("a request with $name fails with INVALID_REQUEST for each entry, and the stream continues", ({ entries }) =>
   onStage(async ({ world, api, connect }) => {
     const consumer = new Consumer(connect());
     api.onFetch = (call) => call.resolve([batches(1)]);
@@ -280,7 +280,7 @@ test.for([
   }),
 );
 
-test("waits and sizes beyond any bound are cut to the server's own, and 0 is 0", () =>
+test("excessive waits and sizes are clamped, and 0 stays 0", () =>
   onStage(async ({ world, api, connect }) => {
     const consumer = new Consumer(connect());
     consumer.write(request(1, { maxWaitMs: 4_294_967_295, minBytes: 4_294_967_295, maxBytes: 4_294_967_295 }));
@@ -290,7 +290,7 @@ test("waits and sizes beyond any bound are cut to the server's own, and 0 is 0",
     expect(api.fetchCalls[1]!.request).toMatchObject({ maxWaitMs: 0, minBytes: 0, maxBytes: 0 });
   }));
 
-test("a request that fails as a whole is answered with its error for each entry", () =>
+test("a request that fails as a whole fails with its error for each entry", () =>
   onStage(async ({ world, api, connect }) => {
     const consumer = new Consumer(connect());
     api.onFetch = (call) => call.reject(new ClusterError("NOT_LEADER_OR_FOLLOWER", "led by 3"));
@@ -300,7 +300,7 @@ test("a request that fails as a whole is answered with its error for each entry"
     expect(consumer.responses[0]!.results).toEqual([failed, failed]);
   }));
 
-test("a client that half-closes has its answers, then OK", () =>
+test("a client that half-closes gets its responses, then OK", () =>
   onStage(async ({ world, api, connect }) => {
     const consumer = new Consumer(connect());
     consumer.write(request(1));

@@ -3,17 +3,17 @@
 import { networkContract } from "@varve/runtime/contract";
 import { nodeClock } from "@varve/runtime/node";
 import { grpcNetwork } from "../src/grpc-js/network.ts";
-import { Relay } from "./grpc-js-stage.ts";
+import { Relay } from "./tcp-relay.ts";
 
 /** Short, for a test waits for it; and longer than a reader pauses in any other. */
-const untakenMsMax = 1_000;
+const flushStallMsMax = 1_000;
 
 networkContract("grpc-js", async (script) => {
   const relay = new Relay();
   try {
     await script(
       {
-        server: grpcNetwork({ untakenMsMax }),
+        server: grpcNetwork({ flushStallMsMax }),
         client: grpcNetwork(),
         listenAddress: "127.0.0.1:0",
         route: (address) => relay.route(address),

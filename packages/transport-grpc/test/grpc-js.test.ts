@@ -1,5 +1,4 @@
-// What only the real adapter can show: that others' gRPC clients and servers understand it, that bad bytes on the wire harm nobody
-// else, and that receive windows are wide where they are asked to be. Its contract is run in grpc-js-contract.test.ts.
+// The grpc-js adapter: interoperability, malformed traffic and receive windows.
 
 import { spawnSync } from "node:child_process";
 import { connect as connectHttp2 } from "node:http2";
@@ -84,7 +83,7 @@ async function roundTrip(address: string): Promise<readonly number[]> {
   return answer;
 }
 
-describe("others' gRPC", () => {
+describe("generic gRPC peers", () => {
   function genericClient(address: string): Client {
     const client = new Client(address, credentials.createInsecure());
     closers.push(() => client.close());
@@ -152,7 +151,7 @@ describe("others' gRPC", () => {
     expect(answer).toBe("got it");
   });
 
-  test("a status of a generic server that has no name of ours is UNKNOWN", async () => {
+  test("an unrecognized status from a generic server maps to UNKNOWN", async () => {
     const server = new Server();
     server.register(
       method,
@@ -173,7 +172,7 @@ describe("others' gRPC", () => {
 });
 
 describe("bad bytes", () => {
-  test("a header block of a megabyte, in one header or in many, is refused, and the next request works", async () => {
+  test("a header block of a megabyte, in one header or in many, is rejected, and the next request works", async () => {
     const { address } = await listen(unaryEcho);
     const one = { "x-big": "0123456789abcdef".repeat(62_500) };
     const many = Object.fromEntries(Array.from({ length: 10_000 }, (_, at) => [`x-${at}`, "v".repeat(90)]));
@@ -235,7 +234,7 @@ describe("bad bytes", () => {
   });
 });
 
-test("a stream that is finished while its peer takes nothing is reset, and its connection serves the next", async () => {
+test("a finished stream is reset if its peer reads nothing, and the connection stays usable", async () => {
   const refusal: StreamStatus = { status: "RESOURCE_EXHAUSTED", message: "nothing was taken" };
   const { promise: ended, resolve } = Promise.withResolvers<StreamStatus>();
   const accept: Accept = (stream) => {
@@ -246,7 +245,7 @@ test("a stream that is finished while its peer takes nothing is reset, and its c
     });
     return events({ closed: resolve });
   };
-  const { address } = await listen(accept, {}, grpcNetwork({ untakenMsMax: 50 }));
+  const { address } = await listen(accept, {}, grpcNetwork({ flushStallMsMax: 50 }));
   const session = connectHttp2(`http://${address}`);
   closers.push(() => session.destroy());
   const request = (path: string) =>
@@ -282,19 +281,19 @@ describe("receive windows", () => {
     return hasRoom;
   }
 
-  test("a connection with a bulk method gets a wide one: the caller goes on writing, and the network counts it", async () => {
+  test("a connection with a bulk method gets a large window, which the network counts", async () => {
     const network = grpcNetwork({ receiveWindowBytes: 4_194_304 });
     expect(await asksForMore(bulkMethod, network, 30_000)).toBe(true);
     expect(network.widenedConnections).toBe(1);
   });
 
-  test("one without keeps the narrow one of HTTP/2, and holds little memory for a caller that is not read", async () => {
+  test("other connections keep the HTTP/2 default, and buffer little while paused", async () => {
     const network = grpcNetwork({ receiveWindowBytes: 4_194_304 });
     expect(await asksForMore(method, network, 500)).toBe(false);
     expect(network.widenedConnections).toBe(0);
   });
 
-  test("a connection is widened once, by whichever of its streams is the first with bulk", async () => {
+  test("a connection is widened once, by its first bulk stream", async () => {
     const network = grpcNetwork();
     const { address } = await listen(unaryEcho, {}, network);
     const connection = grpcNetwork().connect(address, { messageBytesMax: 1_000_000 });

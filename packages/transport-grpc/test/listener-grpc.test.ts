@@ -1,4 +1,4 @@
-// Shows what reaches the listener through the real grpc-js from peers that are no gRPC clients at all, or broken ones: each costs itself only.
+// Broken and non-gRPC clients on real sockets do not affect other clients.
 
 import { type ClientHttp2Session, type ClientHttp2Stream, connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
@@ -79,7 +79,7 @@ const goodMessage = encodeTheirs("ProduceRequest", {
   entries: [{ topicId: topicBytes, partition: 0, batch: Buffer.alloc(9) }],
 });
 
-test("a header block of a megabyte is refused, and the next request works", () =>
+test("a header block of a megabyte is rejected, and the next request works", () =>
   onRealStage(async (stage) => {
     await withHttp2(stage.listener.address, async (session) => {
       const stream = session.request({ ...produceHeaders, "x-large": "a".repeat(1_048_576) });
@@ -97,7 +97,7 @@ test.for([
   { name: "random bytes", bytes: Buffer.alloc(10_000, 0xa7) },
   { name: "the preface and then nothing", bytes: Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n") },
   { name: "nothing", bytes: Buffer.alloc(0) },
-])("$name on a raw socket costs nobody else anything", ({ bytes }) =>
+])("$name on a raw socket affects no other client", ({ bytes }) =>
   onRealStage(async (stage) => {
     const [host, port] = stage.listener.address.split(":") as [string, string];
     const sockets: Socket[] = [];
@@ -136,7 +136,7 @@ test.for([
   }),
 );
 
-test("a message that is half there when its stream is reset is never seen", () =>
+test("a partial message is discarded when its stream is reset", () =>
   onRealStage(async (stage) => {
     await withHttp2(stage.listener.address, async (session) => {
       for (let index = 0; index < 20; index += 1) {
@@ -151,7 +151,7 @@ test("a message that is half there when its stream is reset is never seen", () =
     await expectServed(stage);
   }));
 
-test("a thousand streams that are opened and reset at once cost nobody else anything", () =>
+test("a thousand streams that are opened and reset at once affect no other client", () =>
   onRealStage(async (stage) => {
     await withHttp2(stage.listener.address, async (session) => {
       for (let index = 0; index < 1_000 && !session.destroyed; index += 1) {

@@ -1,4 +1,4 @@
-// Shows the listener as a whole: what it takes and refuses, unary calls, health, and how it drains.
+// The client listener: admission, unary calls, health and draining.
 
 import { ClusterError } from "@varve/model";
 import { adminMethods, fetchMethod, healthMethods, produceMethod, servingStatus } from "@varve/proto";
@@ -29,7 +29,7 @@ const { streamsPerConnectionMax } = defaultGrpcLimits;
 const createTopics = adminMethods.CreateTopics;
 const createOrders = createTopics.request.encode({ topics: [{ name: "orders", partitionCount: 3, config: { "retention.ms": "1000" } }] });
 
-test("a unary call reaches the api as its own values, and its answer comes back", () =>
+test("a unary call round-trips through the API", () =>
   onStage(async (stage) => {
     let asked: unknown;
     stage.api.admin.createTopics = async (topics, validateOnly) => {
@@ -72,7 +72,7 @@ test.for([
       topics: [{ name: "x", config: Object.fromEntries(Array.from({ length: 101 }, (_, key) => [`k${key}`, ""])) }],
     }),
   },
-])("$name is refused with INVALID_REQUEST, and the next call works", ({ bytes }) =>
+])("$name is rejected with INVALID_REQUEST, and the next call works", ({ bytes }) =>
   onStage(async (stage) => {
     stage.api.admin.createTopics = async () => [];
     const connection = stage.connect();
@@ -83,21 +83,21 @@ test.for([
   }),
 );
 
-test("two messages, or none, are no unary call", () =>
+test("a unary call with two messages or none is rejected", () =>
   onStage(async (stage) => {
     const connection = stage.connect();
     const twice = new RecordedStream(connection, createTopics.path);
     twice.write(createOrders);
     twice.write(createOrders);
     await stage.world.runUntil(() => twice.status !== undefined);
-    expect(twice.status).toMatchObject({ error: "INVALID_REQUEST", message: "a unary call has one message" });
+    expect(twice.status).toMatchObject({ error: "INVALID_REQUEST", message: "a unary call must have exactly one message" });
     const none = new RecordedStream(connection, createTopics.path);
     none.stream.end();
     await stage.world.runUntil(() => none.status !== undefined);
-    expect(none.status).toMatchObject({ error: "INVALID_REQUEST", message: "the call ended before its request came" });
+    expect(none.status).toMatchObject({ error: "INVALID_REQUEST", message: "the call ended without a request" });
   }));
 
-test("a call that never sends its request, and one that is never answered, end after a minute; the api is told", () =>
+test("a call without a request or a response is aborted after a minute", () =>
   onStage(async (stage) => {
     let signal: AbortSignal | undefined;
     stage.api.admin.createTopics = (_topics, _validateOnly, given) => {
@@ -162,7 +162,7 @@ test("health of a service that is not here is NOT_FOUND to Check and SERVICE_UNK
     expect(Watch.response.decode(watch.messages[0]!).status).toBe(servingStatus.SERVICE_UNKNOWN);
   }));
 
-test("a watch tells every change, and that the server drains", () =>
+test("a watch reports every change, including draining", () =>
   onStage(async ({ world, health, connect, listener }) => {
     const watch = new RecordedStream(connect(), Watch.path);
     watch.write(Watch.request.encode({}));
@@ -179,7 +179,7 @@ test("a watch tells every change, and that the server drains", () =>
     expect(watch.status).toMatchObject({ status: "UNAVAILABLE" });
   }));
 
-test("draining answers what is in flight, takes nothing new but health checks, and closes", () =>
+test("draining completes pending requests, accepts only health checks, and closes", () =>
   onStage(async (stage) => {
     const { world, api, connect, listener } = stage;
     const connection = connect();
@@ -219,7 +219,7 @@ test("draining answers what is in flight, takes nothing new but health checks, a
     expect(api.produceCalls.length).toBe(1);
   }));
 
-test("what is not answered within the grace is cut", () =>
+test("requests still pending after the grace period are cancelled", () =>
   onStage(async ({ world, api, connect, listener }) => {
     const producer = new RecordedStream(connect(), produceMethod);
     producer.write(produceRequest);
@@ -232,7 +232,7 @@ test("what is not answered within the grace is cut", () =>
     expect(producer.status!.status).not.toBe("OK");
   }));
 
-test("16 produce and fetch streams may be open on a connection, one more is refused, and other connections are not concerned", () =>
+test("each connection is limited to 16 produce and fetch streams", () =>
   onStage(async ({ world, api, connect }) => {
     const connection = connect();
     const streams = Array.from({ length: 16 }, () => new RecordedStream(connection, fetchMethod));
@@ -241,7 +241,7 @@ test("16 produce and fetch streams may be open on a connection, one more is refu
     const more = new RecordedStream(connection, produceMethod);
     await world.runUntil(() => more.status !== undefined);
     expect(more.status).toMatchObject({ status: "RESOURCE_EXHAUSTED", error: "THROTTLING_QUOTA_EXCEEDED" });
-    expect(more.status!.message).toBe("the connection has 16 produce and fetch streams, as many as it may");
+    expect(more.status!.message).toBe("the connection has 16 produce and fetch streams, which is the limit");
     const other = new RecordedStream(connect(), fetchMethod);
     other.write(fetchRequest);
     await world.runUntil(() => api.fetchCalls.length === 17);
@@ -270,9 +270,9 @@ test("100 streams of any kind may be open on a connection, one more does not beg
   }));
 
 test.for([
-  { name: "streams", limits: { streamsMax: 2 }, message: "the server has 2 open streams, as many as it may" },
-  { name: "connections", limits: { connectionsMax: 2 }, message: "the server has 2 connections with open streams, as many as it may" },
-])("$name beyond the limit are refused until others end", ({ limits, message }) =>
+  { name: "streams", limits: { streamsMax: 2 }, message: "the server has 2 open streams, which is the limit" },
+  { name: "connections", limits: { connectionsMax: 2 }, message: "the server has 2 connections with open streams, which is the limit" },
+])("$name beyond the limit are rejected until others end", ({ limits, message }) =>
   onStage(
     async ({ world, api, connect, server }) => {
       const [one, two] = [new RecordedStream(connect(), fetchMethod), new RecordedStream(connect(), fetchMethod)];
@@ -302,14 +302,14 @@ test("the death of a client's process ends its streams", () =>
     expect(server.ports.metrics.value("varve_grpc_streams")).toBe(0);
   }));
 
-test("an address that is taken is an error of the second listener", () =>
+test("a second listener on the same address fails", () =>
   onStage(async ({ world, api, health, server, listener }) => {
     const { network, clock, logger, metrics } = server.ports;
     const second = serveGrpc({ network, api: api.api, address: listener.address, health, clock, logger, metrics });
     await expect(world.run(second)).rejects.toThrow();
   }));
 
-test("while nothing is open, nothing wakes the process", () =>
+test("an idle listener sets no timers", () =>
   onStage(async ({ world, api, connect }) => {
     const connection = connect();
     const stream = new RecordedStream(connection, fetchMethod);

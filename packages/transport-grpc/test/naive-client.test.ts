@@ -1,5 +1,4 @@
-// Shows that the .proto files are all that a client needs: one built at run time by proto-loader and grpc-js, with none of our code,
-// creates a topic, produces, fetches, reads errors and asks for health.
+// A client built from the .proto files alone, with proto-loader and grpc-js.
 
 import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
@@ -77,7 +76,7 @@ test("it reads the name of an error from the trailer varve-error, and gRPC's sta
     expect(error.metadata.get("varve-error")).toEqual(["UNKNOWN_TOPIC_OR_PARTITION"]);
   }));
 
-test("it produces a single request of 1 MiB without a word about credit, and goes on within what it is granted", () =>
+test("it produces 1 MiB without tracking credit, then continues within its grant", () =>
   withClients(async ({ api }, _admin, data) => {
     api.onProduce = (called) => called.resolve(called.request.entries.map(() => stored(api.produceCalls.length)));
     const stream = data.Produce!();

@@ -1,13 +1,13 @@
-// The suite of what lies between nodes, over the simulated network and over grpc-js on the loopback.
+// Runs the peer contract suite on the simulated network and on grpc-js.
 
 import type { Clock } from "@varve/runtime";
 import { nodeClock } from "@varve/runtime/node";
 import { createWorld } from "@varve/sim";
 import { grpcNetwork } from "../src/grpc-js/network.ts";
-import { Relay } from "./grpc-js-stage.ts";
+import type { PeersStage } from "./peer-fixtures.ts";
 import { peersContract } from "./peers-contract.ts";
-import type { PeersStage } from "./peers-stage.ts";
 import { noCompression, turn } from "./rig.ts";
+import { Relay } from "./tcp-relay.ts";
 
 peersContract("sim", async (script) => {
   using world = createWorld({ seed: 11, turn, compression: noCompression });

@@ -1,4 +1,4 @@
-// What the streams and calls between two nodes must do over any network: the suite that runs over the simulated one and over grpc-js.
+// Contract suite for calls and streams between two nodes, on any network.
 
 import type { ControllerApi, LeaderMessage, PeerConnection } from "@varve/api";
 import type { TopicId } from "@varve/model";
@@ -6,7 +6,7 @@ import { ClusterError, type Offset, uuidToText } from "@varve/model";
 import { pattern, quietly, type Rig, sameBytes } from "@varve/runtime/contract";
 import { describe, expect, test } from "vitest";
 import { replicationMessageBytesMax } from "../src/index.ts";
-import { type AnyPeerEnd, identityOf, type PeerStreamName, PeersPlay, type PeersStage } from "./peers-stage.ts";
+import { type AnyPeerEnd, identityOf, type PeerStreamName, PeersPlay, type PeersStage } from "./peer-fixtures.ts";
 
 const topicId = uuidToText(new Uint8Array(16).fill(3)) as TopicId;
 const subject = { id: { topicId, partition: 2 }, leaderEpoch: 4, generation: 1 };
@@ -37,7 +37,7 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
     });
 
   describe(`peers contract: ${name}`, () => {
-    test("messages of the quorum arrive as they were sent, in order, and the other side knows whose they are", () =>
+    test("Raft messages arrive intact and in order, with the sender's identity", () =>
       play(async (play, peer) => {
         const [caller, other] = await play.pair(peer, "quorum");
         const sent = [0, 1, 70_000, 5, 2_000_000].map((length) => pattern(length, length));
@@ -47,7 +47,7 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         expect(play.node.accepted[0]).toMatchObject({ kind: "quorum", from: identityOf(1) });
       }));
 
-    test("a snapshot is whole when its stream has ended in order, and its sender hears that it has", () =>
+    test("a clean close completes a snapshot and confirms it to the sender", () =>
       play(async (play, peer) => {
         const [caller, other] = await play.pair(peer, "snapshot");
         for (let at = 0; at < 40; at += 1) caller.send(pattern(65_536, at));
@@ -90,7 +90,7 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         expect([second?.highWatermark, second?.bytes?.length]).toEqual([10, 3_020]);
       }));
 
-    test("a message with more than the network takes at once arrives as several, whole and in order", () =>
+    test("an oversized message is split, and arrives complete and in order", () =>
       play(async (play, peer) => {
         const [follower, leader] = await play.pair(peer, "replication");
         const entries = [0, 1, 2].flatMap((at) => batches(at, pattern(5_000_000, at)).entries);
@@ -122,7 +122,7 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         }),
     );
 
-    test.each(streams)("%s: either end closes in order, and both are told so once", (kind) =>
+    test.each(streams)("%s: either end can close cleanly, and both are notified once", (kind) =>
       play(async (play, peer) => {
         for (const side of [0, 1] as const) {
           const ends = await play.pair(peer, kind);
@@ -135,7 +135,7 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
       }),
     );
 
-    test.each(streams)("%s: why one end closes reaches the other as that error", (kind) =>
+    test.each(streams)("%s: a close error reaches the other end", (kind) =>
       play(async (play, peer) => {
         for (const side of [0, 1] as const) {
           const ends = await play.pair(peer, kind);
@@ -163,7 +163,7 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         expect(second.end?.error?.code).toBe("NOT_CONTROLLER");
       }));
 
-    test("what the api throws refuses the stream", () =>
+    test("an error thrown by the API rejects the stream", () =>
       play(async (play, peer) => {
         play.node.onAccept = () => {
           throw new ClusterError("NOT_CONTROLLER", "ask another node");
@@ -174,7 +174,7 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         expect(play.node.accepted).toEqual([]);
       }));
 
-    test("a node of another cluster is refused, and so is whoever expects another node; the api sees neither", () =>
+    test("a wrong cluster id or expected node id is rejected before the API", () =>
       play(async (play, peer) => {
         const calls: string[] = [];
         play.node.controller = { committedIndex: async () => calls.push("committedIndex") };
@@ -182,7 +182,7 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         const mistaken = play.peers().connect(peer.address, 5);
         for (const [strange, code, what] of [
           [foreign, "INCONSISTENT_CLUSTER_ID", /node 2 of cluster sediment.*another/],
-          [mistaken, "BROKER_NOT_AVAILABLE", /node 2 is here, not node 5/],
+          [mistaken, "BROKER_NOT_AVAILABLE", /this is node 2, not node 5/],
         ] as const) {
           for (const kind of [...streams, "presence"] as const) {
             const caller = play.open(strange, kind);
@@ -208,7 +208,7 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         await reaches(play, peer);
       }));
 
-    test("a listener that closes ends all streams at once, answers the call that it has begun, and is found again at its address", () =>
+    test("a closing listener ends its streams, completes running calls, and is reachable after a restart", () =>
       run(async (stage, clock) => {
         const play = new PeersPlay(stage, clock);
         const listener = await play.listen();
@@ -256,7 +256,7 @@ export function peersContract(name: string, run: Rig<PeersStage>): void {
         await play.until("one that is asked for later is closed", () => after.end !== undefined);
       }));
 
-    test("a call's failure has its code and sentence; a call whose signal aborts rejects with the reason, and the controller hears of it", () =>
+    test("a failed call keeps its code and message; an abort rejects the call and reaches the controller", () =>
       play(async (play, peer) => {
         const signals: AbortSignal[] = [];
         const controller: Partial<ControllerApi> = {

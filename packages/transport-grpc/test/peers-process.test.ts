@@ -1,5 +1,4 @@
-// Shows on real processes and sockets what failover waits for: that a killed process is missed because its kernel says so, that one which stands
-// still is not, and that a node which comes back is found soon, however long it was away.
+// Failure detection with real processes: kills, stalls and restarts.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,7 +9,7 @@ import { nodeClock } from "@varve/runtime/node";
 import { afterEach, expect, test } from "vitest";
 import { grpcNetwork } from "../src/grpc-js/network.ts";
 import { connectPeers } from "../src/index.ts";
-import { type AnyPeerEnd, identityOf, PeerEnd } from "./peers-stage.ts";
+import { type AnyPeerEnd, identityOf, PeerEnd } from "./peer-fixtures.ts";
 import { eventually } from "./real-stage.ts";
 
 const closers: (() => Promise<void> | void)[] = [];
@@ -65,7 +64,7 @@ async function found(peer: PeerConnection): Promise<AnyPeerEnd> {
   }
 }
 
-test("a process that stands still for longer than two seconds is present; killed it is missed, and found when another is in its place", async () => {
+test("a liveness stream survives a 2 s stall, ends on a kill, and reopens after a restart", async () => {
   const { address, child } = await startNode();
   const peer = connect(address);
   const presence = await found(peer);
@@ -86,7 +85,7 @@ test("a process that stands still for longer than two seconds is present; killed
   expect((await found(peer)).end).toBeUndefined();
 });
 
-test("a node that stays away is looked for again and again, without longer and longer waits", async () => {
+test("reconnect backoff stays bounded while a node is down", async () => {
   let attempts = 0;
   const away = createServer((socket) => {
     attempts += 1;
@@ -102,7 +101,7 @@ test("a node that stays away is looked for again and again, without longer and l
   }
 });
 
-test("a machine that takes no connection up is given up after a while, and the next stream tries again", async () => {
+test("a connect attempt times out, and the next stream retries", async () => {
   let attempts = 0;
   const mute = createServer((socket) => {
     attempts += 1;

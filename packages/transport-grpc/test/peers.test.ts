@@ -1,5 +1,4 @@
-// Shows what a node hears of another one that dies, stalls, loses its power or comes back, what a listener for nodes takes from strangers, and
-// that streams keep their promises over a network with every fault.
+// Streams between nodes under crashes, stalls, power loss, invalid callers and network faults.
 
 import type { ClusterApi, PeerConnection } from "@varve/api";
 import { ClusterError } from "@varve/model";
@@ -9,18 +8,18 @@ import { drawFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import {
   connectPeers,
-  greetingMsMax,
   Health,
+  handshakeMsMax,
   peerCloseMsMax,
   peerContentBytesMax,
-  peerFarewellMsMax,
+  peerDisconnectMsMax,
   peerSilenceMsMax,
   serveGrpc,
 } from "../src/index.ts";
-import { helloTo } from "../src/peers/greeting.ts";
-import { inPeersWorld, type PeersWorld } from "./peers-rig.ts";
-import { type AnyPeerEnd, identityOf, PeerEnd } from "./peers-stage.ts";
+import { helloTo } from "../src/peers/handshake.ts";
+import { type AnyPeerEnd, identityOf, PeerEnd } from "./peer-fixtures.ts";
 import { RecordedStream } from "./rig.ts";
+import { inPeersWorld, type PeersWorld } from "./simulated-peers.ts";
 
 function presenceOf({ peer }: PeersWorld): AnyPeerEnd {
   const end: AnyPeerEnd = new PeerEnd();
@@ -41,7 +40,7 @@ async function heardAfterMs({ world }: PeersWorld, end: AnyPeerEnd, act: () => v
   return world.nowMs - beginMs;
 }
 
-test("presence lasts for as long as the other process, however silent both are, and ends with it at once", () =>
+test("an idle liveness stream stays open, and ends as soon as the peer process does", () =>
   inPeersWorld(async (scene) => {
     const presence = presenceOf(scene);
     await scene.world.runFor(3_600_000);
@@ -49,7 +48,7 @@ test("presence lasts for as long as the other process, however silent both are, 
     expect(await heardAfterMs(scene, presence, () => scene.server.kill("process"))).toBeLessThan(5);
   }));
 
-test("a process that is about to stop ends its presence in order, also for who asks later, and nothing else", () =>
+test("endPresence closes current and future liveness streams cleanly, and no others", () =>
   inPeersWorld(async (scene) => {
     const { listener, world } = scene;
     const [presence, quorum] = [presenceOf(scene), quorumOf(scene)];
@@ -62,7 +61,7 @@ test("a process that is about to stop ends its presence in order, also for who a
     expect(later.end).toEqual({ error: undefined });
   }));
 
-test.each([2_000, 5_900])("a process that stands still for %i ms loses no stream, and what was sent to it arrives", (stallMs) =>
+test.each([2_000, 5_900])("a process that stalls for %i ms loses no stream, and what was sent to it arrives", (stallMs) =>
   inPeersWorld(async (scene) => {
     const { world, server, node } = scene;
     const [presence, quorum] = [presenceOf(scene), quorumOf(scene)];
@@ -78,7 +77,7 @@ test.each([2_000, 5_900])("a process that stands still for %i ms loses no stream
   }),
 );
 
-test("presence is opened to a process that stands still as to any other: nothing is heard until it ends", () =>
+test("a liveness stream to a stalled process opens, and stays silent until the process ends", () =>
   inPeersWorld(async (scene) => {
     scene.server.pause(4_000);
     const presence = presenceOf(scene);
@@ -86,7 +85,7 @@ test("presence is opened to a process that stands still as to any other: nothing
     expect(presence.end).toBeUndefined();
   }));
 
-test("a machine that loses its power says nothing: its streams end after 6 to 12 s", () =>
+test("streams to a machine that lost power end after 6 to 12 s", () =>
   inPeersWorld(async (scene) => {
     const presence = presenceOf(scene);
     await scene.world.runFor(1_000);
@@ -95,7 +94,7 @@ test("a machine that loses its power says nothing: its streams end after 6 to 12
     expect(heardMs).toBeLessThan(peerSilenceMsMax + 10);
   }));
 
-test("where no process listens presence ends at once, and it holds as soon as one does", () =>
+test("a liveness stream fails at once without a listener, and stays open with one", () =>
   inPeersWorld(async (scene) => {
     scene.server.kill("process");
     expect(await heardAfterMs(scene, presenceOf(scene), () => {})).toBeLessThan(5);
@@ -105,7 +104,7 @@ test("where no process listens presence ends at once, and it holds as soon as on
     expect(presence.end).toBeUndefined();
   }));
 
-test.each([1, 2, 3, 4, 5, 6])("presence is open when the process lives, and only then, through deaths and stalls, seed %i", (seed) =>
+test.each([1, 2, 3, 4, 5, 6])("a liveness stream is open exactly while the process lives, across crashes and stalls, seed %i", (seed) =>
   inPeersWorld(
     async (scene) => {
       const { world, server } = scene;
@@ -135,23 +134,23 @@ test.each([1, 2, 3, 4, 5, 6])("presence is open when the process lives, and only
   ),
 );
 
-test("a stream whose caller does not say who it is ends after 10 s, and the api never sees it", () =>
+test("a stream without a Hello ends after 10 s and never reaches the API", () =>
   inPeersWorld(async ({ world, node, connectBare, server }) => {
     const mute = new RecordedStream(connectBare(), quorumMethod);
-    await world.runFor(greetingMsMax - 100);
+    await world.runFor(handshakeMsMax - 100);
     expect(mute.status).toBeUndefined();
     await world.runFor(200);
-    expect(mute.status).toMatchObject({ error: "REQUEST_TIMED_OUT", message: expect.stringContaining("who is calling") });
+    expect(mute.status).toMatchObject({ error: "REQUEST_TIMED_OUT", message: expect.stringContaining("no Hello") });
     expect(node.accepted).toEqual([]);
     expect(server.ports.metrics.value("varve_cluster_streams")).toBe(0);
   }));
 
-const greeting = callerMessage.encode({ hello: helloTo(2, identityOf(1)) });
+const handshake = callerMessage.encode({ hello: helloTo(2, identityOf(1)) });
 
 test.each([
   ["a first message that is none", [Uint8Array.of(10, 200)], /not a CallerMessage/],
-  ["a first message without a hello", [callerMessage.encode({ content: new Uint8Array(3) })], /says first who it is/],
-  ["a later message that is none", [greeting, Uint8Array.of(26, 5)], /not a protobuf message/],
+  ["a first message without a hello", [callerMessage.encode({ content: new Uint8Array(3) })], /must start with a Hello/],
+  ["a later message that is none", [handshake, Uint8Array.of(26, 5)], /not a protobuf message/],
   ["an end before the hello", [], /ended before/],
 ])("%s ends its stream with INVALID_REQUEST, and no other", (_, messages, what) =>
   inPeersWorld(async (scene) => {
@@ -170,13 +169,16 @@ test.each([
   }),
 );
 
-test("a caller may say nothing on a stream that goes the other way, and a message that it cannot read ends its stream with that error", () =>
+test("a message in the wrong direction, or an undecodable one, ends the stream with an error", () =>
   inPeersWorld(async ({ world, node, peer, connectBare }) => {
     const talker = new RecordedStream(connectBare(), "/varve.v1.Cluster/Metadata");
-    talker.write(greeting);
+    talker.write(handshake);
     talker.write(callerMessage.encode({ content: pattern(3) }));
     await world.runUntil(() => talker.status !== undefined, 1_000);
-    expect(talker.status).toMatchObject({ error: "INVALID_REQUEST", message: expect.stringContaining("says nothing on this stream") });
+    expect(talker.status).toMatchObject({
+      error: "INVALID_REQUEST",
+      message: expect.stringContaining("accepts no messages after the Hello"),
+    });
     const follower: AnyPeerEnd = new PeerEnd();
     follower.attach(() => peer.openMetadata(follower));
     await world.runUntil(() => node.accepted.length === 2, 1_000);
@@ -185,7 +187,7 @@ test("a caller may say nothing on a stream that goes the other way, and a messag
     expect([follower.end?.error?.code, node.accepted[1]!.end.end?.error?.code]).toEqual(["INVALID_REQUEST", "INVALID_REQUEST"]);
   }));
 
-test("a message that is longer than any may be is our own fault, and not sent", () =>
+test("an oversized message violates an invariant and is not sent", () =>
   inPeersWorld(async (scene) => {
     const quorum = quorumOf(scene);
     quorum.send(new Uint8Array(peerContentBytesMax));
@@ -193,7 +195,7 @@ test("a message that is longer than any may be is our own fault, and not sent", 
     expect(() => quorum.send(new Uint8Array(peerContentBytesMax + 1))).toThrow(/the limit is 16711680/);
   }));
 
-test("one connection more than the node takes is refused, and taken when another has ended", () =>
+test("a connection over the limit is rejected until another ends", () =>
   inPeersWorld(
     async (scene) => {
       const { world, connectBare } = scene;
@@ -201,7 +203,7 @@ test("one connection more than the node takes is refused, and taken when another
       const second = connectBare();
       const open = () => {
         const stream = new RecordedStream(second, quorumMethod);
-        stream.write(greeting);
+        stream.write(handshake);
         return stream;
       };
       await world.runFor(10);
@@ -217,7 +219,7 @@ test("one connection more than the node takes is refused, and taken when another
     { limits: { connectionsMax: 1 } },
   ));
 
-test("a listener for clients that is full leaves the nodes' own alone", () =>
+test("a full client listener does not affect the cluster listener", () =>
   inPeersWorld(async (scene) => {
     const { world, server, client } = scene;
     const { network, clock, logger, metrics } = server.ports;
@@ -250,7 +252,7 @@ async function connectToDeaf({ world, server, client }: PeersWorld): Promise<Pee
   return connectPeers({ network, clock, identity: identityOf(1) }).connect("server:8000", 2);
 }
 
-test("a snapshot whose other side does not say that it has all is cut 30 s after its end", () =>
+test("an unconfirmed snapshot stream is cancelled 30 s after its close", () =>
   inPeersWorld(async (scene) => {
     const { world } = scene;
     const peer = await connectToDeaf(scene);
@@ -264,7 +266,7 @@ test("a snapshot whose other side does not say that it has all is cut 30 s after
     expect(caller.end?.error).toMatchObject({ code: "NETWORK_EXCEPTION", message: expect.stringContaining("did not end within 30000 ms") });
   }));
 
-test("whoever closes any other stream, for a reason or not, is told at once, though the other side stands still", () =>
+test("other streams report their close at once, even if the peer is stalled", () =>
   inPeersWorld(async (scene) => {
     const { world } = scene;
     const peer = await connectToDeaf(scene);
@@ -280,7 +282,7 @@ test("whoever closes any other stream, for a reason or not, is told at once, tho
     // What was closed before may yet arrive, but the connection waits for it no longer than half a second.
     const beginMs = world.nowMs;
     await world.run(peer.close());
-    expect(Math.round(world.nowMs - beginMs)).toBe(peerFarewellMsMax);
+    expect(Math.round(world.nowMs - beginMs)).toBe(peerDisconnectMsMax);
   }));
 
 test("a reason that is given just before the connection closes still arrives", () =>
@@ -295,7 +297,7 @@ test("a reason that is given just before the connection closes still arrives", (
   }));
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])(
-  "over a network with every fault, seed %i, each end hears of its end once, and what arrives is what was sent, from the first message on",
+  "over a network with every fault, seed %i, each end sees exactly one close event, and receives an intact prefix of the messages sent",
   (seed) =>
     inPeersWorld(
       async (scene) => {

@@ -1,4 +1,4 @@
-// Shows both ends of the produce stream against each other: outcomes, readiness, failures, and a network that does all it can.
+// The produce stream end to end: results, readiness, failures and network faults.
 
 import { ClusterError, type Offset } from "@varve/model";
 import { drawFaults, noFaults, soundNetwork } from "@varve/sim";
@@ -9,7 +9,7 @@ import { onStage, stored, topicId } from "./rig.ts";
 
 const id = { topicId, partition: 7 };
 
-test("every request has its outcome, and says at the far end what it said here", () =>
+test("requests and results round-trip", () =>
   onStage(async (stage) => {
     const { api, world } = stage;
     const { call, outcomes } = produceWith(callerOf(stage));
@@ -40,7 +40,7 @@ test("with acks none a batch may be changed once it is sent", () =>
     expect(stage.api.produceCalls[0]!.request.entries[0]!.batch).toEqual(new Uint8Array(10_000).fill(6));
   }));
 
-test("acks none is done at once, and goes on for as long as credit comes back", () =>
+test("acks none is done at once, and continues for as long as credit comes back", () =>
   onStage(async (stage) => {
     const { api, world } = stage;
     const producing = produceWith(callerOf(stage));
@@ -54,7 +54,7 @@ test("acks none is done at once, and goes on for as long as credit comes back", 
     await world.runUntil(() => api.produceCalls.length === 50);
   }));
 
-test("not ready without credit, ready is told when it comes", () =>
+test("the stream is not ready without credit, and signals ready when credit arrives", () =>
   onStage(async (stage) => {
     const { api, world } = stage;
     const producing = produceWith(callerOf(stage));
@@ -67,7 +67,7 @@ test("not ready without credit, ready is told when it comes", () =>
     expect(producing.call.isReady).toBe(true);
   }));
 
-test("512 requests may wait for their answer; with one more it is not ready until some were answered", () =>
+test("the stream is not ready at 512 pending requests, until some complete", () =>
   onStage(async (stage) => {
     const { api, world } = stage;
     const producing = produceWith(callerOf(stage));
@@ -104,7 +104,7 @@ test("a sender that keeps to isReady never breaks a rule, at full speed, with ba
     { faults: { ...noFaults, network: { ...soundNetwork, streamBufferBytes: 16_384, streamWindowBytes: 65_536 } } },
   ));
 
-test("a request over the limit of a message is refused here, and the stream goes on", () =>
+test("an oversized request is rejected locally, and the stream continues", () =>
   onStage(async (stage) => {
     const { call } = produceWith(callerOf(stage));
     expect(() => call.send(requestOf(messageBytesMax), () => {})).toThrow(expect.objectContaining({ code: "MESSAGE_TOO_LARGE" }));
@@ -112,7 +112,7 @@ test("a request over the limit of a message is refused here, and the stream goes
     await stage.world.runUntil(() => stage.api.produceCalls.length === 1);
   }));
 
-test("what is in flight when the connection is lost has an unknown outcome, and closed is told last", () =>
+test("a lost connection fails pending requests with an unknown outcome, then emits closed", () =>
   onStage(async (stage) => {
     const { api, world, server } = stage;
     const caller = callerOf(stage);
@@ -135,7 +135,7 @@ test("what is in flight when the connection is lost has an unknown outcome, and 
     expect(producing.call.isReady).toBe(false);
   }));
 
-test("end waits for the answers and closes without an error", () =>
+test("end waits for the responses and closes without an error", () =>
   onStage(async (stage) => {
     const { api, world } = stage;
     const producing = produceWith(callerOf(stage));
@@ -149,7 +149,7 @@ test("end waits for the answers and closes without an error", () =>
     expect(producing.closed).toEqual({ error: undefined });
   }));
 
-test("a server that falls silent is given up when a request's time is over, though the connection lives", () =>
+test("a request timeout cancels the stream even if the connection is alive", () =>
   onStage(async (stage) => {
     const { api, world } = stage;
     const producing = produceWith(callerOf(stage));
@@ -162,7 +162,7 @@ test("a server that falls silent is given up when a request's time is over, thou
     expect(producing.outcomes).toMatchObject([{ code: "NETWORK_EXCEPTION" }, { code: "NETWORK_EXCEPTION" }]);
   }));
 
-test("a drained server answers what it took, and the rest is unknown", () =>
+test("a draining server completes accepted requests; the rest have an unknown outcome", () =>
   onStage(async (stage) => {
     const { api, world, listener } = stage;
     const producing = produceWith(callerOf(stage));

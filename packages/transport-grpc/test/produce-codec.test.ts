@@ -1,4 +1,4 @@
-// Shows that the hand-written codec of the produce stream is protobuf: against protobufjs and the real data.proto, both ways, and under damage.
+// Checks the custom produce codec against protobufjs and against corrupt input.
 
 import type { ProduceRequest, ProduceResult } from "@varve/api";
 import { ClusterError, type ErrorCode, errorTable, type Offset } from "@varve/model";
@@ -88,7 +88,7 @@ test("a request of any other implementation is decoded to the same fields: any o
   );
 });
 
-test("a large batch is part of the message as it is, a small one and one that is never answered are copied", () => {
+test("large batches are referenced; small ones and those with acks=none are copied", () => {
   const id = { topicId: textOf(new Uint8Array(16).fill(7)), partition: 3 };
   const batches = [attachedBytesMin, attachedBytesMin - 1].map((length) => new Uint8Array(length));
   const entries = batches.map((batch) => ({ id, leaderEpoch: undefined, batch }));
@@ -105,7 +105,7 @@ test("a batch of a decoded request is a view into the message", () => {
   const entries = [{ id: { topicId, partition: 3 }, leaderEpoch: undefined, batch }];
   const message = lengthChecked(encodeProduceRequest(9, { acks: "all", timeoutMs: 1_000, entries }, ids));
   const decoded = decodeProduceRequest(message, ids);
-  if (decoded.kind !== "request") throw new Error("refused");
+  if (decoded.kind !== "request") throw new Error("invalid");
   expect(decoded.request.entries[0]!.batch.buffer).toBe(message.buffer);
   expect(decoded.request.entries[0]!.batch).toEqual(batch);
 });
@@ -157,7 +157,7 @@ test("a response of any other implementation is decoded to the same fields", () 
   );
 });
 
-test("damaged messages are decoded to something or refused with INVALID_REQUEST, and never read past their end", () => {
+test("corrupt messages are decoded or rejected with INVALID_REQUEST, and never read past their end", () => {
   const some = requests.map((drawn) => encodeTheirs("ProduceRequest", drawn));
   const others = responses.map((response) => lengthChecked(encodeProduceResponse(response)));
   fc.assert(
@@ -175,7 +175,7 @@ test("damaged messages are decoded to something or refused with INVALID_REQUEST,
   );
 });
 
-test("every prefix of a request is refused or leaves out whole entries", () => {
+test("every prefix of a request is rejected or leaves out whole entries", () => {
   const entries = [1, 2].map((partition) => ({ topicId: new Uint8Array(16).fill(1), partition, batch: new Uint8Array(20).fill(9) }));
   const whole = encodeTheirs("ProduceRequest", { correlation: 5, timeoutMs: 100, entries });
   let refused = 0;
@@ -201,19 +201,19 @@ test.for([
   { name: "a partition named twice", request: { entries: [goodEntry, goodEntry] }, code: "INVALID_REQUEST" },
   { name: "acks that do not exist", request: { acks: 3, entries: [goodEntry] }, code: "INVALID_REQUIRED_ACKS" },
   { name: "negative acks", request: { acks: -1, entries: [goodEntry] }, code: "INVALID_REQUIRED_ACKS" },
-])("$name is refused with a failure for each entry", ({ request, code }) => {
+])("$name is rejected with a failure for each entry", ({ request, code }) => {
   const decoded = decodeProduceRequest(encodeTheirs("ProduceRequest", { correlation: 77, ...request }), ids);
-  expect(decoded).toMatchObject({ kind: "refused", correlation: 77, entryCount: request.entries.length, failure: { code } });
+  expect(decoded).toMatchObject({ kind: "invalid", correlation: 77, entryCount: request.entries.length, failure: { code } });
 });
 
-test("a request of 1,000 entries is read, one of 1,001 is no request", () => {
+test("a request may have 1,000 entries but not 1,001", () => {
   const entries = (count: number) => Array.from({ length: count }, (_, partition) => ({ ...goodEntry, partition }));
   const full = decodeProduceRequest(encodeTheirs("ProduceRequest", { entries: entries(entriesMax) }), ids);
   expect(full).toMatchObject({ kind: "request", request: { entries: { length: 1_000 } } });
   expect(() => decodeProduceRequest(encodeTheirs("ProduceRequest", { entries: entries(1_001) }), ids)).toThrow(/more than 1000 entries/);
 });
 
-test("time-outs are the server's default for 0, and bounded", () => {
+test("timeouts are the server's default for 0, and bounded", () => {
   const timeout = (timeoutMs: number) => {
     const decoded = decodeProduceRequest(encodeTheirs("ProduceRequest", { timeoutMs, entries: [goodEntry] }), ids);
     return decoded.kind === "request" ? decoded.request.timeoutMs : undefined;
@@ -225,7 +225,7 @@ test.for([
   { name: "offsets beyond 2^53", field: 3, value: "9007199254740992" },
   { name: "negative offsets", field: 3, value: "-1" },
   { name: "log starts beyond 2^53", field: 5, value: "9223372036854775807" },
-])("responses with $name are refused", ({ field, value }) => {
+])("responses with $name are rejected", ({ field, value }) => {
   const name = field === 3 ? "baseOffset" : "logStartOffset";
   const bytes = encodeTheirs("ProduceResponse", { answers: [{ results: [{ [name]: value }] }] });
   expect(() => decodeProduceResponse(bytes)).toThrow(/is not in \[0, 2\^53\)/);

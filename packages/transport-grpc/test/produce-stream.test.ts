@@ -1,4 +1,4 @@
-// Shows the answering end of the produce stream: order, credit, memory, answers, and what each kind of misbehaviour costs whom.
+// Server side of the produce stream: ordering, credit, memory and misbehaving clients.
 
 import { ClusterError, InvariantError } from "@varve/model";
 import { produceMethod } from "@varve/proto";
@@ -29,7 +29,7 @@ class Producer extends RecordedStream {
   }
 }
 
-test("requests reach the api in order as they come, and each answer bears the correlation of its request", () =>
+test("requests reach the api in order as they come, and each response carries the correlation of its request", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     for (let correlation = 1; correlation <= 5; correlation += 1) producer.write(request(correlation));
@@ -41,7 +41,7 @@ test("requests reach the api in order as they come, and each answer bears the co
     expect(producer.answers).toEqual([3, 1, 5, 2, 4].map((correlation) => ({ correlation, results: [stored(99 + correlation)] })));
   }));
 
-test("answers that become ready in one turn go out in one message", () =>
+test("responses that become ready in one turn go out in one message", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     for (let correlation = 1; correlation <= 64; correlation += 1) producer.write(request(correlation));
@@ -51,7 +51,7 @@ test("answers that become ready in one turn go out in one message", () =>
     expect(producer.messages.length).toBe(1);
   }));
 
-test("answers with many results are spread over messages of bounded size", () =>
+test("responses with many results are spread over messages of bounded size", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     const entries = Array.from({ length: 1_000 }, (_, partition) => ({ topicId: topicBytes, partition, batch: new Uint8Array(1) }));
@@ -68,7 +68,7 @@ test("answers with many results are spread over messages of bounded size", () =>
     expect(producer.messages.map((message) => decodeProduceResponse(message).answers.length)).toEqual([4, 4, 2]);
   }));
 
-test("a client that knows nothing of credit may send one request of any size, and more as answers come", () =>
+test("a client that ignores credit can send one request of any size per response", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     api.onProduce = (call) => call.resolve([stored(0)]);
@@ -79,7 +79,7 @@ test("a client that knows nothing of credit may send one request of any size, an
     expect(producer.status).toBeUndefined();
   }));
 
-test("the first answer widens the window, and each later one gives back what its request took", () =>
+test("the first response widens the window, and each later one gives back what its request took", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     api.onProduce = (call) => call.resolve([stored(0)]);
@@ -93,7 +93,7 @@ test("the first answer widens the window, and each later one gives back what its
     }
   }));
 
-test("a client that sends without credit loses its stream, and nobody else loses anything", () =>
+test("sending without credit ends only that stream", () =>
   onStage(async ({ world, api, connect, server }) => {
     const greedy = new Producer(connect());
     const other = new Producer(connect());
@@ -135,7 +135,7 @@ test.for([
   }),
 );
 
-test("a correlation that is in flight already ends the stream; one that was answered may come again", () =>
+test("a duplicate correlation id ends the stream, but a completed one can be reused", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     producer.write(request(1));
@@ -146,7 +146,7 @@ test("a correlation that is in flight already ends the stream; one that was answ
     producer.write(request(1));
     await world.runUntil(() => producer.status !== undefined);
     expect(producer.status).toMatchObject({ status: "INVALID_ARGUMENT", error: "INVALID_REQUEST" });
-    expect(producer.status!.message).toBe("correlation 1 is in flight already");
+    expect(producer.status!.message).toBe("correlation 1 is already in flight");
     expect(api.produceCalls.length).toBe(2);
   }));
 
@@ -172,7 +172,7 @@ test.for([
     }),
 );
 
-test("partitions that do not exist are the api's to refuse, however odd their number", () =>
+test("partition numbers are left to the API to validate", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     const partitions = [-1, -2_147_483_648, 2_147_483_647];
@@ -181,7 +181,7 @@ test("partitions that do not exist are the api's to refuse, however odd their nu
     expect(api.produceCalls[0]!.request.entries.map(({ id }) => id.partition)).toEqual(partitions);
   }));
 
-test("a request without entries has an answer without results", () =>
+test("a request without entries has a response without results", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     api.onProduce = (call) => call.resolve([]);
@@ -193,7 +193,7 @@ test("a request without entries has an answer without results", () =>
 test.for([
   { error: new ClusterError("NOT_ENOUGH_REPLICAS", "1 of 2"), code: "NOT_ENOUGH_REPLICAS", message: "1 of 2" },
   { error: new TypeError("x is undefined"), code: "UNKNOWN_SERVER_ERROR", message: "x is undefined" },
-])("a request that fails as a whole is answered with $code for each entry", ({ error, code, message }) =>
+])("a request that fails as a whole fails with $code for each entry", ({ error, code, message }) =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     api.onProduce = (call) => call.reject(error);
@@ -204,7 +204,7 @@ test.for([
   }),
 );
 
-test("an invariant that does not hold is nobody's answer: it ends the process", () =>
+test("an invariant failure ends the process instead of becoming a response", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     api.onProduce = (call) => call.reject(new InvariantError("two leaders"));
@@ -212,7 +212,7 @@ test("an invariant that does not hold is nobody's answer: it ends the process", 
     await expect(world.runFor(100)).rejects.toThrow(/two leaders/);
   }));
 
-test("acks none has no answer, but gives its credit back", () =>
+test("acks none has no response, but gives its credit back", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     api.onProduce = (call) => call.resolve([]);
@@ -225,7 +225,7 @@ test("acks none has no answer, but gives its credit back", () =>
     expect(producer.answers).toEqual([]);
   }));
 
-test("a client that half-closes has its answers, then OK", () =>
+test("a client that half-closes gets its responses, then OK", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     producer.write(request(1));
@@ -238,7 +238,7 @@ test("a client that half-closes has its answers, then OK", () =>
     expect([producer.answers.length, producer.status!.status]).toEqual([1, "OK"]);
   }));
 
-test("a client that goes away aborts its requests, and what they held is free when they end", () =>
+test("a disconnect aborts the client's requests, which free their memory on completion", () =>
   onStage(async ({ world, api, connect, server }) => {
     const producer = new Producer(connect());
     producer.write(request(1, 10_000));
@@ -253,7 +253,7 @@ test("a client that goes away aborts its requests, and what they held is free wh
     expect(server.ports.metrics.value("varve_grpc_streams")).toBe(0);
   }));
 
-test("with 1,024 requests unanswered the server stops reading the stream, and reads on when it has answered some", () =>
+test("the server pauses reading at 1,024 pending requests, and resumes as they complete", () =>
   onStage(async ({ world, api, connect }) => {
     const producer = new Producer(connect());
     api.onProduce = (call) => call.resolve([stored(0)]);
@@ -273,7 +273,7 @@ test("with 1,024 requests unanswered the server stops reading the stream, and re
     await world.runUntil(() => api.produceCalls.length === produceInFlightMax + 201);
   }));
 
-test("a client that never reads its answers keeps a bounded part of them, costs nobody else, and is ended after a minute", () =>
+test("a client that never reads uses bounded memory, affects no other, and is closed after a minute", () =>
   onStage(
     async ({ world, api, connect, server }) => {
       const stuck = new Producer(connect());
@@ -304,7 +304,7 @@ test("a client that never reads its answers keeps a bounded part of them, costs 
     { limits: { streamStallMsMax: 60_000 } },
   ));
 
-test("when the pool is full, streams beyond their share are refused with an error that says so, and those within it are served", () =>
+test("a full pool throttles only the streams over their share", () =>
   onStage(
     async ({ world, api, connect, server }) => {
       const large = new Producer(connect());

@@ -1,4 +1,4 @@
-// A listener over the real grpc-js on the loopback, with an api that the test plays.
+// A grpc-js listener on loopback with a mock API.
 
 import type { GroupApi } from "@varve/api";
 import type { Logger, Metrics } from "@varve/runtime";

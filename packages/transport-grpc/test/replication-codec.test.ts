@@ -1,14 +1,13 @@
-// Shows that the hand-written codec of the replication stream is protobuf: against protobufjs and the real cluster.proto, both ways, and that
-// what is cut off, damaged or against the rules is refused.
+// Checks the custom replication codecs against protobufjs and against invalid input.
 
 import type { FollowerEntry, FollowerMessage, LeaderEntry, LeaderMessage, ReplicationSubject } from "@varve/api";
 import { ClusterError, type ErrorCode, errorTable, type Offset, topicConfigTable, uuidFromText } from "@varve/model";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { peerMessageBytesMax, refusalCharactersMax, replicationEntriesMax, replicationMessageBytesMax } from "../src/limits.ts";
-import { decodeFollowerMessage, encodeFollowerMessage, followerMessageParts } from "../src/peers/follower-codec.ts";
-import { decodeLeaderMessage, encodeLeaderEntries, leaderMessageParts } from "../src/peers/leader-codec.ts";
-import { farewell } from "../src/peers/stream-kinds.ts";
+import { peerMessageBytesMax, replicationEntriesMax, replicationErrorCharactersMax, replicationMessageBytesMax } from "../src/limits.ts";
+import { decodeFollowerMessage, encodeFollowerMessage, splitFollowerMessage } from "../src/peers/follower-codec.ts";
+import { decodeLeaderMessage, encodeLeaderEntries, splitLeaderMessage } from "../src/peers/leader-codec.ts";
+import { encodeCloseError } from "../src/peers/stream-kinds.ts";
 import { TopicIds } from "../src/topic-ids.ts";
 import { batchBytes, damaged, encodeTheirs, messageType, offsets, plain, rearranged, sent, textOf, theirs, topicIds } from "./contract.ts";
 
@@ -166,7 +165,7 @@ test.for(sides)(
 );
 
 test.for(sides)(
-  "$name: every cut is refused, but between two entries, where it gives those before",
+  "$name: a truncated message is rejected, unless it ends between two entries",
   ({ messages, encode, decode, expected }) => {
     fc.assert(
       fc.property(messages, (message) => {
@@ -192,7 +191,7 @@ test.for(sides)(
   },
 );
 
-test.for(sides)("$name: damaged bytes are decoded to something or refused with INVALID_REQUEST", ({ messages, encode, decode }) => {
+test.for(sides)("$name: corrupt bytes are decoded or rejected with INVALID_REQUEST", ({ messages, encode, decode }) => {
   fc.assert(
     fc.property(damaged(messages.map(encode)), (bytes) => {
       try {
@@ -215,14 +214,14 @@ test.each([
   ["a negative partition", { ...sound, partition: -1 }, /partition -1/],
   ["a negative leader epoch", { ...sound, leaderEpoch: -1 }, /leader epoch -1/],
   ["generation 0", { ...sound, generation: 0 }, /begin at 1/],
-])("an entry with %s is refused, by both sides", (_, subject, what) => {
+])("an entry with %s is rejected, by both sides", (_, subject, what) => {
   const progress = encodeTheirs("FollowerMessage", { entries: [{ ...subject, progress: {} }] });
   expect(() => decodeFollowerMessage(progress, ids)).toThrow(what);
   const batches = encodeTheirs("LeaderMessage", { entries: [{ ...subject, batches: {} }] });
   expect(() => decodeLeaderMessage(batches, ids)).toThrow(what);
 });
 
-test.each(["logEnd", "durableEnd"])("a follower's %s outside [0, 2^53) is refused", (field) => {
+test.each(["logEnd", "durableEnd"])("a follower's %s outside [0, 2^53) is rejected", (field) => {
   for (const value of [-1, 2 ** 53]) {
     for (const kind of ["position", "progress"]) {
       const bytes = encodeTheirs("FollowerMessage", { entries: [{ ...sound, [kind]: { [field]: value } }] });
@@ -236,25 +235,25 @@ test.each([
   ["batches", "logStartOffset"],
   ["diverging", "endOffset"],
   ["outOfRange", "logStartOffset"],
-])("a leader's %s with a %s outside [0, 2^53) is refused", (kind, field) => {
+])("a leader's %s with a %s outside [0, 2^53) is rejected", (kind, field) => {
   for (const value of [-1, 2 ** 53]) {
     const bytes = encodeTheirs("LeaderMessage", { entries: [{ ...sound, [kind]: { [field]: value } }] });
     expect(() => decodeLeaderMessage(bytes, ids)).toThrow(/is not in \[0, 2\^53\)/);
   }
 });
 
-test("an entry of a kind that a later version may have is refused, not guessed at", () => {
-  expect(() => decodeFollowerMessage(encodeTheirs("FollowerMessage", { entries: [sound] }), ids)).toThrow(/no kind that is known/);
-  expect(() => decodeLeaderMessage(encodeTheirs("LeaderMessage", { entries: [sound] }), ids)).toThrow(/no kind that is known/);
+test("an entry of a kind that a later version may have is rejected, not guessed at", () => {
+  expect(() => decodeFollowerMessage(encodeTheirs("FollowerMessage", { entries: [sound] }), ids)).toThrow(/unknown kind/);
+  expect(() => decodeLeaderMessage(encodeTheirs("LeaderMessage", { entries: [sound] }), ids)).toThrow(/unknown kind/);
 });
 
-test("a credit beyond 2^53 is still one", () => {
+test("credit beyond 2^53 is clamped", () => {
   const bytes = encodeTheirs("FollowerMessage", { creditBytes: 2 ** 60 });
   expect(decodeFollowerMessage(bytes, ids)).toEqual({ entries: [], creditBytes: Number.MAX_SAFE_INTEGER });
 });
 
-test("why a follower leaves is read as an error", () => {
-  const error = decodeFollowerMessage(farewell({ code: "KAFKA_STORAGE_ERROR", message: "the disk is full" }), ids);
+test("a follower's close reason decodes to an error", () => {
+  const error = decodeFollowerMessage(encodeCloseError({ code: "KAFKA_STORAGE_ERROR", message: "the disk is full" }), ids);
   expect(error).toBeInstanceOf(ClusterError);
   expect(error).toMatchObject({ code: "KAFKA_STORAGE_ERROR", message: "the disk is full" });
 });
@@ -266,7 +265,7 @@ function batches(byteLength: number): LeaderEntry {
   return { ...subject, kind: "batches", highWatermark: zero, logStart: zero, chunks: [new Uint8Array(byteLength)], byteLength };
 }
 
-test("a message of 1,000 entries is read, one of 1,001 is refused, and nobody sends one: more go out as several, in order", () => {
+test("decoders reject more than 1,000 entries, and encoders split them in order", () => {
   const entries = Array.from({ length: 2_001 }, (_, at) => ({
     ...subject,
     kind: "progress" as const,
@@ -276,7 +275,7 @@ test("a message of 1,000 entries is read, one of 1,001 is refused, and nobody se
   const encoded = (count: number) => sent(encodeFollowerMessage({ entries: entries.slice(0, count), creditBytes: 0 }, ids).message);
   expect(decodeFollowerMessage(encoded(replicationEntriesMax), ids)).toMatchObject({ creditBytes: 0 });
   expect(() => decodeFollowerMessage(encoded(replicationEntriesMax + 1), ids)).toThrow(/more than 1000 entries/);
-  const parts = followerMessageParts({ entries, creditBytes: 7 });
+  const parts = splitFollowerMessage({ entries, creditBytes: 7 });
   expect(parts.map((part) => [part.entries.length, part.creditBytes])).toEqual([
     [1_000, 7],
     [1_000, 0],
@@ -286,26 +285,26 @@ test("a message of 1,000 entries is read, one of 1,001 is refused, and nobody se
 
   const watermarks = Array.from({ length: 1_001 }, () => batches(0));
   expect(() => decodeLeaderMessage(sent(encodeLeaderEntries(watermarks, ids).message), ids)).toThrow(/more than 1000 entries/);
-  expect(leaderMessageParts({ entries: watermarks }).map((part) => part.length)).toEqual([1_000, 1]);
+  expect(splitLeaderMessage({ entries: watermarks }).map((part) => part.length)).toEqual([1_000, 1]);
 });
 
 test("batches of more than 8 MiB go out as several messages; one entry holds the largest batch that a topic may allow, and no more", () => {
   expect(replicationMessageBytesMax).toBe(topicConfigTable["max.message.bytes"].max);
   const entries = [batches(9_000_000), batches(3_000_000), batches(1_000_000), batches(replicationMessageBytesMax), batches(0), batches(1)];
-  expect(leaderMessageParts({ entries }).map((part) => part.map((entry) => entries.indexOf(entry)))).toEqual([[0, 1], [2], [3, 4], [5]]);
-  expect(() => leaderMessageParts({ entries: [batches(replicationMessageBytesMax + 1)] })).toThrow(/the limit is 12582912/);
+  expect(splitLeaderMessage({ entries }).map((part) => part.map((entry) => entries.indexOf(entry)))).toEqual([[0, 1], [2], [3, 4], [5]]);
+  expect(() => splitLeaderMessage({ entries: [batches(replicationMessageBytesMax + 1)] })).toThrow(/the limit is 12582912/);
 });
 
 test("the longest message that can be sent is below the network's limit", () => {
   const largest = { ...subject, id: { ...subject.id, partition: 2 ** 31 - 1 }, leaderEpoch: 2 ** 31 - 1, generation: 2 ** 32 - 1 };
-  const failure = { code: "UNKNOWN_SERVER_ERROR", message: "主".repeat(2 * refusalCharactersMax) } as const;
+  const failure = { code: "UNKNOWN_SERVER_ERROR", message: "主".repeat(2 * replicationErrorCharactersMax) } as const;
   const refusals = Array.from({ length: replicationEntriesMax - 1 }, () => ({ ...largest, kind: "refused" as const, failure }));
-  const parts = leaderMessageParts({ entries: [batches(replicationMessageBytesMax), ...refusals] });
+  const parts = splitLeaderMessage({ entries: [batches(replicationMessageBytesMax), ...refusals] });
   expect(parts.length).toBe(1);
   expect(encodeLeaderEntries(parts[0]!, ids).byteLength).toBeLessThan(peerMessageBytesMax);
 });
 
-test("batches are not copied, on neither side", () => {
+test("neither side copies batches", () => {
   const chunk = new Uint8Array(100_000).fill(7);
   const { message } = encodeLeaderEntries(
     [{ ...subject, kind: "batches", highWatermark: zero, logStart: zero, chunks: [chunk], byteLength: 100_000 }],

@@ -1,4 +1,4 @@
-// A listener and whoever calls it, in a simulated world: an api that does as the test says, and streams that record what they are told.
+// A simulated listener with a mock API, and client streams that record their events.
 
 import type { ClusterApi, FetchRequest, FetchResult, GroupApi, ProduceRequest, ProduceResult } from "@varve/api";
 import { type Compression, type Offset, type TopicId, uuidToText } from "@varve/model";

@@ -1,10 +1,10 @@
-// Shows the edges of numbers on the wire, and what is remembered of topic ids.
+// Protobuf number edge cases and the topic id cache.
 
 import { uuidToText } from "@varve/model";
 import fc from "fast-check";
 import protobuf from "protobufjs";
 import { expect, test } from "vitest";
-import { TopicIds, topicIdsRememberedMax } from "../src/topic-ids.ts";
+import { TopicIds, topicIdsCachedMax } from "../src/topic-ids.ts";
 import { WireReader } from "../src/wire-reader.ts";
 import { int32Size, int64Size, uint32Size, WireWriter } from "../src/wire-writer.ts";
 import { sent } from "./contract.ts";
@@ -46,7 +46,7 @@ function varint(value: bigint): Uint8Array {
   return Uint8Array.from([...bytes, Number(rest)]);
 }
 
-test("a 64-bit number that we cannot count in reads as NaN", () => {
+test("a 64-bit number outside the safe range reads as NaN", () => {
   const int64 = (value: bigint) => new WireReader(varint(value)).int64();
   expect(int64(2n ** 53n - 1n)).toBe(2 ** 53 - 1);
   expect(int64(2n ** 53n)).toBeNaN();
@@ -61,14 +61,14 @@ test.for([
   { name: "a number of eleven bytes", bytes: [...Array<number>(10).fill(0x80), 0] },
   { name: "a number that is cut off", bytes: [0x80] },
   { name: "no bytes where a number must be", bytes: [] },
-])("$name is refused", ({ bytes }) => {
+])("$name is rejected", ({ bytes }) => {
   expect(() => new WireReader(Uint8Array.from(bytes)).uint64()).toThrow(/not a protobuf message/);
 });
 
 test.for([
   { name: "field number 0", bytes: [0] },
   { name: "a tag beyond 32 bits", bytes: [0xff, 0xff, 0xff, 0xff, 0x1f, 0] },
-])("$name is refused", ({ bytes }) => {
+])("$name is rejected", ({ bytes }) => {
   expect(() => new WireReader(Uint8Array.from(bytes)).tag()).toThrow(/a field without a number/);
 });
 
@@ -79,7 +79,7 @@ test.for([
   { name: "the end of a group that was not begun", bytes: [12] },
   { name: "a group without an end", bytes: [11, 8, 1] },
   { name: "a fixed64 of four bytes", bytes: [9, 1, 2, 3, 4] },
-])("$name is refused when the field is skipped", ({ bytes }) => {
+])("$name is rejected when the field is skipped", ({ bytes }) => {
   const reader = new WireReader(Uint8Array.from(bytes));
   const tag = reader.tag();
   expect(() => reader.skip(tag)).toThrow(/not a protobuf message/);
@@ -93,9 +93,9 @@ test("a message inside a message cannot read past its own end", () => {
   expect(() => reader.bytes()).toThrow(/a length of 3 where 0 bytes are left/);
 });
 
-test("a topic id gives the same text whether it is remembered or not, and the bytes back", () => {
+test("topic ids round-trip with and without a cache hit", () => {
   const ids = new TopicIds();
-  for (let index = 0; index < 3 * topicIdsRememberedMax; index += 1) {
+  for (let index = 0; index < 3 * topicIdsCachedMax; index += 1) {
     const bytes = new Uint8Array(16).fill(index & 255);
     bytes[0] = index >> 8;
     const text = ids.text(bytes)!;

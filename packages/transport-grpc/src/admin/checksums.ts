@@ -1,4 +1,4 @@
-// ChecksumRecords: what one replica holds, in a few bytes.
+// ChecksumRecords: a checksum over an offset range of one replica.
 
 import type { RangeChecksum, ReplicaRange } from "@varve/api";
 import type { NodeId } from "@varve/model";

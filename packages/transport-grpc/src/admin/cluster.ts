@@ -5,7 +5,7 @@ import { adminMethods } from "@varve/proto";
 import { type AdminOperation, operation } from "./operation.ts";
 import { toOffset, toSafeInteger } from "./values.ts";
 
-/** The request of an operation that takes none. */
+/** The request type of an operation without arguments. */
 export type Nothing = Readonly<Record<never, never>>;
 
 export const describeCluster: AdminOperation<Nothing, ClusterDescription> = operation(adminMethods.DescribeCluster, {

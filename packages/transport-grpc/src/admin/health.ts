@@ -1,4 +1,4 @@
-// DescribeHealth, SetDraining, RemoveBroker and AddController: what an operator asks of the cluster, and of or about one node.
+// DescribeHealth, SetDraining, RemoveBroker and AddController.
 
 import type { AffectedPartitions, ClusterHealth } from "@varve/api";
 import type { NodeId } from "@varve/model";

@@ -55,7 +55,7 @@ function toPosition(entry: contract.ListOffsetsEntry): OffsetPosition {
     case "timestampMs":
       return { kind: "timestamp", timestampMs: toSafeInteger(entry.timestampMs ?? 0, "timestamp_ms") };
     case undefined:
-      throw invalidRequest("position is none of earliest, latest, timestamp_ms");
+      throw invalidRequest("position must be one of earliest, latest, timestamp_ms");
   }
 }
 

@@ -1,25 +1,25 @@
-// What one unary operation is, to both ends: its method, its two messages as the api's own values, and the call that carries it out.
+// Defines a unary operation for both client and server: its path, codecs and API call.
 
 import type { ClusterApi } from "@varve/api";
 import type { MethodCodec } from "@varve/proto";
 
-/** `Request` and `Result` are values of the api; bytes are messages of admin.proto or cluster.proto. `Api` is who carries it out. */
+/** `Request` and `Result` are API values, converted to and from protobuf. `Api` executes the call. */
 export interface Operation<Api, Request, Result> {
   /** `/varve.v1.Service/Method`. */
   readonly path: string;
   encodeRequest(request: Request): Uint8Array;
-  /** @throws {ClusterError} INVALID_REQUEST for bytes or values that are no such request; then nothing was carried out. */
+  /** @throws {ClusterError} INVALID_REQUEST for a malformed message or an invalid value. */
   decodeRequest(bytes: Uint8Array): Request;
   encodeResult(result: Result): Uint8Array;
-  /** @throws {ClusterError} INVALID_REQUEST for bytes that are no such answer. */
+  /** @throws {ClusterError} INVALID_REQUEST for a malformed message. */
   decodeResult(bytes: Uint8Array): Result;
   call(api: Api, request: Request, signal: AbortSignal): Promise<Result>;
 }
 
-/** One that clients ask for. */
+/** An operation of the Admin service. */
 export type AdminOperation<Request, Result> = Operation<ClusterApi, Request, Result>;
 
-/** An operation out of the generated codec of its method and the conversions between its messages and the api's values. */
+/** Combines a method's generated codecs with conversions to and from API values. */
 export function operation<Api, RequestInput, RequestMessage, ResponseInput, ResponseMessage, Request, Result>(
   method: MethodCodec<RequestInput, RequestMessage, ResponseInput, ResponseMessage>,
   conversions: {

@@ -1,4 +1,4 @@
-// All unary operations, by their method: what a listener answers.
+// The Admin operations that the listener serves, by method path.
 
 import { checksumRecords } from "./checksums.ts";
 import { describeCluster, initProducerId } from "./cluster.ts";
@@ -9,8 +9,8 @@ import type { AdminOperation } from "./operation.ts";
 import { electLeaders, reassignPartitions } from "./partitions.ts";
 import { createPartitions, createTopics, deleteTopics, describeTopics, listTopics } from "./topics.ts";
 
-/** An operation of which only the bytes are known: one decodes for itself what it encodes. */
-// biome-ignore lint/suspicious/noExplicitAny: the two types are an operation's own business, and differ for each.
+/** An operation with its request and result types erased. */
+// biome-ignore lint/suspicious/noExplicitAny: the types differ per operation.
 export type AnyOperation = AdminOperation<any, any>;
 
 export const operations: ReadonlyMap<string, AnyOperation> = new Map(

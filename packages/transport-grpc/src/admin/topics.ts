@@ -127,7 +127,7 @@ export const createPartitions: AdminOperation<CreatePartitionsRequest, void> = o
   call: (api, request, signal) => api.createPartitions(request.topicName, request.partitionCount, request.validateOnly, signal),
 });
 
-/** Keys are the client's; as a map they meet no property that an object has by birth. */
+/** Returns a Map, so that client-supplied keys cannot collide with `Object.prototype`. */
 export function toConfig(config: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
   const entries = Object.entries(config);
   if (entries.length > topicConfigEntriesMax) {
@@ -140,7 +140,7 @@ function toReferences(message: { readonly names: readonly string[]; readonly top
   const names = message.names.map((name) => ({ name }));
   const ids = message.topicIds.map((bytes) => ({ topicId: toTopicId(bytes, "topic_ids") }));
   const references = bounded([...names, ...ids], "names and topic_ids");
-  // A large topic that is named a thousand times would be an answer of gigabytes.
+  // Repeating a large topic 1,000 times would produce a response of gigabytes.
   if (new Set([...message.names, ...ids.map(({ topicId }) => topicId)]).size < references.length)
     throw invalidRequest("names and topic_ids name a topic twice");
   return references;
@@ -156,7 +156,7 @@ function fromReferences(topics: readonly TopicReference[]): {
   };
 }
 
-/** Answers come in the order of the message, which has names before ids; this is the order in which they were asked for. */
+/** Restores the caller's order. On the wire, results for names precede results for ids. */
 export function inRequestOrder<T>(topics: readonly TopicReference[], outcomes: readonly T[]): readonly T[] {
   const nameCount = topics.filter((topic) => "name" in topic).length;
   const names = outcomes.slice(0, nameCount).values();

@@ -1,4 +1,4 @@
-// The values that several messages share: ids, offsets, outcomes. What comes off the wire is checked here, once.
+// Converts and validates values shared by several messages: ids, offsets and outcomes.
 
 import type { Outcome } from "@varve/api";
 import {
@@ -53,13 +53,13 @@ export function toSafeInteger(value: number, field: string): number {
   return value;
 }
 
-/** @throws {ClusterError} INVALID_REQUEST when a request has more than `max` of something. */
+/** @throws {ClusterError} INVALID_REQUEST if there are more than `max` items. */
 export function bounded<T>(items: readonly T[], field: string, max: number = entriesMax): readonly T[] {
   if (items.length > max) throw invalidRequest(`${field} has ${items.length} elements, the limit is ${max}`);
   return items;
 }
 
-/** The `error` of an item that failed; an item without one is well. */
+/** The `error` field of a failed item. */
 export function fromFailure(failure: Failure): contract.ErrorInput {
   return { code: errorTable[failure.code].code, message: failure.message };
 }
@@ -68,7 +68,7 @@ export function toFailure(error: contract.Error): Failure {
   return { code: errorName(error.code), message: error.message };
 }
 
-/** One item of an answer: its error, or the fields that `message` makes of its value. */
+/** Converts an outcome to a response item: its error, or `message(value)`. */
 export function fromOutcome<T, Message extends object>(
   outcome: Outcome<T>,
   message: (value: T) => Message,

@@ -1,9 +1,9 @@
-// Messages are bytes already: grpc-js gets them as they are, in the class that it wants, and ours come out without Buffer's ways
-// (whose `slice` does not copy). Neither copies: grpc-js does once, when it frames a message.
+// Zero-copy conversion to and from grpc-js Buffers; grpc-js copies once, when framing. Received
+// messages become plain Uint8Arrays, because `Buffer.slice` does not copy.
 
 import type { OutgoingMessage } from "@varve/runtime";
 
-/** A message in parts, with all of a Buffer that grpc-js asks of one before it copies it into a frame. */
+/** A multi-part message with just the Buffer members that grpc-js uses for framing. */
 class MessageParts {
   readonly length: number;
   readonly byteLength: number;

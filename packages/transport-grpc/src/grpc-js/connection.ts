@@ -1,4 +1,4 @@
-// The calling side: one grpc-js channel, which holds at most one connection to its address.
+// Client connection: one grpc-js channel, with at most one TCP connection.
 
 import { isIP, type Socket } from "node:net";
 import { Client, connectivityState } from "@grpc/grpc-js";
@@ -8,14 +8,17 @@ import { observingCredentials, watchLiveness } from "./liveness.ts";
 import { GrpcOutgoingStream } from "./outgoing-stream.ts";
 import { channelOptions, silenceMsMaxDefault } from "./settings.ts";
 
-/** Names the target so that grpc-js asks a name server only for names. @param address `host:port`, a v6 host in brackets. */
+/**
+ * Builds a grpc-js target that skips DNS for IP addresses.
+ * @param address `host:port`, with an IPv6 host in brackets.
+ */
 function target(address: string): string {
   const host = address.slice(0, address.lastIndexOf(":"));
   if (isIP(host) === 4) return `ipv4:${address}`;
   return host.startsWith("[") ? `ipv6:${address}` : `dns:${address}`;
 }
 
-/** A stream of a connection that is closed: it ends at once, in a turn of its own. */
+/** A stream opened on a closed connection. It fails on the next tick. */
 function closedStream(address: string, events: StreamEvents): OutgoingStream {
   process.nextTick(() => events.closed({ status: "UNAVAILABLE", message: `the connection to ${address} is closed` }));
   return { write: () => true, pause() {}, resume() {}, end() {}, cancel() {} };
@@ -72,18 +75,21 @@ export class GrpcConnection implements MessageConnection {
     this.#client.close();
   }
 
-  /** Gives the attempt to connect its time. The streams that wait for it end with UNAVAILABLE, and the next one begins another. */
+  /**
+   * Enforces the connect timeout. On expiry, waiting streams fail with UNAVAILABLE and the next
+   * stream reconnects.
+   */
   #watchConnecting(): void {
     const client = this.#client;
     const channel = client.getChannel();
     if (this.#isConnecting || channel.getConnectivityState(false) === connectivityState.READY) return;
     this.#isConnecting = true;
     const untilMs = Date.now() + this.#connectMsMax;
-    const look = (late?: Error): void => {
+    const checkState = (timeout?: Error): void => {
       const state = channel.getConnectivityState(false);
       const isSettled = state === connectivityState.READY || state === connectivityState.SHUTDOWN;
-      if (!isSettled && late === undefined) {
-        channel.watchConnectivityState(state, untilMs, look);
+      if (!isSettled && timeout === undefined) {
+        channel.watchConnectivityState(state, untilMs, checkState);
         return;
       }
       this.#isConnecting = false;
@@ -91,6 +97,6 @@ export class GrpcConnection implements MessageConnection {
       this.#client = this.#newClient();
       client.close();
     };
-    look();
+    checkState();
   }
 }

@@ -1,17 +1,17 @@
-// The answering end of one stream, over grpc-js' server call.
+// Adapts a grpc-js server call to `IncomingStream`.
 
 import { constants, type Http2Session, type ServerHttp2Stream } from "node:http2";
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 import type { IncomingStream, OutgoingMessage, StreamEvents, StreamStatus } from "@varve/runtime";
 import { byteLengthOf } from "./codec.ts";
 import { toGrpcStatus } from "./status.ts";
-import { Unsent } from "./unsent.ts";
+import { UnsentBytes } from "./unsent-bytes.ts";
 
 /** grpc-js tells a handler only that the call is over, not why. */
-const cutOff: StreamStatus = { status: "CANCELLED", message: "the caller cancelled, broke a limit, or is gone" };
+const cancelledStatus: StreamStatus = { status: "CANCELLED", message: "the caller cancelled, exceeded a limit or disconnected" };
 
-/** Where grpc-js keeps the HTTP/2 stream of a call: it has no call of its own that ends one before everything is sent. */
-interface Inner {
+/** Reaches the call's HTTP/2 stream, since grpc-js has no API to reset a call with unsent data. */
+interface CallInternals {
   readonly call: { readonly stream: ServerHttp2Stream };
 }
 
@@ -19,45 +19,45 @@ export class GrpcIncomingStream implements IncomingStream {
   readonly method: string;
   readonly peer: string;
   readonly #call: ServerDuplexStream<Uint8Array, OutgoingMessage>;
-  readonly #unsent = new Unsent(() => this.#hasRoom());
-  readonly #untakenMsMax: number;
+  readonly #unsent = new UnsentBytes(() => this.#notifyWritable());
+  readonly #flushStallMsMax: number;
   #events: StreamEvents | undefined;
-  #untaken: NodeJS.Timeout | undefined;
+  #resetTimer: NodeJS.Timeout | undefined;
   #state: "open" | "finishing" | "closed" = "open";
-  #status: StreamStatus = cutOff;
+  #status: StreamStatus = cancelledStatus;
 
-  /** @param untakenMsMax how long a peer may take nothing once the stream is finished. */
-  constructor(call: ServerDuplexStream<Uint8Array, OutgoingMessage>, untakenMsMax: number) {
+  /** @param flushStallMsMax how long the peer may read nothing after `finish` before a reset. */
+  constructor(call: ServerDuplexStream<Uint8Array, OutgoingMessage>, flushStallMsMax: number) {
     this.#call = call;
-    this.#untakenMsMax = untakenMsMax;
+    this.#flushStallMsMax = flushStallMsMax;
     this.method = call.getPath();
     this.peer = call.getPeer();
-    // What failed is also told by "cancelled".
+    // Every failure also emits "cancelled".
     call.on("error", () => {});
   }
 
   get session(): Http2Session | undefined {
-    return (this.#call as unknown as Inner).call.stream.session;
+    return (this.#call as unknown as CallInternals).call.stream.session;
   }
 
-  /** From now on `events` is told. */
+  /** Starts delivering events. */
   start(events: StreamEvents): void {
     const call = this.#call;
     this.#events = events;
     call.on("data", (message: Uint8Array) => {
       if (this.#state === "open") events.message(message);
     });
-    // A call that its caller cancels ends like one that it half-closes, and is mostly known as cancelled within the same turn.
+    // A cancelled call also emits "end", usually followed by "cancelled" in the same turn.
     call.on("end", () => {
       setImmediate(() => {
         if (this.#state === "open") events.ended();
       });
     });
-    // It comes for every call, also for one that was finished in order.
+    // grpc-js emits this for every call, even after a clean finish.
     call.on("cancelled", () => {
       if (this.#state === "closed") return;
       this.#state = "closed";
-      clearTimeout(this.#untaken);
+      clearTimeout(this.#resetTimer);
       events.closed(this.#status);
     });
   }
@@ -80,24 +80,27 @@ export class GrpcIncomingStream implements IncomingStream {
     if (this.#state !== "open") return;
     this.#state = "finishing";
     this.#status = status;
-    // What still comes from the caller is not wanted, and must not hold the connection's window.
+    // Discard further input, so that it does not occupy the connection's flow control window.
     this.#call.resume();
     const grpcStatus = toGrpcStatus(status);
     if (status.status === "OK") this.#call.end(grpcStatus.metadata);
     else this.#call.emit("error", grpcStatus);
-    this.#resetWhenUntaken();
+    this.#resetIfStalled();
   }
 
-  /** The status goes out behind what was written, which a peer that reads nothing would keep here for as long as its connection lives. */
-  #resetWhenUntaken(): void {
+  /**
+   * The status queues behind unsent data, which a peer that never reads would pin until it
+   * disconnects.
+   */
+  #resetIfStalled(): void {
     const sinceMs = this.#unsent.waitsSinceMs;
     if (sinceMs === undefined) return;
-    const leftMs = sinceMs + this.#untakenMsMax - performance.now();
-    if (leftMs > 0) this.#untaken = setTimeout(() => this.#resetWhenUntaken(), leftMs);
-    else (this.#call as unknown as Inner).call.stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    const leftMs = sinceMs + this.#flushStallMsMax - performance.now();
+    if (leftMs > 0) this.#resetTimer = setTimeout(() => this.#resetIfStalled(), leftMs);
+    else (this.#call as unknown as CallInternals).call.stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
   }
 
-  #hasRoom(): void {
+  #notifyWritable(): void {
     if (this.#state === "open") this.#events?.room();
   }
 }

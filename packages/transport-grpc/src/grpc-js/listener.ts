@@ -1,4 +1,5 @@
-// The answering side: one grpc-js server. Every method is a bidirectional stream here, a unary one too; the wire is the same.
+// Adapts a grpc-js server to `MessageListener`. Unary methods are registered as bidirectional
+// streams too, since the wire format is the same.
 
 import type { Http2Session } from "node:http2";
 import { Server, ServerCredentials, type ServerDuplexStream } from "@grpc/grpc-js";
@@ -13,17 +14,17 @@ type Accept = (stream: IncomingStream) => StreamEvents | StreamStatus;
 
 const closing: StreamStatus = { status: "UNAVAILABLE", message: "the listener is closing" };
 
-/** Both have a `message`; that of a status is text. */
-function isStatus(answer: StreamEvents | StreamStatus): answer is StreamStatus {
-  return typeof answer.message === "string";
+/** Both types have a `message`, but only a status has a string there. */
+function isStatus(result: StreamEvents | StreamStatus): result is StreamStatus {
+  return typeof result.message === "string";
 }
 
-/** What the listener decides by itself, beside what it is asked for. */
+/** Settings specific to the grpc-js adapter. */
 export interface ListenerSettings {
   readonly receiveWindowBytes: number;
-  /** Called for each connection whose receive window has become wide. */
+  /** Called when a connection's receive window has been enlarged. */
   readonly onWidened: () => void;
-  readonly untakenMsMax: number;
+  readonly flushStallMsMax: number;
 }
 
 export class GrpcListener implements MessageListener {
@@ -31,23 +32,23 @@ export class GrpcListener implements MessageListener {
   readonly #server: Server;
   readonly #receiveWindow: ReceiveWindow;
   readonly #accept: Accept;
-  readonly #untakenMsMax: number;
+  readonly #flushStallMsMax: number;
   readonly #watched = new WeakSet<Http2Session>();
   #closed: Promise<void> | undefined;
 
-  private constructor(server: Server, address: string, receiveWindow: ReceiveWindow, accept: Accept, untakenMsMax: number) {
+  private constructor(server: Server, address: string, receiveWindow: ReceiveWindow, accept: Accept, flushStallMsMax: number) {
     this.#server = server;
     this.address = address;
     this.#receiveWindow = receiveWindow;
     this.#accept = accept;
-    this.#untakenMsMax = untakenMsMax;
+    this.#flushStallMsMax = flushStallMsMax;
   }
 
-  /** @throws when the address is taken. */
+  /** @throws if the address is in use. */
   static async bind(
     options: ListenOptions,
     accept: Accept,
-    { receiveWindowBytes, onWidened, untakenMsMax }: ListenerSettings,
+    { receiveWindowBytes, onWidened, flushStallMsMax }: ListenerSettings,
   ): Promise<GrpcListener> {
     const server = new Server(serverOptions(options));
     const port = await new Promise<number>((resolve, reject) =>
@@ -57,17 +58,17 @@ export class GrpcListener implements MessageListener {
     );
     const address = `${options.address.slice(0, options.address.lastIndexOf(":"))}:${port}`;
     const receiveWindow = new ReceiveWindow(port, options.bulkMethods, receiveWindowBytes, onWidened);
-    const listener = new GrpcListener(server, address, receiveWindow, accept, untakenMsMax);
+    const listener = new GrpcListener(server, address, receiveWindow, accept, flushStallMsMax);
     receiveWindow.open();
-    const handle = (call: ServerDuplexStream<Uint8Array, OutgoingMessage>) => listener.#take(call);
+    const handle = (call: ServerDuplexStream<Uint8Array, OutgoingMessage>) => listener.#handleCall(call);
     for (const method of options.methods) server.register(method, handle, toBuffer, toBytes, "bidi");
     return listener;
   }
 
   close(graceMs: number): Promise<void> {
     this.#closed ??= new Promise<void>((resolve) => {
-      // Says goodbye on every connection, and cuts those that still have streams when the time is over. It must come first: of
-      // connections that are closing already it knows nothing.
+      // Sends GOAWAY and destroys connections still open after `graceMs`. It must precede
+      // `tryShutdown`, because it ignores connections that are already closing.
       this.#server.drain(this.address, graceMs);
       this.#server.tryShutdown(() => {
         this.#receiveWindow.close();
@@ -84,20 +85,21 @@ export class GrpcListener implements MessageListener {
     watchLiveness(watched, silenceMsMaxDefault);
   }
 
-  #take(call: ServerDuplexStream<Uint8Array, OutgoingMessage>): void {
-    const stream = new GrpcIncomingStream(call, this.#untakenMsMax);
+  #handleCall(call: ServerDuplexStream<Uint8Array, OutgoingMessage>): void {
+    const stream = new GrpcIncomingStream(call, this.#flushStallMsMax);
     this.#watch(stream.session);
-    let answer: StreamEvents | StreamStatus;
+    let result: StreamEvents | StreamStatus;
     try {
-      answer = this.#closed === undefined ? this.#accept(stream) : closing;
+      result = this.#closed === undefined ? this.#accept(stream) : closing;
     } catch (error) {
-      // grpc-js would make a status of it. Whoever accepts streams answers with one, so this is our mistake, and must end the process.
+      // `accept` rejects by returning a status, so a throw is a bug and must end the process.
+      // Rethrow outside grpc-js, which would turn it into a status.
       process.nextTick(() => {
         throw error;
       });
       return;
     }
-    if (isStatus(answer)) stream.finish(answer);
-    else stream.start(answer);
+    if (isStatus(result)) stream.finish(result);
+    else stream.start(result);
   }
 }

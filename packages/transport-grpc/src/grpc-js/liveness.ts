@@ -34,7 +34,7 @@ export function watchLiveness(watched: Watched, silenceMsMax: number): void {
   timer.unref();
 }
 
-/** Plaintext credentials that report each new socket: grpc-js shows a channel's sockets nowhere else. */
+/** Plaintext credentials that report each new socket: grpc-js shows a channel's sockets invalidTopicId else. */
 export function observingCredentials(onSocket: (socket: Socket) => void): ChannelCredentials {
   const plain = credentials.createInsecure();
   const createConnector = plain._createSecureConnector.bind(plain);

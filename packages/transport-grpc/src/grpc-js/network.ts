@@ -1,5 +1,4 @@
-// The message network over grpc-js. It decides nothing: settings.ts says what grpc-js is told, the rest carries bytes and ends.
-// Loading it loads grpc-js (40 ms, 20 MB), so everything but a process that serves or calls loads it late.
+// Implements `MessageNetwork` on grpc-js. Import it lazily: grpc-js costs 40 ms and 20 MB to load.
 
 import { logVerbosity, setLogVerbosity } from "@grpc/grpc-js";
 import type {
@@ -13,19 +12,19 @@ import type {
 } from "@varve/runtime";
 import { GrpcConnection } from "./connection.ts";
 import { GrpcListener } from "./listener.ts";
-import { connectMsMaxDefault, receiveWindowBytesDefault, untakenMsMaxDefault } from "./settings.ts";
+import { connectMsMaxDefault, flushStallMsMaxDefault, receiveWindowBytesDefault } from "./settings.ts";
 
 export interface GrpcNetworkOptions {
-  /** How much may be on the way to us in one stream of bulk bytes: bandwidth times round trip, for a long way more than the default. */
+  /** HTTP/2 receive window of a bulk stream. Raise it for links with a high bandwidth-delay product. */
   readonly receiveWindowBytes?: number;
-  /** How long a peer may take to take up a connection. */
+  /** Connect timeout. */
   readonly connectMsMax?: number;
-  /** How long a caller may take nothing of what a stream still holds for it once that is finished. */
-  readonly untakenMsMax?: number;
+  /** How long a client may read nothing from a finished stream before it is reset. */
+  readonly flushStallMsMax?: number;
 }
 
 export interface GrpcNetwork extends MessageNetwork {
-  /** How many connections with bulk methods came in and confirmed a wide receive window: 0 under load says that uploads crawl. */
+  /** Inbound connections that acked the larger receive window. Zero under load means slow uploads. */
   readonly widenedConnections: number;
 }
 
@@ -33,7 +32,7 @@ export function grpcNetwork(options: GrpcNetworkOptions = {}): GrpcNetwork {
   const {
     receiveWindowBytes = receiveWindowBytesDefault,
     connectMsMax = connectMsMaxDefault,
-    untakenMsMax = untakenMsMaxDefault,
+    flushStallMsMax = flushStallMsMaxDefault,
   } = options;
   let widened = 0;
   const onWidened = () => {
@@ -47,7 +46,7 @@ export function grpcNetwork(options: GrpcNetworkOptions = {}): GrpcNetwork {
       // grpc-js prints a taken port to the console, which a server reports itself. The setting is
       // process-wide, so clients and listeners on a free port, which run inside applications, leave it.
       if (!listening.address.endsWith(":0")) setLogVerbosity(logVerbosity.NONE);
-      return GrpcListener.bind(listening, accept, { receiveWindowBytes, onWidened, untakenMsMax });
+      return GrpcListener.bind(listening, accept, { receiveWindowBytes, onWidened, flushStallMsMax });
     },
     connect: (address: string, connecting: ConnectOptions) => new GrpcConnection(address, connecting, receiveWindowBytes, connectMsMax),
   };

@@ -1,16 +1,16 @@
-// The calling end of one stream, over grpc-js' client call.
+// Adapts a grpc-js client call to `OutgoingStream`.
 
 import type { ClientDuplexStream, StatusObject } from "@grpc/grpc-js";
 import type { OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import { byteLengthOf } from "./codec.ts";
 import { fromGrpcStatus } from "./status.ts";
-import { Unsent } from "./unsent.ts";
+import { UnsentBytes } from "./unsent-bytes.ts";
 
 export class GrpcOutgoingStream implements OutgoingStream {
   readonly #call: ClientDuplexStream<OutgoingMessage, Uint8Array>;
   readonly #events: StreamEvents;
   readonly #onClosed: (stream: GrpcOutgoingStream) => void;
-  readonly #unsent = new Unsent(() => this.#hasRoom());
+  readonly #unsent = new UnsentBytes(() => this.#notifyWritable());
   #state: "open" | "half-closed" | "cancelled" | "closed" = "open";
   /** The final status, while messages that came before it are still to be delivered. */
   #status: StreamStatus | undefined;
@@ -22,7 +22,7 @@ export class GrpcOutgoingStream implements OutgoingStream {
     call.on("data", (message: Uint8Array) => this.#receive(message));
     call.on("end", () => this.#end());
     call.on("status", (status) => this.#finish(status));
-    // The status says the same, and comes right after it.
+    // The "status" event follows with the same information.
     call.on("error", () => {});
   }
 
@@ -56,7 +56,7 @@ export class GrpcOutgoingStream implements OutgoingStream {
     if (this.#state === "open" || this.#state === "half-closed") this.#events.message(message);
   }
 
-  #hasRoom(): void {
+  #notifyWritable(): void {
     if (this.#state === "open") this.#events.room();
   }
 
@@ -68,7 +68,8 @@ export class GrpcOutgoingStream implements OutgoingStream {
 
   #finish(grpcStatus: StatusObject): void {
     const status = fromGrpcStatus(grpcStatus);
-    // "end" follows when the messages before it have been taken. An owner who is not taking any must still learn of a failure.
+    // "end" fires only after all messages are read, but a paused owner must still learn of a
+    // failure.
     const waits = this.#state !== "cancelled" && (status.status === "OK" || !this.#call.isPaused());
     if (waits) this.#status = status;
     else this.#close(status);

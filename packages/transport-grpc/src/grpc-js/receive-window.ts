@@ -1,6 +1,6 @@
-// A grpc-js server receives through HTTP/2's default window of 64 KiB, whatever its options say: uploads move 64 KiB per round trip.
-// Node tells of each stream that a peer opens on the diagnostics channel `http2.server.stream.created`, in time to widen its session.
-// Where that channel is silent uploads work at the default. Source: performance.md 5.3.
+// Enlarges the server's HTTP/2 receive window. grpc-js keeps the 64 KiB default regardless of its
+// options, which limits uploads to 64 KiB per round trip. Sessions are reached through a Node
+// diagnostics channel; on Node versions without it, the default applies.
 
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { ServerHttp2Session, ServerHttp2Stream } from "node:http2";
@@ -21,7 +21,11 @@ export class ReceiveWindow {
   readonly #seen = new WeakSet<ServerHttp2Session>();
   readonly #onWidened: () => void;
 
-  /** @param port of the listener. @param byteLength of one stream's. @param onWidened called when a peer has confirmed its wider window. */
+  /**
+   * @param port the listener's port.
+   * @param byteLength the window per stream.
+   * @param onWidened called when a peer acks the new window.
+   */
   constructor(port: number, bulkMethods: readonly string[], byteLength: number, onWidened: () => void) {
     this.#port = port;
     this.#byteLength = byteLength;
@@ -37,7 +41,7 @@ export class ReceiveWindow {
     unsubscribe(channelName, this.#streamCreated);
   }
 
-  // The channel is the whole process's: other servers' sessions come by here too.
+  // The channel is process-wide, so it also reports other servers' sessions.
   readonly #streamCreated = (message: unknown): void => {
     const { stream, headers } = message as StreamCreated;
     if (!this.#bulkMethods.has(String(headers[":path"]))) return;
@@ -45,7 +49,7 @@ export class ReceiveWindow {
     if (session === undefined || session.destroyed || session.socket.localPort !== this.#port || this.#seen.has(session)) return;
     this.#seen.add(session);
     session.setLocalWindowSize(this.#byteLength * streamsPerConnectionWindow);
-    // It reaches the streams that are open already, the first one included (RFC 9113, 6.9.2).
+    // The setting also applies to streams that are already open (RFC 9113, 6.9.2).
     session.settings({ initialWindowSize: this.#byteLength }, (error) => {
       if (!error) this.#onWidened();
     });

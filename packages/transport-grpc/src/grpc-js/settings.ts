@@ -1,44 +1,44 @@
-// What we ask of grpc-js: limits, keepalive, windows. Its own defaults are made for friendly networks: no limit on streams or
-// session memory, no keepalive, environment proxies, retries. Everything that grpc-js would decide is switched off or bounded here.
+// grpc-js options. They override its defaults: unlimited streams and session memory, no keepalive,
+// proxies from the environment, and automatic retries.
 
 import type { ChannelOptions, ServerOptions } from "@grpc/grpc-js";
 import type { ConnectOptions, ListenOptions } from "@varve/runtime";
 
-/** A silent peer is asked for a sign of life after half of it, and given up after the other half. */
+/** A silent peer is pinged after half this time and disconnected after all of it. */
 export const silenceMsMaxDefault = 20_000;
 /** Only a backstop: liveness.ts decides when a peer is dead. */
 const pingAckMsMax = 600_000;
 /** A connection without streams is closed after this time, as Kafka's are. */
 const idleConnectionMs = 600_000;
-/** nghttp2's own memory of one session, in MB: header blocks, frames that wait. Streams are refused above it. */
+/** nghttp2 memory per session, for headers and queued frames. Above it, new streams are rejected. */
 const sessionMegabytesMax = 64;
-/** The first wait after a failed connect, and the longest. In between streams fail at once, so a peer's return must be seen soon. */
+/** Reconnect backoff. Kept short, because streams fail immediately during the backoff. */
 const reconnectMs = 50;
 const reconnectMsMax = 500;
 /**
- * An attempt to connect is given up after this time, which grpc-js never does: a machine that is off answers nothing, and once it is on again the
- * kernel would knock next when it has been waiting for twice as long.
+ * Connect timeout, which grpc-js lacks. Without it, the kernel's exponential SYN backoff delays
+ * reconnecting to a machine that was powered off.
  */
 export const connectMsMaxDefault = 5_000;
-/** A name that resolved to a dead address is asked for again after this time. */
+/** Minimum interval between DNS lookups of one name. */
 const nameLookupMs = 1_000;
 
 /**
- * How many bytes a peer may have on the way to us in one stream without hearing from us; also what a stream that nobody reads may
- * hold in memory. It lets through 1 GB/s at 1 ms of round trip, 100 MB/s at 10 ms. On one machine 512 KiB to 4 MiB are equally
- * fast, and 16 MiB lose a third: what waits long has left the cache.
+ * Receive window per stream, and so the memory an unread stream can hold. It allows 1 GB/s at a 1
+ * ms round trip and 100 MB/s at 10 ms. On loopback, 512 KiB to 4 MiB are equally fast; 16 MiB is a
+ * third slower, as queued data leaves the CPU cache.
  */
 export const receiveWindowBytesDefault = 1_048_576;
 /** A connection's window for all its streams together, as a multiple of one stream's. */
 export const streamsPerConnectionWindow = 4;
 
-/** What may wait in one stream to be sent before `write` answers false; `room` comes at half of it. */
+/** UnsentBytes bytes per stream at which `write` returns false. It is writable again at half of this. */
 export const unsentBytesMax = 2_097_152;
 
-/** A stream that is finished while its peer takes nothing of what was written before is reset after this time. Only whole messages are seen to go. */
-export const untakenMsMaxDefault = 60_000;
+/** A finished stream is reset if its peer reads no whole message for this long. */
+export const flushStallMsMaxDefault = 60_000;
 
-/** Longest text that travels with a status, in characters: it is a header, and headers are bounded at 64 KiB together. */
+/** Status messages are truncated to this, since they travel in headers limited to 64 KiB in total. */
 export const statusMessageCharactersMax = 4_096;
 
 export function serverOptions(options: ListenOptions): ServerOptions {
@@ -54,7 +54,10 @@ export function serverOptions(options: ListenOptions): ServerOptions {
   };
 }
 
-/** @param receiveWindowBytes of the connection and of each stream: grpc-js has one option for both. */
+/**
+ * @param receiveWindowBytes applies to the connection and each stream; grpc-js has one option for
+ * both.
+ */
 export function channelOptions(options: ConnectOptions, receiveWindowBytes: number): ChannelOptions {
   const { silenceMsMax = silenceMsMaxDefault } = options;
   return {
@@ -67,7 +70,7 @@ export function channelOptions(options: ConnectOptions, receiveWindowBytes: numb
     "grpc.initial_reconnect_backoff_ms": reconnectMs,
     "grpc.max_reconnect_backoff_ms": reconnectMsMax,
     "grpc.dns_min_time_between_resolutions_ms": nameLookupMs,
-    // One connection object, one connection: grpc-js would share those of one address and equal options.
+    // Otherwise grpc-js shares a connection between channels with the same address and options.
     "grpc.use_local_subchannel_pool": 1,
     "grpc.service_config_disable_resolution": 1,
     "grpc.enable_retries": 0,

@@ -1,4 +1,4 @@
-// How a stream's end is written in gRPC: status number, message, and the trailer that carries a code of our error table.
+// Converts between `StreamStatus` and a grpc-js status with the `varve-error` trailer.
 
 import { Metadata, type StatusObject } from "@grpc/grpc-js";
 import { type StatusName, type StreamStatus, statusNumbers } from "@varve/runtime";

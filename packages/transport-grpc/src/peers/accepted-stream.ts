@@ -1,17 +1,20 @@
-// The answering end of one stream between nodes: nobody hears of it before its caller has said who it is and was found to be a peer.
+// Server side of a stream between nodes. The API sees it only after a valid handshake.
 
 import type { PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { callerMessage } from "@varve/proto";
 import type { IncomingStream, StreamEvents, StreamStatus, Timer } from "@varve/runtime";
-import { greetingMsMax } from "../limits.ts";
+import { handshakeMsMax } from "../limits.ts";
+import type { CallContext } from "../serve-unary.ts";
 import { drainingMessage } from "../served-stream.ts";
 import { failedStatus, fromStatus, okStatus, toClusterError } from "../status.ts";
-import type { CallContext } from "../unary-call.ts";
-import { callerOf } from "./greeting.ts";
+import { verifyHello } from "./handshake.ts";
 import type { StreamKind } from "./stream-kinds.ts";
 
-/** Takes a peer's stream. @throws {ClusterError} which refuses it. */
+/**
+ * Accepts a peer's stream.
+ * @throws {ClusterError} to reject it.
+ */
 export type AcceptPeerStream<Up, Down> = (from: PeerIdentity, stream: PeerStream<Down>) => PeerStreamEvents<Up>;
 
 export interface AcceptedStreamContext extends CallContext {
@@ -24,12 +27,12 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
   readonly #kind: StreamKind<Up, Down>;
   readonly #accept: AcceptPeerStream<Up, Down>;
   readonly #onClosed: (stream: AcceptedStream<Up, Down>) => void;
-  readonly #greetingDeadline: Timer;
-  #state: "greeting" | "open" | "finished" = "greeting";
-  /** Whoever took the stream, until it has heard of the end. */
+  readonly #handshakeDeadline: Timer;
+  #state: "handshake" | "open" | "finished" = "handshake";
+  /** The owner's callbacks, cleared once `closed` is delivered. */
   #events: PeerStreamEvents<Up> | undefined;
-  #isWaiting = false;
-  /** How this side ended it. */
+  #awaitsWritable = false;
+  /** How the stream ended. */
   #outcome: { readonly error: ClusterError | undefined } | undefined;
 
   constructor(
@@ -44,27 +47,27 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
     this.#kind = kind;
     this.#accept = accept;
     this.#onClosed = onClosed;
-    this.#greetingDeadline = context.clock.setTimer(greetingMsMax, () => {
-      this.#refuse(new ClusterError("REQUEST_TIMED_OUT", `nobody said who is calling within ${greetingMsMax} ms`));
+    this.#handshakeDeadline = context.clock.setTimer(handshakeMsMax, () => {
+      this.#reject(new ClusterError("REQUEST_TIMED_OUT", `no Hello received within ${handshakeMsMax} ms`));
     });
   }
 
   send(message: Down): boolean {
     if (this.#state === "finished") return true;
-    let hasRoom = true;
+    let isWritable = true;
     for (const part of this.#kind.encodeDown(message)) {
       this.#context.metrics.sentBytes.add(part.byteLength, { method: this.#kind.name });
-      hasRoom = this.#stream.write(part.message);
+      isWritable = this.#stream.write(part.message);
     }
-    this.#isWaiting = !hasRoom;
-    return hasRoom;
+    this.#awaitsWritable = !isWritable;
+    return isWritable;
   }
 
   close(error?: ClusterError): void {
     this.#finish(error === undefined ? okStatus : failedStatus(error.code, error.message), error);
   }
 
-  /** The process wants to stop. */
+  /** Closes the stream for shutdown. */
   drain(): void {
     this.#finish({ status: "UNAVAILABLE", message: drainingMessage }, new ClusterError("NETWORK_EXCEPTION", "this node is shutting down"));
   }
@@ -72,15 +75,15 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
   message(bytes: Uint8Array): void {
     if (this.#state === "finished") return;
     this.#context.metrics.receivedBytes.add(bytes.length, { method: this.#kind.name });
-    if (this.#state === "greeting") {
-      this.#greet(bytes);
+    if (this.#state === "handshake") {
+      this.#handleHello(bytes);
       return;
     }
     let message: Up | ClusterError;
     try {
       message = this.#kind.decodeUp(bytes);
     } catch (error) {
-      this.#refuse(toClusterError(error));
+      this.#reject(toClusterError(error));
       return;
     }
     if (message instanceof ClusterError) this.#finish(okStatus, message);
@@ -88,15 +91,15 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
   }
 
   room(): void {
-    if (!this.#isWaiting || this.#state !== "open") return;
-    this.#isWaiting = false;
+    if (!this.#awaitsWritable || this.#state !== "open") return;
+    this.#awaitsWritable = false;
     this.#events?.room();
   }
 
-  /** The caller's end in order. */
+  /** The caller half-closed, which is a clean close. */
   ended(): void {
-    if (this.#state === "greeting") {
-      this.#refuse(new ClusterError("INVALID_REQUEST", "the stream ended before its caller had said who it is"));
+    if (this.#state === "handshake") {
+      this.#reject(new ClusterError("INVALID_REQUEST", "the stream ended before its Hello"));
       return;
     }
     this.#finish(okStatus, undefined);
@@ -104,19 +107,19 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
 
   closed(status: StreamStatus): void {
     this.#state = "finished";
-    this.#greetingDeadline.cancel();
+    this.#handshakeDeadline.cancel();
     this.#outcome ??= { error: fromStatus(status, this.#stream.peer) };
     this.#onClosed(this);
-    this.#tellClosed();
+    this.#notifyClosed();
   }
 
-  #greet(bytes: Uint8Array): void {
-    this.#greetingDeadline.cancel();
+  #handleHello(bytes: Uint8Array): void {
+    this.#handshakeDeadline.cancel();
     let from: PeerIdentity;
     try {
-      from = callerOf(callerMessage.decode(bytes).hello, this.#context.identity);
+      from = verifyHello(callerMessage.decode(bytes).hello, this.#context.identity);
     } catch (error) {
-      this.#refuse(toClusterError(error));
+      this.#reject(toClusterError(error));
       return;
     }
     this.#state = "open";
@@ -128,24 +131,24 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
     }
   }
 
-  #refuse(error: ClusterError): void {
-    const isStranger = error.code === "INCONSISTENT_CLUSTER_ID" || error.code === "BROKER_NOT_AVAILABLE";
-    this.#context.metrics.refusals.add(1, { reason: isStranger ? "stranger" : "malformed" });
+  #reject(error: ClusterError): void {
+    const isIdentityMismatch = error.code === "INCONSISTENT_CLUSTER_ID" || error.code === "BROKER_NOT_AVAILABLE";
+    this.#context.metrics.refusals.add(1, { reason: isIdentityMismatch ? "stranger" : "malformed" });
     this.close(error);
   }
 
   #finish(status: StreamStatus, error: ClusterError | undefined): void {
     if (this.#state === "finished") return;
     this.#state = "finished";
-    this.#greetingDeadline.cancel();
+    this.#handshakeDeadline.cancel();
     this.#outcome = { error };
     this.#stream.finish(status);
-    // The transport says that it is over when the caller has heard of it, which may take a while where that stands still.
-    this.#context.clock.defer(() => this.#tellClosed());
+    // Do not wait for the transport's close event, which a stalled caller can delay.
+    this.#context.clock.defer(() => this.#notifyClosed());
   }
 
-  /** Never in a call of the owner's. */
-  #tellClosed(): void {
+  /** Must not run synchronously inside a call from the owner. */
+  #notifyClosed(): void {
     const events = this.#events;
     this.#events = undefined;
     events?.closed(this.#outcome?.error);

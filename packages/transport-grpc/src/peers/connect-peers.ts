@@ -1,4 +1,4 @@
-// The other nodes as this one reaches them: one connection to each, which all that is asked of it and all its streams share.
+// Client for other nodes. All calls and streams to one node share a connection.
 
 import type {
   ConnectPeer,
@@ -16,7 +16,7 @@ import { ClusterError, type NodeId } from "@varve/model";
 import { callerMessage } from "@varve/proto";
 import type { Clock, ConnectOptions, MessageConnection, MessageNetwork } from "@varve/runtime";
 import { peerMessageBytesMax, peerSilenceMsMax } from "../limits.ts";
-import { helloTo } from "./greeting.ts";
+import { helloTo } from "./handshake.ts";
 import { OpenedStream } from "./opened-stream.ts";
 import { peerCalls } from "./peer-calls.ts";
 import { type StreamKind, type StreamKinds, streamKinds } from "./stream-kinds.ts";
@@ -24,17 +24,17 @@ import { type StreamKind, type StreamKinds, streamKinds } from "./stream-kinds.t
 export interface ConnectPeersOptions {
   readonly network: MessageNetwork;
   readonly clock: Clock;
-  /** Who calls. */
+  /** This node's identity. */
   readonly identity: PeerIdentity;
 }
 
 export interface Peers {
   /**
-   * Whoever asks twice for the same node at the same address has two peers over one connection: to close one leaves the other's calls and streams
-   * alone. The connection ends with the last of them.
+   * Peers for the same node and address share a connection, which closes with the last of them.
+   * Closing one peer does not affect the calls and streams of the others.
    */
   readonly connect: ConnectPeer;
-  /** Closes every peer, and those that are asked for later at once. */
+  /** Closes all peers. Any created later are closed immediately. */
   close(): Promise<void>;
 }
 
@@ -44,8 +44,8 @@ export function connectPeers(options: ConnectPeersOptions): Peers {
 
 const connectOptions: ConnectOptions = { messageBytesMax: peerMessageBytesMax, silenceMsMax: peerSilenceMsMax };
 
-/** A connection and how many peers use it. */
-interface Shared {
+/** A reference-counted connection. */
+interface SharedConnection {
   readonly connection: MessageConnection;
   users: number;
 }
@@ -53,7 +53,7 @@ interface Shared {
 class ConnectedPeers implements Peers {
   readonly #options: ConnectPeersOptions;
   readonly #kinds: StreamKinds = streamKinds();
-  readonly #shared = new Map<string, Shared>();
+  readonly #shared = new Map<string, SharedConnection>();
   readonly #peers = new Set<Peer>();
   #isClosed = false;
 
@@ -91,9 +91,9 @@ class Peer implements PeerConnection {
   readonly node: NodeApi;
   readonly #connection: MessageConnection;
   readonly #clock: Clock;
-  readonly #greeting: Uint8Array;
+  readonly #handshake: Uint8Array;
   readonly #kinds: StreamKinds;
-  /** Gives back its share of the connection. */
+  /** Drops this peer's reference to the connection. */
   readonly #release: () => Promise<void>;
   readonly #streams = new Set<{ endWithConnection(cause: ClusterError): void }>();
   readonly #closing = new AbortController();
@@ -115,7 +115,7 @@ class Peer implements PeerConnection {
     this.node = calls.node;
     this.#connection = connection;
     this.#clock = clock;
-    this.#greeting = callerMessage.encode({ hello });
+    this.#handshake = callerMessage.encode({ hello });
     this.#kinds = kinds;
     this.#release = release;
   }
@@ -146,7 +146,7 @@ class Peer implements PeerConnection {
   }
 
   #open<Up, Down>(kind: StreamKind<Up, Down>, events: PeerStreamEvents<Down>): PeerStream<Up> {
-    const stream = new OpenedStream(this.#connection, this.#clock, kind, this.#greeting, events, () => {
+    const stream = new OpenedStream(this.#connection, this.#clock, kind, this.#handshake, events, () => {
       this.#streams.delete(stream);
       if (this.#streams.size === 0) this.#whenEmpty?.();
     });
@@ -156,7 +156,7 @@ class Peer implements PeerConnection {
   }
 
   get #cause(): ClusterError {
-    return new ClusterError("NETWORK_EXCEPTION", `${this.address}: the connection was closed here`);
+    return new ClusterError("NETWORK_EXCEPTION", `${this.address}: the connection was closed locally`);
   }
 
   async #close(): Promise<void> {

@@ -1,5 +1,5 @@
-// What nodes ask of the active controller, as operations that both ends know. What clients may ask too has the messages and conversions of
-// src/admin; here it only has another method.
+// The operations of `ControllerApi`. Forwarded client requests reuse the messages and conversions
+// of src/admin under a different method path.
 
 import type {
   BrokerHeartbeat,
@@ -223,12 +223,12 @@ export const committedIndex: ControllerOperation<Nothing, number> = operation(cl
   call: (api, _request, signal) => api.committedIndex(signal),
 });
 
-/** An operation of which only the bytes are known: one decodes for itself what it encodes. */
-// biome-ignore lint/suspicious/noExplicitAny: the two types are an operation's own business, and differ for each.
+/** An operation with its request and result types erased. */
+// biome-ignore lint/suspicious/noExplicitAny: the types differ per operation.
 type AnyControllerOperation = ControllerOperation<any, any>;
 
-/** What a node passes on for a client, as against what it asks for itself. */
-export const passedOnOperations: readonly AnyControllerOperation[] = [
+/** Operations that a node forwards on behalf of clients. */
+export const forwardedOperations: readonly AnyControllerOperation[] = [
   createTopics,
   deleteTopics,
   createPartitions,
@@ -240,9 +240,9 @@ export const passedOnOperations: readonly AnyControllerOperation[] = [
   removeController,
 ];
 
-/** All of them: what a listener answers. */
+/** All controller operations that the cluster listener serves. */
 export const controllerOperations: readonly AnyControllerOperation[] = [
-  ...passedOnOperations,
+  ...forwardedOperations,
   registerBroker,
   heartbeat,
   confirmRemoval,

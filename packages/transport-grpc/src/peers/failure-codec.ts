@@ -1,4 +1,4 @@
-// The message `Error` of the contract, by hand: it stands inside messages that are encoded by hand.
+// Custom codec for the `Error` message embedded in replication messages.
 
 import { errorName, errorTable, type Failure } from "@varve/model";
 import type { WireReader } from "../wire-reader.ts";

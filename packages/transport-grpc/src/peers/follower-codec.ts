@@ -1,5 +1,5 @@
-// What a follower says on a replication stream, encoded and decoded by hand: a progress message goes out with every sync of its disk.
-// The leader's side is leader-codec.ts.
+// Codec for follower-to-leader replication messages. It is custom because a follower reports
+// progress after every fsync.
 
 import type { FollowerEntry, FollowerMessage } from "@varve/api";
 import { ClusterError, type Offset } from "@varve/model";
@@ -10,14 +10,14 @@ import { type EncodedMessage, int32Size, int64Size, lengthSize, WireWriter } fro
 import { readFailure } from "./failure-codec.ts";
 import { malformed, readOffset, SubjectReader, subjectSize, writeSubject } from "./subject-codec.ts";
 
-/** Fields of each message: number * 8 + wire type. The first message's hello is read before this codec: see greeting.ts. */
+/** Protobuf tags: field number * 8 + wire type. The initial `Hello` is handled in handshake.ts. */
 const messageTag = { failure: 18, entries: 26, creditBytes: 32 } as const;
 const entryTag = { position: 42, progress: 50, leave: 58 } as const;
 const positionTag = { lastEpoch: 8, logEnd: 16, durableEnd: 24, logStart: 32, cleanedOffset: 40 } as const;
 const progressTag = { logEnd: 8, durableEnd: 16, logStart: 24, cleanedOffset: 32 } as const;
 
-/** The message in as many parts as the bound of one message asks for; the first has the credit. */
-export function followerMessageParts(message: FollowerMessage): readonly FollowerMessage[] {
+/** Splits a message at `replicationEntriesMax` entries. The first part carries the credit. */
+export function splitFollowerMessage(message: FollowerMessage): readonly FollowerMessage[] {
   const { entries, creditBytes } = message;
   if (entries.length <= replicationEntriesMax) return [message];
   const parts: FollowerMessage[] = [];
@@ -28,7 +28,7 @@ export function followerMessageParts(message: FollowerMessage): readonly Followe
 }
 
 export function encodeFollowerMessage({ entries, creditBytes }: FollowerMessage, topicIds: TopicIds): EncodedMessage {
-  // Of each entry its own length, and that of what it says.
+  // Two sizes per entry: the whole entry, then its body.
   const sizes: number[] = [];
   let byteLength = creditBytes === 0 ? 0 : 1 + int64Size(creditBytes);
   for (const entry of entries) {
@@ -85,8 +85,8 @@ function writeBody(writer: WireWriter, entry: FollowerEntry): void {
 }
 
 /**
- * @returns a `ClusterError` when the message says why the follower leaves.
- * @throws {ClusterError} INVALID_REQUEST when the bytes are no FollowerMessage.
+ * @returns a `ClusterError` if the follower is closing the stream with an error.
+ * @throws {ClusterError} INVALID_REQUEST for a malformed message.
  */
 export function decodeFollowerMessage(message: Uint8Array, topicIds: TopicIds): FollowerMessage | ClusterError {
   const reader = new WireReader(message);
@@ -106,15 +106,15 @@ export function decodeFollowerMessage(message: Uint8Array, topicIds: TopicIds): 
         break;
       }
       case messageTag.creditBytes: {
-        // A grant beyond any number that we count in is still a grant.
+        // Clamp a grant beyond 2^53 instead of rejecting it.
         const granted = reader.uint64();
         creditBytes = Number.isNaN(granted) ? Number.MAX_SAFE_INTEGER : granted;
         break;
       }
       case messageTag.failure: {
         reader.enter();
-        const { code, message: why } = readFailure(reader);
-        return new ClusterError(code, why);
+        const { code, message: reason } = readFailure(reader);
+        return new ClusterError(code, reason);
       }
       default:
         reader.skip(tag);
@@ -124,7 +124,7 @@ export function decodeFollowerMessage(message: Uint8Array, topicIds: TopicIds): 
 }
 
 function decodeEntry(reader: WireReader, subject: SubjectReader): FollowerEntry {
-  subject.begin();
+  subject.reset();
   let kind: FollowerEntry["kind"] | undefined;
   let lastEpoch: number | undefined;
   let logEnd = 0 as Offset;
@@ -133,7 +133,7 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): FollowerEntry 
   let cleanedOffset: Offset | undefined;
   while (reader.more) {
     const tag = reader.tag();
-    if (subject.take(reader, tag)) continue;
+    if (subject.readField(reader, tag)) continue;
     if (tag !== entryTag.position && tag !== entryTag.progress && tag !== entryTag.leave) {
       reader.skip(tag);
       continue;
@@ -169,6 +169,6 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): FollowerEntry 
     case "leave":
       return { id, leaderEpoch, generation, kind };
     case undefined:
-      throw malformed("of no kind that is known here");
+      throw malformed("unknown kind");
   }
 }

@@ -1,16 +1,16 @@
-// What a leader says on a replication stream, encoded and decoded by hand around the batches: protobuf's bytes (proto/varve/v1/cluster.proto),
-// without a copy of the batches. The follower's side is follower-codec.ts.
+// Custom codec for leader-to-follower replication messages (cluster.proto). It avoids copying
+// batches.
 
 import type { LeaderEntry, LeaderMessage, ReplicationSubject } from "@varve/api";
 import { ClusterError, invariant, type Offset } from "@varve/model";
-import { refusalCharactersMax, replicationEntriesMax, replicationMessageBytesMax } from "../limits.ts";
+import { replicationEntriesMax, replicationErrorCharactersMax, replicationMessageBytesMax } from "../limits.ts";
 import type { TopicIds } from "../topic-ids.ts";
 import { WireReader } from "../wire-reader.ts";
 import { copiedSize, type EncodedMessage, int32Size, int64Size, lengthSize, utf8Bytes, WireWriter } from "../wire-writer.ts";
 import { failureSize, readFailure, writeFailure } from "./failure-codec.ts";
 import { malformed, readOffset, SubjectReader, subjectSize, writeSubject } from "./subject-codec.ts";
 
-/** Fields of each message: number * 8 + wire type. */
+/** Protobuf tags: field number * 8 + wire type. */
 const messageTag = { entries: 10 } as const;
 const entryTag = { batches: 42, diverging: 50, outOfRange: 58, refused: 66 } as const;
 const batchesTag = { highWatermark: 8, logStart: 16, batches: 26, cleanTarget: 32, cleanedByAll: 40 } as const;
@@ -18,10 +18,10 @@ const divergingTag = { epoch: 8, endOffset: 16 } as const;
 const outOfRangeTag = { logStart: 8 } as const;
 
 type Body<Entry> = Entry extends LeaderEntry ? Omit<Entry, keyof ReplicationSubject> : never;
-type RareBody = Exclude<Body<LeaderEntry>, { kind: "batches" }>;
+type ControlBody = Exclude<Body<LeaderEntry>, { kind: "batches" }>;
 
-/** The entries in as many parts, in their order, as the bounds of one message ask for; mostly in one. */
-export function leaderMessageParts({ entries }: LeaderMessage): readonly (readonly LeaderEntry[])[] {
+/** Splits the entries, in order, into messages within the entry and byte limits. */
+export function splitLeaderMessage({ entries }: LeaderMessage): readonly (readonly LeaderEntry[])[] {
   const parts: (readonly LeaderEntry[])[] = [];
   let begin = 0;
   let bytes = 0;
@@ -42,9 +42,9 @@ export function leaderMessageParts({ entries }: LeaderMessage): readonly (readon
   return parts;
 }
 
-/** @returns a message that holds the batches themselves. */
+/** The returned message references large batches instead of copying them. */
 export function encodeLeaderEntries(entries: readonly LeaderEntry[], topicIds: TopicIds): EncodedMessage {
-  // Of each entry its own length, and that of what it says.
+  // Two sizes per entry: the whole entry, then its body.
   const sizes: number[] = [];
   const texts: Uint8Array[] = [];
   let byteLength = 0;
@@ -72,21 +72,21 @@ export function encodeLeaderEntries(entries: readonly LeaderEntry[], topicIds: T
   return { message: writer.finish(), byteLength };
 }
 
-/** @param texts takes the sentence of a refusal, encoded. */
+/** @param texts collects the UTF-8 error messages, so that each is encoded once. */
 function bodySize(entry: LeaderEntry, texts: Uint8Array[]): number {
   switch (entry.kind) {
     case "batches": {
       const { cleaning } = entry;
       const cleaned = cleaning === undefined ? 0 : 2 + int64Size(cleaning.targetOffset) + int64Size(cleaning.cleanedByAll);
-      const marks = cleaned + 1 + int64Size(entry.highWatermark) + 1 + int64Size(entry.logStart);
-      return entry.byteLength === 0 ? marks : marks + 1 + lengthSize(entry.byteLength);
+      const offsetsSize = cleaned + 1 + int64Size(entry.highWatermark) + 1 + int64Size(entry.logStart);
+      return entry.byteLength === 0 ? offsetsSize : offsetsSize + 1 + lengthSize(entry.byteLength);
     }
     case "diverging":
       return (entry.epoch === undefined ? 0 : 1 + int32Size(entry.epoch)) + 1 + int64Size(entry.endOffset);
     case "out-of-range":
       return 1 + int64Size(entry.logStart);
     case "refused": {
-      const text = utf8Bytes(entry.failure.message.slice(0, refusalCharactersMax));
+      const text = utf8Bytes(entry.failure.message.slice(0, replicationErrorCharactersMax));
       texts.push(text);
       return failureSize(entry.failure, text);
     }
@@ -125,7 +125,10 @@ function writeBody(writer: WireWriter, entry: Exclude<LeaderEntry, { kind: "refu
   }
 }
 
-/** @param message becomes the result's: the batches are views into it. @throws {ClusterError} INVALID_REQUEST when it is no LeaderMessage. */
+/**
+ * Takes ownership of `message`: the batches are views into it.
+ * @throws {ClusterError} INVALID_REQUEST for a malformed message.
+ */
 export function decodeLeaderMessage(message: Uint8Array, topicIds: TopicIds): LeaderMessage {
   const reader = new WireReader(message);
   const subject = new SubjectReader(topicIds);
@@ -147,8 +150,8 @@ export function decodeLeaderMessage(message: Uint8Array, topicIds: TopicIds): Le
 }
 
 function decodeEntry(reader: WireReader, subject: SubjectReader): LeaderEntry {
-  subject.begin();
-  let rare: RareBody | undefined;
+  subject.reset();
+  let control: ControlBody | undefined;
   let hasBatches = false;
   let highWatermark = 0 as Offset;
   let logStart = 0 as Offset;
@@ -157,12 +160,12 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): LeaderEntry {
   let batches: Uint8Array | undefined;
   while (reader.more) {
     const tag = reader.tag();
-    if (subject.take(reader, tag)) continue;
+    if (subject.readField(reader, tag)) continue;
     if (tag !== entryTag.batches) {
-      rare = decodeRareBody(reader, tag) ?? rare;
+      control = decodeControlBody(reader, tag) ?? control;
       continue;
     }
-    rare = undefined;
+    control = undefined;
     hasBatches = true;
     const outer = reader.enter();
     while (reader.more) {
@@ -178,27 +181,28 @@ function decodeEntry(reader: WireReader, subject: SubjectReader): LeaderEntry {
   }
   const id = subject.id();
   const { leaderEpoch, generation } = subject;
-  if (rare !== undefined) return { id, leaderEpoch, generation, ...rare };
-  if (!hasBatches) throw malformed("of no kind that is known here");
+  if (control !== undefined) return { id, leaderEpoch, generation, ...control };
+  if (!hasBatches) throw malformed("unknown kind");
   const chunks = batches === undefined || batches.length === 0 ? [] : [batches];
   const byteLength = batches?.length ?? 0;
   const entry: LeaderEntry = { id, leaderEpoch, generation, kind: "batches", highWatermark, logStart, chunks, byteLength };
   return targetOffset === 0 ? entry : { ...entry, cleaning: { targetOffset, cleanedByAll } };
 }
 
-/** @returns undefined for a field that says nothing here; it is skipped. */
-function decodeRareBody(reader: WireReader, tag: number): RareBody | undefined {
+/** Decodes an entry body other than batches. Skips an unknown field and returns undefined. */
+function decodeControlBody(reader: WireReader, tag: number): ControlBody | undefined {
   if (tag !== entryTag.diverging && tag !== entryTag.outOfRange && tag !== entryTag.refused) {
     reader.skip(tag);
     return undefined;
   }
   const outer = reader.enter();
-  const body = tag === entryTag.diverging ? diverging(reader) : tag === entryTag.outOfRange ? outOfRange(reader) : refused(reader);
+  const body =
+    tag === entryTag.diverging ? readDiverging(reader) : tag === entryTag.outOfRange ? readOutOfRange(reader) : readRejection(reader);
   reader.leave(outer);
   return body;
 }
 
-function diverging(reader: WireReader): RareBody {
+function readDiverging(reader: WireReader): ControlBody {
   let epoch: number | undefined;
   let endOffset = 0 as Offset;
   while (reader.more) {
@@ -210,7 +214,7 @@ function diverging(reader: WireReader): RareBody {
   return { kind: "diverging", epoch, endOffset };
 }
 
-function outOfRange(reader: WireReader): RareBody {
+function readOutOfRange(reader: WireReader): ControlBody {
   let logStart = 0 as Offset;
   while (reader.more) {
     const tag = reader.tag();
@@ -220,6 +224,6 @@ function outOfRange(reader: WireReader): RareBody {
   return { kind: "out-of-range", logStart };
 }
 
-function refused(reader: WireReader): RareBody {
+function readRejection(reader: WireReader): ControlBody {
   return { kind: "refused", failure: readFailure(reader) };
 }

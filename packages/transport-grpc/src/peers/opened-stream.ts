@@ -1,11 +1,12 @@
-// The calling end of one stream between nodes: a hello first, then what its kind says, then an end in order or with a reason.
+// Client side of a stream between nodes: sends the `Hello`, exchanges messages, then closes cleanly
+// or with an error.
 
 import type { PeerStream, PeerStreamEvents } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { Clock, MessageConnection, OutgoingStream, StreamEvents, StreamStatus, Timer } from "@varve/runtime";
-import { peerCloseMsMax, peerFarewellMsMax } from "../limits.ts";
+import { peerCloseMsMax, peerDisconnectMsMax } from "../limits.ts";
 import { fromStatus, toClusterError } from "../status.ts";
-import { farewell, type StreamKind } from "./stream-kinds.ts";
+import { encodeCloseError, type StreamKind } from "./stream-kinds.ts";
 
 export class OpenedStream<Up, Down> implements PeerStream<Up>, StreamEvents {
   readonly #kind: StreamKind<Up, Down>;
@@ -15,19 +16,22 @@ export class OpenedStream<Up, Down> implements PeerStream<Up>, StreamEvents {
   readonly #onClosed: () => void;
   readonly #stream: OutgoingStream;
   #state: "open" | "closing" | "closed" = "open";
-  /** The owner was told to wait for room. */
-  #isWaiting = false;
-  #isOwnerTold = false;
-  /** Why this side ended it, which says more than the status that follows. */
+  /** Whether `send` returned false, so the owner awaits a writable event. */
+  #awaitsWritable = false;
+  #isOwnerNotified = false;
+  /** Why the stream was closed locally; more specific than the resulting status. */
   #cause: ClusterError | undefined;
   #deadline: Timer | undefined;
 
-  /** @param greeting the first message. @param onClosed called when the transport is through with it. */
+  /**
+   * @param handshake the encoded `Hello`.
+   * @param onClosed called when the transport has closed the stream.
+   */
   constructor(
     connection: MessageConnection,
     clock: Clock,
     kind: StreamKind<Up, Down>,
-    greeting: Uint8Array,
+    handshake: Uint8Array,
     events: PeerStreamEvents<Down>,
     onClosed: () => void,
   ) {
@@ -37,32 +41,35 @@ export class OpenedStream<Up, Down> implements PeerStream<Up>, StreamEvents {
     this.#events = events;
     this.#onClosed = onClosed;
     this.#stream = connection.open(kind.method, this);
-    this.#stream.write(greeting);
+    this.#stream.write(handshake);
   }
 
   send(message: Up): boolean {
     if (this.#state !== "open") return true;
-    let hasRoom = true;
-    for (const part of this.#kind.encodeUp(message)) hasRoom = this.#stream.write(part.message);
-    this.#isWaiting = !hasRoom;
-    return hasRoom;
+    let isWritable = true;
+    for (const part of this.#kind.encodeUp(message)) isWritable = this.#stream.write(part.message);
+    this.#awaitsWritable = !isWritable;
+    return isWritable;
   }
 
   close(error?: ClusterError): void {
     if (this.#state !== "open") return;
     this.#state = "closing";
     this.#cause = error;
-    if (error !== undefined) this.#stream.write(farewell(error));
+    if (error !== undefined) this.#stream.write(encodeCloseError(error));
     this.#stream.end();
-    this.#giveUpAfter(peerCloseMsMax);
-    // Whoever waits for the end shall not wait for a peer that stands still. Only where the end says that all has come, the peer has to say it.
-    if (error !== undefined || !this.#kind.isEndConfirmed) this.#clock.defer(() => this.#tellClosed(error));
+    this.#cancelAfter(peerCloseMsMax);
+    // Do not make the owner wait for a stalled peer, unless the close must confirm delivery.
+    if (error !== undefined || !this.#kind.isEndConfirmed) this.#clock.defer(() => this.#notifyClosed(error));
   }
 
-  /** The connection is to close: ends it at once, or soon when it was closed here and has yet to say so at the other side. */
+  /**
+   * Cancels the stream because its connection is closing. One already closing gets a short time to
+   * flush.
+   */
   endWithConnection(cause: ClusterError): void {
-    if (this.#state === "closing") this.#giveUpAfter(peerFarewellMsMax);
-    else this.#giveUp(cause);
+    if (this.#state === "closing") this.#cancelAfter(peerDisconnectMsMax);
+    else this.#cancelWith(cause);
   }
 
   message(bytes: Uint8Array): void {
@@ -78,37 +85,37 @@ export class OpenedStream<Up, Down> implements PeerStream<Up>, StreamEvents {
   }
 
   room(): void {
-    if (!this.#isWaiting || this.#state !== "open") return;
-    this.#isWaiting = false;
+    if (!this.#awaitsWritable || this.#state !== "open") return;
+    this.#awaitsWritable = false;
     this.#events.room();
   }
 
-  /** The status follows. */
+  /** Nothing to do: `closed` follows with the status. */
   ended(): void {}
 
   closed(status: StreamStatus): void {
     this.#state = "closed";
     this.#deadline?.cancel();
     this.#onClosed();
-    const isOrderly = status.status === "OK" && this.#cause === undefined;
-    this.#tellClosed(isOrderly ? undefined : (this.#cause ?? fromStatus(status, this.#address)));
+    const isClean = status.status === "OK" && this.#cause === undefined;
+    this.#notifyClosed(isClean ? undefined : (this.#cause ?? fromStatus(status, this.#address)));
   }
 
-  /** Never in a call of the owner's. */
-  #tellClosed(error: ClusterError | undefined): void {
-    if (this.#isOwnerTold) return;
-    this.#isOwnerTold = true;
+  /** Must not run synchronously inside a call from the owner. */
+  #notifyClosed(error: ClusterError | undefined): void {
+    if (this.#isOwnerNotified) return;
+    this.#isOwnerNotified = true;
     this.#events.closed(error);
   }
 
-  #giveUpAfter(delayMs: number): void {
+  #cancelAfter(delayMs: number): void {
     this.#deadline?.cancel();
     this.#deadline = this.#clock.setTimer(delayMs, () => {
-      this.#giveUp(new ClusterError("NETWORK_EXCEPTION", `${this.#address}: the stream did not end within ${delayMs} ms`));
+      this.#cancelWith(new ClusterError("NETWORK_EXCEPTION", `${this.#address}: the stream did not end within ${delayMs} ms`));
     });
   }
 
-  #giveUp(cause: ClusterError): void {
+  #cancelWith(cause: ClusterError): void {
     if (this.#state === "closed") return;
     this.#state = "closing";
     this.#cause ??= cause;

@@ -1,18 +1,18 @@
-// What a node offers to the other nodes of its cluster, on a listener of its own: no client's connection, stream or memory counts here, and a
-// stream may be silent for as long as both ends live.
+// The cluster listener, which serves other nodes. It shares no limits or memory with clients, and
+// its streams have no idle timeout.
 
 import type { PeerApi, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { callerMessage, quorumMethod, snapshotMethod } from "@varve/proto";
 import type { Clock, IncomingStream, Logger, MessageListener, MessageNetwork, Metrics, StreamEvents, StreamStatus } from "@varve/runtime";
 import type { Operation } from "../admin/operation.ts";
 import { controllerRequestBytesMax, defaultPeerLimits, type PeerLimits, peerMessageBytesMax } from "../limits.ts";
+import { UnaryCall, type UnaryHandler } from "../serve-unary.ts";
 import { drainingMessage } from "../served-stream.ts";
 import { failedStatus } from "../status.ts";
 import { transportMetrics } from "../transport-metrics.ts";
-import { type Answer, UnaryCall } from "../unary-call.ts";
 import { AcceptedStream, type AcceptedStreamContext, type AcceptPeerStream } from "./accepted-stream.ts";
 import { controllerOperations } from "./controller-operations.ts";
-import { callerOf } from "./greeting.ts";
+import { verifyHello } from "./handshake.ts";
 import { describeNode, logBounds, logPositions } from "./node-operations.ts";
 import { type StreamKind, streamKinds } from "./stream-kinds.ts";
 
@@ -21,12 +21,12 @@ export interface ServePeersOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Who answers. */
+  /** This node's identity. */
   readonly identity: PeerIdentity;
   readonly api: PeerApi;
-  /** `host:port`; port 0 takes a free one. */
+  /** `host:port`; port 0 picks a free port. */
   readonly address: string;
-  /** Where they differ from `defaultPeerLimits`. */
+  /** Overrides of `defaultPeerLimits`. */
   readonly limits?: Partial<PeerLimits>;
 }
 
@@ -34,24 +34,28 @@ export interface PeerListener {
   /** `host:port` with the real port. */
   readonly address: string;
   /**
-   * This process is about to stop: its presence ends, and is not taken up again, so that whoever watches it knows. Everything else goes on.
+   * Announces shutdown by closing current and future liveness (`Presence`) streams. Other traffic
+   * continues.
    */
   endPresence(): void;
   /**
-   * Ends all streams, takes no new ones, and answers the calls that it has begun. Resolves when that is done, at the latest after `graceMs`, when
-   * they are cut. A second call waits for the first.
+   * Ends all streams, rejects new ones and completes running calls. Calls still open after
+   * `graceMs` are cancelled. Repeated calls share one promise.
    */
   close(graceMs: number): Promise<void>;
 }
 
-/** Resolves when connections are taken. @throws when the address is taken. */
+/**
+ * Resolves once the server accepts connections.
+ * @throws if the address is in use.
+ */
 export async function servePeers(options: ServePeersOptions): Promise<PeerListener> {
   const server = new PeerServer(options);
   await server.listen();
   return server;
 }
 
-/** A stream or a call in the server's hands. */
+/** An open stream or unary call. */
 interface Served extends StreamEvents {
   drain(): void;
 }
@@ -62,8 +66,8 @@ class PeerServer implements PeerListener {
   readonly #options: ServePeersOptions;
   readonly #limits: PeerLimits;
   readonly #context: AcceptedStreamContext;
-  /** By method. */
-  readonly #serve: ReadonlyMap<string, Serve>;
+  /** Handlers by method path. */
+  readonly #handlers: ReadonlyMap<string, Serve>;
   readonly #open = new Set<Served>();
   readonly #streamsOfPeer = new Map<string, number>();
   #listener: MessageListener | undefined;
@@ -83,7 +87,7 @@ class PeerServer implements PeerListener {
       metrics: transportMetrics(options.metrics, "varve_cluster", gauges),
     };
     const kinds = streamKinds();
-    this.#serve = new Map([
+    this.#handlers = new Map([
       ...controllerOperations.map((operation) => this.#unary(operation, api.controller)),
       this.#unary(describeNode, api.node),
       this.#unary(logBounds, api.node),
@@ -103,12 +107,12 @@ class PeerServer implements PeerListener {
   async listen(): Promise<void> {
     const { address, identity, logger, network } = this.#options;
     const { streamsPerConnectionMax } = this.#limits;
-    const methods = [...this.#serve.keys()];
+    const methods = [...this.#handlers.keys()];
     this.#listener = await network.listen(
       { address, messageBytesMax: peerMessageBytesMax, streamsPerConnectionMax, methods, bulkMethods: [quorumMethod, snapshotMethod] },
       (stream) => this.#accept(stream),
     );
-    logger.info("listens for the cluster's other nodes", { address: this.#listener.address, node: identity.nodeId });
+    logger.info("cluster listener started", { address: this.#listener.address, node: identity.nodeId });
   }
 
   endPresence(): void {
@@ -133,10 +137,10 @@ class PeerServer implements PeerListener {
     const { connectionsMax } = this.#limits;
     if (streams === 0 && this.#streamsOfPeer.size >= connectionsMax) {
       this.#context.metrics.refusals.add(1, { reason: "streams" });
-      return failedStatus("THROTTLING_QUOTA_EXCEEDED", `the node has ${connectionsMax} connections with open streams, as many as it may`);
+      return failedStatus("THROTTLING_QUOTA_EXCEEDED", `the node has ${connectionsMax} connections with open streams, which is the limit`);
     }
-    const serve = this.#serve.get(method);
-    if (serve === undefined) return { status: "UNIMPLEMENTED", message: `there is no method ${method.slice(0, 100)} here` };
+    const serve = this.#handlers.get(method);
+    if (serve === undefined) return { status: "UNIMPLEMENTED", message: `unknown method ${method.slice(0, 100)}` };
     const served = serve(stream);
     this.#open.add(served);
     this.#streamsOfPeer.set(peer, streams + 1);
@@ -144,7 +148,7 @@ class PeerServer implements PeerListener {
   }
 
   #watch(stream: PeerStream<never>): PeerStreamEvents<never> {
-    // Who asks only now, a new active controller for one, hears the same as those who were there before.
+    // A late watcher, such as a newly elected controller, must also learn of the shutdown.
     if (this.#isPresent) this.#watchers.add(stream);
     else stream.close();
     return { message() {}, room() {}, closed: () => this.#watchers.delete(stream) };
@@ -164,13 +168,14 @@ class PeerServer implements PeerListener {
 
   #unary<Api, Request, Result>(operation: Operation<Api, Request, Result>, api: Api): readonly [string, Serve] {
     const { identity } = this.#options;
-    const answer: Answer = async (bytes, signal) => {
+    const handler: UnaryHandler = async (bytes, signal) => {
       const { hello, content } = callerMessage.decode(bytes);
-      callerOf(hello, identity);
+      verifyHello(hello, identity);
       const request = operation.decodeRequest(content);
       return operation.encodeResult(await operation.call(api, request, signal));
     };
-    const serve: Serve = (stream) => new UnaryCall(stream, this.#context, (ended) => this.#ended(ended, stream.peer), "controller", answer);
+    const serve: Serve = (stream) =>
+      new UnaryCall(stream, this.#context, (ended) => this.#ended(ended, stream.peer), "controller", handler);
     return [operation.path, serve];
   }
 }

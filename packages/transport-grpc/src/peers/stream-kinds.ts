@@ -1,5 +1,5 @@
-// The five kinds of streams between nodes: their methods, and what the two ends say on each as bytes. How a stream begins and ends is the
-// same for all: see opened-stream.ts and accepted-stream.ts.
+// Method paths and codecs of the five stream kinds between nodes. Their common lifecycle is in
+// opened-stream.ts and accepted-stream.ts.
 
 import type { FollowerMessage, LeaderMessage, MetadataUpdate } from "@varve/api";
 import { ClusterError, type Failure, invariant } from "@varve/model";
@@ -9,22 +9,25 @@ import { peerContentBytesMax } from "../limits.ts";
 import { TopicIds } from "../topic-ids.ts";
 import type { PeerMethod } from "../transport-metrics.ts";
 import type { EncodedMessage } from "../wire-writer.ts";
-import { decodeFollowerMessage, encodeFollowerMessage, followerMessageParts } from "./follower-codec.ts";
-import { decodeLeaderMessage, encodeLeaderEntries, leaderMessageParts } from "./leader-codec.ts";
+import { decodeFollowerMessage, encodeFollowerMessage, splitFollowerMessage } from "./follower-codec.ts";
+import { decodeLeaderMessage, encodeLeaderEntries, splitLeaderMessage } from "./leader-codec.ts";
 
-/** `Up` is what the caller says, `Down` what the other side answers. */
+/** `Up` messages go from caller to server, `Down` messages from server to caller. */
 export interface StreamKind<Up, Down> {
   /** `/varve.v1.Cluster/Method`. */
   readonly method: string;
   readonly name: PeerMethod;
-  /** A caller that ends in order hears of the end only when the other side has all that was sent. */
+  /** Whether a clean close is reported only after the server has received everything. */
   readonly isEndConfirmed: boolean;
-  /** Mostly one message; more where one would break a bound. */
+  /** Returns several messages if one would exceed a limit. */
   encodeUp(message: Up): readonly EncodedMessage[];
-  /** @returns a `ClusterError` when the caller says why it leaves. @throws {ClusterError} INVALID_REQUEST for bytes that are no such message. */
+  /**
+   * @returns a `ClusterError` if the caller is closing with an error.
+   * @throws {ClusterError} INVALID_REQUEST for a malformed message.
+   */
   decodeUp(bytes: Uint8Array): Up | ClusterError;
   encodeDown(message: Down): readonly EncodedMessage[];
-  /** @throws {ClusterError} INVALID_REQUEST for bytes that are no such message. */
+  /** @throws {ClusterError} INVALID_REQUEST for a malformed message. */
   decodeDown(bytes: Uint8Array): Down;
 }
 
@@ -36,7 +39,7 @@ export interface StreamKinds {
   readonly presence: StreamKind<never, never>;
 }
 
-/** For one end's streams: they share what is remembered of topic ids. */
+/** Creates the codecs for one client or server, with their own topic id cache. */
 export function streamKinds(): StreamKinds {
   const topicIds = new TopicIds();
   return {
@@ -54,17 +57,17 @@ export function streamKinds(): StreamKinds {
       method: replicateMethod,
       name: "replicate",
       isEndConfirmed: false,
-      encodeUp: (message) => followerMessageParts(message).map((part) => encodeFollowerMessage(part, topicIds)),
+      encodeUp: (message) => splitFollowerMessage(message).map((part) => encodeFollowerMessage(part, topicIds)),
       decodeUp: (bytes) => decodeFollowerMessage(bytes, topicIds),
-      encodeDown: (message) => leaderMessageParts(message).map((entries) => encodeLeaderEntries(entries, topicIds)),
+      encodeDown: (message) => splitLeaderMessage(message).map((entries) => encodeLeaderEntries(entries, topicIds)),
       decodeDown: (bytes) => decodeLeaderMessage(bytes, topicIds),
     },
     presence: { method: presenceMethod, name: "presence", isEndConfirmed: false, ...nothingUp, ...nothingDown },
   };
 }
 
-/** The caller's last message on a stream of any kind: why it leaves. */
-export function farewell(failure: Failure): Uint8Array {
+/** Encodes the caller's last message when it closes a stream with an error. */
+export function encodeCloseError(failure: Failure): Uint8Array {
   return callerMessage.encode({ failure: fromFailure(failure) });
 }
 
@@ -83,7 +86,7 @@ const nothingUp: Pick<StreamKind<never, never>, "encodeUp" | "decodeUp"> = {
   encodeUp: () => [],
   decodeUp: (bytes) => {
     const { failure } = callerMessage.decode(bytes);
-    if (failure === null) throw invalidRequest("a caller says nothing on this stream but who it is");
+    if (failure === null) throw invalidRequest("this stream accepts no messages after the Hello");
     return toError(toFailure(failure));
   },
 };
@@ -91,7 +94,7 @@ const nothingUp: Pick<StreamKind<never, never>, "encodeUp" | "decodeUp"> = {
 const nothingDown: Pick<StreamKind<never, never>, "encodeDown" | "decodeDown"> = {
   encodeDown: () => [],
   decodeDown: () => {
-    throw invalidRequest("a message came on a stream that goes the other way");
+    throw invalidRequest("unexpected server message on a one-way stream");
   },
 };
 
@@ -105,7 +108,7 @@ function encodeUpdate(update: MetadataUpdate): EncodedMessage {
 function decodeUpdate(bytes: Uint8Array): MetadataUpdate {
   const { entry, snapshot } = metadataUpdate.decode(bytes);
   if (entry != null) return { kind: "entry", index: toOffset(entry.index, "index"), records: entry.records };
-  if (snapshot == null) throw invalidRequest("a metadata update of no kind that is known here");
+  if (snapshot == null) throw invalidRequest("unknown kind of metadata update");
   return { kind: "snapshot", index: toOffset(snapshot.index, "index"), records: snapshot.records, isLast: snapshot.last };
 }
 

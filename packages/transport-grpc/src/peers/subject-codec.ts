@@ -1,5 +1,4 @@
-// What every entry of a replication message says first: which partition, in which leader epoch and generation. See follower-codec.ts and
-// leader-codec.ts for the rest.
+// Codec for the subject of a replication entry: its partition, leader epoch and generation.
 
 import type { ReplicationSubject } from "@varve/api";
 import { ClusterError, type Offset, type PartitionId, type TopicId } from "@varve/model";
@@ -7,7 +6,7 @@ import type { TopicIds } from "../topic-ids.ts";
 import type { WireReader } from "../wire-reader.ts";
 import { int32Size, lengthSize, uint32Size, type WireWriter } from "../wire-writer.ts";
 
-/** Fields 1 to 4 of both kinds of entries: number * 8 + wire type. */
+/** Protobuf tags of fields 1 to 4, common to leader and follower entries. */
 const subjectTag = { topicId: 10, partition: 16, leaderEpoch: 24, generation: 32 } as const;
 const idLength = 16;
 
@@ -26,7 +25,7 @@ export function writeSubject(writer: WireWriter, { id, leaderEpoch, generation }
   writer.uint32(generation);
 }
 
-/** Gathers the fields of one entry's subject, entry after entry: they may come in any order, between the others. */
+/** Collects an entry's subject fields, which may arrive in any order. Reused across entries. */
 export class SubjectReader {
   readonly #topicIds: TopicIds;
   #topicId: TopicId | undefined;
@@ -38,15 +37,15 @@ export class SubjectReader {
     this.#topicIds = topicIds;
   }
 
-  begin(): void {
+  reset(): void {
     this.#topicId = undefined;
     this.#partition = 0;
     this.leaderEpoch = 0;
     this.generation = 0;
   }
 
-  /** @returns whether the field was one of a subject, and has been read. */
-  take(reader: WireReader, tag: number): boolean {
+  /** Reads the field if it belongs to the subject, and returns whether it did. */
+  readField(reader: WireReader, tag: number): boolean {
     switch (tag) {
       case subjectTag.topicId:
         this.#topicId = reader.topicId(this.#topicIds);
@@ -65,9 +64,12 @@ export class SubjectReader {
     }
   }
 
-  /** The partition, once the entry has been read. @throws {ClusterError} INVALID_REQUEST when some field of the subject cannot be. */
+  /**
+   * Returns the partition once the entry is read.
+   * @throws {ClusterError} INVALID_REQUEST if any subject field is invalid.
+   */
   id(): PartitionId {
-    if (this.#topicId === undefined) throw malformed("a topic id has 16 bytes");
+    if (this.#topicId === undefined) throw malformed("a topic id must have 16 bytes");
     if (this.#partition < 0) throw malformed(`partition ${this.#partition}`);
     if (this.leaderEpoch < 0) throw malformed(`leader epoch ${this.leaderEpoch}`);
     if (this.generation === 0) throw malformed("generations begin at 1");
@@ -75,13 +77,13 @@ export class SubjectReader {
   }
 }
 
-/** An offset out of the message. @throws {ClusterError} INVALID_REQUEST when it is not in [0, 2^53). */
+/** @throws {ClusterError} INVALID_REQUEST if the offset is not in [0, 2^53). */
 export function readOffset(reader: WireReader, field: string): Offset {
   const value = reader.int64();
   if (value >= 0) return value as Offset;
   throw malformed(`${field} is not in [0, 2^53)`);
 }
 
-export function malformed(what: string): ClusterError {
-  return new ClusterError("INVALID_REQUEST", `a replication entry: ${what}`);
+export function malformed(detail: string): ClusterError {
+  return new ClusterError("INVALID_REQUEST", `invalid replication entry: ${detail}`);
 }

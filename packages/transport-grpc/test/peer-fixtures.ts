@@ -1,5 +1,4 @@
-// Two nodes of a cluster for the tests of what lies between them: one that offers a played api, one that calls, and ends of streams that record
-// what they are told and hold the rules of every stream (no event inside a call, none after `closed`, no `room` for who has it).
+// A server with a mock API, a client, and stream ends that record events and check their order.
 
 import type { ControllerApi, PeerApi, PeerConnection, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { type ClusterError, type NodeId, uuidToText } from "@varve/model";
@@ -27,7 +26,7 @@ export class PeerEnd<Sent, Received> implements PeerStreamEvents<Received> {
   #stream: PeerStream<Sent> | undefined;
   #inCall = false;
   /** The last `send` was answered with false, and `room` has not come. */
-  #isWaiting = false;
+  #awaitsWritable = false;
 
   /** Makes the call that gives the stream. */
   attach(call: () => PeerStream<Sent>): this {
@@ -37,7 +36,7 @@ export class PeerEnd<Sent, Received> implements PeerStreamEvents<Received> {
 
   send(message: Sent): boolean {
     const hasRoom = this.#guard(() => this.#stream!.send(message));
-    this.#isWaiting = !hasRoom;
+    this.#awaitsWritable = !hasRoom;
     return hasRoom;
   }
 
@@ -53,8 +52,8 @@ export class PeerEnd<Sent, Received> implements PeerStreamEvents<Received> {
 
   room(): void {
     this.#told("room");
-    if (!this.#isWaiting) this.broken.push("`room` came to an end that was not told to wait");
-    this.#isWaiting = false;
+    if (!this.#awaitsWritable) this.broken.push("`room` came to an end that was not told to wait");
+    this.#awaitsWritable = false;
     this.rooms += 1;
     this.onRoom();
   }

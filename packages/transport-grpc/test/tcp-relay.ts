@@ -1,4 +1,4 @@
-// A way between two processes that can be broken: a TCP relay on the loopback, which cuts connections at once or after so many bytes.
+// A loopback TCP relay that drops connections on demand or after a byte count.
 
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";

@@ -1,4 +1,4 @@
-// What can be wrong with a data-path request before anyone looks at its topics.
+// Validation shared by produce and fetch requests that needs no topic metadata.
 
 import type { Failure, PartitionId } from "@varve/model";
 
@@ -6,7 +6,7 @@ export function invalid(message: string): Failure {
   return { code: "INVALID_REQUEST", message };
 }
 
-/** The fault of a request that names a partition twice, if it does. */
+/** Returns a failure if a partition occurs twice. */
 export function repeatedPartition(entries: readonly { readonly id: PartitionId }[]): Failure | undefined {
   if (entries.length < 2) return undefined;
   const seen = new Set<string>();

@@ -1,10 +1,10 @@
-// Two nodes of a simulated cluster with their ports, for the tests of what takes time, dies, stalls or lies.
+// Two simulated nodes, for tests of timeouts, crashes, stalls and protocol violations.
 
 import type { PeerConnection } from "@varve/api";
 import type { MessageConnection } from "@varve/runtime";
 import { createWorld, noFaults, type SimNode, type World, type WorldFaults } from "@varve/sim";
 import { connectPeers, type PeerLimits, type PeerListener, peerMessageBytesMax, servePeers } from "../src/index.ts";
-import { identityOf, PlayedNode } from "./peers-stage.ts";
+import { identityOf, PlayedNode } from "./peer-fixtures.ts";
 import { noCompression, turn } from "./rig.ts";
 
 export interface PeersWorld {

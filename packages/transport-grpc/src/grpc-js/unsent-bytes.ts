@@ -1,27 +1,27 @@
-// The bytes of one stream that grpc-js has taken and not yet handed to the connection. grpc-js counts messages, up to 16 of any
-// size; this counts bytes.
+// Byte-based backpressure for one stream's writes. grpc-js only counts messages, up to 16 of any
+// size.
 
 import { unsentBytesMax } from "./settings.ts";
 
-export class Unsent {
-  readonly #room: () => void;
-  /** Lengths of the messages on their way, oldest first: one callback serves them all. */
+export class UnsentBytes {
+  readonly #onWritable: () => void;
+  /** Lengths of unsent messages, oldest first, so that all writes can share one callback. */
   readonly #lengths: number[] = [];
   #byteLength = 0;
   #isFull = false;
   #waitsSinceMs = 0;
 
-  /** @param room called when there is room again after `add` has answered false. */
-  constructor(room: () => void) {
-    this.#room = room;
+  /** @param onWritable called when the buffer has drained after `add` returned false. */
+  constructor(onWritable: () => void) {
+    this.#onWritable = onWritable;
   }
 
-  /** Since when the peer has taken nothing of what waits, on the monotonic clock; undefined when nothing waits. */
+  /** Monotonic time since which the queue has made no progress; undefined if it is empty. */
   get waitsSinceMs(): number | undefined {
     return this.#lengths.length === 0 ? undefined : this.#waitsSinceMs;
   }
 
-  /** @returns false when that is enough for now. */
+  /** @returns false if the writer should pause. */
   add(byteLength: number): boolean {
     if (this.#lengths.length === 0) this.#waitsSinceMs = performance.now();
     this.#lengths.push(byteLength);
@@ -36,6 +36,6 @@ export class Unsent {
     this.#waitsSinceMs = performance.now();
     if (!this.#isFull || this.#byteLength > unsentBytesMax / 2) return;
     this.#isFull = false;
-    this.#room();
+    this.#onWritable();
   };
 }

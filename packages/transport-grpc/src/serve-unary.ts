@@ -1,4 +1,5 @@
-// One unary call, the answering end: one message in, its half-close, one message or a failure out, within a deadline of the server's own.
+// Server side of a unary call: reads one message and the half-close, then responds within a
+// deadline.
 
 import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
 import { unaryCallMsMax } from "./limits.ts";
@@ -6,10 +7,9 @@ import { drainingMessage, type ServedContext, type ServedStream } from "./served
 import { failedStatus, okStatus, toClusterError } from "./status.ts";
 import type { ServedMethod } from "./transport-metrics.ts";
 
-/** Carries out one call: its message, or the status that it fails with. May throw or reject with `ClusterError`, which is such a status. */
-export type Answer = (request: Uint8Array, signal: AbortSignal) => Uint8Array | StreamStatus | Promise<Uint8Array | StreamStatus>;
+/** Returns the encoded response or a failure status. A thrown `ClusterError` becomes a status. */
+export type UnaryHandler = (request: Uint8Array, signal: AbortSignal) => Uint8Array | StreamStatus | Promise<Uint8Array | StreamStatus>;
 
-/** What a call needs of its listener. */
 export type CallContext = Pick<ServedContext, "clock" | "metrics" | "callBytesMax">;
 
 export class UnaryCall implements ServedStream {
@@ -17,10 +17,10 @@ export class UnaryCall implements ServedStream {
   readonly #context: CallContext;
   readonly #onClosed: (stream: ServedStream) => void;
   readonly #labels: { readonly method: ServedMethod };
-  readonly #answer: Answer;
+  readonly #handler: UnaryHandler;
   readonly #abort = new AbortController();
   readonly #deadline: Timer;
-  #state: "open" | "answering" | "finished" = "open";
+  #state: "open" | "running" | "finished" = "open";
   #request: Uint8Array | undefined;
 
   constructor(
@@ -28,15 +28,15 @@ export class UnaryCall implements ServedStream {
     context: CallContext,
     onClosed: (stream: ServedStream) => void,
     method: ServedMethod,
-    answer: Answer,
+    handler: UnaryHandler,
   ) {
     this.#stream = stream;
     this.#context = context;
     this.#onClosed = onClosed;
     this.#labels = { method };
-    this.#answer = answer;
+    this.#handler = handler;
     this.#deadline = context.clock.setTimer(unaryCallMsMax, () => {
-      this.#finish(failedStatus("REQUEST_TIMED_OUT", `no answer within ${unaryCallMsMax} ms; whether the call took effect is unknown`));
+      this.#finish(failedStatus("REQUEST_TIMED_OUT", `no response within ${unaryCallMsMax} ms; whether the call took effect is unknown`));
     });
   }
 
@@ -44,26 +44,26 @@ export class UnaryCall implements ServedStream {
     if (this.#state !== "open") return;
     this.#context.metrics.receivedBytes.add(bytes.length, this.#labels);
     if (this.#request !== undefined) {
-      this.#refuse("a unary call has one message");
+      this.#reject("a unary call must have exactly one message");
     } else if (bytes.length > this.#context.callBytesMax) {
-      this.#refuse(`the request has ${bytes.length} bytes, the limit is ${this.#context.callBytesMax}`);
+      this.#reject(`the request has ${bytes.length} bytes, the limit is ${this.#context.callBytesMax}`);
     } else {
       this.#request = bytes;
     }
   }
 
-  /** Never waited for: one answer is written, and the transport takes it. */
+  /** A single response needs no backpressure. */
   room(): void {}
 
   ended(): void {
     if (this.#state !== "open") return;
     if (this.#request === undefined) {
-      this.#refuse("the call ended before its request came");
+      this.#reject("the call ended without a request");
       return;
     }
-    this.#state = "answering";
+    this.#state = "running";
     this.#context.metrics.requests.add(1, this.#labels);
-    void this.#carryOut(this.#request);
+    void this.#run(this.#request);
   }
 
   closed(): void {
@@ -71,25 +71,25 @@ export class UnaryCall implements ServedStream {
     this.#onClosed(this);
   }
 
-  /** A call that is being carried out has its answer; one that waits for its request has nothing to lose. */
+  /** A running call completes. One still awaiting its request is safe to close. */
   drain(): void {
     if (this.#state === "open") this.#finish({ status: "UNAVAILABLE", message: drainingMessage });
   }
 
-  /** The deadline does it. */
+  /** The deadline already covers idle and stalled calls. */
   sweep(): void {}
 
-  /** Rejects only where nobody here may catch it: where we are wrong, or the disk is. */
-  async #carryOut(request: Uint8Array): Promise<void> {
+  /** Rejects only with invariant and corruption errors, which must end the process. */
+  async #run(request: Uint8Array): Promise<void> {
     try {
-      const answer = await this.#answer(request, this.#abort.signal);
-      if (this.#state !== "answering") return;
-      if (!(answer instanceof Uint8Array)) {
-        this.#finish(answer);
+      const response = await this.#handler(request, this.#abort.signal);
+      if (this.#state !== "running") return;
+      if (!(response instanceof Uint8Array)) {
+        this.#finish(response);
         return;
       }
-      this.#context.metrics.sentBytes.add(answer.length, this.#labels);
-      this.#stream.write(answer);
+      this.#context.metrics.sentBytes.add(response.length, this.#labels);
+      this.#stream.write(response);
       this.#finish(okStatus);
     } catch (error) {
       const { code, message } = toClusterError(error);
@@ -97,7 +97,7 @@ export class UnaryCall implements ServedStream {
     }
   }
 
-  #refuse(message: string): void {
+  #reject(message: string): void {
     this.#context.metrics.refusals.add(1, { reason: "malformed" });
     this.#finish(failedStatus("INVALID_REQUEST", message));
   }
