@@ -28,6 +28,9 @@ export interface MemberSettings {
   /** Makes the member static (KIP-345). */
   readonly instanceId: string | undefined;
   readonly clientId: string;
+  /** Known only for Kafka clients, as is `rackId`. Neither affects the assignment. */
+  readonly clientHost?: string | undefined;
+  readonly rackId?: string | undefined;
   /** The member is removed after this long without a heartbeat. */
   readonly sessionTimeoutMs: number;
   /** The member is removed if it takes longer than this to give up revoked partitions. */
@@ -125,7 +128,7 @@ export interface MemberDescription {
   readonly memberEpoch: number;
   readonly settings: MemberSettings;
   readonly assigned: readonly AssignedTopic[];
-  /** Revoked, but not yet given up. */
+  /** Revoked, but not yet given up. A classic member has all its partitions here until it rejoins. */
   readonly revoking: readonly AssignedTopic[];
   /** What the member will own when the rebalance is complete. */
   readonly target: readonly AssignedTopic[];
@@ -133,6 +136,7 @@ export interface MemberDescription {
 
 export type RebalanceCause =
   | "member-joined"
+  | "member-rejoined"
   | "member-left"
   | "member-disconnected"
   | "session-timeout"
@@ -154,8 +158,12 @@ export interface Rebalance {
 export interface GroupDescription {
   readonly groupId: string;
   readonly state: GroupState;
+  /** The generation, in a classic group. */
   readonly groupEpoch: number;
-  readonly assignor: AssignorName;
+  /** An `AssignorName`, or the protocol that a classic group selected: none while it is empty. */
+  readonly assignor: string;
+  /** Set if the group uses Kafka's classic protocol: "consumer", "connect" and so on. */
+  readonly classicProtocolType?: string | undefined;
   readonly members: readonly MemberDescription[];
   /** The most recent ones, oldest first. They survive a change of coordinator. */
   readonly rebalances: readonly Rebalance[];
@@ -178,6 +186,7 @@ export interface GroupApi {
    * connection closes, which starts the `disconnectTimeoutMs` of its members.
    * @throws {ClusterError} UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH: drop all partitions and rejoin.
    * UNRELEASED_INSTANCE_ID: another member has the instance id and is not known to have stopped.
+   * INCONSISTENT_GROUP_PROTOCOL: the group has members that use the classic protocol.
    * INVALID_REGULAR_EXPRESSION, INVALID_SESSION_TIMEOUT, GROUP_MAX_SIZE_REACHED, INVALID_REQUEST.
    */
   heartbeat(request: GroupHeartbeatRequest, signal: AbortSignal): Promise<GroupHeartbeatResponse>;

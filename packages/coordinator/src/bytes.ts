@@ -3,21 +3,37 @@
 import { ClusterError } from "@varve/model";
 
 export class ByteWriter {
-  readonly bytes: number[] = [];
+  #buffer = new Uint8Array(64);
+  #length = 0;
+
+  /** A copy of what was written. */
+  toBytes(): Uint8Array {
+    return this.#buffer.slice(0, this.#length);
+  }
 
   /** @param size 1, 2 or 4 bytes. */
   int(value: number, size: number): void {
-    for (let shift = 8 * (size - 1); shift >= 0; shift -= 8) this.bytes.push((value >> shift) & 0xff);
+    this.#reserve(size);
+    for (let shift = 8 * (size - 1); shift >= 0; shift -= 8) this.#buffer[this.#length++] = value >> shift;
   }
 
   unsignedVarint(value: number): void {
     let rest = value;
-    for (; rest > 0x7f; rest >>>= 7) this.bytes.push((rest & 0x7f) | 0x80);
-    this.bytes.push(rest);
+    for (; rest > 0x7f; rest >>>= 7) this.int(rest | 0x80, 1);
+    this.int(rest, 1);
   }
 
-  raw(bytes: Iterable<number>): void {
-    for (const byte of bytes) this.bytes.push(byte);
+  raw(bytes: Uint8Array): void {
+    this.#reserve(bytes.length);
+    this.#buffer.set(bytes, this.#length);
+    this.#length += bytes.length;
+  }
+
+  #reserve(size: number): void {
+    if (this.#length + size <= this.#buffer.length) return;
+    const grown = new Uint8Array(2 * this.#length + size);
+    grown.set(this.#buffer);
+    this.#buffer = grown;
   }
 }
 

@@ -98,8 +98,7 @@ export class ReplicatedState<State, Record> {
   accept(records: readonly Record[], canSplit = false): void {
     this.signal.throwIfAborted();
     if (records.length === 0) return;
-    const problem = this.#uncommittedBytes > uncommittedBytesMax ? "too many writes are uncommitted" : this.#log.unwritable?.message;
-    if (problem !== undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `the coordinator cannot write: ${problem}`);
+    this.requireWritable();
     const stored = records.map((record) => this.#machine.encode(record));
     const units = canSplit ? stored.map((record) => [record]) : [stored];
     if (units.some((unit) => batchHeaderBytes + sizeOf(unit) > batchBytesMax)) {
@@ -107,6 +106,13 @@ export class ReplicatedState<State, Record> {
     }
     for (const record of records) this.#machine.replay(this.state, record);
     for (const unit of units) this.#enqueue(unit);
+  }
+
+  /** @throws {ClusterError} NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, if `accept` would now. */
+  requireWritable(): void {
+    this.signal.throwIfAborted();
+    const problem = this.#uncommittedBytes > uncommittedBytesMax ? "too many writes are uncommitted" : this.#log.unwritable?.message;
+    if (problem !== undefined) throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `the coordinator cannot write: ${problem}`);
   }
 
   /** Resolves when all records accepted so far are committed. @throws {ClusterError} NOT_COORDINATOR */

@@ -1,7 +1,7 @@
 // Declarative codecs for the keys and values of Kafka's internal topics. Keys use the classic
 // encoding; values use the flexible one, with compact lengths and tagged fields (KIP-482).
 
-import { type TopicId, uuidFromText, uuidToText } from "@varve/model";
+import { ClusterError, type TopicId, uuidFromText, uuidToText } from "@varve/model";
 import { ByteReader, ByteWriter } from "./bytes.ts";
 
 export interface Schema<T> {
@@ -65,6 +65,32 @@ export const nullableString: Schema<string | null> = {
   },
 };
 
+/** Reading copies the bytes, so that they do not pin the buffer of a whole batch. */
+export const blob: Schema<Uint8Array> = {
+  write(writer, value) {
+    writer.unsignedVarint(value.length + 1);
+    writer.raw(value);
+  },
+  read: (reader) => new Uint8Array(reader.raw(reader.unsignedVarint() - 1)),
+};
+
+/** An array with an int32 length. Reading rejects more than `lengthMax` elements. */
+export function keyArray<T>(element: Schema<T>, lengthMax: number): Schema<readonly T[]> {
+  return {
+    write(writer, values) {
+      writer.int(values.length, 4);
+      for (const value of values) element.write(writer, value);
+    },
+    read(reader) {
+      const length = reader.int(4);
+      if (length < 0 || length > lengthMax) throw new ClusterError("INVALID_RECORD", `a stored record has an array of length ${length}`);
+      const values: T[] = [];
+      while (values.length < length) values.push(element.read(reader));
+      return values;
+    },
+  };
+}
+
 export function array<T>(element: Schema<T>): Schema<readonly T[]> {
   return {
     write(writer, values) {
@@ -115,8 +141,9 @@ export function struct<T>(fields: Fields<T>): Schema<T> {
         const field = new ByteWriter();
         fields[name].write(field, value[name]);
         writer.unsignedVarint(tag);
-        writer.unsignedVarint(field.bytes.length);
-        writer.raw(field.bytes);
+        const encoded = field.toBytes();
+        writer.unsignedVarint(encoded.length);
+        writer.raw(encoded);
       }
     },
     read(reader) {
@@ -136,7 +163,7 @@ export function encode<T>(prefix: number, schema: Schema<T>, value: T): Uint8Arr
   const writer = new ByteWriter();
   writer.int(prefix, 2);
   schema.write(writer, value);
-  return new Uint8Array(writer.bytes);
+  return writer.toBytes();
 }
 
 /** @throws {ClusterError} INVALID_RECORD */

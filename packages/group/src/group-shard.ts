@@ -1,29 +1,48 @@
 // The coordinator of the groups in one partition of the offsets topic, for one leader epoch.
-// Its request methods have the contracts of `GroupApi`.
+// Its request methods have the contracts of `CoordinatorApi`.
 
 import type {
+  ClassicGroupDescription,
   CommitOffsetsRequest,
   CommittedOffset,
+  ConsumerHeartbeatRequest,
+  ConsumerHeartbeatResponse,
   GroupDescription,
   GroupHeartbeatRequest,
   GroupHeartbeatResponse,
+  GroupListing,
   GroupPage,
+  JoinGroupRequest,
+  JoinGroupResponse,
+  LeavingMember,
+  MemberGeneration,
+  NamedOffset,
+  NamedPartition,
   Outcome,
+  SyncGroupRequest,
+  SyncGroupResponse,
   TopicPartitions,
 } from "@varve/api";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "@varve/coordinator";
-import { failureOf } from "@varve/model";
+import { ClusterError, failureOf } from "@varve/model";
 import { Steps, sleep } from "@varve/runtime";
+import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
+import { describeAsClassic, describeAsConsumer, listingOf, summaryOf } from "./classic/views.ts";
+import { commitNamedOffsets } from "./decide/commit-named-offsets.ts";
 import { commitOffsets } from "./decide/commit-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
-import { deleteGroup, deleteOffsets, expireOffsets } from "./decide/delete.ts";
-import { Membership, type MembershipOptions, retryBackoffMs } from "./membership.ts";
-import { describeGroup, listGroups, offsetsOf } from "./queries.ts";
+import { deleteGroup, deleteNamedOffsets, deleteOffsets, expireOffsets } from "./decide/delete.ts";
+import { leavingMembersMax } from "./limits.ts";
+import { Membership, retryBackoffMs } from "./membership.ts";
+import { listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";
 import { decode, encode } from "./records/codec.ts";
 import type { GroupRecord } from "./records/record.ts";
 import { existingGroup, type Group, type Groups, replay } from "./state.ts";
 
-export interface GroupShardOptions extends CoordinatorPorts, Omit<DecisionContext, "nowMs">, Pick<MembershipOptions, "onRebalance"> {
+export interface GroupShardOptions
+  extends CoordinatorPorts,
+    Omit<DecisionContext, "nowMs">,
+    Pick<ClassicMembershipOptions, "onRebalance" | "uniqueId"> {
   readonly expiryIntervalMs: number;
 }
 
@@ -31,6 +50,7 @@ export class GroupShard {
   readonly #options: GroupShardOptions;
   readonly #store: ReplicatedState<Groups, GroupRecord>;
   readonly #membership: Membership;
+  readonly #classic: ClassicMembership;
   #refresh: "idle" | "running" | "due" = "idle";
 
   private constructor(options: GroupShardOptions, store: ReplicatedState<Groups, GroupRecord>) {
@@ -38,6 +58,7 @@ export class GroupShard {
     this.#options = options;
     this.#store = store;
     this.#membership = new Membership({ clock, store, onRebalance, context: () => this.#context() });
+    this.#classic = new ClassicMembership({ ...options, store });
     this.#expirePeriodically().catch(failureOf);
   }
 
@@ -68,19 +89,66 @@ export class GroupShard {
   }
 
   deleteOffsets(groupId: string, topics: readonly TopicPartitions[]): Promise<void> {
-    return this.#delete(groupId, (group) => deleteOffsets(group, topics));
+    return this.#delete(groupId, (group) => deleteOffsets(group, topics, this.#context()));
   }
 
   listGroups(after: string): Promise<GroupPage> {
-    return this.#store.read((groups) => listGroups(groups, after));
+    return this.#store.read((groups) => listGroups(groups, after, (group) => summaryOf(group, this.#classic.get(group.groupId))));
   }
 
   describeGroup(groupId: string): Promise<GroupDescription> {
-    return this.#store.read((groups) => describeGroup(existingGroup(groups, groupId)));
+    return this.#store.read((groups) =>
+      describeAsConsumer(existingGroup(groups, groupId), this.#classic.get(groupId), this.#options.topics),
+    );
   }
 
   deleteGroup(groupId: string): Promise<void> {
     return this.#delete(groupId, deleteGroup);
+  }
+
+  joinGroup(request: JoinGroupRequest, signal: AbortSignal): Promise<JoinGroupResponse> {
+    return this.#classic.join(request, signal);
+  }
+
+  syncGroup(request: SyncGroupRequest, signal: AbortSignal): Promise<SyncGroupResponse> {
+    return this.#classic.sync(request, signal);
+  }
+
+  classicHeartbeat(sender: MemberGeneration): Promise<void> {
+    return this.#classic.heartbeat(sender);
+  }
+
+  async leaveGroup(groupId: string, members: readonly LeavingMember[]): Promise<readonly Outcome<void>[]> {
+    if (members.length > leavingMembersMax)
+      throw new ClusterError("INVALID_REQUEST", `at most ${leavingMembersMax} members can leave at once`);
+    const group = this.#store.state.get(groupId);
+    const outcomes = group?.members.size ? this.#membership.remove(group, members) : this.#classic.leave(groupId, members);
+    await this.#store.committed();
+    return outcomes;
+  }
+
+  consumerHeartbeat(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse> {
+    return this.#membership.consumerHeartbeat({ ...request, memberId: request.memberId || this.#options.uniqueId() }, connection);
+  }
+
+  commitNamedOffsets(sender: MemberGeneration, offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]> {
+    return this.#store.execute((groups) => commitNamedOffsets(groups, this.#classic.get(sender.groupId), sender, offsets, this.#context()));
+  }
+
+  fetchNamedOffsets(groupId: string): Promise<readonly NamedOffset[]> {
+    return this.#store.read((groups) => namedOffsetsOf(groups.get(groupId), this.#options.topics));
+  }
+
+  deleteNamedOffsets(groupId: string, partitions: readonly NamedPartition[]): Promise<readonly Outcome<void>[]> {
+    return this.#store.execute((groups) => deleteNamedOffsets(existingGroup(groups, groupId), partitions, this.#context()));
+  }
+
+  listLocalGroups(): Promise<readonly GroupListing[]> {
+    return this.#store.read((groups) => [...groups.values()].map((group) => listingOf(group, this.#classic.get(group.groupId))));
+  }
+
+  describeAsClassic(groupId: string): Promise<ClassicGroupDescription> {
+    return this.#store.read((groups) => describeAsClassic(existingGroup(groups, groupId), this.#classic.get(groupId)));
   }
 
   /** For metrics: includes commits that are still being replicated. */

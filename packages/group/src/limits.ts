@@ -14,3 +14,15 @@ export const rebalanceDetailLengthMax = 400;
 export const groupsPerPageMax = 1_000;
 /** The longest delay that a timer supports. */
 export const timeoutMsMax = 2_147_483_647;
+/** Member metadata of one classic group, and again its assignments. Both must fit into one record. */
+export const classicGroupBytesMax = 3_900_000;
+/** Member metadata and assignments of all classic groups in one partition of the offsets topic. */
+export const classicShardBytesMax = 33_554_432;
+/** Protocols that one classic member offers. */
+export const classicProtocolsMax = 32;
+/** Partitions of one topic that are decoded from a classic member's assignment. */
+export const classicPartitionsMax = 100_000;
+/** Member ids that one shard has issued and that have not joined yet. */
+export const pendingMembersMax = 2_000;
+/** Members that one LeaveGroup request names. */
+export const leavingMembersMax = 10_000;

@@ -1,17 +1,29 @@
 // Serves heartbeats for one shard: runs the membership decisions, keeps a session for each member
 // and pushes assignment changes through held heartbeats.
 
-import { type GroupHeartbeatRequest, type GroupHeartbeatResponse, joinEpoch, type Rebalance, staticLeaveEpoch } from "@varve/api";
+import {
+  type ConsumerHeartbeatRequest,
+  type ConsumerHeartbeatResponse,
+  type GroupHeartbeatRequest,
+  type GroupHeartbeatResponse,
+  joinEpoch,
+  type LeavingMember,
+  type Outcome,
+  type Rebalance,
+  staticLeaveEpoch,
+} from "@varve/api";
 import type { ReplicatedState } from "@varve/coordinator";
 import { ClusterError, failureOf } from "@varve/model";
 import type { Clock } from "@varve/runtime";
+import { consumerResponse, resumeStaticMember, toHeartbeat } from "./decide/consumer-heartbeat.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { admit } from "./decide/join.ts";
-import { type ExpiryCause, expireMember, leave } from "./decide/leave.ts";
+import { type ExpiryCause, expireMember, leave, removeMember } from "./decide/leave.ts";
 import { refreshTopics } from "./decide/rebalance.ts";
 import { reconcile } from "./decide/reconcile.ts";
 import { repairMembership } from "./decide/repair.ts";
-import { validateHeartbeat } from "./decide/validate-heartbeat.ts";
+import { requireSubscription, validateHeartbeat } from "./decide/validate.ts";
+import { outcomeOf } from "./outcome.ts";
 import { assignedTopics } from "./queries.ts";
 import type { GroupRecord } from "./records/record.ts";
 import { Session } from "./session.ts";
@@ -52,8 +64,29 @@ export class Membership {
   /** As `GroupApi.heartbeat`. */
   async heartbeat(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
     validateHeartbeat(request);
+    if (request.settings !== undefined) requireSubscription(request.settings);
+    return this.#whenCommitted(request.memberEpoch < joinEpoch ? this.#leave(request) : this.#poll(request, connection));
+  }
+
+  /** As `CoordinatorApi.consumerHeartbeat`, for a request that has a member id. */
+  async consumerHeartbeat(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse> {
+    const { groupId, memberId, memberEpoch } = request;
+    const heartbeat = toHeartbeat(this.#options.store.state.get(groupId), request);
+    validateHeartbeat(heartbeat);
+    if (memberEpoch >= joinEpoch) return this.#whenCommitted(this.#pollConsumer(request, heartbeat, connection));
+    await this.#whenCommitted(this.#leave(heartbeat));
+    return { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: undefined };
+  }
+
+  /** Removes members at an operator's request. The caller waits for the commit. */
+  remove(group: Group, members: readonly LeavingMember[]): Outcome<void>[] {
+    const { store, context } = this.#options;
+    store.requireWritable();
+    return members.map((member) => outcomeOf(() => this.#accept(group.groupId, removeMember(group, member, context()))));
+  }
+
+  async #whenCommitted<Response extends { readonly assignment: unknown }>(pending: Promise<Response>): Promise<Response> {
     const { store } = this.#options;
-    const pending = request.memberEpoch < joinEpoch ? this.#leave(request) : this.#poll(request, connection);
     const response = await pending.catch(async (error) => {
       // A rejection can stem from uncommitted records too.
       await store.committed();
@@ -76,6 +109,36 @@ export class Membership {
   }
 
   async #poll(request: GroupHeartbeatRequest, connection: AbortSignal): Promise<GroupHeartbeatResponse> {
+    const { store } = this.#options;
+    const { groupId, memberId } = request;
+    const session = this.#apply(request, connection);
+    const group = store.state.get(groupId)!;
+    const { sessionTimeoutMs } = group.members.get(memberId)!;
+    if (group.current.get(memberId)!.version === request.assignmentVersion && request.waitMs > 0 && !connection.aborted) {
+      await session.hold(request, Math.min(request.waitMs, sessionTimeoutMs / 3));
+      store.signal.throwIfAborted();
+    }
+    return responseTo(request, store.state);
+  }
+
+  async #pollConsumer(
+    request: ConsumerHeartbeatRequest,
+    heartbeat: GroupHeartbeatRequest,
+    connection: AbortSignal,
+  ): Promise<ConsumerHeartbeatResponse> {
+    const { state } = this.#options.store;
+    const { groupId } = request;
+    this.#accept(groupId, resumeStaticMember(state.get(groupId), heartbeat));
+    this.#apply(heartbeat, connection);
+    const group = state.get(groupId)!;
+    // A client that never received a partition would never ack its revocation, so what it owns
+    // also counts for a revocation that this heartbeat started.
+    if (request.owned !== undefined) this.#accept(groupId, reconcile(group, toHeartbeat(group, request)));
+    return consumerResponse(group, request, heartbeat.assignmentVersion);
+  }
+
+  /** Admits the sender, renews its session and moves it toward its target. */
+  #apply(request: GroupHeartbeatRequest, connection: AbortSignal): Session {
     const { store, context } = this.#options;
     const { groupId, memberId } = request;
     store.signal.throwIfAborted();
@@ -90,12 +153,7 @@ export class Membership {
     session.setDeadline("session-timeout", sessionTimeoutMs);
     session.attach(connection, instanceId === undefined ? disconnectTimeoutMs : undefined);
     this.#accept(groupId, reconcile(group, request));
-
-    if (group.current.get(memberId)!.version === request.assignmentVersion && request.waitMs > 0 && !connection.aborted) {
-      await session.hold(request, Math.min(request.waitMs, sessionTimeoutMs / 3));
-      store.signal.throwIfAborted();
-    }
-    return responseTo(request, store.state);
+    return session;
   }
 
   #accept(groupId: string, records: readonly GroupRecord[]): void {

@@ -6,6 +6,8 @@ import {
   type GroupDescription,
   type GroupPage,
   type GroupState,
+  type GroupSummary,
+  type NamedOffset,
   staticLeaveEpoch,
   type TopicPartitions,
 } from "@varve/api";
@@ -23,19 +25,30 @@ export function assignedTopics(group: Group, partitions: readonly PartitionId[])
   });
 }
 
-/** Hides the offsets of deleted topics, which stay in the state until the next expiry pass. */
+/** A negative offset, with which a Kafka client resets a position, counts as none. */
 export function offsetsOf(group: Group | undefined, catalog: TopicCatalog, topics?: readonly TopicPartitions[]): CommittedOffset[] {
   const wanted = topics && new Set(flatten(topics).map(partitionKey));
-  const offsets = [...(group?.offsets.values() ?? [])];
-  return offsets.filter(({ id }) => (wanted?.has(partitionKey(id)) ?? true) && catalog.get(id.topicId) !== undefined);
+  return storedOffsets(group, catalog).filter(({ id, offset }) => offset >= 0 && (wanted?.has(partitionKey(id)) ?? true));
 }
 
-export function listGroups(groups: Groups, after: string): GroupPage {
+export function namedOffsetsOf(group: Group | undefined, catalog: TopicCatalog): NamedOffset[] {
+  return storedOffsets(group, catalog).map(({ topicName, id, offset, leaderEpoch, metadata }) => ({
+    topicName,
+    partition: id.partition,
+    offset,
+    leaderEpoch,
+    metadata,
+  }));
+}
+
+/** Hides the offsets of deleted topics, which stay in the state until the next expiry pass. */
+function storedOffsets(group: Group | undefined, catalog: TopicCatalog): CommittedOffset[] {
+  return [...(group?.offsets.values() ?? [])].filter(({ id }) => catalog.get(id.topicId) !== undefined);
+}
+
+export function listGroups(groups: Groups, after: string, summarize: (group: Group) => GroupSummary): GroupPage {
   const ids = [...groups.keys()].filter((groupId) => groupId > after).sort();
-  const page = ids.slice(0, groupsPerPageMax).map((groupId) => {
-    const group = groups.get(groupId)!;
-    return { groupId, state: stateOf(group), memberCount: group.members.size };
-  });
+  const page = ids.slice(0, groupsPerPageMax).map((groupId) => summarize(groups.get(groupId)!));
   return { groups: page, more: ids.length > page.length };
 }
 
@@ -61,7 +74,7 @@ export function describeGroup(group: Group): GroupDescription {
   };
 }
 
-function stateOf({ current, targets }: Group): GroupState {
+export function stateOf({ current, targets }: Group): GroupState {
   for (const [memberId, { epoch, assigned, revoking }] of current) {
     if (epoch !== staticLeaveEpoch && (revoking.length > 0 || !isSameSet(assigned, targets.get(memberId)!))) return "reconciling";
   }

@@ -6,7 +6,7 @@
 import type { CommittedOffset, MemberSettings } from "@varve/api";
 import { ClusterError, type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import { groupsPerShardMax } from "./limits.ts";
-import type { CurrentAssignment, GroupMetadata, GroupRecord, GroupTopic, StoredOffset } from "./records/record.ts";
+import type { CurrentAssignment, GroupMetadata, GroupRecord, GroupTopic, StoredClassicGroup, StoredOffset } from "./records/record.ts";
 
 type GroupOffset = CommittedOffset & Pick<StoredOffset, "committer">;
 
@@ -14,6 +14,8 @@ export interface Group {
   readonly groupId: string;
   /** Undefined for a group that has offsets but never had a member. */
   metadata: GroupMetadata | undefined;
+  /** Set if the current or last members used the classic protocol. `members` is then empty. */
+  classic: StoredClassicGroup | undefined;
   topics: ReadonlyMap<TopicId, GroupTopic>;
   readonly members: Map<string, MemberSettings>;
   readonly targets: Map<string, readonly PartitionId[]>;
@@ -32,7 +34,7 @@ export function offsetKey(topicName: string, partition: number): string {
 
 function emptyGroup(groupId: string): Group {
   const maps = { members: new Map(), targets: new Map(), current: new Map(), owners: new Map(), offsets: new Map() };
-  return { groupId, metadata: undefined, topics: new Map(), ...maps };
+  return { groupId, metadata: undefined, classic: undefined, topics: new Map(), ...maps };
 }
 
 /** @throws {ClusterError} GROUP_ID_NOT_FOUND */
@@ -55,13 +57,22 @@ export function groupOrNew(groups: Groups, groupId: string): Group {
 export function groupOfMember(groups: Groups, groupId: string, memberId: string): Group {
   const group = groups.get(groupId);
   if (group?.members.has(memberId)) return group;
-  throw new ClusterError("UNKNOWN_MEMBER_ID", `group ${JSON.stringify(groupId)} has no member ${JSON.stringify(memberId.slice(0, 255))}`);
+  throw unknownMember(groupId, memberId);
+}
+
+export function unknownMember(groupId: string, memberId: string): ClusterError {
+  return new ClusterError("UNKNOWN_MEMBER_ID", `group ${JSON.stringify(groupId)} has no member ${JSON.stringify(memberId.slice(0, 255))}`);
+}
+
+export function hasClassicMembers({ classic }: Group): boolean {
+  return classic !== undefined && classic.members.length > 0;
 }
 
 /** @throws {ClusterError} NON_EMPTY_GROUP */
-export function requireNoMembers({ groupId, members }: Group): void {
-  if (members.size === 0) return;
-  const count = members.size === 1 ? "1 active member" : `${members.size} active members`;
+export function requireNoMembers({ groupId, members, classic }: Group): void {
+  const size = members.size + (classic?.members.length ?? 0);
+  if (size === 0) return;
+  const count = size === 1 ? "1 active member" : `${size} active members`;
   throw new ClusterError("NON_EMPTY_GROUP", `group ${JSON.stringify(groupId)} has ${count}`);
 }
 
@@ -70,6 +81,9 @@ export function replay(groups: Groups, record: GroupRecord): void {
   switch (record.kind) {
     case "offset":
       put(group.offsets, offsetKey(record.topicName, record.partition), committedOffsetOf(record));
+      break;
+    case "classic":
+      group.classic = record.value;
       break;
     case "group":
       group.metadata = record.value;
@@ -88,7 +102,7 @@ export function replay(groups: Groups, record: GroupRecord): void {
       break;
   }
   const entries = group.offsets.size + group.topics.size + group.members.size + group.targets.size + group.current.size;
-  put(groups, record.groupId, entries === 0 && group.metadata === undefined ? undefined : group);
+  put(groups, record.groupId, entries === 0 && (group.metadata ?? group.classic) === undefined ? undefined : group);
 }
 
 function committedOffsetOf({ topicName, partition, value }: Extract<GroupRecord, { kind: "offset" }>): GroupOffset | undefined {

@@ -3,7 +3,7 @@
 
 import type { MemberSettings } from "@varve/api";
 import { emptyImage, type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
-import { ClusterError, offsetsTopicName, type TopicId } from "@varve/model";
+import { ClusterError, offsetsTopicName, type PartitionId, type TopicId } from "@varve/model";
 import { RE2JS } from "re2js";
 import { patternExpandedLengthMax, patternLengthMax, patternProgramSizeMax } from "./limits.ts";
 
@@ -37,6 +37,17 @@ export class TopicCatalog {
 
   get(topicId: TopicId): TopicImage | undefined {
     return this.#image().topics.get(topicId);
+  }
+
+  named(topicName: string): TopicImage | undefined {
+    return topicByName(this.#image(), topicName);
+  }
+
+  /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION */
+  partitionId(topicName: string, partition: number): PartitionId {
+    const topic = this.named(topicName);
+    if (topic?.partitions.has(partition)) return { topicId: topic.topicId, partition };
+    throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `there is no partition ${topicName}-${partition}`);
   }
 
   /** The existing topics of a subscription. @throws {ClusterError} INVALID_REGULAR_EXPRESSION */

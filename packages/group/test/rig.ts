@@ -48,6 +48,7 @@ class Rig {
   image = emptyImage;
   batches = [];
   topicsCreated = 0;
+  idsIssued = 0;
   log = {
     readAll: () => this.batches,
     append: (batch, done) => {
@@ -68,7 +69,8 @@ class Rig {
     this.shard?.close("deposed");
     const topics = new TopicCatalog(() => this.image);
     const limits = { groupSizeMax: 8, offsetsRetentionMs: retentionMs, expiryIntervalMs: 10_000 };
-    this.shard = await GroupShard.load(this.log, { clock: this.clock, compression, topics, ...limits, onRebalance() {} });
+    const uniqueId = () => String(++this.idsIssued);
+    this.shard = await GroupShard.load(this.log, { clock: this.clock, compression, topics, ...limits, uniqueId, onRebalance() {} });
     this.shard.topicsChanged();
   }
 

@@ -2204,6 +2204,11 @@ export interface DescribeGroupResponseInput {
    * The most recent ones, oldest first.
    */
   rebalances?: readonly RebalanceInput[] | undefined;
+  /**
+   * Set if the group uses Kafka's classic protocol: "consumer", "connect" and so on.
+   */
+  classicProtocolType?: string | undefined;
+  _classicProtocolType?: "classicProtocolType" | undefined;
 }
 
 export interface DescribeGroupResponse {
@@ -2216,6 +2221,11 @@ export interface DescribeGroupResponse {
    * The most recent ones, oldest first.
    */
   rebalances: readonly Rebalance[];
+  /**
+   * Set if the group uses Kafka's classic protocol: "consumer", "connect" and so on.
+   */
+  classicProtocolType?: string | undefined;
+  _classicProtocolType?: "classicProtocolType" | undefined;
 }
 
 export interface FetchOffsetsRequestInput {

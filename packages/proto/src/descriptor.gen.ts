@@ -2626,6 +2626,13 @@ export const descriptor: object = {
               }
             },
             "DescribeGroupResponse": {
+              "oneofs": {
+                "_classicProtocolType": {
+                  "oneof": [
+                    "classicProtocolType"
+                  ]
+                }
+              },
               "fields": {
                 "groupId": {
                   "type": "string",
@@ -2652,6 +2659,13 @@ export const descriptor: object = {
                   "rule": "repeated",
                   "type": "Rebalance",
                   "id": 6
+                },
+                "classicProtocolType": {
+                  "type": "string",
+                  "id": 7,
+                  "options": {
+                    "proto3_optional": true
+                  }
                 }
               }
             },

@@ -15230,6 +15230,13 @@ DescribeGroupResponse.prototype.groupEpoch = 0;
 DescribeGroupResponse.prototype.assignor = "";
 DescribeGroupResponse.prototype.members = $util.emptyArray;
 DescribeGroupResponse.prototype.rebalances = $util.emptyArray;
+DescribeGroupResponse.prototype.classicProtocolType = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(DescribeGroupResponse.prototype, "_classicProtocolType", {
+get: $util.oneOfGetter($oneOfFields = ["classicProtocolType"]),
+set: $util.oneOfSetter($oneOfFields)
+});
 DescribeGroupResponse.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -15253,6 +15260,8 @@ if (m.rebalances != null && m.rebalances.length) {
 for (var i = 0; i < m.rebalances.length; ++i)
 $root.varve.v1.Rebalance.encode(m.rebalances[i], w.uint32(50).fork(), q + 1).ldelim();
 }
+if (m.classicProtocolType != null && Object.hasOwnProperty.call(m, "classicProtocolType"))
+w.uint32(58).string(m.classicProtocolType);
 return w;
 };
 DescribeGroupResponse.decode = function decode(r, l, e, n) {
@@ -15294,6 +15303,10 @@ case 6: {
 if (!(m.rebalances && m.rebalances.length))
 m.rebalances = [];
 m.rebalances.push($root.varve.v1.Rebalance.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 7: {
+m.classicProtocolType = r.string();
 break;
 }
 default:
@@ -15345,6 +15358,9 @@ throw TypeError(".varve.v1.DescribeGroupResponse.rebalances: object expected");
 m.rebalances[i] = $root.varve.v1.Rebalance.fromObject(d.rebalances[i], n + 1);
 }
 }
+if (d.classicProtocolType != null) {
+m.classicProtocolType = String(d.classicProtocolType);
+}
 return m;
 };
 DescribeGroupResponse.toObject = function toObject(m, o, q) {
@@ -15388,6 +15404,11 @@ d.rebalances = [];
 for (var j = 0; j < m.rebalances.length; ++j) {
 d.rebalances[j] = $root.varve.v1.Rebalance.toObject(m.rebalances[j], o, q + 1);
 }
+}
+if (m.classicProtocolType != null && Object.hasOwnProperty.call(m, "classicProtocolType")) {
+d.classicProtocolType = m.classicProtocolType;
+if (o.oneofs)
+d._classicProtocolType = "classicProtocolType";
 }
 return d;
 };

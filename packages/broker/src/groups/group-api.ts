@@ -1,15 +1,16 @@
 // Routes group requests to the shard that coordinates the group.
 
-import type { GroupApi } from "@varve/api";
+import type { CoordinatorApi } from "@varve/api";
 import { partitionForId } from "@varve/coordinator";
 import { type GroupShard, offsetsTopicOf } from "@varve/group";
+import { topicByName } from "@varve/metadata";
 import { ClusterError, offsetsTopicName, validateGroupId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import type { GroupCoordinator } from "./group-coordinator.ts";
 
 /** @param listener selects which of a broker's addresses these clients can reach. */
-export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, listener: number): GroupApi {
+export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, listener: number): CoordinatorApi {
   const { metadata } = context;
 
   function partitionOf(groupId: string): number {
@@ -17,6 +18,10 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
     const topic = offsetsTopicOf(metadata.image);
     if (topic === undefined) throw new ClusterError("NOT_COORDINATOR", `broker ${context.nodeId} does not know ${offsetsTopicName}`);
     return partitionForId(groupId, topic.partitions.size);
+  }
+
+  function shardOf(groupId: string): GroupShard {
+    return coordinator.shard(partitionOf(groupId));
   }
 
   /**
@@ -40,7 +45,7 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
       if (nodeId !== undefined && address !== undefined) return { nodeId, address };
       throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${offsetsTopicName}-${partition} has no leader on this listener`);
     },
-    heartbeat: async (request, signal) => coordinator.shard(partitionOf(request.groupId)).heartbeat(request, signal),
+    heartbeat: async (request, signal) => shardOf(request.groupId).heartbeat(request, signal),
     async commitOffsets(request, signal) {
       const partition = partitionOf(request.groupId);
       const commit = (shard: GroupShard) => shard.commitOffsets(request);
@@ -54,5 +59,25 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
     listGroups: (partition, after, signal) => confirmed(partition, signal, (shard) => shard.listGroups(after)),
     describeGroup: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.describeGroup(groupId)),
     deleteGroup: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.deleteGroup(groupId)),
+
+    joinGroup: async (request, signal) => shardOf(request.groupId).joinGroup(request, signal),
+    syncGroup: async (request, signal) => shardOf(request.groupId).syncGroup(request, signal),
+    classicHeartbeat: async (sender) => shardOf(sender.groupId).classicHeartbeat(sender),
+    leaveGroup: async (groupId, members) => shardOf(groupId).leaveGroup(groupId, members),
+    consumerHeartbeat: async (request, connection) => shardOf(request.groupId).consumerHeartbeat(request, connection),
+    async commitNamedOffsets(sender, offsets, signal) {
+      const commit = (shard: GroupShard) => shard.commitNamedOffsets(sender, offsets);
+      // The client may have learned of a new partition before this broker.
+      const areKnown = offsets.every(({ topicName, partition }) => topicByName(metadata.image, topicName)?.partitions.has(partition));
+      return areKnown ? commit(shardOf(sender.groupId)) : confirmed(partitionOf(sender.groupId), signal, commit);
+    },
+    fetchNamedOffsets: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.fetchNamedOffsets(groupId)),
+    deleteNamedOffsets: async (groupId, partitions, signal) =>
+      confirmed(partitionOf(groupId), signal, (shard) => shard.deleteNamedOffsets(groupId, partitions)),
+    async listLocalGroups() {
+      const led = [...(offsetsTopicOf(metadata.image)?.partitions ?? [])].filter(([, { leader }]) => leader === context.nodeId);
+      return (await Promise.all(led.map(async ([partition]) => coordinator.shard(partition).listLocalGroups()))).flat();
+    },
+    describeAsClassic: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.describeAsClassic(groupId)),
   };
 }

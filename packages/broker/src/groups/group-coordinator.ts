@@ -48,11 +48,13 @@ export class GroupCoordinator {
     metrics.gauge({ name: "varve_groups", help: "Consumer groups that this broker coordinates." }, () =>
       this.#shards().reduce((sum, shard) => sum + shard.groupCount, 0),
     );
+    let idCount = 0;
     this.#shardOptions = {
       ...options,
       clock,
       compression,
       topics: new TopicCatalog(() => metadata.image),
+      uniqueId: () => `${context.nodeId}-${clock.wallMs().toString(36)}-${idCount++}`,
       onRebalance(group, { groupEpoch, cause, detail, movedPartitions }) {
         rebalances.add(1, { cause });
         logger.info("group rebalance", { group, groupEpoch, cause, detail, movedPartitions });

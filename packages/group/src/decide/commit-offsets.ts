@@ -15,9 +15,7 @@ export function commitOffsets(
   context: DecisionContext,
 ): Decision<GroupRecord, Outcome<void>[]> {
   const { groupId, member, offsets, sequence } = request;
-  if (offsets.length > commitOffsetsMax) {
-    throw new ClusterError("INVALID_COMMIT_OFFSET_SIZE", `the commit has ${offsets.length} offsets, the limit is ${commitOffsetsMax}`);
-  }
+  checkCommitSize(offsets.length);
   const group = member === undefined ? groupOrNew(groups, groupId) : groupOfMember(groups, groupId, member.memberId);
   if (member === undefined) requireNoMembers(group);
 
@@ -41,10 +39,17 @@ export function commitOffsets(
   return { records, response };
 }
 
-function checkCommit(
+/** @throws {ClusterError} INVALID_COMMIT_OFFSET_SIZE */
+export function checkCommitSize(count: number): void {
+  if (count <= commitOffsetsMax) return;
+  throw new ClusterError("INVALID_COMMIT_OFFSET_SIZE", `the commit has ${count} offsets, the limit is ${commitOffsetsMax}`);
+}
+
+/** @param member must own the partition, if given. */
+export function checkCommit(
   group: Group,
   member: CommitOffsetsRequest["member"],
-  { id, metadata }: OffsetCommit,
+  { id, metadata }: Pick<OffsetCommit, "id" | "metadata">,
   context: DecisionContext,
 ): Failure | undefined {
   const topic = context.topics.get(id.topicId);

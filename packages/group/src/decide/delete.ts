@@ -1,20 +1,61 @@
 // Deletes offsets and groups, on request or by expiry (KIP-211). Every prefix of the records is a
 // valid state, so a large deletion can span batches.
 
-import type { CommittedOffset, TopicPartitions } from "@varve/api";
-import { ClusterError, partitionKey, type TopicId } from "@varve/model";
-import { flatten } from "../assignment.ts";
+import type { CommittedOffset, NamedPartition, Outcome, TopicPartitions } from "@varve/api";
+import type { Decision } from "@varve/coordinator";
+import { ClusterError, type PartitionId, partitionKey, type TopicId } from "@varve/model";
+import { byTopic, flatten } from "../assignment.ts";
+import { consumerProtocolType, decodeSubscription } from "../classic/consumer-protocol.ts";
+import { outcomeOf } from "../outcome.ts";
 import type { GroupRecord } from "../records/record.ts";
-import { type Group, requireNoMembers } from "../state.ts";
+import { type Group, hasClassicMembers, requireNoMembers } from "../state.ts";
+import type { TopicCatalog } from "../topic-catalog.ts";
 import type { DecisionContext } from "./context.ts";
 import { isSubscribed } from "./subscribed-topics.ts";
 
-/** @throws {ClusterError} GROUP_SUBSCRIBED_TO_TOPIC */
-export function deleteOffsets(group: Group, topics: readonly TopicPartitions[]): GroupRecord[] {
-  const subscribed = topics.map(({ topicId }) => group.topics.get(topicId)).find(isSubscribed);
-  if (subscribed !== undefined) {
-    throw new ClusterError("GROUP_SUBSCRIBED_TO_TOPIC", `group ${JSON.stringify(group.groupId)} subscribes to ${subscribed.topicName}`);
-  }
+/** Deletes all the offsets or none. @throws {ClusterError} GROUP_SUBSCRIBED_TO_TOPIC, NON_EMPTY_GROUP */
+export function deleteOffsets(group: Group, topics: readonly TopicPartitions[], context: DecisionContext): GroupRecord[] {
+  const requireUnsubscribed = deletionGuard(group, context);
+  for (const { topicId } of topics) requireUnsubscribed(topicId);
+  return offsetDeletions(group, topics);
+}
+
+/** As `CoordinatorApi.deleteNamedOffsets`. */
+export function deleteNamedOffsets(
+  group: Group,
+  partitions: readonly NamedPartition[],
+  context: DecisionContext,
+): Decision<GroupRecord, Outcome<void>[]> {
+  const requireUnsubscribed = deletionGuard(group, context);
+  const ids: PartitionId[] = [];
+  const response = partitions.map(({ topicName, partition }) =>
+    outcomeOf(() => {
+      const id = context.topics.partitionId(topicName, partition);
+      requireUnsubscribed(id.topicId);
+      ids.push(id);
+    }),
+  );
+  return { records: offsetDeletions(group, byTopic(ids)), response, canSplit: true };
+}
+
+function deletionGuard(group: Group, { topics }: DecisionContext): (topicId: TopicId) => void {
+  if (group.classic !== undefined && group.classic.protocolType !== consumerProtocolType) requireNoMembers(group);
+  const isInUse = subscriptionTest(group, topics);
+  return (topicId) => {
+    if (!isInUse(topicId)) return;
+    const message = `group ${JSON.stringify(group.groupId)} subscribes to ${topics.get(topicId)?.name ?? topicId}`;
+    throw new ClusterError("GROUP_SUBSCRIBED_TO_TOPIC", message);
+  };
+}
+
+/** A classic group counts as subscribed to every topic while its subscriptions are changing or unreadable. */
+function subscriptionTest({ classic, topics }: Group, catalog: TopicCatalog): (topicId: TopicId) => boolean {
+  if (classic === undefined) return (topicId) => isSubscribed(topics.get(topicId));
+  const names = new Set(classic.members.flatMap(({ subscription }) => decodeSubscription(classic.protocolType, subscription)));
+  return (topicId) => classic.isRebalancing || names.has(undefined) || names.has(catalog.get(topicId)?.name);
+}
+
+function offsetDeletions(group: Group, topics: readonly TopicPartitions[]): GroupRecord[] {
   const keys = new Set(flatten(topics).map(partitionKey));
   const ids = new Set(topics.map((topic) => topic.topicId));
   return [...offsetTombstones(group, ({ id }) => keys.has(partitionKey(id))), ...forgetTopics(group, (topicId) => ids.has(topicId))];
@@ -28,21 +69,26 @@ export function deleteGroup(group: Group): GroupRecord[] {
     ...offsetTombstones(group, () => true),
     { kind: "topics", groupId, value: undefined },
     { kind: "group", groupId, value: undefined },
+    ...classicTombstone(group),
   ];
+}
+
+export function classicTombstone({ groupId, classic }: Group): GroupRecord[] {
+  return classic === undefined ? [] : [{ kind: "classic", groupId, value: undefined }];
 }
 
 /** Drops expired offsets and those of deleted topics, then the group itself once it is unused. */
 export function expireOffsets(group: Group, { nowMs, offsetsRetentionMs, topics }: DecisionContext): GroupRecord[] {
   const isOld = (timeMs: number | undefined) => timeMs === undefined || nowMs - timeMs >= offsetsRetentionMs;
-  const isAbandoned = (topicId: TopicId) => {
-    const topic = group.topics.get(topicId);
-    return !isSubscribed(topic) && isOld(topic?.unsubscribedAtMs);
-  };
+  const isInUse = subscriptionTest(group, topics);
+  const isEmpty = group.members.size === 0 && !hasClassicMembers(group);
+  const emptiedAtMs = isEmpty ? group.classic?.changedAtMs : undefined;
+  const isAbandoned = (topicId: TopicId) => !isInUse(topicId) && isOld(emptiedAtMs ?? group.topics.get(topicId)?.unsubscribedAtMs);
   const expired = offsetTombstones(
     group,
     ({ id, commitTimeMs }) => topics.get(id.topicId) === undefined || (isAbandoned(id.topicId) && isOld(commitTimeMs)),
   );
-  const isUnused = group.members.size === 0 && expired.length === group.offsets.size && isOld(group.metadata?.rebalances.at(-1)?.timeMs);
+  const isUnused = isEmpty && expired.length === group.offsets.size && isOld(group.metadata?.rebalances.at(-1)?.timeMs);
   return isUnused ? deleteGroup(group) : [...expired, ...forgetTopics(group, isAbandoned)];
 }
 

@@ -5,9 +5,10 @@ import { type GroupHeartbeatRequest, joinEpoch, type MemberSettings, staticLeave
 import { ClusterError } from "@varve/model";
 import { groupTopicsMax } from "../limits.ts";
 import type { GroupRecord } from "../records/record.ts";
-import { type Group, type Groups, groupOfMember, groupOrNew } from "../state.ts";
+import { type Group, type Groups, groupOfMember, groupOrNew, hasClassicMembers } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
-import { memberLabel, memberTombstones } from "./leave.ts";
+import { classicTombstone } from "./delete.ts";
+import { holderOf, memberLabel, memberTombstones } from "./leave.ts";
 import { epochOf, rebalance } from "./rebalance.ts";
 import { topicIdsOf } from "./subscribed-topics.ts";
 
@@ -25,9 +26,12 @@ export function admit(
     return settings === undefined ? [] : updateSettings(group, memberId, settings, context);
   }
   const group = groupOrNew(groups, groupId);
+  if (hasClassicMembers(group)) {
+    const message = `group ${JSON.stringify(groupId)} has members that use Kafka's classic protocol; stop them first`;
+    throw new ClusterError("INCONSISTENT_GROUP_PROTOCOL", message);
+  }
   const { instanceId } = settings;
-  const holder =
-    instanceId === undefined ? undefined : [...group.members.keys()].find((id) => group.members.get(id)!.instanceId === instanceId);
+  const holder = instanceId === undefined ? undefined : holderOf(group, instanceId);
   if (holder === undefined) return addMember(group, memberId, settings, context);
   if (group.current.get(holder)!.epoch !== staticLeaveEpoch && !isPresumedDead(holder)) {
     throw new ClusterError("UNRELEASED_INSTANCE_ID", `instance id ${JSON.stringify(instanceId)} is in use by member ${holder}`);
@@ -49,6 +53,7 @@ function addMember(group: Group, memberId: string, settings: MemberSettings, con
   }
   const members = withMember(group, memberId, settings, context);
   return [
+    ...classicTombstone(group),
     ...newMemberRecords(group.groupId, memberId, settings, epochOf(group) + 1),
     ...rebalance(group, members, "member-joined", `${memberLabel(memberId, settings)} joined`, context),
   ];
@@ -93,7 +98,7 @@ function updateSettings(group: Group, memberId: string, settings: MemberSettings
     const detail = `${memberLabel(memberId, settings)} changed its subscription`;
     return [record, ...rebalance(group, withMember(group, memberId, settings, context), "subscription-changed", detail, context)];
   }
-  return differs("clientId", "sessionTimeoutMs", "rebalanceTimeoutMs", "disconnectTimeoutMs") ? [record] : [];
+  return differs("clientId", "clientHost", "rackId", "sessionTimeoutMs", "rebalanceTimeoutMs", "disconnectTimeoutMs") ? [record] : [];
 }
 
 function withMember(group: Group, memberId: string, settings: MemberSettings, context: DecisionContext): Map<string, MemberSettings> {

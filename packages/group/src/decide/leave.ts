@@ -1,8 +1,9 @@
 // Removes members: at their own request, or when one of their timeouts expires.
 
-import { type GroupHeartbeatRequest, type MemberSettings, type RebalanceCause, staticLeaveEpoch } from "@varve/api";
+import { type GroupHeartbeatRequest, type LeavingMember, type MemberSettings, type RebalanceCause, staticLeaveEpoch } from "@varve/api";
+import { ClusterError } from "@varve/model";
 import type { GroupRecord } from "../records/record.ts";
-import type { Group, Groups } from "../state.ts";
+import { type Group, type Groups, unknownMember } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
 import { rebalance } from "./rebalance.ts";
 
@@ -22,6 +23,19 @@ export function leave(groups: Groups, request: GroupHeartbeatRequest, context: D
   return [{ kind: "current", groupId, memberId, value }];
 }
 
+/** Removes the member that an operator names. @throws {ClusterError} UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */
+export function removeMember(group: Group, { memberId, instanceId, reason }: LeavingMember, context: DecisionContext): GroupRecord[] {
+  const found = instanceId === undefined ? memberId : holderOf(group, instanceId);
+  if (found === undefined || !group.members.has(found)) throw unknownMember(group.groupId, instanceId ?? memberId);
+  if (memberId !== "" && memberId !== found) throw new ClusterError("FENCED_INSTANCE_ID", `the instance id belongs to member ${found}`);
+  return remove(group, found, "member-left", reason ? `was removed: ${reason}` : "was removed", context);
+}
+
+/** The id of the member that has this instance id. */
+export function holderOf({ members }: Group, instanceId: string): string | undefined {
+  return [...members.keys()].find((memberId) => members.get(memberId)!.instanceId === instanceId);
+}
+
 export function expireMember(group: Group, memberId: string, cause: ExpiryCause, context: DecisionContext): GroupRecord[] {
   const settings = group.members.get(memberId)!;
   const details: Record<ExpiryCause, string> = {
@@ -37,7 +51,7 @@ export function memberTombstones(groupId: string, memberId: string): GroupRecord
 }
 
 /** How the rebalance history names a member. */
-export function memberLabel(memberId: string, { instanceId, clientId }: MemberSettings): string {
+export function memberLabel(memberId: string, { instanceId, clientId }: Pick<MemberSettings, "instanceId" | "clientId">): string {
   const name = instanceId ?? clientId;
   return name === "" ? `member ${memberId}` : `member ${memberId} (${name})`;
 }

@@ -1,6 +1,6 @@
 // Starts a new group epoch: runs the assignor and records the new target assignment.
 
-import type { AssignorName, MemberSettings, RebalanceCause } from "@varve/api";
+import type { AssignorName, MemberSettings, Rebalance, RebalanceCause } from "@varve/api";
 import { isSameSet, without } from "../assignment.ts";
 import type { Assignor } from "../assignors/assignor.ts";
 import { range } from "../assignors/range.ts";
@@ -54,11 +54,15 @@ export function rebalance(
   }
 
   const epoch = epochOf(group) + 1;
-  const shortDetail = detail.slice(0, rebalanceDetailLengthMax).toWellFormed();
-  const entry = { groupEpoch: epoch, timeMs: context.nowMs, cause, detail: shortDetail, movedPartitions };
-  const rebalances = [...(group.metadata?.rebalances ?? []), entry].slice(-rebalanceHistoryMax);
+  const entry = { groupEpoch: epoch, timeMs: context.nowMs, cause, detail, movedPartitions };
+  const rebalances = withRebalance(group.metadata?.rebalances ?? [], entry);
   const lastPattern = members.size === 0 ? [...group.members.values()][0]?.topicPattern : undefined;
   return [...records, { kind: "group", groupId, value: { epoch, rebalances, lastPattern } }];
+}
+
+/** Appends to a history and keeps it within its limits. */
+export function withRebalance(history: readonly Rebalance[], entry: Rebalance): Rebalance[] {
+  return [...history, { ...entry, detail: entry.detail.slice(0, rebalanceDetailLengthMax).toWellFormed() }].slice(-rebalanceHistoryMax);
 }
 
 /** Rebalances if a subscribed topic was created, extended or deleted. */

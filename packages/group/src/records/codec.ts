@@ -7,7 +7,7 @@ import { ClusterError, type Offset } from "@varve/model";
 import { byTopic, flatten, type OwnedPartition } from "../assignment.ts";
 import type { GroupRecord } from "./record.ts";
 
-const { array, int8, int32, int64, keyString, keyStruct, nullableString, string, struct, tagged, topicId } = schema;
+const { array, blob, int8, int32, int64, keyString, keyStruct, nullableString, string, struct, tagged, topicId } = schema;
 
 type Kind = GroupRecord["kind"];
 type ValueOf<K extends Kind> = NonNullable<Extract<GroupRecord, { kind: K }>["value"]>;
@@ -51,7 +51,6 @@ function fromOwnedTopics(topics: OwnedTopics): OwnedPartition[] {
   );
 }
 
-/** Type 2 is reserved for groups of the classic protocol. */
 export const layouts: readonly Layout[] = [
   layout({
     kind: "offset",
@@ -81,6 +80,61 @@ export const layouts: readonly Layout[] = [
       metadata: stored.metadata,
       commitTimeMs: Number(stored.commitTimestamp),
       committer: stored.committer && { ...stored.committer, sequence: Number(stored.committer.sequence) },
+    }),
+  }),
+  layout({
+    kind: "classic",
+    type: 2,
+    version: 4,
+    key: groupKey,
+    value: struct({
+      protocolType: string,
+      generation: int32,
+      protocol: nullableString,
+      leader: nullableString,
+      currentStateTimestamp: int64,
+      members: array(
+        struct({
+          memberId: string,
+          groupInstanceId: nullableString,
+          clientId: string,
+          clientHost: string,
+          rebalanceTimeout: int32,
+          sessionTimeout: int32,
+          subscription: blob,
+          assignment: blob,
+          protocolNames: tagged(1000, array(string)),
+        }),
+      ),
+      rebalancing: tagged(1000, int8),
+    }),
+    toStored: (group) => ({
+      ...group,
+      protocol: group.members.length === 0 ? null : group.protocolName,
+      leader: group.leaderId || null,
+      currentStateTimestamp: BigInt(group.changedAtMs),
+      members: group.members.map((member) => ({
+        ...member,
+        groupInstanceId: member.instanceId ?? null,
+        rebalanceTimeout: member.rebalanceTimeoutMs,
+        sessionTimeout: member.sessionTimeoutMs,
+      })),
+      rebalancing: group.isRebalancing ? 1 : undefined,
+    }),
+    fromStored: (stored) => ({
+      protocolType: stored.protocolType,
+      generation: stored.generation,
+      protocolName: stored.protocol ?? "",
+      leaderId: stored.leader ?? "",
+      changedAtMs: Number(stored.currentStateTimestamp),
+      isRebalancing: stored.rebalancing === 1,
+      members: stored.members.map(({ groupInstanceId, rebalanceTimeout, sessionTimeout, protocolNames, ...member }) => ({
+        ...member,
+        instanceId: groupInstanceId ?? undefined,
+        rebalanceTimeoutMs: rebalanceTimeout,
+        sessionTimeoutMs: sessionTimeout,
+        protocolNames: required(protocolNames),
+      })),
     }),
   }),
   layout({
@@ -158,8 +212,8 @@ export const layouts: readonly Layout[] = [
     toStored: (settings) => ({
       ...settings,
       instanceId: settings.instanceId ?? null,
-      rackId: null,
-      clientHost: "",
+      rackId: settings.rackId ?? null,
+      clientHost: settings.clientHost ?? "",
       subscribedTopicNames: settings.topicNames,
       subscribedTopicRegex: settings.topicPattern ?? null,
       serverAssignor: settings.assignor ?? null,
@@ -170,6 +224,8 @@ export const layouts: readonly Layout[] = [
       assignor: (stored.serverAssignor as AssignorName | null) ?? undefined,
       instanceId: stored.instanceId ?? undefined,
       clientId: stored.clientId,
+      clientHost: stored.clientHost || undefined,
+      rackId: stored.rackId ?? undefined,
       sessionTimeoutMs: required(stored.sessionTimeoutMs),
       rebalanceTimeoutMs: stored.rebalanceTimeoutMs,
       disconnectTimeoutMs: required(stored.disconnectTimeoutMs),

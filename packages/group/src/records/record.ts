@@ -1,13 +1,14 @@
 // The records of the offsets topic. Each replaces the previous one with its key; an undefined
 // value is a tombstone.
 
-import type { MemberSettings, Rebalance } from "@varve/api";
+import type { ClientIdentity, MemberIdentity, MemberSettings, Rebalance } from "@varve/api";
 import type { Offset, PartitionId, TopicId } from "@varve/model";
 import type { OwnedPartition } from "../assignment.ts";
 
 export interface StoredOffset {
   /** Tells a recreated topic from its namesake. */
   readonly topicId: TopicId;
+  /** Negative if a Kafka client has reset the position. */
   readonly offset: Offset;
   readonly leaderEpoch: number | undefined;
   readonly metadata: string;
@@ -44,8 +45,30 @@ export interface CurrentAssignment {
   readonly revoking: readonly OwnedPartition[];
 }
 
+export interface StoredClassicMember extends MemberIdentity, ClientIdentity {
+  readonly sessionTimeoutMs: number;
+  readonly rebalanceTimeoutMs: number;
+  readonly protocolNames: readonly string[];
+  /** The member's metadata for the group's protocol. */
+  readonly subscription: Uint8Array;
+  readonly assignment: Uint8Array;
+}
+
+export interface StoredClassicGroup {
+  readonly protocolType: string;
+  readonly generation: number;
+  /** Empty if there is none, as is `leaderId`. */
+  readonly protocolName: string;
+  readonly leaderId: string;
+  readonly changedAtMs: number;
+  /** The assignments are those of an earlier generation, or are about to be replaced. */
+  readonly isRebalancing: boolean;
+  readonly members: readonly StoredClassicMember[];
+}
+
 export type GroupRecord = { readonly groupId: string } & (
   | { readonly kind: "offset"; readonly topicName: string; readonly partition: number; readonly value: StoredOffset | undefined }
+  | { readonly kind: "classic"; readonly value: StoredClassicGroup | undefined }
   | { readonly kind: "group"; readonly value: GroupMetadata | undefined }
   | { readonly kind: "topics"; readonly value: readonly GroupTopic[] | undefined }
   | { readonly kind: "member"; readonly memberId: string; readonly value: MemberSettings | undefined }

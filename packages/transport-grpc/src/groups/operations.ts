@@ -1,7 +1,6 @@
 // The unary methods of the Groups service.
 
 import type {
-  AssignorName,
   CommitOffsetsRequest,
   CommittedOffset,
   CoordinatorAddress,
@@ -100,7 +99,8 @@ export const describeGroup: GroupOperation<string, GroupDescription> = operation
     groupId: group.groupId,
     state: group.state as GroupState,
     groupEpoch: group.groupEpoch,
-    assignor: group.assignor as AssignorName,
+    assignor: group.assignor,
+    classicProtocolType: group.classicProtocolType,
     members: group.members.map(toMember),
     rebalances: group.rebalances.map((rebalance) => ({ ...rebalance, cause: rebalance.cause as RebalanceCause })),
   }),
