@@ -47,7 +47,7 @@ export class TopicCatalog {
   partitionId(topicName: string, partition: number): PartitionId {
     const topic = this.named(topicName);
     if (topic?.partitions.has(partition)) return { topicId: topic.topicId, partition };
-    throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `there is no partition ${topicName}-${partition}`);
+    throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `there is no partition ${topicName.slice(0, 255)}-${partition}`);
   }
 
   /** The existing topics of a subscription. @throws {ClusterError} INVALID_REGULAR_EXPRESSION */

@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { schema } from "@varve/coordinator";
 import { expect, test } from "vitest";
+import { decodeAssignment, decodeSubscription } from "../src/classic/consumer-protocol.ts";
 import { assignors } from "../src/decide/rebalance.ts";
 import { decode, layouts } from "../src/records/codec.ts";
 
@@ -49,8 +50,9 @@ test.each(casesOf("uniform"))("uniform is as balanced and sticky as Kafka's: cas
 
 /** Tagged fields that Varve skips. */
 const skipped = ["_unknownTaggedFields", "metadataHash", "classicMemberMetadata"];
-const comparable = (value) =>
-  JSON.stringify(value, (key, field) => (skipped.includes(key) ? undefined : typeof field === "bigint" ? String(field) : field));
+const plain = (field) =>
+  field instanceof Uint8Array ? Buffer.from(field).toString("base64") : typeof field === "bigint" ? String(field) : field;
+const comparable = (value) => JSON.stringify(value, (key, field) => (skipped.includes(key) ? undefined : plain(field)));
 
 test.each(lines("consumer-offsets.jsonl"))("$record $part ($kind) has Kafka's layout", ({ id, part, version, hex, json }) => {
   const codec = layouts.find(({ type }) => type === id)[part];
@@ -61,6 +63,12 @@ test.each(lines("consumer-offsets.jsonl"))("$record $part ($kind) has Kafka's la
     expect(Buffer.from(schema.encode(part === "key" ? id : version, codec, decoded)).toString("hex")).toBe(hex);
   }
   expect(() => schema.decode(codec, Buffer.from(hex.slice(0, -2), "hex"))).toThrow("a stored record");
+});
+
+test.each(lines("consumer-protocol.jsonl"))("$record v$version is decoded", ({ hex, json }) => {
+  const bytes = Buffer.from(hex, "hex");
+  if (json.topics) expect(decodeSubscription("consumer", bytes)).toEqual(json.topics);
+  else expect(decodeAssignment("consumer", bytes).map(Object.values)).toEqual(json.assignedPartitions.map(Object.values));
 });
 
 test("an unknown record type fails the load instead of being skipped", () => {

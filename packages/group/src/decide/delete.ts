@@ -3,7 +3,7 @@
 
 import type { CommittedOffset, NamedPartition, Outcome, TopicPartitions } from "@varve/api";
 import type { Decision } from "@varve/coordinator";
-import { ClusterError, type PartitionId, partitionKey, type TopicId } from "@varve/model";
+import { ClusterError, commitOffsetsMax, type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import { byTopic, flatten } from "../assignment.ts";
 import { consumerProtocolType, decodeSubscription } from "../classic/consumer-protocol.ts";
 import { outcomeOf } from "../outcome.ts";
@@ -26,6 +26,9 @@ export function deleteNamedOffsets(
   partitions: readonly NamedPartition[],
   context: DecisionContext,
 ): Decision<GroupRecord, Outcome<void>[]> {
+  if (partitions.length > commitOffsetsMax) {
+    throw new ClusterError("INVALID_REQUEST", `at most ${commitOffsetsMax} offsets can be deleted at once`);
+  }
   const requireUnsubscribed = deletionGuard(group, context);
   const ids: PartitionId[] = [];
   const response = partitions.map(({ topicName, partition }) =>
