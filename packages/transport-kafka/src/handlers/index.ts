@@ -8,8 +8,9 @@ import { initProducerId } from "./data/init-producer-id.ts";
 import { listOffsets } from "./data/list-offsets.ts";
 import { offsetForLeaderEpoch } from "./data/offset-for-leader-epoch.ts";
 import { produce } from "./data/produce.ts";
+import { groupHandlers } from "./groups/index.ts";
 
-const served: readonly Handler[] = [metadata, produce, fetch, listOffsets, offsetForLeaderEpoch, initProducerId];
+const served: readonly Handler[] = [metadata, produce, fetch, listOffsets, offsetForLeaderEpoch, initProducerId, ...groupHandlers];
 
 export const handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>(
   [apiVersions(served), ...served].map((handler) => [handler.schema.key, handler]),

@@ -1,0 +1,22 @@
+// Serves a request that names many groups.
+
+import { Steps } from "@varve/runtime";
+import type { RequestContext } from "../../handler.ts";
+
+const concurrency = 8;
+
+/** Results are in request order. A repeated id is served once, so it cannot multiply the response. */
+export async function eachGroup<Result>(
+  groupIds: Iterable<string>,
+  { clock }: RequestContext,
+  serve: (groupId: string) => Promise<Result>,
+): Promise<Result[]> {
+  const distinct = [...new Set(groupIds)];
+  const steps = new Steps(clock);
+  const results: Result[] = [];
+  for (let at = 0; at < distinct.length; at += concurrency) {
+    if (steps.isOver) await steps.rest();
+    results.push(...(await Promise.all(distinct.slice(at, at + concurrency).map(serve))));
+  }
+  return results;
+}

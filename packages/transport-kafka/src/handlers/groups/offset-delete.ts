@@ -1,0 +1,24 @@
+// OffsetDelete: deletes the offsets of topics that a group no longer subscribes to.
+
+import type { Handler } from "../../handler.ts";
+import { OffsetDelete } from "../../schemas/index.ts";
+import { attempt } from "../values.ts";
+import { errorCodeOf } from "./errors.ts";
+
+export const offsetDelete: Handler<typeof OffsetDelete> = {
+  schema: OffsetDelete,
+  async handle({ groupId, topics }, { groups, signal }) {
+    const named = topics.flatMap(({ name, partitions }) =>
+      partitions.map(({ partitionIndex }) => ({ topicName: name, partition: partitionIndex })),
+    );
+    const outcome = await attempt(() => groups.deleteNamedOffsets(groupId, named, signal));
+    if (outcome.kind === "failed") return { errorCode: errorCodeOf(outcome) };
+    let next = 0;
+    return {
+      topics: topics.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: errorCodeOf(outcome.value[next++]!) })),
+      })),
+    };
+  },
+};

@@ -1,0 +1,73 @@
+// OffsetFetch: reads committed offsets. Any client may, so the member fields of version 9 are not checked.
+
+import type { NamedOffset } from "@varve/api";
+import type { Handler, RequestContext } from "../../handler.ts";
+import { OffsetFetch } from "../../schemas/index.ts";
+import type { Response } from "../../wire/schema.ts";
+import { attempt, errorNumber } from "../values.ts";
+import { eachGroup } from "./each-group.ts";
+import { errorCodeOf } from "./errors.ts";
+
+type GroupResult = NonNullable<Response<typeof OffsetFetch>["groups"]>[number];
+type TopicResult = NonNullable<GroupResult["topics"]>[number];
+type PartitionResult = NonNullable<TopicResult["partitions"]>[number];
+type WantedTopic = Pick<TopicResult, "name" | "topicId"> & { readonly partitionIndexes: readonly number[] };
+
+export const offsetFetch: Handler<typeof OffsetFetch> = {
+  schema: OffsetFetch,
+  async handle(request, context) {
+    if (context.version < 8) return fetchGroup(request.groupId, request.topics, context);
+    const wanted = new Map(request.groups.map(({ groupId, topics }) => [groupId, topics]));
+    return { groups: await eachGroup(wanted.keys(), context, (groupId) => fetchGroup(groupId, wanted.get(groupId) ?? null, context)) };
+  },
+};
+
+/** @param wanted null for all offsets of the group. */
+async function fetchGroup(groupId: string, wanted: readonly WantedTopic[] | null, context: RequestContext): Promise<GroupResult> {
+  const outcome = await attempt(() => context.groups.fetchNamedOffsets(groupId, context.signal));
+  if (outcome.kind === "ok")
+    return { groupId, topics: wanted === null ? all(outcome.value, context) : select(outcome.value, wanted, context) };
+  // Older Java consumers do not retry COORDINATOR_NOT_AVAILABLE here.
+  const errorCode = errorCodeOf(outcome, { COORDINATOR_NOT_AVAILABLE: "NOT_COORDINATOR" });
+  // Version 1 has errors only on partitions.
+  return { groupId, errorCode, topics: context.version < 2 ? wanted?.map((topic) => withoutOffsets(topic, errorCode)) : [] };
+}
+
+function all(offsets: readonly NamedOffset[], { api }: RequestContext): TopicResult[] {
+  return [...Map.groupBy(offsets, ({ topicName }) => topicName)].map(([name, ofTopic]) => ({
+    name,
+    topicId: api.findTopic({ name })?.topicId,
+    partitions: ofTopic.sort((a, b) => a.partition - b.partition).map((offset) => partitionResult(offset.partition, offset)),
+  }));
+}
+
+function select(offsets: readonly NamedOffset[], wanted: readonly WantedTopic[], { api, version }: RequestContext): TopicResult[] {
+  const committed = new Map(offsets.map((offset) => [`${offset.topicName}/${offset.partition}`, offset]));
+  // Repeats are dropped, because each could add 4 KiB of metadata to the response.
+  const served = new Set<string>();
+  return wanted.map((topic) => {
+    const name = version < 10 ? topic.name : api.findTopic({ topicId: topic.topicId! })?.name;
+    if (name === undefined) return withoutOffsets(topic, errorNumber("UNKNOWN_TOPIC_ID"));
+    if (api.findTopic({ name }) === undefined) return withoutOffsets(topic, 0);
+    const partitions = topic.partitionIndexes.flatMap((partition) => {
+      const key = `${name}/${partition}`;
+      if (served.has(key)) return [];
+      served.add(key);
+      return [partitionResult(partition, committed.get(key))];
+    });
+    return { ...topic, partitions };
+  });
+}
+
+function withoutOffsets(topic: WantedTopic, errorCode: number): TopicResult {
+  return { ...topic, partitions: topic.partitionIndexes.map((partition) => ({ ...partitionResult(partition, undefined), errorCode })) };
+}
+
+function partitionResult(partitionIndex: number, committed: NamedOffset | undefined): PartitionResult {
+  return {
+    partitionIndex,
+    committedOffset: committed?.offset ?? -1,
+    committedLeaderEpoch: committed?.leaderEpoch,
+    metadata: committed?.metadata ?? "",
+  };
+}
