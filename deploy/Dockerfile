@@ -1,13 +1,13 @@
-# One node of a cluster. From the top of the repository: docker build -f deploy/Dockerfile -t varve .
-# Settings come as VARVE_… variables (docs/operations.md), data lies in /data.
+# A Varve node. Build from the repository root: docker build -f deploy/Dockerfile -t varve .
+# Configure it with VARVE_… variables (docs/operations.md). Data is stored in /data.
 
-# Anything with Node 26 as `node`; it needs npm too where the build has to install the dependencies.
+# Any image with Node 26. It also needs npm if the build installs the dependencies.
 ARG NODE_IMAGE=node:26-slim
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /opt/varve
 COPY . .
-# A node_modules that came with the build's context is one for this platform, by whoever put it there: .dockerignore leaves out a person's own.
+# .dockerignore excludes node_modules. A custom context may supply one built for this platform.
 RUN [ -d node_modules ] || npx -y "$(node -p 'require("./package.json").packageManager')" install --frozen-lockfile
 RUN node scripts/image.ts /image
 
@@ -17,7 +17,7 @@ LABEL org.opencontainers.image.title="Varve" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /image /
 RUN mkdir /data && chown 1000:1000 /data
-# Whoever asks for metrics or health from outside sets VARVE_HTTP_LISTENER, and VARVE_INSECURE with it.
+# To expose metrics and health checks, set VARVE_HTTP_LISTENER and VARVE_INSECURE.
 ENV VARVE_DATA_DIR=/data \
     VARVE_HTTP_LISTENER=127.0.0.1:9644 \
     UV_THREADPOOL_SIZE=8 \

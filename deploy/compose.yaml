@@ -1,27 +1,27 @@
-# A cluster of three nodes on one machine. From the top of the repository, with Compose 1.29 or any of 2:
+# A cluster of three nodes on one machine. From the repository root, with Compose 1.29 or later:
 #
 #   docker compose -f deploy/compose.yaml up --detach
 #   npm run -s varve -- topic create orders --partitions 6
 #
 # Clients on this machine connect to 127.0.0.1:7070, :7170 or :7270, containers of the same network to n1:7070, n2:7070 or n3:7070: any one is
-# enough, and each tells a client the addresses that it can reach. `down` keeps the data, `down --volumes` deletes it.
+# enough to bootstrap. `down` keeps the data, `down --volumes` deletes it.
 version: "3.8"
 
 x-node: &node
   image: ${VARVE_IMAGE:-varve}
   restart: unless-stopped
-  # Longer than shutdown.grace.ms: leaderships are handed over and requests answered before a node ends.
+  # Longer than shutdown.grace.ms, so a node can hand over leadership and finish its requests.
   stop_grace_period: 60s
 
 x-settings: &settings
-  # There is neither encryption nor authentication yet, and a listener that other machines can reach has to be allowed in words. Here those are
+  # Required for non-loopback listeners without encryption or authentication. They are exposed to
   # the containers of this network; the ports below are published on loopback only.
   VARVE_INSECURE: "true"
-  # One for all nodes, and another for each cluster: `varve cluster id` draws one.
+  # Shared by all nodes and unique per cluster: `varve cluster id` generates one.
   VARVE_CLUSTER_ID: ${VARVE_CLUSTER_ID:-Jq5m0Xw2TzG7bY4cKs9dLA}
   VARVE_CONTROLLER_QUORUM_VOTERS: 1@n1:7071,2@n2:7071,3@n3:7071
   VARVE_CLUSTER_LISTENER: 0.0.0.0:7071
-  # The first for containers, the second for clients outside: the advertised addresses of each node are in the same order.
+  # One listener for containers, one for the host. Advertised listeners use the same order.
   VARVE_LISTENER: 0.0.0.0:7070,0.0.0.0:7072
   VARVE_HTTP_LISTENER: 0.0.0.0:9644
 

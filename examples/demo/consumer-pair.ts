@@ -16,7 +16,7 @@ const waitMsMax = 120_000;
 export interface Member {
   readonly child: ChildProcess;
   readonly closed: Promise<unknown>;
-  /** Those that it has printed this run's records from. */
+  /** The partitions from which it has printed records of this run. */
   readonly partitions: Set<number>;
   records: number;
 }

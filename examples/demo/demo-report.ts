@@ -3,7 +3,7 @@
 import process from "node:process";
 
 export const isTerminal = process.stdout.isTTY === true;
-const renewMs = 100;
+const redrawMs = 100;
 
 export const bold = (text: string) => (isTerminal && process.env.NO_COLOR === undefined ? `\u001b[1m${text}\u001b[22m` : text);
 export const dim = (text: string) => (isTerminal && process.env.NO_COLOR === undefined ? `\u001b[2m${text}\u001b[22m` : text);
@@ -12,15 +12,15 @@ export function say(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-/** One line of the report: what, and what came of it. */
-export function report(what: string, outcome: string): void {
-  say(`${isTerminal ? "\r\u001b[K" : ""}  ${bold(what.padEnd(9))} ${outcome}`);
+/** Prints one step of the report. */
+export function report(label: string, outcome: string): void {
+  say(`${isTerminal ? "\r\u001b[K" : ""}  ${bold(label.padEnd(9))} ${outcome}`);
 }
 
-/** Shows how far something has come, where a person is watching. */
-export function watch(what: string, outcome: () => string): () => void {
+/** Shows live progress on a terminal. Returns a function that stops it. */
+export function watch(label: string, outcome: () => string): () => void {
   if (!isTerminal) return () => undefined;
-  const timer = setInterval(() => process.stdout.write(`\r\u001b[K  ${bold(what.padEnd(9))} ${outcome()} …`), renewMs);
+  const timer = setInterval(() => process.stdout.write(`\r\u001b[K  ${bold(label.padEnd(9))} ${outcome()} …`), redrawMs);
   return () => clearInterval(timer);
 }
 

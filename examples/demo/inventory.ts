@@ -1,5 +1,4 @@
-// The input of the demonstration: every file of the npm packages that are installed here, as path, size and SHA-256, keyed by package.
-// It streams: one folder's names and a few files are in memory at a time.
+// The demo's input: streams the path, size and SHA-256 of every installed npm package file.
 
 import { createHash, hash } from "node:crypto";
 import { createReadStream } from "node:fs";
@@ -11,26 +10,29 @@ export interface InventoryEntry {
   readonly key: string;
   /** JSON with path, size and sha256. */
   readonly value: string;
-  /** Of the file. */
+  /** The file's size. */
   readonly bytes: number;
 }
 
-/** Larger files are hashed piece by piece. */
+/** Larger files are hashed as a stream. */
 const wholeFileBytesMax = 1_048_576;
-/** Files that are read ahead; what comes out keeps its order. */
+/** Number of files hashed concurrently. Output order is preserved. */
 const filesAhead = 16;
 
-interface Found {
+interface PackageFile {
   readonly key: string;
   readonly path: string;
 }
 
-/** @param modules the `node_modules` folder of a pnpm install. Packages and files come in the order of their names. */
+/**
+ * Yields entries sorted by package and path.
+ * @param modules a pnpm `node_modules` directory.
+ */
 export async function* inventory(modules: string): AsyncGenerator<InventoryEntry> {
   const ahead: Promise<InventoryEntry>[] = [];
   try {
-    for await (const found of packageFiles(join(modules, ".pnpm"))) {
-      ahead.push(entryOf(modules, found));
+    for await (const file of packageFiles(join(modules, ".pnpm"))) {
+      ahead.push(entryOf(modules, file));
       if (ahead.length === filesAhead) yield await ahead.shift()!;
     }
     while (ahead.length > 0) yield await ahead.shift()!;
@@ -39,9 +41,9 @@ export async function* inventory(modules: string): AsyncGenerator<InventoryEntry
   }
 }
 
-async function* packageFiles(store: string): AsyncGenerator<Found> {
+async function* packageFiles(store: string): AsyncGenerator<PackageFile> {
   for (const name of (await readdir(store)).sort()) {
-    // Beside the packages lies a folder of links to them.
+    // Skip entries that are not packages, such as pnpm's directory of symlinks.
     if (!/.@/.test(name)) continue;
     // `@grpc+grpc-js@1.14.7(peer@1.0.0)` or with `_` before the peers.
     const key = name.replace(/[(_].*$/, "").replace("+", "/");
@@ -49,25 +51,25 @@ async function* packageFiles(store: string): AsyncGenerator<Found> {
   }
 }
 
-/** Links lead to other packages, whose files are theirs. */
-async function* filesBelow(folder: string): AsyncGenerator<string> {
-  const entries = await readdir(folder, { withFileTypes: true });
+/** Skips symlinks, which point to other packages. */
+async function* filesBelow(directory: string): AsyncGenerator<string> {
+  const entries = await readdir(directory, { withFileTypes: true });
   entries.sort((one, other) => (one.name < other.name ? -1 : 1));
   for (const entry of entries) {
-    const path = join(folder, entry.name);
+    const path = join(directory, entry.name);
     if (entry.isDirectory()) yield* filesBelow(path);
     else if (entry.isFile()) yield path;
   }
 }
 
-async function entryOf(modules: string, { key, path }: Found): Promise<InventoryEntry> {
+async function entryOf(modules: string, { key, path }: PackageFile): Promise<InventoryEntry> {
   const { size } = await stat(path);
-  const sha256 = size > wholeFileBytesMax ? await hashInPieces(path) : hash("sha256", await readFile(path), "hex");
+  const sha256 = size > wholeFileBytesMax ? await hashStream(path) : hash("sha256", await readFile(path), "hex");
   return { key, value: JSON.stringify({ path: path.slice(modules.length + 1), size, sha256 }), bytes: size };
 }
 
-async function hashInPieces(path: string): Promise<string> {
+async function hashStream(path: string): Promise<string> {
   const sum = createHash("sha256");
-  for await (const piece of createReadStream(path, { highWaterMark: wholeFileBytesMax })) sum.update(piece as Buffer);
+  for await (const chunk of createReadStream(path, { highWaterMark: wholeFileBytesMax })) sum.update(chunk as Buffer);
   return sum.digest("hex");
 }

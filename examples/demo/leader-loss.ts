@@ -1,11 +1,9 @@
-// The fault of the demonstration: the process that leads a partition is killed while records stream in, and started again when they are through.
-// What clients saw of it is measured where they are: between two acknowledgements.
+// Kills a partition leader during writes, and measures failover as the longest gap between acks.
 
 import type { LocalCluster } from "../../packages/cli/src/index.ts";
 import type { Varve } from "../../packages/client/src/index.ts";
 
-/** Between two looks at who is in sync. */
-const lookMs = 50;
+const pollIntervalMs = 50;
 
 export class LeaderLoss {
   readonly #cluster: LocalCluster;
@@ -29,7 +27,10 @@ export class LeaderLoss {
     if (this.#victim?.partitions.includes(partition)) this.#gapMs = Math.max(this.#gapMs, nowMs - beforeMs);
   }
 
-  /** Kills whoever leads partition 0, with SIGKILL. @returns the node, and what it led. */
+  /**
+   * Sends SIGKILL to the leader of partition 0.
+   * @returns its id and the partitions it led.
+   */
   async killLeader(signal: AbortSignal): Promise<{ readonly nodeId: number; readonly partitions: readonly number[] }> {
     const { partitions } = await this.#varve.admin.describeTopic(this.#topic, { signal });
     const nodeId = partitions[0]!.leader ?? partitions[0]!.replicas[0]!;
@@ -45,14 +46,14 @@ export class LeaderLoss {
   }
 
   /** Starts the victim again. Resolves when every replica of the topic is in sync. */
-  async bringBack(signal: AbortSignal): Promise<void> {
+  async restart(signal: AbortSignal): Promise<void> {
     const { supervisor } = this.#cluster;
     supervisor.start();
     await supervisor.whenServing(signal);
     for (;;) {
       const { partitions } = await this.#varve.admin.describeTopic(this.#topic, { signal });
       if (partitions.every(({ replicas, inSyncReplicas }) => inSyncReplicas.length === replicas.length)) return;
-      await new Promise((resolve) => setTimeout(resolve, lookMs));
+      await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
     }
   }
 }

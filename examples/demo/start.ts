@@ -23,19 +23,19 @@ const copyTopic = "inventory.copy";
 const partitions = 3;
 /** Written after the consumer is killed, so that the other one has work to take over. */
 const recordsAfterKill = 300;
-/** The leader is killed when so many records have been handed over: about a third. */
+/** The leader is killed after this many records, about a third of the input. */
 const recordsBeforeLoss = 3_000;
 const stopMsMax = 60_000;
 const root = join(import.meta.dirname, "../..");
 
 const seconds = (sinceMs: number) => (performance.now() - sinceMs) / 1000;
 
-/** The nodes' own lines: errors while the report is written, everything that happens to them once a person is left alone with them. */
+/** Starts the nodes and prints their errors. After the demo it prints their exits and restarts too. */
 class Nodes {
   #lines: NodeLines | undefined;
-  isAlone = false;
+  showsAllEvents = false;
 
-  async start(folder: string, ending: AbortSignal): Promise<LocalCluster> {
+  async start(folder: string, signal: AbortSignal): Promise<LocalCluster> {
     const startedMs = performance.now();
     const { args, environment } = programOf(root, "varve");
     const cluster = await LocalCluster.open({
@@ -55,7 +55,7 @@ class Nodes {
       },
       isPretty: isTerminal,
       tell: (nodeId, event) => {
-        if (this.isAlone || event.kind === "line") this.#lines?.tell(nodeId, event);
+        if (this.showsAllEvents || event.kind === "line") this.#lines?.tell(nodeId, event);
       },
       say: (line) => process.stderr.write(`${line}\n`),
     });
@@ -64,12 +64,12 @@ class Nodes {
     process.once("exit", () => supervisor.killAll());
     supervisor.start();
     try {
-      await supervisor.whenServing(ending);
+      await supervisor.whenServing(signal);
     } catch (error) {
       await cluster.stop(stopMsMax);
       throw error;
     }
-    const processes = `${layout.nodes.length} nodes, a process each`;
+    const processes = `${layout.nodes.length} nodes, one process each`;
     report(
       "cluster",
       `${bold(bootstrap)} · ${processes} · data in ${folder} ${dim(`(up in ${grouped(performance.now() - startedMs)} ms)`)}`,
@@ -78,7 +78,10 @@ class Nodes {
   }
 }
 
-/** Makes the topic unless an earlier start did. @returns where each partition ends. */
+/**
+ * Creates the topic if needed.
+ * @returns each partition's end offset.
+ */
 async function prepareTopic({ admin }: Varve): Promise<readonly PartitionOffset[]> {
   try {
     await admin.createTopic({ name: topic, partitions, replicationFactor: brokers });
@@ -86,13 +89,13 @@ async function prepareTopic({ admin }: Varve): Promise<readonly PartitionOffset[
     if (!(error instanceof ClusterError) || error.code !== "TOPIC_ALREADY_EXISTS") throw error;
   }
   const ends = await admin.listOffsets(topic, "latest");
-  const held = ends.reduce((sum, { offset }) => sum + (offset ?? 0), 0);
+  const existing = ends.reduce((sum, { offset }) => sum + (offset ?? 0), 0);
   const what = `${topic}, ${ends.length} partitions, each on ${brokers} nodes`;
-  report("topic", `${what}${held > 0 ? `, with ${grouped(held)} records of earlier starts` : ""}`);
+  report("topic", `${what}${existing > 0 ? `, with ${grouped(existing)} records from earlier runs` : ""}`);
   return ends;
 }
 
-async function writeInventory(producer: Producer, loss: LeaderLoss, ending: AbortSignal): Promise<Sums> {
+async function writeInventory(producer: Producer, loss: LeaderLoss, signal: AbortSignal): Promise<Sums> {
   const sums = new Sums();
   const ackMs: number[] = [];
   let fileBytes = 0;
@@ -102,22 +105,22 @@ async function writeInventory(producer: Producer, loss: LeaderLoss, ending: Abor
   const unwatch = watch("written", () => `${grouped(sums.records)} files, ${sized(fileBytes)}`);
   try {
     for await (const { key, value, bytes } of inventory(join(root, "node_modules"))) {
-      ending.throwIfAborted();
+      signal.throwIfAborted();
       sums.add(key, value);
       fileBytes += bytes;
       const sentMs = performance.now();
-      const hasRoom = producer.post(topic, { key, value }, (error, receipt) => {
+      const hasCapacity = producer.post(topic, { key, value }, (error, receipt) => {
         failure ??= error;
         if (receipt === undefined) return;
         ackMs.push(performance.now() - sentMs);
         loss.acked(receipt.partition);
       });
-      if (sums.records === recordsBeforeLoss) killing = loss.killLeader(ending);
-      if (!hasRoom) await producer.ready({ signal: ending });
+      if (sums.records === recordsBeforeLoss) killing = loss.killLeader(signal);
+      if (!hasCapacity) await producer.ready({ signal });
       if (failure !== undefined) throw failure;
     }
-    killing ??= loss.killLeader(ending);
-    await producer.flush({ signal: ending });
+    killing ??= loss.killLeader(signal);
+    await producer.flush({ signal });
     if (failure !== undefined) throw failure;
   } finally {
     unwatch();
@@ -125,7 +128,7 @@ async function writeInventory(producer: Producer, loss: LeaderLoss, ending: Abor
   const { nodeId, partitions: led } = await killing;
   report(
     "killed",
-    `node ${nodeId}, leader of ${partitionList(led)}, by SIGKILL in the middle: others led on after ${bold(`${grouped(loss.gapMs)} ms`)}`,
+    `node ${nodeId}, leader of ${partitionList(led)}, by SIGKILL during writes: failover took ${bold(`${grouped(loss.gapMs)} ms`)}`,
   );
   ackMs.sort((one, other) => one - other);
   const quantile = (part: number) => `${(ackMs[Math.min(ackMs.length - 1, Math.floor(part * ackMs.length))] ?? 0).toFixed(1)} ms`;
@@ -133,18 +136,18 @@ async function writeInventory(producer: Producer, loss: LeaderLoss, ending: Abor
   report(
     "written",
     `${grouped(sums.records)} records: every file of ${sums.packages} npm packages, ${sized(fileBytes)} read and hashed ${dim(
-      `(${tookS.toFixed(1)} s, ${grouped(sums.records / tookS)} records/s; on disks and acknowledged after p50 ${quantile(0.5)}, p99 ${quantile(0.99)})`,
+      `(${tookS.toFixed(1)} s, ${grouped(sums.records / tookS)} records/s; ack latency with fsync: p50 ${quantile(0.5)}, p99 ${quantile(0.99)})`,
     )}`,
   );
   return sums;
 }
 
-async function readBack(varve: Varve, starts: readonly PartitionOffset[], ending: AbortSignal): Promise<Sums> {
+async function readBack(varve: Varve, starts: readonly PartitionOffset[], signal: AbortSignal): Promise<Sums> {
   const from = starts.map(({ partition, offset }) => ({ topic, partition, from: { offset: offset ?? 0 } }));
   const sums = new Sums();
   const startedMs = performance.now();
   const decoder = new TextDecoder();
-  for await (const batch of varve.consume(from, { until: "end", signal: ending }).batches()) {
+  for await (const batch of varve.consume(from, { until: "end", signal }).batches()) {
     batch.forEach(({ key, value }) => {
       sums.add(key === null ? "" : decoder.decode(key), value ?? "");
     });
@@ -161,8 +164,8 @@ function check(written: Sums, read: Sums): boolean {
   const [before, after] = [written.digest(), read.digest()];
   const isSame = before === after && written.records === read.records;
   if (isSame)
-    report("checked", `count, order within each package, SHA-256 over everything: ${bold("the same")} ${dim(`(${before.slice(0, 16)}…)`)}`);
-  else report("checked", `NOT the same: ${written.records} records went in with ${before}, ${read.records} came out with ${after}`);
+    report("checked", `count, order within each package, SHA-256 of all records: ${bold("identical")} ${dim(`(${before.slice(0, 16)}…)`)}`);
+  else report("checked", `MISMATCH: ${written.records} records went in with ${before}, ${read.records} came out with ${after}`);
   return isSame;
 }
 
@@ -211,12 +214,12 @@ async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<
   const consumers = new ConsumerPair({ program, bootstrap, varve, topic, starts, signal });
   try {
     await consumers.untilSharing();
-    report("group", `${groupId}, with consumers A and B, a process each`);
+    report("group", `${groupId}, with consumers A and B, one process each`);
     const loss = new LeaderLoss(cluster, varve, topic);
     const written = await writeInventory(varve.producer({ lingerMs: 5 }), loss, signal);
     const startedMs = performance.now();
-    await loss.bringBack(signal);
-    report("back", `the node is up, and its replicas are in sync ${dim(`(${grouped(performance.now() - startedMs)} ms)`)}`);
+    await loss.restart(signal);
+    report("restarted", `the node is up, and its replicas are in sync ${dim(`(${grouped(performance.now() - startedMs)} ms)`)}`);
     if (!check(written, await readBack(varve, starts, signal))) return false;
     await showTakeover(varve, consumers, signal);
   } finally {
@@ -227,7 +230,7 @@ async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<
   return isEqual;
 }
 
-function sayWhatNext({ bootstrap, supervisor }: LocalCluster): void {
+function printNextSteps({ bootstrap, supervisor }: LocalCluster): void {
   const [first] = bootstrap.split(",");
   const to = first === "127.0.0.1:7070" ? "" : ` --bootstrap ${first}`;
   say("\n  In a second terminal:");
@@ -235,47 +238,47 @@ function sayWhatNext({ bootstrap, supervisor }: LocalCluster): void {
   say(`    npm run -s varve -- consume ${topic} --count 3 --format json${to}`);
   say(`    npm run -s varve -- group why ${groupId}${to}`);
   say(`    npm run -s varve -- topic create notes${to} && echo hello | npm run -s varve -- produce notes${to}`);
-  say(`    kill -9 ${supervisor.pidOf(supervisor.nodeIds[0]!)}    # a node; it is started again`);
-  say("\n  Ctrl-C ends it.");
+  say(`    kill -9 ${supervisor.pidOf(supervisor.nodeIds[0]!)}    # kill a node and watch it restart`);
+  say("\n  Press Ctrl-C to stop.");
 }
 
 async function main(): Promise<number> {
-  const ending = new AbortController();
+  const shutdown = new AbortController();
   const ended = new Promise<void>((resolve) => {
     const end = (reason: string) => {
-      if (ending.signal.aborted) process.exit(exitCodes.interrupted.code);
-      ending.abort(new Error(reason));
+      if (shutdown.signal.aborted) process.exit(exitCodes.interrupted.code);
+      shutdown.abort(new Error(reason));
       resolve();
     };
     for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => end(signal));
     // The launcher was killed.
     process.on("disconnect", () => end("disconnect"));
   });
-  say(`\n  ${bold("Varve")} · an append-only log; every write is on the disks of its replicas before it is answered\n`);
+  say(`\n  ${bold("Varve")} · an append-only log; every write is fsynced on its in-sync replicas before it is acknowledged\n`);
   const isTemporary = !isTerminal && process.env.VARVE_DATA_DIR === undefined;
   const folder = isTemporary ? mkdtempSync(join(tmpdir(), "varve-")) : (process.env.VARVE_DATA_DIR ?? ".data");
   const nodes = new Nodes();
   let cluster: LocalCluster | undefined;
   try {
-    cluster = await nodes.start(folder, ending.signal);
-    const isSame = await demonstrate(cluster, ending.signal);
+    cluster = await nodes.start(folder, shutdown.signal);
+    const isSame = await demonstrate(cluster, shutdown.signal);
     if (isTerminal && isSame) {
-      sayWhatNext(cluster);
-      nodes.isAlone = true;
+      printNextSteps(cluster);
+      nodes.showsAllEvents = true;
       await ended;
     }
     return isSame ? 0 : exitCodes.failed.code;
   } catch (error) {
-    if (ending.signal.aborted) return isTerminal ? 0 : exitCodes.interrupted.code;
+    if (shutdown.signal.aborted) return isTerminal ? 0 : exitCodes.interrupted.code;
     const failure = failureOf(error, "up");
     if (failure === undefined) throw error;
     process.stderr.write(`${failureText(failure)}\n`);
     return failure.exitCode;
   } finally {
-    nodes.isAlone = false;
+    nodes.showsAllEvents = false;
     await cluster?.stop(stopMsMax);
     if (isTemporary) rmSync(folder, { recursive: true, force: true });
-    say(`\n  stopped; everything is synced${isTemporary ? " (and the temporary folder removed)" : ""}`);
+    say(`\n  stopped; everything is synced${isTemporary ? " (temporary directory removed)" : ""}`);
   }
 }
 

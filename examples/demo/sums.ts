@@ -1,8 +1,8 @@
-// What went into a topic, or came out of it, as sums that can be compared.
+// Checksums for comparing produced records with consumed ones.
 
 import { createHash, type Hash } from "node:crypto";
 
-/** A sum for each package over its records in their order. */
+/** One order-sensitive hash per package, since order is guaranteed only per key. */
 export class Sums {
   readonly #byPackage = new Map<string, Hash>();
   records = 0;
@@ -23,7 +23,7 @@ export class Sums {
     this.bytes += key.length + value.length;
   }
 
-  /** Over everything; each package's records in their order. */
+  /** Combines the hashes of all packages. */
   digest(): string {
     const all = createHash("sha256");
     for (const key of [...this.#byPackage.keys()].sort()) all.update(`${key} ${this.#byPackage.get(key)!.copy().digest("hex")}\n`);

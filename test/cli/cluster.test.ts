@@ -1,4 +1,4 @@
-// The commands for operators, against four nodes, three of them controllers: what they show, what they change, and how they end when something is not so.
+// Operator commands against four nodes, three of them controllers.
 
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -51,7 +51,7 @@ async function partitions(): Promise<readonly Partition[]> {
   return json((await run(["partition", "ls", "t", "--format", "json"])).out) as readonly Partition[];
 }
 
-test("a cluster that is well says so, and who is who", async () => {
+test("a healthy cluster reports its health and nodes", async () => {
   const [info, health, nodes, unhealthy] = await Promise.all([
     run(["cluster", "info", "--format", "json"]),
     run(["cluster", "health"]),
@@ -66,7 +66,7 @@ test("a cluster that is well says so, and who is who", async () => {
     partitions: 4,
     isHealthy: true,
   });
-  expect(health).toMatchObject({ code: 0, out: "well: 4 brokers, 4 partitions, all in sync\n" });
+  expect(health).toMatchObject({ code: 0, out: "healthy: 4 brokers, 4 partitions, all in sync\n" });
   const listed = json(nodes.out) as readonly {
     nodeId: number;
     state: string;
@@ -77,7 +77,7 @@ test("a cluster that is well says so, and who is who", async () => {
   expect(listed.map(({ nodeId, state, leads }) => [nodeId, state, leads])).toEqual([1, 2, 3, 4].map((nodeId) => [nodeId, "up", 1]));
   expect(listed.filter(({ isController }) => isController)).toHaveLength(3);
   expect(listed.filter(({ isActiveController }) => isActiveController)).toHaveLength(1);
-  expect(unhealthy).toMatchObject({ code: 0, out: "", err: expect.stringContaining("all partitions are led") });
+  expect(unhealthy).toMatchObject({ code: 0, out: "", err: expect.stringContaining("all partitions have a leader") });
 });
 
 test("a node of a cluster has every metric that docs/operations.md lists", async () => {
@@ -88,12 +88,12 @@ test("a node of a cluster has every metric that docs/operations.md lists", async
   expect(documented).toEqual(scraped.sort());
 });
 
-test("a drained broker leads nothing until it may again and is elected", async () => {
+test("a drained broker leads nothing until the drain is undone and an election runs", async () => {
   const [before] = await partitions();
   const nodeId = before!.leader!;
   expect(await run(["cluster", "drain", String(nodeId)])).toMatchObject({
     code: 0,
-    out: `node ${nodeId} leads nothing, and can be stopped\n`,
+    out: `node ${nodeId} leads no partitions and can be stopped\n`,
   });
   expect((await partitions()).map(({ leader }) => leader)).not.toContain(nodeId);
   const refused = await run(["partition", "elect", "t"]);
@@ -104,7 +104,7 @@ test("a drained broker leads nothing until it may again and is elected", async (
   expect(await run(["partition", "elect", "t", "99"])).toMatchObject({ code: 3, err: expect.stringContaining("has no partition 99") });
 });
 
-test("a partition moves with its records to where it is told to", async () => {
+test("a reassigned partition keeps its records", async () => {
   expect((await run(["produce", "t", "--partition", "1", "-q"], { input: "one\ntwo\n" })).code).toBe(0);
   const { replicas } = (await partitions())[1]!;
   const newcomer = [1, 2, 3].find((nodeId) => !replicas.includes(nodeId))!;
@@ -127,7 +127,7 @@ test("the replicas of a topic are compared, and are the same", async () => {
 });
 
 test.each([
-  [["cluster", "drain", "second"], 2, "a node is named by its number"],
+  [["cluster", "drain", "second"], 2, "a node id must be a number"],
   [["cluster", "drain", "9"], 5, "no broker 9"],
   [["cluster", "remove", "9"], 3, "no broker 9 is registered"],
   [["cluster", "remove", "1"], 1, "broker 1 is up; stop it first"],
@@ -135,11 +135,11 @@ test.each([
   [["controller", "add", "4"], 2, "4@10.0.0.4:7071"],
   [["cluster", "remove", "4"], 1, "broker 4 is up; stop it first"],
   [["partition", "move", "--from", "9"], 3, "no broker 9"],
-  [["partition", "move", "t", "0", "--from", "4"], 2, "no topic, partition or --cancel"],
+  [["partition", "move", "t", "0", "--from", "4"], 2, "--from cannot be combined"],
   [["partition", "move", "--from", "4", "--to", "4"], 1, "nothing was moved"],
-  [["partition", "move", "t", "--to", "1,2"], 2, "a topic and a partition say what moves"],
-  [["partition", "move", "t", "0"], 2, "either --to says where the replicas go, or --cancel"],
-  [["partition", "move", "t", "0", "--to", "1,1"], 2, "--to names each node once"],
+  [["partition", "move", "t", "--to", "1,2"], 2, "give a topic and a partition"],
+  [["partition", "move", "t", "0"], 2, "either --to or --cancel"],
+  [["partition", "move", "t", "0", "--to", "1,1"], 2, "--to must list distinct"],
   [["partition", "move", "t", "0", "--to", "1,9"], 1, "INVALID_REPLICA_ASSIGNMENT"],
   [["partition", "move", "t", "7", "--to", "1,2"], 3, "has no partition 7"],
   [["partition", "ls", "nowhere"], 3, "nowhere"],
@@ -147,25 +147,25 @@ test.each([
   expect(await run(args)).toMatchObject({ code, out: "", err: expect.stringContaining(message) });
 });
 
-test("while a broker is down the cluster says what it lacks, and is well again once it is back", async () => {
+test("the cluster is unhealthy while a broker is down, and recovers when it returns", async () => {
   const [{ replicas }] = (await partitions()) as readonly [Partition];
   await cluster.supervisor.kill(replicas[0]!);
-  let unwell = await run(["cluster", "health"]);
-  // The controller waits a moment before it takes a broken connection for a death.
-  while (!/broker \d is down/.test(unwell.out)) unwell = await run(["cluster", "health"]);
-  expect(unwell).toMatchObject({ code: 7, out: expect.stringMatching(/broker \d is down/) });
+  let degraded = await run(["cluster", "health"]);
+  // The controller fences a disconnected broker only after a grace period.
+  while (!/broker \d is down/.test(degraded.out)) degraded = await run(["cluster", "health"]);
+  expect(degraded).toMatchObject({ code: 7, out: expect.stringMatching(/broker \d is down/) });
   expect((await run(["partition", "ls", "--unhealthy", "--format", "json"])).out).toContain('"partition":0');
   cluster.supervisor.start();
   await cluster.supervisor.whenServing(unhurried);
   expect((await run(["cluster", "health", "--wait"])).code).toBe(0);
 });
 
-test("a broker is taken out for good: drained, emptied, stopped and removed", async () => {
+test("a broker is decommissioned: drained, emptied, stopped and removed", async () => {
   expect((await run(["cluster", "drain", "4"])).code).toBe(0);
   expect((await partitions()).some(({ replicas }) => replicas.includes(4))).toBe(true);
   await cluster.supervisor.kill(4);
   let refused = await run(["cluster", "remove", "4", "--format", "json"]);
-  // The controller waits a moment before it takes a broken connection for a death.
+  // The controller fences a disconnected broker only after a grace period.
   while (refused.err.includes("is up")) refused = await run(["cluster", "remove", "4", "--format", "json"]);
   expect(refused.code).toBe(1);
   expect(json(refused.err)).toEqual({
@@ -175,11 +175,14 @@ test("a broker is taken out for good: drained, emptied, stopped and removed", as
       help: expect.stringContaining("`varve partition move --from 4 --wait`"),
     },
   });
-  expect(await run(["partition", "move", "--from", "4", "--wait"])).toMatchObject({ code: 0, out: "node 4 holds nothing\n", err: "" });
+  expect(await run(["partition", "move", "--from", "4", "--wait"])).toMatchObject({ code: 0, out: "node 4 holds no replicas\n", err: "" });
   for (const { replicas } of await partitions()) expect(replicas).toHaveLength(2);
   expect(await run(["cluster", "remove", "4"])).toMatchObject({ code: 0, out: "node 4 is removed\n" });
-  expect(await run(["cluster", "remove", "4"])).toMatchObject({ code: 3, err: expect.stringContaining("it has been removed") });
-  expect(await run(["cluster", "health", "--wait"])).toMatchObject({ code: 0, out: "well: 3 brokers, 4 partitions, all in sync\n" });
+  expect(await run(["cluster", "remove", "4"])).toMatchObject({
+    code: 3,
+    err: expect.stringContaining("No broker is registered with this id"),
+  });
+  expect(await run(["cluster", "health", "--wait"])).toMatchObject({ code: 0, out: "healthy: 3 brokers, 4 partitions, all in sync\n" });
   cluster.supervisor.start();
   await cluster.supervisor.whenServing(unhurried);
   const nodes = json((await run(["cluster", "nodes", "--format", "json"])).out) as readonly { nodeId: number; replicas: number }[];

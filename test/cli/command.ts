@@ -13,7 +13,7 @@ export interface Ended {
 export interface Options {
   readonly input?: string | Uint8Array;
   readonly environment?: Readonly<Record<string, string>>;
-  /** Called with all that was written so far whenever there is more, until it answers with the signal that ends the process. */
+  /** Called with all output so far, until it returns a signal to send to the process. */
   readonly interrupt?: (out: string, err: string) => NodeJS.Signals | undefined;
 }
 

@@ -1,4 +1,4 @@
-// Each command that talks to a cluster as a person or a script meets it: a process, its streams and its exit code, against a real broker.
+// Runs commands as processes against a real broker, checking output and exit codes.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -40,7 +40,7 @@ describe("topic", () => {
       end: 0,
     });
     expect(topic.settings).toContainEqual(expect.objectContaining({ key: "retention.ms", value: "3600000", isSet: true }));
-    // What the text shows, the JSON has.
+    // The JSON includes everything in the text.
     expect(text.out).toContain(topicId);
     for (const { key, value } of topic.settings) expect(text.out).toMatch(new RegExp(`${key} +${value} `));
 
@@ -63,7 +63,7 @@ describe("topic", () => {
     expect(json(lenient.out)).toMatchObject({ name: "twice", created: false });
   });
 
-  test("removal of several tells what failed, and ends with the code of a part", async () => {
+  test("a partly failed removal lists the failures and exits with 6", async () => {
     await run(["topic", "create", "gone"]);
     const { code, out } = await run(["topic", "rm", "gone", "never", "--yes", "--format", "json"]);
     expect(code).toBe(6);
@@ -75,7 +75,7 @@ describe("topic", () => {
 });
 
 describe("produce and consume", () => {
-  test("keep keys, headers, times, nulls and bytes that are no text, as JSON lines", async () => {
+  test("preserve keys, headers, timestamps, nulls and binary data as JSON lines", async () => {
     await run(["topic", "create", "json"]);
     const records = [
       {
@@ -106,7 +106,7 @@ describe("produce and consume", () => {
     expect(consumed.err).toMatch(/^3 records, /);
   });
 
-  test("JSON values that are no text are stored as their JSON, and --header and --key stand for what a line lacks", async () => {
+  test("non-string JSON values are stored as JSON, and --header and --key supply defaults", async () => {
     await run(["topic", "create", "values"]);
     await run(["produce", "values", "-i", "json", "-k", "fixed", "-H", "from=cli"], {
       input: '{"value":{"total":9}}\n{"key":"own","value":7}',
@@ -127,7 +127,7 @@ describe("produce and consume", () => {
     expect(Buffer.from(out, "latin1").equals(input)).toBe(true);
   });
 
-  test("places, counts and partitions select what is read", async () => {
+  test("positions, counts and partitions select what is read", async () => {
     await run(["topic", "create", "places", "--partitions", "2"]);
     const at = (minute: number) => Date.UTC(2026, 4, 1, 12, minute);
     const input = [0, 1, 2, 3, 4].map((minute) => JSON.stringify({ value: `v${minute}`, timestamp: at(minute) })).join("\n");
@@ -185,7 +185,7 @@ describe("produce and consume", () => {
     expect(err).toContain("varve: interrupted; 2 records are stored, 0 more were under way");
   });
 
-  test("a reader that has had enough ends consume quietly", async () => {
+  test("consume exits quietly when its pipe closes", async () => {
     await run(["topic", "create", "head"]);
     await run(["produce", "head"], { input: `${"a line of some length\n".repeat(200_000)}` });
     const env = { ...bareEnvironment(), VARVE_BOOTSTRAP: server.address };
@@ -199,10 +199,10 @@ describe("produce and consume", () => {
     expect({ code, err }).toEqual({ code: 0, err: "" });
   });
 
-  test("a disk that takes only a part of what is read is a failure, not the end of the topic", async () => {
+  test("a short write to the output file fails consume", async () => {
     await run(["topic", "create", "large"]);
     await run(["produce", "large"], { input: `${"x".repeat(5_000)}\n` });
-    // What a file may grow to, as the kernel holds it against this process: less than the record.
+    // Limit the file size to less than the record.
     const script = `trap "" XFSZ; ulimit -f 4; exec "$@" > "$file"`;
     const env = { ...bareEnvironment(), VARVE_BOOTSTRAP: server.address, file: join(folder, "part.txt") };
     const child = spawn("sh", ["-c", script, "sh", process.execPath, varve, "consume", "large"], {
@@ -217,7 +217,7 @@ describe("produce and consume", () => {
     expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining("varve: standard output: EFBIG") });
   });
 
-  test("a reader that is slow gets everything, and nothing is said about it", async () => {
+  test("a slow reader gets every record, without warnings", async () => {
     const env = { ...bareEnvironment(), VARVE_BOOTSTRAP: server.address };
     const child = spawn(process.execPath, [varve, "consume", "head", "-q"], { stdio: ["ignore", "pipe", "pipe"], env });
     let [bytes, err] = [0, ""];
@@ -232,7 +232,7 @@ describe("produce and consume", () => {
     expect({ bytes, err, code: child.exitCode }).toEqual({ bytes: 200_000 * 22, err: "", code: 0 });
   });
 
-  test("produce says which line could not be stored, and what is", async () => {
+  test("produce reports the failed line and how many records are stored", async () => {
     await run(["topic", "create", "broken"]);
     const { code, out, err } = await run(["produce", "broken", "-i", "json", "--format", "json", "-q"], {
       input: '{"value":"good"}\n{"value":\n',
@@ -244,14 +244,14 @@ describe("produce and consume", () => {
     expect(long).toMatchObject({ code: 1, err: expect.stringContaining("line 1 is longer than 10 bytes; --line-bytes-max allows more") });
   });
 
-  test("a record that is larger than the topic takes is refused by its code", async () => {
+  test("an oversized record is rejected with its error code", async () => {
     await run(["topic", "create", "small", "-c", "max.message.bytes=1000"]);
     const { code, err } = await run(["produce", "small"], { input: "x".repeat(2000) });
     expect(code).toBe(1);
     expect(err).toContain("MESSAGE_TOO_LARGE");
   });
 
-  test("a record that is refused ends produce while its input is quiet", async () => {
+  test("a rejected record stops produce even while its input is idle", async () => {
     await run(["topic", "create", "quiet", "-c", "max.message.bytes=1000"]);
     const env = { ...bareEnvironment(), VARVE_BOOTSTRAP: server.address };
     const child = spawn(process.execPath, [varve, "produce", "quiet", "-q"], { stdio: ["pipe", "ignore", "pipe"], env });
@@ -268,7 +268,7 @@ describe("produce and consume", () => {
   test.each([
     [["consume", "nowhere"], 3, "nowhere"],
     [["produce", "nowhere"], 3, "nowhere"],
-    [["produce", "json", join(folder, "no-such-file")], 3, "there is no such file"],
+    [["produce", "json", join(folder, "no-such-file")], 3, "no such file or directory"],
     [["consume", "json", "--from", "yesterday"], 2, "--from is start, end"],
     [["produce", "json", "-K", ""], 2, "--key-separator is empty"],
     [["produce", "json", "-H", "x", "--linger", "soon"], 2, "--linger must be a whole number"],
@@ -283,7 +283,7 @@ describe("produce and consume", () => {
     expect(ended.out).toBe("");
   });
 
-  test("no broker is told as such, with what to do", async () => {
+  test("an unreachable broker is reported with advice", async () => {
     const { code, err } = await run(["topic", "ls", "--timeout", "3s"], { environment: { VARVE_BOOTSTRAP: "127.0.0.1:1" } });
     expect(code).toBe(5);
     expect(err).toContain("`varve up` starts a cluster");
@@ -291,12 +291,12 @@ describe("produce and consume", () => {
 });
 
 describe("environment", () => {
-  test("a variable stands for its flag, and the flag counts before it", async () => {
+  test("an environment variable sets a flag, and the command line overrides it", async () => {
     const environment = { VARVE_FORMAT: "json" };
     expect(json((await run(["version"], { environment })).out)).toMatchObject({ varve: expect.any(String), node: process.versions.node });
     expect((await run(["version", "--format", "text"], { environment })).out).toMatch(/^varve \S+ on Node /);
     const bad = await run(["version"], { environment: { VARVE_FORMAT: "xml" } });
-    expect(bad).toMatchObject({ code: 2, err: expect.stringContaining("VARVE_FORMAT is one of text, json") });
+    expect(bad).toMatchObject({ code: 2, err: expect.stringContaining("VARVE_FORMAT must be one of text, json") });
   });
 });
 

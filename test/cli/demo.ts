@@ -21,9 +21,9 @@ export async function runDemo(environment: Readonly<Record<string, string>> = {}
   expect({ code, err }).toEqual({ code: 0, err: "" });
   const [, written] = /written +([\d,]+) records: every file of \d+ npm packages/.exec(out)!;
   expect(Number(written!.replaceAll(",", ""))).toBeGreaterThan(1000);
-  expect(out).toMatch(/killed +node \d, leader of partitions? .*, by SIGKILL in the middle: others led on after [\d,]+ ms/);
+  expect(out).toMatch(/killed +node \d, leader of partitions? .*, by SIGKILL during writes: failover took [\d,]+ ms/);
   expect(out).toContain(`read      ${written} records`);
-  expect(out).toContain("checked   count, order within each package, SHA-256 over everything: the same");
+  expect(out).toContain("checked   count, order within each package, SHA-256 of all records: identical");
   expect(out).toMatch(/shared +consumer A read [1-9][\d,]* records of partition.*, consumer B [1-9][\d,]* records of partition/);
   expect(out).toMatch(/killed +consumer A by SIGKILL, then wrote 300 more records: B took over partition/);
   const total = (Number(written!.replaceAll(",", "")) + 300).toLocaleString("en-US");

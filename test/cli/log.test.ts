@@ -1,4 +1,4 @@
-// The offline commands on folders of Kafka and of Varve, whole and damaged.
+// The offline log commands on intact and corrupt Kafka and Varve partitions.
 
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ const kafkaFolder = join(import.meta.dirname, "../../packages/log/test/fixtures/
 const { folder, server, run } = stage();
 
 describe("log", () => {
-  test("a folder that Kafka wrote is whole, and its batches and records are shown", async () => {
+  test("a partition written by Kafka can be verified and dumped", async () => {
     const [verified, text, dumped] = await Promise.all([
       run(["log", "verify", kafkaFolder, "--format", "json"]),
       run(["log", "dump", kafkaFolder, "--records"]),
@@ -37,11 +37,11 @@ describe("log", () => {
     expect(batches).toHaveLength(segments.reduce((sum, segment) => sum + segment.batches, 0));
     expect(batches.at(-1)!.lastOffset).toBe(202);
     expect(batches.flatMap(({ records }) => records).filter(({ control }) => control === "COMMIT").length).toBeGreaterThan(0);
-    // What the text shows, the JSON has: a line for each batch, and one for each record.
+    // The text has one line per batch and per record of the JSON.
     expect(text.out.trim().split("\n")).toHaveLength(batches.reduce((sum, { records }) => sum + 1 + records.length, 0));
   });
 
-  test("a flipped bit, an index that leads astray and a torn tail are told apart, with file and place", async () => {
+  test("a flipped bit, a bad index entry and a torn tail are each reported with file and position", async () => {
     const damaged = join(folder, "damaged-0");
     mkdirSync(damaged);
     for (const name of readdirSync(kafkaFolder)) copyFileSync(join(kafkaFolder, name), join(damaged, name));
@@ -73,7 +73,7 @@ describe("log", () => {
       position: 8,
       message: expect.stringContaining("where no batch begins"),
     });
-    expect(tornTail).toMatchObject({ file: "00000000000000000192.log", message: expect.stringContaining("is cut") });
+    expect(tornTail).toMatchObject({ file: "00000000000000000192.log", message: expect.stringContaining("is incomplete") });
     const dumped = await run(["log", "dump", damaged, "--count", "2", "--format", "json"]);
     expect(dumped.code).toBe(1);
     expect(jsonLines(dumped.out)).toMatchObject([
@@ -95,7 +95,7 @@ describe("log", () => {
     expect((await run(["log", "dump", merged])).out).not.toContain(names[1]);
   });
 
-  test("a folder of the broker that is running is whole", async () => {
+  test("a running broker's partition passes verification", async () => {
     await run(["topic", "create", "own"]);
     await run(["produce", "own", "--compression", "zstd"], { input: "a line\n".repeat(1000) });
     const { topicId } = json((await run(["topic", "desc", "own", "--format", "json"])).out) as { topicId: string };
@@ -105,8 +105,8 @@ describe("log", () => {
   });
 
   test.each([
-    [[folder], "no segment files lie there"],
-    [[join(folder, "nothing")], "there is no such file or folder"],
+    [[folder], "no segment files found"],
+    [[join(folder, "nothing")], "no such file or directory"],
   ])("verify %j ends with the code of what is not there", async (paths, message) => {
     expect(await run(["log", "verify", ...paths])).toMatchObject({ code: 3, err: expect.stringContaining(message) });
   });

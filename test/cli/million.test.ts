@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { bareEnvironment, type ServerProcess, startServer, varve } from "./server-process.ts";
 
 const lineCount = 1_000_000;
-/** No statement about speed: it only ends a run that hangs, on a machine that has other work to do. */
+/** Only guards against a hang. */
 const runMsMax = 600_000;
 
 const folder = mkdtempSync(join(tmpdir(), "varve-million-"));

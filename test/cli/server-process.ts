@@ -1,4 +1,4 @@
-// A broker as a process of its own, started as a person starts it: `varve server`. It can be killed, and started again where it was.
+// A `varve server` process that can be killed and restarted with the same data and address.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -11,7 +11,7 @@ const program = freshProgramOf(join(import.meta.dirname, "../.."), "varve");
 /** The script that Node is given: what `npm run varve` runs. */
 export const varve: string = program.args[0]!;
 
-/** No statement about speed: it only ends a start that hangs. */
+/** Only guards against a hang. */
 const startMsMax = 60_000;
 
 /** The environment of `varve`, without what would configure a server or a client. */

@@ -1,4 +1,4 @@
-// `varve server` as a process: what it says of its settings, and with which code it ends.
+// `varve server` as a process: configuration errors, exit codes and probes.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -14,7 +14,7 @@ const { folder, server, run } = stage();
 describe("server", () => {
   const flags = ["--http-listener", "", "--listener", "127.0.0.1:0"];
 
-  test("tells all problems of file, environment and flags at once, and ends with 78", async () => {
+  test("reports all problems in file, environment and flags together, and exits with 78", async () => {
     const file = join(folder, "settings.yaml");
     writeFileSync(file, "node.id: many\nno.such.setting: 1\n");
     const environment = { VARVE_NO_SUCH: "1", VARVE_OPEN_FILES: "3" };
@@ -32,7 +32,7 @@ describe("server", () => {
     }
   });
 
-  test("refuses a directory that another process uses, or that cannot be made, with 73, and an address that is taken with 69", async () => {
+  test("exits with 73 for a locked or unusable directory, and 69 for an address in use", async () => {
     const used = await run(["server", ...flags, "--data-dir", server.folder]);
     expect(used).toMatchObject({ code: 73, out: "", err: expect.stringContaining("another process uses this data directory") });
     const impossible = await run(["server", ...flags, "--data-dir", "/dev/null/data"]);
@@ -42,7 +42,7 @@ describe("server", () => {
   });
 
   test("ends with 74 when the disk fails a write or a read before anything is served", async () => {
-    // What a file may grow to, as the kernel holds it against this process: not one byte.
+    // A file size limit of zero makes every write fail.
     const child = spawn(
       "sh",
       [
@@ -79,7 +79,7 @@ describe("server", () => {
     expect(json(out)).toMatchObject({ address: expect.stringMatching(/^127\.0\.0\.1:\d+$/), clusterId: expect.any(String), nodeId: 1 });
   });
 
-  test("answers probes and scrapes as docs/operations.md says, with no metric that is not listed there", async () => {
+  test("serves probes and only the documented metrics", async () => {
     const child = spawn(
       process.execPath,
       [varve, "server", "--listener", "127.0.0.1:0", "--http-listener", "127.0.0.1:0", "--format", "json"],

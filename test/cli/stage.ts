@@ -1,5 +1,5 @@
-// What the tests of one file share: a broker, a folder for their files, and `varve` pointed at that broker. Made before the first test of the
-// file, gone after its last.
+// A fixture shared by the tests of one file: a broker, a temporary directory, and a way to run
+// `varve` against that broker.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-// The version of Varve: that of this package, as it lies beside the sources or beside what they were bundled into.
+// Reads Varve's version from the package.json above the sources or the bundle.
 
 import { readFileSync } from "node:fs";
 

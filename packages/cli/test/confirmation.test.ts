@@ -1,9 +1,9 @@
-// What a person can answer at a terminal.
+// The confirmation prompt.
 
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import { isConfirmed } from "../src/confirmation.ts";
-import { failureOf } from "../src/failure.ts";
+import { failureOf } from "../src/process/failure.ts";
+import { isConfirmed } from "../src/terminal/confirmation.ts";
 
 const unhurried = new AbortController().signal;
 
@@ -24,7 +24,7 @@ test.each([
   expect(await answered(keys)).toBe(isYes);
 });
 
-test("where nobody sits the answer is no", async () => {
+test("without a terminal, nothing is confirmed", async () => {
   expect(await answered("y\r", false)).toBe(false);
 });
 

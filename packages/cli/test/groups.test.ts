@@ -92,7 +92,7 @@ describe("consume", () => {
     ["grouped", ["-g", "timed"]],
   ])("--follow waits for a future --until (%s)", async (topic, flags) => {
     await createTopic(topic, 1);
-    const untilMs = Date.now() + 600_000;
+    const deadlineMs = Date.now() + 600_000;
     let out = "";
     const stream = new Writable({
       write(chunk, _encoding, done) {
@@ -100,10 +100,10 @@ describe("consume", () => {
         done();
       },
     });
-    const running = varveInto(stream, ["consume", topic, "--follow", "--until", String(untilMs), ...flags]);
+    const running = varveInto(stream, ["consume", topic, "--follow", "--until", String(deadlineMs), ...flags]);
     await expect.poll(() => numbers(out), patience).toEqual([0]);
-    await client.send(topic, [{ value: "1" }, { value: "2", timestamp: untilMs }, { value: "3" }]);
-    using _ = vi.spyOn(Date, "now").mockReturnValue(untilMs);
+    await client.send(topic, [{ value: "1" }, { value: "2", timestamp: deadlineMs }, { value: "3" }]);
+    using _ = vi.spyOn(Date, "now").mockReturnValue(deadlineMs);
     expect([(await running).code, numbers(out)]).toEqual([0, [0, 1]]);
   });
 

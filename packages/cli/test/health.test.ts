@@ -1,9 +1,9 @@
-// What is said of a cluster that is not well: what it is, whom it concerns, and what to do.
+// Health problems and their advice.
 
 import type { AffectedPartitions, BrokerHealth, ClusterHealth } from "@varve/client";
 import { toTopicId } from "@varve/model";
 import { expect, test } from "vitest";
-import { problemLines, problemsOf } from "../src/health.ts";
+import { problemLines, problemsOf } from "../src/cluster/health.ts";
 
 const nobody: AffectedPartitions = { count: 0, first: [] };
 const topicId = toTopicId("wPIk15R3RjOaIXL3gASctQ");
@@ -23,18 +23,18 @@ function health(changes: Partial<ClusterHealth>): ClusterHealth {
   return { ...well, leaderless: nobody, underReplicated: nobody, belowMinInSync: nobody, ...changes };
 }
 
-test("a cluster that is well has no problem, also while a broker is being drained", () => {
+test("a healthy cluster has no problems, even while a broker is draining", () => {
   expect(problemsOf(health({ brokers: [{ ...broker(1, false), isDraining: true }] }))).toEqual([]);
 });
 
 test.each([
   [{ controllers: [1, 2, 3].map((id) => ({ id, isUp: id !== 2 })) }, /^- controller 2 is down\n {2}start it/],
-  [{ controllerId: undefined }, /^- no controller is active.*\n {2}start controllers until more than half/],
+  [{ controllerId: undefined }, /^- no controller is active.*\n {2}start controllers until a majority/],
   [{ brokers: [broker(1, false), broker(2, true)] }, /^- broker 2 is down\n/],
   [{ brokers: [broker(1, true), broker(2, true)] }, /^- brokers 1, 2 are down\n/],
   [{ leaderless: affected(1) }, /^- 1 partition \(t-0\) has no leader.*\n.*--unclean/],
   [{ belowMinInSync: affected(2) }, /^- 2 partitions \(t-0, t-1\) have too few replicas in sync for writes\n/],
   [{ underReplicated: affected(7) }, /^- 7 partitions \(t-0, t-1, t-2, t-3, t-4, …\) have replicas that are not in sync\n/],
-])("%j is told with what to do", (changes, expected) => {
+])("%j is reported with advice", (changes, expected) => {
   expect(problemLines(problemsOf(health(changes))).join("\n")).toMatch(expected);
 });

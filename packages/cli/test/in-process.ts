@@ -10,8 +10,8 @@ import { text } from "node:stream/consumers";
 import { loadServerConfig } from "@varve/server";
 import { startNodeServer } from "@varve/server/node";
 import { afterAll, beforeAll } from "vitest";
-import { Output } from "../src/output.ts";
-import { run, type World } from "../src/program.ts";
+import { run, type World } from "../src/process/program.ts";
+import { Output } from "../src/terminal/output.ts";
 
 export const folder = mkdtempSync(join(tmpdir(), "varve-program-"));
 const { signal } = new AbortController();

@@ -4,7 +4,7 @@ import { Readable } from "node:stream";
 import { gzipSync, zstdCompressSync } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { jsonField, toJson } from "../src/line-formats.ts";
+import { jsonField, toJson } from "../src/parsing/line-formats.ts";
 import { type Field, InputError, type InputRecord } from "../src/produce/input-record.ts";
 import { type ProduceFlags, readerFor } from "../src/produce/reader.ts";
 import { Warnings } from "../src/produce/warnings.ts";

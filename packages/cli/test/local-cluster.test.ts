@@ -1,4 +1,4 @@
-// Clusters on one machine: what they are laid out as, and who may use their folder, with a tiny program in the place of a server.
+// Layout and locking of local clusters, with a stand-in for the server.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -8,10 +8,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nodeDisk } from "@varve/runtime/node";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import { failureOf } from "../src/failure.ts";
 import { type LocalLayout, rolesOf, serverArguments } from "../src/local-cluster/layout.ts";
 import { LocalCluster, type LocalClusterOptions } from "../src/local-cluster/local-cluster.ts";
 import { takeDown } from "../src/local-cluster/take-down.ts";
+import { failureOf } from "../src/process/failure.ts";
 import { standIn } from "./stand-in.ts";
 
 const graceMs = 60_000;
@@ -72,7 +72,7 @@ test("each node is started with its own addresses, and with the same cluster and
   ]);
 });
 
-test("a cluster that is opened again is the same one, and refuses to be another", async () => {
+test("a reopened cluster keeps its layout and rejects conflicting options", async () => {
   const first = await openCluster({ brokers: 3 });
   const { layout } = first;
   const ports = layout.nodes.flatMap((node) => Object.values(node.ports));
@@ -81,13 +81,13 @@ test("a cluster that is opened again is the same one, and refuses to be another"
   const second = await openCluster();
   expect(second.layout).toEqual(layout);
   await close(second);
-  await expect(openCluster({ brokers: 5 })).rejects.toThrow("leave --nodes and --roles-apart out to go on with it");
+  await expect(openCluster({ brokers: 5 })).rejects.toThrow("omit --nodes and --roles-apart");
   await expect(openCluster({ areRolesApart: true })).rejects.toThrow("varve reset");
-  // A refusal lets go of the folder.
+  // A failed open releases the lock.
   await openCluster({ brokers: 3 });
 });
 
-test("a port that somebody else has taken meanwhile is replaced, and the others stay", async () => {
+test("only occupied ports are replaced on restart", async () => {
   const first = await openCluster({ brokers: 3 });
   const [one, ...others] = first.layout.nodes;
   await close(first);
@@ -100,25 +100,25 @@ test("a port that somebody else has taken meanwhile is replaced, and the others 
   stranger.close();
 });
 
-test("one supervisor at a time uses a folder, and the second is told which one does, before there are nodes too", async () => {
+test("a second supervisor is rejected with the first one's pid, even before nodes start", async () => {
   await openCluster({ brokers: 1 });
   await expect(openCluster()).rejects.toThrow(`is up (process ${process.pid})`);
 });
 
-test("a cluster that is down already can be taken down, and where none is that is said", async () => {
+test("takeDown accepts a stopped cluster and reports a missing one", async () => {
   await close(await openCluster({ brokers: 3 }));
   const { wasUp, lock } = await takeDown(folder, () => {});
   expect(wasUp).toBe(false);
   await lock.release();
-  await expect(takeDown(join(folder, "nowhere"), () => {})).rejects.toThrow("`varve up` makes one");
+  await expect(takeDown(join(folder, "nowhere"), () => {})).rejects.toThrow("`varve up` creates one");
 });
 
-describe("numbers of processes that an earlier life has left in the folder", () => {
+describe("stale pids from a previous run", () => {
   const processesFile = () => join(folder, "processes.json");
   const leave = (supervisor: number, node: number) =>
     writeFileSync(processesFile(), JSON.stringify({ supervisor, nodes: [{ nodeId: 1, pid: node }] }));
 
-  /** Has such a number by chance. */
+  /** An unrelated process that reuses a recorded pid. */
   async function stranger(): Promise<{ readonly pid: number; readonly state: () => string }> {
     const child = spawn("sleep", ["600"], { stdio: "ignore" });
     onTestFinished(() => void child.kill("SIGKILL"));
@@ -134,7 +134,7 @@ describe("numbers of processes that an earlier life has left in the folder", () 
     expect(existsSync(processesFile())).toBe(false);
   });
 
-  test("are no reason to end a program that has one of them now", async () => {
+  test("do not cause an unrelated process to be killed", async () => {
     await close(await openCluster({ brokers: 1 }));
     const { pid, state } = await stranger();
     leave(pid, pid);
@@ -144,7 +144,7 @@ describe("numbers of processes that an earlier life has left in the folder", () 
     await other.release();
     process.kill(pid, "SIGSTOP");
     while (!/[TZ]/.test(state())) await new Promise((resolve) => setTimeout(resolve, 5));
-    // It stands still, and is not dead.
+    // Still suspended, not killed.
     expect(state()).toBe("T");
 
     const data = join(folder, "node-1");
@@ -156,8 +156,8 @@ describe("numbers of processes that an earlier life has left in the folder", () 
   });
 });
 
-test("a folder that this user may not write to is told as such, with what to do", async () => {
-  // As good as a lock that another user has made: nobody can open it, not even root.
+test("an unwritable directory is reported with advice", async () => {
+  // Simulates another user's lock file in a way that also stops root.
   mkdirSync(join(folder, ".lock"));
   const refusal = await openCluster().catch((error: unknown) => error);
   expect(failureOf(refusal, "up")).toMatchObject({
@@ -167,16 +167,16 @@ test("a folder that this user may not write to is told as such, with what to do"
   });
 });
 
-test("a layout that is not ours is left as it is", async () => {
+test("an unknown layout file is left untouched", async () => {
   await close(await openCluster());
   const path = join(folder, "cluster.json");
   const strange = readFileSync(path, "utf8").replace('"version": 1', '"version": 2');
   writeFileSync(path, strange);
-  await expect(openCluster()).rejects.toThrow("not what this version of varve writes");
+  await expect(openCluster()).rejects.toThrow("is corrupt or from another version");
   expect(readFileSync(path, "utf8")).toBe(strange);
 });
 
-test("nodes are started on a full disk, too, and their processes are written down when they serve", async () => {
+test("nodes start on a full disk, and their pids are recorded once they serve", async () => {
   const { supervisor } = await openCluster({ brokers: 1 });
   const path = join(folder, "processes.json");
   // /dev/full answers every write with ENOSPC.

@@ -1,7 +1,7 @@
-// From words to an exit code, in this process and against a server in it.
+// Command parsing and exit codes, against an in-process server.
 
 import { expect, test } from "vitest";
-import { groups, tree } from "../src/tree.ts";
+import { groups, tree } from "../src/definition/tree.ts";
 import { folder, varve } from "./in-process.ts";
 
 test.each(Object.keys(groups))("varve %s without a second word lists all of its commands", async (group) => {
@@ -26,14 +26,14 @@ test("topic alter changes what it names, and leaves the rest", async () => {
 });
 
 test.each([
-  [["topic", "alter", "t"], 2, "--set or --unset says what changes"],
-  [["topic", "alter", "t", "--set", "retention.ms"], 2, '--set is key=value, as in retention.ms=7d, not "retention.ms"'],
+  [["topic", "alter", "t"], 2, "give --set or --unset"],
+  [["topic", "alter", "t", "--set", "retention.ms"], 2, '--set must be key=value, as in retention.ms=7d, not "retention.ms"'],
   [["topic", "alter", "t", "--set", "retention=1"], 2, '"retention" is not a topic configuration'],
   [["topic", "alter", "nowhere", "--unset", "retention.ms"], 3, "nowhere"],
-  [["produce", "t", folder], 2, `${folder}: it is a folder, a file is needed`],
-  [["server", "--config", folder], 2, `${folder}: it is a folder, a file is needed`],
+  [["produce", "t", folder], 2, `${folder}: expected a file, found a directory`],
+  [["server", "--config", folder], 2, `${folder}: expected a file, found a directory`],
   [["controller", "add", "2@127.0.0.1:1"], 1, "controller.quorum.voters"],
-  [["cluster", "remove", "1"], 1, "No other node could do its work."],
+  [["cluster", "remove", "1"], 1, "The only broker or controller"],
   [["cluster", "drain", "1", "--timeout", "2s"], 7, "`varve partition move`"],
 ])("varve %j ends with %i", async (words, code, message) => {
   expect(await varve(...words)).toMatchObject({ code, err: expect.stringContaining(message) });

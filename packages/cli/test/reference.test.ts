@@ -2,8 +2,9 @@
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { type Property, printValue, serverConfigTable, topicConfigTable } from "@varve/model";
+import { type ErrorCode, errorTable, type Property, printValue, serverConfigTable, topicConfigTable } from "@varve/model";
 import { expect, test } from "vitest";
+import { exitCodes, exitOf } from "../src/process/exit-codes.ts";
 import { referencePage, serverExitTable } from "./reference.ts";
 
 const page = (name: string) => fileURLToPath(new URL(`../../../docs/${name}`, import.meta.url));
@@ -16,10 +17,10 @@ function settingsTable(heading: string, table: Readonly<Record<string, Property>
     const type = property.type === "ms" ? "duration" : property.type === "bytes" ? "size" : property.type;
     return `| \`${key}\` | ${type}${bounds === "" ? "" : `: ${bounds}`} | ${preset === "" ? "" : `\`${preset}\``} | ${property.about} |`;
   });
-  return [`| ${heading} | value | default | |`, "|---|---|---|---|", ...rows].join("\n");
+  return [`| ${heading} | value | default | description |`, "|---|---|---|---|", ...rows].join("\n");
 }
 
-test("docs/cli.md is the command tree as a page", async () => {
+test("docs/cli.md matches the command tree", async () => {
   await expect(referencePage()).toMatchFileSnapshot(page("cli.md"));
 });
 
@@ -37,4 +38,19 @@ test("docs/settings.md lists the server and topic settings", async () => {
 
 test("docs/operations.md holds the server's exit codes", () => {
   expect(readFileSync(page("operations.md"), "utf8")).toContain(serverExitTable());
+});
+
+test("docs/errors.md lists the error table", async () => {
+  const rows = Object.entries(errorTable)
+    .sort(([, one], [, other]) => one.code - other.code)
+    .map(([name, { code, retriable, about }]) => {
+      return `| ${code} | \`${name}\` | ${retriable ? "yes" : "no"} | ${exitCodes[exitOf(name as ErrorCode)].code} | ${about} |`;
+    });
+  const sections = [
+    "# Errors",
+    "Varve uses Kafka's error names and numbers. This page is generated from `packages/model/src/errors.ts`; `varve errors NAME` prints one entry.",
+    "The SDK throws a `ClusterError` whose `code` is the name. Match on that, since messages may change. After a retriable error, the same request may succeed later. The exit column is the CLI's usual [exit code](cli.md#exit-codes).",
+    ["| number | name | retriable | exit | meaning |", "|---|---|---|---|---|", ...rows].join("\n"),
+  ];
+  await expect(`${sections.join("\n\n")}\n`).toMatchFileSnapshot(page("errors.md"));
 });

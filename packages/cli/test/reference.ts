@@ -1,22 +1,24 @@
-// The reference page docs/cli.md, made from the command tree. `vitest run -u packages/cli/test/reference.test.ts` writes it anew.
+// Renders docs/cli.md from the command tree.
 
 import { exitCodes as serverExitCodes } from "@varve/server";
-import { type Command, flagVariable } from "../src/command.ts";
-import { exitCodes } from "../src/exit-codes.ts";
-import { defaultOf, usageOf } from "../src/flags.ts";
-import { tree } from "../src/tree.ts";
+import { type Command, flagVariable } from "../src/definition/command.ts";
+import { defaultOf, usageOf } from "../src/definition/flags.ts";
+import { tree } from "../src/definition/tree.ts";
+import { exitCodes } from "../src/process/exit-codes.ts";
 
 const intro = `# The command line
 
-From a clone: \`npm run -s varve -- COMMAND …\`, which is \`varve COMMAND …\` below. This page is made from the command tree; a test holds it there.
+In a clone, run \`npm run -s varve -- COMMAND …\` for \`varve COMMAND …\`. This page is generated from the command definitions.
 
 - Data goes to standard output, everything else (progress, summaries, logs, errors) to standard error.
-- Every command takes \`--format json\`, which has everything that the text shows. \`consume\` and \`log dump\` write one JSON object a line,
+- Every command takes \`--format json\`, which has everything that the text shows. \`consume\` and \`log dump\` write one JSON object per line,
   the others one value. With \`--format json\` an error is a JSON object too: \`{"error":{"code","message","help"}}\`;
   unknown flags, missing arguments and most errors of \`varve server\` are plain text.
-- A flag counts before its environment variable, and that before the default. See [sizes, durations and paths](input.md#sizes-durations-and-paths).
+- A flag overrides its environment variable, which overrides the default. See [sizes, durations and paths](input.md#sizes-durations-and-paths).
 - Repeating \`--bootstrap\` adds addresses. A flag that takes one value keeps the last and warns.
 - Bytes that are not UTF-8 are \`{"b64": "…"}\` in JSON, in both directions.
+- On a terminal, \`varve up\` prints log lines as node, time, level, message and fields, with control characters escaped.
+  \`NO_COLOR\` turns colours off. In a pipe or a file, each is the node's label followed by JSON.
 - Destructive commands print what they would do, and do it with \`--yes\`.
 
 ## Positions
@@ -59,14 +61,13 @@ function section(command: Command): string {
   for (const { usage, about: what } of args) lines.push(`- \`${usage}\`: ${what}`);
   if (args.length > 0) lines.push("");
   const own = Object.entries(flags).filter(([, { setting }]) => setting === undefined);
-  lines.push("| flag | default | variable | |", "|---|---|---|---|");
+  lines.push("| flag | default | variable | description |", "|---|---|---|---|");
   for (const [name, flag] of own) {
-    const preset = defaultOf(flag);
-    const shown = preset === undefined || preset === false || Array.isArray(preset) ? "" : code(String(preset));
+    const defaultValue = defaultOf(flag);
+    const shown = defaultValue === undefined || defaultValue === false || Array.isArray(defaultValue) ? "" : code(String(defaultValue));
     lines.push(`| ${code(usageOf(name, flag))} | ${shown} | ${code(flagVariable(command, name))} | ${flag.about.replaceAll("|", "\\|")} |`);
   }
-  if (own.length < Object.keys(flags).length)
-    lines.push("", "It takes a flag for each setting of [the table](operations.md#settings) besides.");
+  if (own.length < Object.keys(flags).length) lines.push("", "Each [server setting](settings.md#server) is also a flag.");
   return lines.join("\n");
 }
 
@@ -76,13 +77,13 @@ function exitTable(): string {
   return ["| code | |", "|---|---|", ...rows].join("\n");
 }
 
-/** Those of the server, which a supervisor reads. */
+/** The server's exit codes, as a table. */
 export function serverExitTable(): string {
   const rows = Object.values(serverExitCodes).map(({ code: number, about }) => `| ${number} | ${about} |`);
   return ["| code | |", "|---|---|", ...rows].join("\n");
 }
 
 export function referencePage(): string {
-  const exits = `## Exit codes\n\n${exitTable()}\n\n\`varve server\` has [codes of its own](operations.md#exit-codes).`;
+  const exits = `## Exit codes\n\n${exitTable()}\n\n\`varve server\` has [codes of its own](operations.md#exit-codes). [Errors](errors.md) maps error codes to exit codes.`;
   return `${[intro, ...tree.map(section), exits].join("\n\n")}\n`;
 }

@@ -1,15 +1,15 @@
-// Replicas compared by what each says that it holds: a few of them in memory, with one thing wrong at a time.
+// Compares in-memory replicas, with one fault at a time.
 
 import { ClusterError, type Offset, toOffset } from "@varve/client";
 import { expect, test } from "vitest";
-import { compareReplicas } from "../src/replica-comparison.ts";
+import { compareReplicas } from "../src/cluster/replica-comparison.ts";
 
 const unhurried = new AbortController().signal;
-/** Offsets in one answer. */
+/** Offsets per response. */
 const rangeMax = 10;
 const end = 25;
 
-/** What a replica says of the range that begins at this offset; undefined: what all should say. */
+/** Overrides a replica's response for the range at this offset; undefined keeps the correct one. */
 type Strange = (
   from: number,
 ) => { readonly checksum: number; readonly cleanedOffset?: Offset } | { readonly endsAt: number } | ClusterError | undefined;
@@ -47,7 +47,7 @@ test("a replica that is compacted to another offset is not reported as different
   expect(await verdicts({ 3: ahead })).toEqual([same, same, { kind: "incomplete", why: "compaction is in progress" }]);
 });
 
-test("replicas that say the same of every range are the same", async () => {
+test("replicas with equal checksums match", async () => {
   expect(await compare({})).toMatchObject({
     from: 0,
     below: end,
@@ -56,9 +56,9 @@ test("replicas that say the same of every range are the same", async () => {
   });
 });
 
-test("one that holds other bytes is told with the range", async () => {
+test("a checksum mismatch is reported with its range", async () => {
   const strange = (from: number) => (from === 10 ? { checksum: 4711 } : undefined);
-  expect(await verdicts({ 3: strange })).toEqual([same, same, { kind: "differs", from: 10, below: 20, why: "other bytes" }]);
+  expect(await verdicts({ 3: strange })).toEqual([same, same, { kind: "differs", from: 10, below: 20, why: "checksum mismatch" }]);
 });
 
 test("where the leader itself cannot read its records, the others are compared with each other", async () => {
@@ -70,10 +70,10 @@ test("where the leader itself cannot read its records, the others are compared w
   ]);
 });
 
-test("one that is behind or does not answer is incomplete, not different", async () => {
+test("a lagging or unreachable replica is incomplete, not different", async () => {
   const down = new ClusterError("BROKER_NOT_AVAILABLE", "it is down");
   expect(await verdicts({ 1: () => ({ endsAt: 7 }), 3: () => down })).toEqual([
-    { kind: "incomplete", why: "it holds nothing from offset 7 on yet" },
+    { kind: "incomplete", why: "it has not replicated offset 7 yet" },
     same,
     { kind: "incomplete", why: "it is down" },
   ]);

@@ -1,27 +1,27 @@
-// When a node is started again: docs/operations.md, "Exit codes", and a pause that grows.
+// Which exits lead to a restart, and the backoff.
 
 import { exitCodes } from "@varve/server";
 import { expect, test } from "vitest";
-import { exitCodes as commandExitCodes } from "../src/exit-codes.ts";
+import { exitCodes as commandExitCodes } from "../src/process/exit-codes.ts";
 import {
+  backoffMsMax,
+  backoffMsMin,
   diskFailuresMax,
   diskFailuresWithinMs,
-  type End,
-  pauseMsMax,
-  pauseMsMin,
+  type ProcessExit,
   RestartPolicy,
   steadyMs,
 } from "../src/supervisor/restart-policy.ts";
 
-const killed: End = { kind: "signal", signal: "SIGKILL" };
-const exit = (code: number): End => ({ kind: "exit", code });
+const killed: ProcessExit = { kind: "signal", signal: "SIGKILL" };
+const exit = (code: number): ProcessExit => ({ kind: "exit", code });
 
-test("each start that does not last makes the next pause longer, up to a bound, and one that lasts makes it short again", () => {
+test("the backoff grows to a limit, and resets after a stable run", () => {
   const policy = new RestartPolicy();
   const pauses = Array.from({ length: 12 }, () => policy.after(killed, steadyMs - 1, 0));
-  expect(pauses.slice(0, 3)).toEqual([1, 2, 4].map((times) => ({ kind: "again", pauseMs: times * pauseMsMin })));
-  expect(pauses.at(-1)).toEqual({ kind: "again", pauseMs: pauseMsMax });
-  expect(policy.after(killed, steadyMs, 0)).toEqual({ kind: "again", pauseMs: pauseMsMin });
+  expect(pauses.slice(0, 3)).toEqual([1, 2, 4].map((times) => ({ kind: "again", pauseMs: times * backoffMsMin })));
+  expect(pauses.at(-1)).toEqual({ kind: "again", pauseMs: backoffMsMax });
+  expect(policy.after(killed, steadyMs, 0)).toEqual({ kind: "again", pauseMs: backoffMsMin });
 });
 
 test.each(["unreachable", "dataDirectory", "corrupt", "config"] as const)(
@@ -32,7 +32,7 @@ test.each(["unreachable", "dataDirectory", "corrupt", "config"] as const)(
   },
 );
 
-test.each(["usage", "notFound"] as const)("after a command line that is wrong (%s) a person has to act, too", (reason) => {
+test.each(["usage", "notFound"] as const)("a node with an invalid command line (%s) stays down", (reason) => {
   const { code, about } = commandExitCodes[reason];
   expect(new RestartPolicy().after(exit(code), 0, 0)).toEqual({ kind: "down", why: about });
 });
@@ -41,7 +41,7 @@ test.each(["ok", "failed", "interrupted"] as const)("after %s it is started agai
   expect(new RestartPolicy().after(exit(exitCodes[reason].code), 0, 0).kind).toBe("again");
 });
 
-test("a disk that fails again and again within ten minutes keeps its node down, one that fails now and then does not", () => {
+test("only repeated disk failures within ten minutes keep a node down", () => {
   const failed = exit(exitCodes.diskFailed.code);
   const [often, seldom] = [new RestartPolicy(), new RestartPolicy()];
   const kinds = (policy: RestartPolicy, everyMs: number) =>
@@ -50,7 +50,7 @@ test("a disk that fails again and again within ten minutes keeps its node down, 
   expect(kinds(seldom, diskFailuresWithinMs / 2)).toEqual(["again", "again", "again"]);
 });
 
-test("a disk that is full again and again keeps no node down", () => {
+test("a repeatedly full disk does not keep a node down", () => {
   const policy = new RestartPolicy();
   for (let times = 0; times <= diskFailuresMax; times++) expect(policy.after(exit(exitCodes.diskFull.code), 0, 0).kind).toBe("again");
 });

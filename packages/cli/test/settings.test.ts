@@ -3,8 +3,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { parsePath } from "../src/paths.ts";
-import { readSettingsFile } from "../src/settings-file.ts";
+import { parsePath } from "../src/parsing/paths.ts";
+import { readSettingsFile } from "../src/parsing/settings-file.ts";
 import { folder, varve } from "./in-process.ts";
 
 function save(content: string | Buffer): string {
@@ -33,7 +33,7 @@ test.each([
   ['not "1.000"', "num.partitions: 1.000\n"],
   ["line 2: invalid UTF-8", Buffer.from("node.id: 1\nbroker.rack: Zürich\n", "latin1")],
   ["holds no settings", "node.id=1\n"],
-  ["holds further settings", "node:\n  id: 1\n"],
+  ["has nested settings", "node:\n  id: 1\n"],
 ])("the server exits with 78: %s", async (message, content) => {
   expect(await varve("server", "-c", save(content))).toMatchObject({ code: 78, err: expect.stringContaining(message) });
 });

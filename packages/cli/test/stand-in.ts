@@ -1,4 +1,4 @@
-// A program in the place of `varve server`, for those who keep nodes up: it says that it serves, and ends as a node does.
+// A stand-in for `varve server` that reports readiness and exits as a node does.
 
 import process from "node:process";
 import type { Program } from "../src/supervisor/node-process.ts";

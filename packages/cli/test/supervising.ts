@@ -1,4 +1,4 @@
-// A process that keeps two stand-ins up and prints their numbers: for the test that kills it.
+// Supervises two stand-ins and prints their pids, for the test that kills a supervisor.
 
 import { Supervisor } from "../src/supervisor/supervisor.ts";
 import { standIn } from "./stand-in.ts";

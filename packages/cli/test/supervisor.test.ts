@@ -1,16 +1,16 @@
-// Nodes that are kept up, with a tiny program in the place of a server.
+// The supervisor, with a stand-in for the server.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import type { NodeId } from "@varve/model";
 import { afterEach, expect, test } from "vitest";
-import type { NodeEvent } from "../src/supervisor/kept-node.ts";
+import type { NodeEvent } from "../src/supervisor/supervised-node.ts";
 import { Supervisor } from "../src/supervisor/supervisor.ts";
 import { standIn } from "./stand-in.ts";
 
 const unhurried = new AbortController().signal;
-/** It ends what would hang; nothing waits for it. */
+/** Only guards against a hang. */
 const graceMs = 60_000;
 const disposals: (() => Promise<void>)[] = [];
 
@@ -18,7 +18,7 @@ afterEach(async () => {
   for (const dispose of disposals.splice(0)) await dispose();
 });
 
-/** One node for each behaviour, from id 1 on, with all that was told of them. */
+/** Supervises one node per behaviour, with ids from 1, and records their events. */
 function supervise(...behaviours: readonly string[]) {
   const told: (NodeEvent & { readonly nodeId: NodeId })[] = [];
   const nodes = behaviours.map((behaviour, at) => ({ nodeId: at + 1, args: [behaviour] }));
@@ -43,7 +43,7 @@ async function untilGone(pid: number): Promise<void> {
   while (isThere(pid)) await new Promise((resolve) => setTimeout(resolve, 20));
 }
 
-test("a node whose process is killed from outside is told, and serves again as another process", async () => {
+test("an externally killed node is reported and restarted", async () => {
   const { supervisor, told } = supervise("serve", "serve");
   supervisor.start();
   await supervisor.whenServing(unhurried);
@@ -76,7 +76,7 @@ test("a node that is killed on purpose stays down until it is started", async ()
   expect(supervisor.pidOf(1)).not.toBe(pid);
 });
 
-test("a node that is told to stop between two starts is down at once", async () => {
+test("a node stopped during its backoff is down immediately", async () => {
   const { supervisor } = supervise("1");
   supervisor.start();
   await supervisor.until(([state]) => state?.kind === "waiting", unhurried);
@@ -84,7 +84,7 @@ test("a node that is told to stop between two starts is down at once", async () 
   expect(supervisor.stateOf(1).kind).toBe("down");
 });
 
-test("a paused node stands still until it is resumed, and hears of a stop all the same", async () => {
+test("a paused node is suspended until resumed, and can still be stopped", async () => {
   const { supervisor, told } = supervise("serve");
   const state = () => execFileSync("ps", ["-o", "stat=", "-p", String(supervisor.pidOf(1))], { encoding: "utf8" })[0];
   supervisor.start();
@@ -109,14 +109,14 @@ test("a node that does not end in time is killed", async () => {
   expect(told.at(-1)).toMatchObject({ kind: "ended", end: { kind: "signal", signal: "SIGKILL" }, next: undefined });
 });
 
-test("whoever waits for a node that a person has to mend is told so, and its neighbours go on", async () => {
+test("waiting for a node with a fatal exit code fails, and other nodes keep running", async () => {
   const { supervisor } = supervise("78", "serve");
   supervisor.start();
   await expect(supervisor.whenServing(unhurried)).rejects.toThrow(/^node 1 is down\. The configuration has errors/);
   await supervisor.whenServing(unhurried, [2]);
 });
 
-test("a program that is not there is told as such, and not tried again", async () => {
+test("a missing program is reported and not retried", async () => {
   const told: NodeEvent[] = [];
   const missing = { ...standIn, file: "/no/such/program" };
   const supervisor = new Supervisor(missing, [{ nodeId: 1, args: [] }], (_, event) => told.push(event));
@@ -125,7 +125,7 @@ test("a program that is not there is told as such, and not tried again", async (
   expect(told).toMatchObject([{ kind: "ended", pid: undefined, next: { kind: "down" } }]);
 });
 
-test("nodes end when their supervisor is killed without a word", async () => {
+test("nodes exit when their supervisor is killed", async () => {
   const keeper = spawn(process.execPath, [join(import.meta.dirname, "supervising.ts")], { stdio: ["ignore", "pipe", "inherit"] });
   const [line] = (await once(keeper.stdout, "data")) as [Buffer];
   const pids = JSON.parse(line.toString()) as number[];

@@ -1,12 +1,12 @@
-// The conventions of the command line, held against every command of the tree.
+// Checks every command against the CLI's conventions.
 
 import { existsSync } from "node:fs";
 import { serverConfigTable } from "@varve/model";
 import { environmentName } from "@varve/server";
 import { describe, expect, test } from "vitest";
-import { type Command, flagVariable } from "../src/command.ts";
-import { defaultOf, parseFlag, usageOf, type Written } from "../src/flags.ts";
-import { groups, tree } from "../src/tree.ts";
+import { type Command, flagVariable } from "../src/definition/command.ts";
+import { defaultOf, parseFlag, usageOf, type Written } from "../src/definition/flags.ts";
+import { groups, tree } from "../src/definition/tree.ts";
 
 const each = tree.map((command) => [command.path.join(" "), command] as const);
 
@@ -25,7 +25,7 @@ describe.each(each)("varve %s", (words, command) => {
     expect(await command.load()).toBeTypeOf("function");
   });
 
-  test("speaks text and json", () => {
+  test("supports text and json", () => {
     const { format } = command.flags;
     expect(format).toMatchObject({ kind: "choice", choices: expect.arrayContaining(["text", "json"]), default: "text" });
   });
@@ -38,7 +38,7 @@ describe.each(each)("varve %s", (words, command) => {
       expect(Object.values(command.flags).map((flag) => flag.short)).toContain(short);
   });
 
-  test("says what each flag and argument does: from a capital on, without a full stop", () => {
+  test("has capitalized help without a full stop for each flag and argument", () => {
     for (const { about } of [...ownFlags(command).map(([, flag]) => flag), ...command.arguments]) expect(about).toMatch(/^[^a-z].*[^.]$/);
     expect(command.about).toMatch(/^[A-Z].*[^.]$/);
   });
@@ -56,7 +56,7 @@ describe.each(each)("varve %s", (words, command) => {
     for (const variable of variables) expect(variable).toMatch(/^VARVE_[A-Z]+(_[A-Z]+)*$/);
   });
 
-  test("takes the default of each flag as if it had been written", () => {
+  test("has defaults that parse as flag values", () => {
     for (const [name, flag] of ownFlags(command)) {
       const preset = defaultOf(flag);
       if (typeof preset === "string" || typeof preset === "number")
@@ -64,7 +64,7 @@ describe.each(each)("varve %s", (words, command) => {
     }
   });
 
-  test("needs --yes when it destroys", () => {
+  test("needs --yes if destructive", () => {
     expect(Object.hasOwn(command.flags, "yes")).toBe(
       ["reset", "topic remove", "group seek", "group import", "group remove", "partition elect", "replay run"].includes(words),
     );

@@ -1,11 +1,11 @@
-// `varve cluster id`: an id for a cluster that is set up by hand. Nodes that drew it themselves could draw two.
+// `varve cluster id`: generates the id that all nodes of a manually configured cluster must share.
 
-import type { Invocation } from "../command.ts";
-import type { formatFlags } from "../flag-tables.ts";
-import { drawClusterId } from "../local-cluster/cluster-id.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { formatFlags } from "../definition/flag-tables.ts";
+import { generateClusterId } from "../local-cluster/cluster-id.ts";
 
 export async function run({ flags, output }: Invocation<typeof formatFlags>): Promise<number> {
-  const clusterId = drawClusterId();
+  const clusterId = generateClusterId();
   if (flags.format === "json") output.json({ clusterId });
   else output.print(clusterId);
   return 0;

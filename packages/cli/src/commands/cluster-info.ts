@@ -1,10 +1,10 @@
-// `varve cluster info`: which cluster this is, who takes care of it, and how much there is of it.
+// `varve cluster info`: shows the cluster's id, active controller, size and health.
 
 import { featureLevels } from "@varve/model";
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../flag-tables.ts";
-import { problemsOf } from "../health.ts";
+import { withCluster } from "../cluster/connection.ts";
+import { problemsOf } from "../cluster/health.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 
 export async function run(invocation: Invocation<typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags>): Promise<number> {
   const { flags, output, signal } = invocation;
@@ -24,6 +24,6 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof boo
   output.print(`brokers     ${up} of ${brokers.length} up`);
   output.print(`topics      ${topics.length}, with ${partitionCount} ${partitionCount === 1 ? "partition" : "partitions"}`);
   output.print(`features    level ${featureLevel}`);
-  output.print(`health      ${problems === 0 ? "well" : "`varve cluster health` says what is wrong"}`);
+  output.print(`health      ${problems === 0 ? "healthy" : "`varve cluster health` says what is wrong"}`);
   return 0;
 }

@@ -1,15 +1,15 @@
-// `varve cluster nodes`: the brokers of a cluster, what each leads and holds, and its controllers.
+// `varve cluster nodes`: lists brokers and controllers, with leader and replica counts.
 
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import { everyPartition } from "../every-partition.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../flag-tables.ts";
-import { table } from "../table.ts";
+import { withCluster } from "../cluster/connection.ts";
+import { listPartitions } from "../cluster/list-partitions.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import { table } from "../terminal/table.ts";
 
 export async function run(invocation: Invocation<typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags>): Promise<number> {
   const { flags, output, signal } = invocation;
   const [{ brokers, controllers, controllerId }, partitions] = await withCluster(invocation, (varve) =>
-    Promise.all([varve.admin.describeHealth({ signal }), everyPartition(varve, undefined, signal)]),
+    Promise.all([varve.admin.describeHealth({ signal }), listPartitions(varve, undefined, signal)]),
   );
   const ids = [...new Set([...brokers, ...controllers].map(({ id }) => id))].sort((one, other) => one - other);
   const nodes = ids.map((nodeId) => {
@@ -39,8 +39,8 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof boo
   if (flags.format === "json") output.json(nodes);
   else {
     const rows = nodes.map(({ nodeId, address, state, isController, isActiveController, leads, replicas, rack, host }) => {
-      const held = address === null ? ["", ""] : [leads, replicas];
-      return [nodeId, address ?? "", state, isActiveController ? "active" : isController ? "yes" : "", ...held, rack, host];
+      const counts = address === null ? ["", ""] : [leads, replicas];
+      return [nodeId, address ?? "", state, isActiveController ? "active" : isController ? "yes" : "", ...counts, rack, host];
     });
     output.print(table(["NODE", "ADDRESS", "STATE", "CONTROLLER", "LEADS", "REPLICAS", "RACK", "HOST"], rows));
   }

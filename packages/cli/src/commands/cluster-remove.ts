@@ -1,23 +1,23 @@
-// `varve cluster remove`: the cluster forgets a broker that will not come back. It holds nothing then, so nothing is lost.
+// `varve cluster remove`: unregisters a stopped node that has no replicas left.
 
 import { ClusterError } from "@varve/client";
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import { exitOf } from "../exit-codes.ts";
-import { CommandError } from "../failure.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../flag-tables.ts";
-import { helpToRemove } from "../member-help.ts";
-import { nodeOf } from "../partition-argument.ts";
+import { withCluster } from "../cluster/connection.ts";
+import { removeNodeAdvice } from "../cluster/membership-advice.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import { parseNodeId } from "../parsing/ids.ts";
+import { exitOf } from "../process/exit-codes.ts";
+import { CommandError } from "../process/failure.ts";
 
 export async function run(invocation: Invocation<typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
-  const nodeId = nodeOf(args[0]!);
+  const nodeId = parseNodeId(args[0]!);
   await withCluster(invocation, async ({ admin }) => {
     try {
       await admin.removeBroker(nodeId, { signal });
     } catch (error) {
       if (!(error instanceof ClusterError) || error.code !== "INVALID_REQUEST") throw error;
-      const help = helpToRemove(nodeId, await admin.describeHealth({ signal }));
+      const help = removeNodeAdvice(nodeId, await admin.describeHealth({ signal }));
       throw new CommandError(exitOf(error.code), error.message, { cause: error, help });
     }
   });

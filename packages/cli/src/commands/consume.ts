@@ -1,11 +1,11 @@
 // `varve consume`: writes a range of a topic to standard output, alone or as a member of a group.
 
-import { withCluster } from "../cluster.ts";
-import { type Invocation, UsageError } from "../command.ts";
+import { withCluster } from "../cluster/connection.ts";
 import { type ConsumeFlags, describeLog, parseRange, planPasses } from "../consume/range.ts";
 import { TopicPrinter } from "../consume/topic-printer.ts";
-import { Progress } from "../progress.ts";
-import { grouped } from "../table.ts";
+import { type Invocation, UsageError } from "../definition/command.ts";
+import { Progress } from "../terminal/progress.ts";
+import { grouped } from "../terminal/table.ts";
 
 export async function run(invocation: Invocation<ConsumeFlags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;

@@ -1,7 +1,7 @@
-// `varve down`: ends a cluster that `varve up` runs in another terminal or in the background. Its data stays.
+// `varve down`: stops the cluster that `varve up` started, keeping its data.
 
-import type { Invocation } from "../command.ts";
-import type { dataDirFlags, formatFlags } from "../flag-tables.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { dataDirFlags, formatFlags } from "../definition/flag-tables.ts";
 import { takeDown } from "../local-cluster/take-down.ts";
 
 export async function run({ flags, output, say }: Invocation<typeof formatFlags & typeof dataDirFlags>): Promise<number> {
@@ -10,6 +10,6 @@ export async function run({ flags, output, say }: Invocation<typeof formatFlags 
   await lock.release();
   const { clusterId, nodes } = layout;
   if (flags.format === "json") output.json({ clusterId, folder, nodes: nodes.length, wasUp });
-  else output.print(`the cluster in ${folder} ${wasUp ? "is stopped" : "was down already"}; its data stays`);
+  else output.print(`the cluster in ${folder} ${wasUp ? "is stopped" : "was already stopped"}; its data is kept`);
   return 0;
 }

@@ -1,10 +1,10 @@
 // `varve errors`: the error table, or one row of it by name or number.
 
 import { errorTable } from "@varve/model";
-import type { Invocation } from "../command.ts";
-import { CommandError } from "../failure.ts";
-import type { formatFlags } from "../flag-tables.ts";
-import { table } from "../table.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { formatFlags } from "../definition/flag-tables.ts";
+import { CommandError } from "../process/failure.ts";
+import { table } from "../terminal/table.ts";
 
 interface Row {
   readonly name: string;
@@ -15,15 +15,17 @@ interface Row {
 
 export async function run({ args, flags, output }: Invocation<typeof formatFlags>): Promise<number> {
   const rows: readonly Row[] = Object.entries(errorTable).map(([name, row]) => ({ name, ...row }));
-  const [asked] = args;
-  if (asked === undefined) {
+  const [query] = args;
+  if (query === undefined) {
     if (flags.format === "json") output.json(rows);
     else output.print(table(["CODE", "NAME", "RETRIABLE", "ABOUT"], rows.map(cells)));
     return 0;
   }
-  const row = rows.find(({ name, code }) => name === asked.toUpperCase() || String(code) === asked);
+  const row = rows.find(({ name, code }) => name === query.toUpperCase() || String(code) === query);
   if (row === undefined)
-    throw new CommandError("notFound", `there is no error ${asked}${nearest(asked, rows)}`, { help: "`varve errors` lists every error." });
+    throw new CommandError("notFound", `there is no error ${query}${suggestions(query, rows)}`, {
+      help: "`varve errors` lists every error.",
+    });
   if (flags.format === "json") output.json(row);
   else output.print(`${row.name} (${row.code}), ${row.retriable ? "retriable" : "not retriable"}\n${row.about}`);
   return 0;
@@ -33,8 +35,8 @@ function cells({ code, name, retriable, about }: Row): readonly (string | number
   return [code, name, retriable ? "yes" : "no", about];
 }
 
-function nearest(asked: string, rows: readonly Row[]): string {
-  const words = asked
+function suggestions(query: string, rows: readonly Row[]): string {
+  const words = query
     .toUpperCase()
     .split(/[^A-Z]+/)
     .filter((word) => word.length > 3);

@@ -1,10 +1,10 @@
 // `varve group desc`: shows a group's members, their partitions and its committed offsets.
 
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
 import { assignmentText } from "../group/assignment-text.ts";
 import type { GroupFlags } from "../group/commands.ts";
-import { counted, printable, table } from "../table.ts";
+import { counted, printable, table } from "../terminal/table.ts";
 
 export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
   const { args, flags, output, signal } = invocation;

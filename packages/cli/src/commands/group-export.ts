@@ -1,9 +1,9 @@
 // `varve group export`: writes committed offsets in a form that `group import` reads.
 
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import { CommandError } from "../failure.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
 import type { GroupFlags, topicFlags } from "../group/commands.ts";
+import { CommandError } from "../process/failure.ts";
 
 export async function run(invocation: Invocation<GroupFlags & typeof topicFlags>): Promise<number> {
   const { args, flags, output, signal } = invocation;

@@ -2,11 +2,11 @@
 
 import { setTimeout } from "node:timers/promises";
 import type { GroupLag } from "@varve/client";
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import { exitCodes } from "../exit-codes.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
 import type { GroupFlags, lagFlags } from "../group/commands.ts";
-import { grouped, table } from "../table.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { grouped, table } from "../terminal/table.ts";
 
 const watchIntervalMs = 2_000;
 

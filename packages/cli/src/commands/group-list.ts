@@ -1,9 +1,9 @@
 // `varve group ls`: lists the consumer groups.
 
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
 import type { GroupFlags } from "../group/commands.ts";
-import { table } from "../table.ts";
+import { table } from "../terminal/table.ts";
 
 export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
   const { flags, output, say, signal } = invocation;

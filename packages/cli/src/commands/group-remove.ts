@@ -1,12 +1,12 @@
 // `varve group rm`: deletes groups, or with --topic only their offsets of those topics.
 
 import { type Admin, ClusterError, type Failure } from "@varve/client";
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import { exitCodes, exitOf } from "../exit-codes.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
 import type { ChangeFlags } from "../group/commands.ts";
 import { activeGroupError } from "../group/run-seek.ts";
-import { counted, printable } from "../table.ts";
+import { exitCodes, exitOf } from "../process/exit-codes.ts";
+import { counted, printable } from "../terminal/table.ts";
 
 interface Result {
   readonly groupId: string;

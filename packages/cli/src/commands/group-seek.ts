@@ -1,18 +1,18 @@
 // `varve group seek`: moves a group to a position, by a shift, or to another group's or a file's offsets.
 
 import type { SeekTarget } from "@varve/client";
-import { type Invocation, UsageError } from "../command.ts";
+import { type Invocation, UsageError } from "../definition/command.ts";
 import type { ChangeFlags, seekFlags } from "../group/commands.ts";
 import { readOffsetsFile } from "../group/offsets-file.ts";
 import { runSeek } from "../group/run-seek.ts";
-import { partitionsOf } from "../partition-argument.ts";
-import { parsePath } from "../paths.ts";
-import { parsePlace } from "../places.ts";
+import { parsePartitions } from "../parsing/ids.ts";
+import { parsePath } from "../parsing/paths.ts";
+import { parsePosition } from "../parsing/positions.ts";
 
 type Flags = ChangeFlags & typeof seekFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
-  return runSeek(invocation, await targetOf(invocation), partitionsOf(invocation.flags.partition));
+  return runSeek(invocation, await targetOf(invocation), parsePartitions(invocation.flags.partition));
 }
 
 async function targetOf({ flags: { to, shift }, signal, environment, say }: Invocation<Flags>): Promise<SeekTarget> {
@@ -26,5 +26,5 @@ async function targetOf({ flags: { to, shift }, signal, environment, say }: Invo
   if (to.startsWith("group:")) return { group: to.slice("group:".length) };
   if (to.startsWith("file:"))
     return { offsets: await readOffsetsFile(parsePath("--to file:", to.slice("file:".length), { environment, say }), signal) };
-  return parsePlace("--to", to, Date.now());
+  return parsePosition("--to", to, Date.now());
 }

@@ -1,11 +1,11 @@
 // `varve group why`: explains recent rebalances, and what the current one waits for.
 
 import type { GroupDescription, MemberDescription, RebalanceCause } from "@varve/client";
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
 import { assignmentText } from "../group/assignment-text.ts";
 import type { GroupFlags } from "../group/commands.ts";
-import { counted, printable, table } from "../table.ts";
+import { counted, printable, table } from "../terminal/table.ts";
 
 const advice: ReadonlyMap<RebalanceCause, string> = new Map([
   ["member-disconnected", "a connection closed without a leave. Look for a crash or a kill, and close consumers on shutdown."],

@@ -1,4 +1,4 @@
-// `varve log dump`: the batches of segment files, a line each, with their records when they are asked for. Damage is shown where it stands.
+// `varve log dump`: prints the batches of segment files, their records, and any corruption.
 
 import { ClusterError } from "@varve/model";
 import {
@@ -15,14 +15,14 @@ import {
   readControlBatch,
 } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
-import type { Invocation } from "../command.ts";
-import { exitCodes } from "../exit-codes.ts";
-import type { dumpFlags, formatFlags } from "../flag-tables.ts";
-import { jsonField } from "../line-formats.ts";
-import { atByte, type FoundBatch, findSegments, readSegment, type SegmentFile } from "../segment-files.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { dumpFlags, formatFlags } from "../definition/flag-tables.ts";
+import { atByte, type FoundBatch, findSegments, readSegment, type SegmentFile } from "../log/segment-files.ts";
+import { jsonField } from "../parsing/line-formats.ts";
+import { exitCodes } from "../process/exit-codes.ts";
 
 type Flags = typeof formatFlags & typeof dumpFlags;
-/** What is known of a batch or a record, by name: the same in text and in JSON. */
+/** The fields of a batch or record, shared by text and JSON output. */
 type Fields = Readonly<Record<string, unknown>>;
 
 export async function run({ args, flags, output, say, signal }: Invocation<Flags>): Promise<number> {
@@ -52,7 +52,7 @@ export async function run({ args, flags, output, say, signal }: Invocation<Flags
     await stream.return(undefined);
   }
   if (problems === 0) return exitCodes.ok.code;
-  say(`varve: ${problems} ${problems === 1 ? "batch is" : "batches are"} damaged`);
+  say(`varve: ${problems} ${problems === 1 ? "batch is" : "batches are"} corrupt`);
   return exitCodes.failed.code;
 }
 
@@ -99,7 +99,7 @@ function headerFields(header: BatchHeader): Fields {
   };
 }
 
-/** @throws {ClusterError} at the first record that cannot be read; those before it are there. */
+/** @throws {ClusterError} at the first unreadable record; earlier ones stay in `records`. */
 function readInto(records: Fields[], bytes: Uint8Array, header: BatchHeader): void {
   if (isControl(header.attributes)) {
     for (const { type, offset, timestamp } of readControlBatch(bytes, 0, nodeCompression))

@@ -1,11 +1,11 @@
-// `varve log verify`: whether segment files are whole. A torn tail of the newest segment is told, but is no damage.
+// `varve log verify`: checks segment files for corruption. A torn tail is reported but passes.
 
-import type { Invocation } from "../command.ts";
-import { exitCodes } from "../exit-codes.ts";
-import type { formatFlags } from "../flag-tables.ts";
-import { checkSegments, type SegmentSummary } from "../segment-check.ts";
-import { findSegments } from "../segment-files.ts";
-import { table } from "../table.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { formatFlags } from "../definition/flag-tables.ts";
+import { checkSegments, type SegmentSummary } from "../log/segment-check.ts";
+import { findSegments } from "../log/segment-files.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { table } from "../terminal/table.ts";
 
 export async function run({ args, flags, output, say, signal }: Invocation<typeof formatFlags>): Promise<number> {
   const path = args[0]!;
@@ -14,10 +14,10 @@ export async function run({ args, flags, output, say, signal }: Invocation<typeo
   else {
     output.print(table(["SEGMENT", "BATCHES", "RECORDS", "FIRST", "LAST", "BYTES", "INDEX", "TIME INDEX"], segments.map(cells)));
     for (const { file, position, message } of problems) output.print(`DAMAGED  ${file} at byte ${position}: ${message}`);
-    if (tornTail !== undefined) output.print(`torn     ${tornTail.file}: ${tornTail.message}; the next start of its server cuts it off`);
+    if (tornTail !== undefined) output.print(`torn     ${tornTail.file}: ${tornTail.message}; the broker truncates it at its next start`);
   }
   if (problems.length === 0) {
-    if (flags.format === "text") output.print(tornTail === undefined ? "whole" : "whole up to there");
+    if (flags.format === "text") output.print(tornTail === undefined ? "intact" : "intact up to the torn tail");
     return exitCodes.ok.code;
   }
   say(`varve: ${problems.length} ${problems.length === 1 ? "problem" : "problems"} in ${path}; docs/operations.md says what to do`);

@@ -1,22 +1,22 @@
-// `varve partition ls`: who leads which partition, and who is in sync.
+// `varve partition ls`: lists partitions with their leaders, replicas and ISRs.
 
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import { everyPartition } from "../every-partition.ts";
-import type { bootstrapFlags, formatFlags, partitionListFlags, timeoutFlags } from "../flag-tables.ts";
-import { table } from "../table.ts";
+import { withCluster } from "../cluster/connection.ts";
+import { listPartitions } from "../cluster/list-partitions.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { bootstrapFlags, formatFlags, partitionListFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import { table } from "../terminal/table.ts";
 
 type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof partitionListFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
-  const all = await withCluster(invocation, (varve) => everyPartition(varve, args[0], signal));
+  const all = await withCluster(invocation, (varve) => listPartitions(varve, args[0], signal));
   const shown = flags.unhealthy
     ? all.filter(({ leader, replicas, inSyncReplicas }) => leader === undefined || inSyncReplicas.length < replicas.length)
     : all;
   if (flags.format === "json") output.json(shown.map((partition) => ({ ...partition, leader: partition.leader ?? null })));
   else if (shown.length === 0)
-    say(flags.unhealthy ? "all partitions are led, and all replicas in sync" : "no partitions; `varve topic create NAME` makes some");
+    say(flags.unhealthy ? "all partitions have a leader and a full ISR" : "no partitions; `varve topic create NAME` creates a topic");
   else {
     const rows = shown.map(({ topic, partition, leader, leaderEpoch, replicas, inSyncReplicas }) => {
       return [topic, partition, leader ?? "none", leaderEpoch, replicas.join(","), inSyncReplicas.join(",")];

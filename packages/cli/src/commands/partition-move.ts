@@ -1,17 +1,17 @@
-// `varve partition move`: puts replicas on other nodes, of one partition or all that a node holds. Records are copied while they are written and read;
-// the old replicas go last.
+// `varve partition move`: reassigns one partition, or all replicas of a broker. Partitions stay
+// online, and old replicas are removed last.
 
 import { ClusterError, type PartitionMove, type Varve } from "@varve/client";
-import { withCluster } from "../cluster.ts";
-import { type Invocation, UsageError } from "../command.ts";
-import { everyPartition } from "../every-partition.ts";
-import { exitCodes } from "../exit-codes.ts";
-import { CommandError } from "../failure.ts";
-import type { bootstrapFlags, formatFlags, partitionMoveFlags, timeoutFlags } from "../flag-tables.ts";
-import { inPieces, partitionsPerCall } from "../in-pieces.ts";
-import { movesOff } from "../moves-off.ts";
-import { nodesOf, partitionOf } from "../partition-argument.ts";
-import { lookUntil } from "../polling.ts";
+import { withCluster } from "../cluster/connection.ts";
+import { planEvacuation } from "../cluster/evacuation.ts";
+import { inChunks, partitionsPerCall } from "../cluster/in-chunks.ts";
+import { listPartitions } from "../cluster/list-partitions.ts";
+import { pollUntil } from "../cluster/polling.ts";
+import { type Invocation, UsageError } from "../definition/command.ts";
+import type { bootstrapFlags, formatFlags, partitionMoveFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import { parseNodeIds, parsePartition } from "../parsing/ids.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { CommandError } from "../process/failure.ts";
 
 type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof partitionMoveFlags;
 
@@ -19,77 +19,75 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags } = invocation;
   const [topic, partition] = args;
   if (flags.from !== undefined) {
-    if (topic !== undefined || flags.cancel)
-      throw new UsageError(["--from moves all that a node holds: no topic, partition or --cancel beside it"]);
-    return moveOff(invocation, flags.from);
+    if (topic !== undefined || flags.cancel) throw new UsageError(["--from cannot be combined with a topic, a partition or --cancel"]);
+    return evacuate(invocation, flags.from);
   }
-  if (topic === undefined || partition === undefined)
-    throw new UsageError(["a topic and a partition say what moves, or --from says whose replicas"]);
-  return moveOne(invocation, topic, partitionOf(partition));
+  if (topic === undefined || partition === undefined) throw new UsageError(["give a topic and a partition, or --from"]);
+  return moveOne(invocation, topic, parsePartition(partition));
 }
 
 async function moveOne(invocation: Invocation<Flags>, topic: string, partition: number): Promise<number> {
   const { flags, output, say, signal } = invocation;
-  if ((flags.to === undefined) !== flags.cancel)
-    throw new UsageError(["either --to says where the replicas go, or --cancel takes a move back"]);
-  const to = flags.to === undefined ? [] : nodesOf(flags.to);
+  if ((flags.to === undefined) !== flags.cancel) throw new UsageError(["give either --to or --cancel"]);
+  const to = flags.to === undefined ? [] : parseNodeIds(flags.to);
   const found = await withCluster(invocation, async (varve) => {
-    const look = async () => {
-      const described = (await everyPartition(varve, topic, signal)).find((one) => one.partition === partition);
+    const poll = async () => {
+      const described = (await listPartitions(varve, topic, signal)).find((one) => one.partition === partition);
       if (described === undefined) throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} has no partition ${partition}`);
       return described;
     };
-    await look();
+    await poll();
     const [outcome] = await varve.admin.reassignPartitions([{ topic, partition, replicas: to }], { signal });
     if (outcome?.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
-    const isThrough = ({ replicas, inSyncReplicas }: Awaited<ReturnType<typeof look>>) =>
+    const isDone = ({ replicas, inSyncReplicas }: Awaited<ReturnType<typeof poll>>) =>
       !flags.wait ||
       (inSyncReplicas.length === replicas.length && (flags.cancel || String([...replicas].sort()) === String([...to].sort())));
-    return { described: await lookUntil(look, isThrough, { timeoutMs: flags.timeout, signal }), isThrough };
+    return { described: await pollUntil(poll, isDone, { timeoutMs: flags.timeout, signal }), isDone };
   });
   const { replicas, inSyncReplicas, leader } = found.described;
   if (flags.format === "json") output.json({ topic, partition, leader: leader ?? null, replicas, inSyncReplicas });
   else
-    output.print(
-      `${topic}-${partition} is on ${replicas.join(", ")}, in sync on ${inSyncReplicas.join(", ")}, led by ${leader ?? "nobody"}`,
-    );
-  if (found.isThrough(found.described)) return exitCodes.ok.code;
-  say(`varve: the move goes on; \`varve partition ls ${topic}\` shows how far it is`);
+    output.print(`${topic}-${partition} is on ${replicas.join(", ")}, in sync on ${inSyncReplicas.join(", ")}, led by ${leader ?? "none"}`);
+  if (found.isDone(found.described)) return exitCodes.ok.code;
+  say(`varve: the reassignment is still running; \`varve partition ls ${topic}\` shows its progress`);
   return exitCodes.conditionNotMet.code;
 }
 
-async function moveOff(invocation: Invocation<Flags>, nodeId: number): Promise<number> {
+async function evacuate(invocation: Invocation<Flags>, nodeId: number): Promise<number> {
   const { flags, output, say, signal } = invocation;
-  const to = flags.to === undefined ? undefined : nodesOf(flags.to);
+  const to = flags.to === undefined ? undefined : parseNodeIds(flags.to);
   const { moves, failures, left } = await withCluster(invocation, async (varve) => {
-    const moves = await planned(varve, nodeId, to, signal);
-    const outcomes = await inPieces(moves, partitionsPerCall, (piece) => varve.admin.reassignPartitions(piece, { signal }));
+    const moves = await planMoves(varve, nodeId, to, signal);
+    const outcomes = await inChunks(moves, partitionsPerCall, (chunk) => varve.admin.reassignPartitions(chunk, { signal }));
     const failures = outcomes.flatMap((outcome) =>
       outcome.kind === "failed" ? [`${outcome.failure.message} (${outcome.failure.code})`] : [],
     );
-    const look = async () => (await everyPartition(varve, undefined, signal)).filter(({ replicas }) => replicas.includes(nodeId)).length;
-    const isSeen = (count: number) => !flags.wait || count <= failures.length;
-    return { moves, failures, left: await lookUntil(look, isSeen, { timeoutMs: flags.timeout, signal }) };
+    const poll = async () => (await listPartitions(varve, undefined, signal)).filter(({ replicas }) => replicas.includes(nodeId)).length;
+    const isDone = (count: number) => !flags.wait || count <= failures.length;
+    return { moves, failures, left: await pollUntil(poll, isDone, { timeoutMs: flags.timeout, signal }) };
   });
   if (flags.format === "json") output.json({ nodeId, replicas: left, failures });
-  else output.print(left === 0 ? `node ${nodeId} holds nothing` : `node ${nodeId} still holds ${left} replicas`);
+  else output.print(left === 0 ? `node ${nodeId} holds no replicas` : `node ${nodeId} still holds ${left} replicas`);
   for (const failure of failures) say(`varve: ${failure}`);
   if (failures.length > 0) return failures.length < moves.length ? exitCodes.partial.code : exitCodes.failed.code;
   if (left === 0) return exitCodes.ok.code;
-  say("varve: the moves go on; `varve cluster nodes` shows how many replicas it still has");
+  say("varve: the reassignments are still running; `varve cluster nodes` shows how many replicas it still has");
   return flags.wait ? exitCodes.conditionNotMet.code : exitCodes.ok.code;
 }
 
-/** @throws {ClusterError} BROKER_ID_NOT_REGISTERED. @throws {CommandError} when some have nowhere to go: then nothing moves. */
-async function planned(
+/**
+ * @throws {ClusterError} BROKER_ID_NOT_REGISTERED.
+ * @throws {CommandError} if any replica has no destination.
+ */
+async function planMoves(
   varve: Varve,
   nodeId: number,
   to: readonly number[] | undefined,
   signal: AbortSignal,
 ): Promise<readonly PartitionMove[]> {
-  const [{ brokers }, partitions] = await Promise.all([varve.admin.describeHealth({ signal }), everyPartition(varve, undefined, signal)]);
+  const [{ brokers }, partitions] = await Promise.all([varve.admin.describeHealth({ signal }), listPartitions(varve, undefined, signal)]);
   if (!brokers.some(({ id }) => id === nodeId)) throw new ClusterError("BROKER_ID_NOT_REGISTERED", `no broker ${nodeId} is registered`);
-  const { moves, stuck } = movesOff(nodeId, partitions, brokers, ({ id, isFenced, isDraining }) => {
+  const { moves, stuck } = planEvacuation(nodeId, partitions, brokers, ({ id, isFenced, isDraining }) => {
     return !isFenced && !isDraining && (to === undefined || to.includes(id));
   });
   const [first] = stuck;
@@ -98,6 +96,6 @@ async function planned(
   const which = stuck.length === 1 ? name : `${stuck.length} partitions, ${name} among them`;
   throw new CommandError(
     "failed",
-    `nothing was moved: no other node that is up could take over ${which}; add a node, or say with \`varve partition move ${first.topic} ${first.partition} --to …\` that fewer replicas are enough`,
+    `nothing was moved: no other live node can take over ${which}; add a node, or use fewer replicas with \`varve partition move ${first.topic} ${first.partition} --to …\``,
   );
 }

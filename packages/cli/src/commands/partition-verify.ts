@@ -1,12 +1,12 @@
-// `varve partition verify`: whether all replicas hold the same records. It reads everything that is compared, on every node that holds it.
+// `varve partition verify`: compares replicas. Each broker reads all of its committed records.
 
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import { everyPartition } from "../every-partition.ts";
-import { exitCodes } from "../exit-codes.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../flag-tables.ts";
-import { type Comparison, compareReplicas } from "../replica-comparison.ts";
-import { sized } from "../table.ts";
+import { withCluster } from "../cluster/connection.ts";
+import { listPartitions } from "../cluster/list-partitions.ts";
+import { type Comparison, compareReplicas } from "../cluster/replica-comparison.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { sized } from "../terminal/table.ts";
 
 type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags;
 
@@ -14,7 +14,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
   const comparisons: Comparison[] = [];
   await withCluster(invocation, async (varve) => {
-    for (const partition of await everyPartition(varve, args[0], signal)) {
+    for (const partition of await listPartitions(varve, args[0], signal)) {
       const comparison = await compareReplicas(varve.admin, partition, signal);
       comparisons.push(comparison);
       if (flags.format === "text") for (const line of linesOf(comparison)) output.print(line);
@@ -24,7 +24,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   if (flags.format === "json") output.json(comparisons);
   const kinds = comparisons.flatMap(({ replicas }) => replicas.map(({ verdict }) => verdict.kind));
   if (kinds.includes("differs")) {
-    say("varve: replicas differ; what is damaged is copied anew from the others by itself, so ask again in a while");
+    say("varve: replicas differ; corrupt ranges are repaired from other replicas automatically, so verify again later");
     return exitCodes.failed.code;
   }
   if (!kinds.includes("incomplete")) return exitCodes.ok.code;

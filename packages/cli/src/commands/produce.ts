@@ -3,11 +3,11 @@
 import { createReadStream } from "node:fs";
 import process from "node:process";
 import { addAbortSignal } from "node:stream";
-import { withCluster } from "../cluster.ts";
-import { type Invocation, UsageError } from "../command.ts";
-import { exitCodes } from "../exit-codes.ts";
-import { refuseFolder } from "../failure.ts";
-import type { bootstrapFlags, formatFlags, produceFlags } from "../flag-tables.ts";
+import { withCluster } from "../cluster/connection.ts";
+import { type Invocation, UsageError } from "../definition/command.ts";
+import type { bootstrapFlags, formatFlags, produceFlags } from "../definition/flag-tables.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { rejectDirectory } from "../process/failure.ts";
 import type { Headers } from "../produce/input-record.ts";
 import type { Outcome } from "../produce/outcome.ts";
 import { readerFor } from "../produce/reader.ts";
@@ -15,8 +15,8 @@ import { parseResume, ResumeTracker } from "../produce/resume.ts";
 import { TopicRules } from "../produce/topic-rules.ts";
 import { Upload } from "../produce/upload.ts";
 import { Warnings } from "../produce/warnings.ts";
-import { Progress } from "../progress.ts";
-import { printable } from "../table.ts";
+import { Progress } from "../terminal/progress.ts";
+import { printable } from "../terminal/table.ts";
 
 type Flags = typeof formatFlags & typeof bootstrapFlags & typeof produceFlags;
 
@@ -32,7 +32,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const remainder = parseResume(flags.resume ?? "1");
   if (flags.repartition && flags.partition !== undefined) throw new UsageError(["give either --repartition or --partition"]);
   if (flags.input.startsWith("json") && flags["key-separator"] !== undefined) say("varve: warning: JSON input ignores --key-separator");
-  if (file !== "-") await refuseFolder(file);
+  if (file !== "-") await rejectDirectory(file);
   const open = () => (file === "-" ? process.stdin : createReadStream(file, { highWaterMark: chunkBytes }));
 
   return withCluster({ ...invocation, isStreaming: true }, async (varve) => {

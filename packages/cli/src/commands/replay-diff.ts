@@ -1,8 +1,8 @@
 // `varve replay diff`: compares two topics, and exits with 7 if they differ.
 
 import { type Bound, diffTopics } from "@varve/replay";
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
 import { rethrow } from "../replay/errors.ts";
 import type { diffFlags, reportFlags, SelectionFlags } from "../replay/flags.ts";
 import { printReport } from "../replay/print.ts";

@@ -1,9 +1,9 @@
 // `varve replay plan`: prints what `varve replay run` would do with the same flags.
 
 import { planReplay } from "@varve/replay";
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import { exitCodes } from "../exit-codes.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
+import { exitCodes } from "../process/exit-codes.ts";
 import { rethrow } from "../replay/errors.ts";
 import type { PlanFlags } from "../replay/flags.ts";
 import { printPlan } from "../replay/print.ts";

@@ -3,14 +3,14 @@
 import process from "node:process";
 import type { Varve } from "@varve/client";
 import { type ReplayPlan, type ReplayProgress, type ReplayResult, type ReplaySpec, runReplay } from "@varve/replay";
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import { exitCodes } from "../exit-codes.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
+import { exitCodes } from "../process/exit-codes.ts";
 import { rethrow } from "../replay/errors.ts";
 import type { PlanFlags, runFlags } from "../replay/flags.ts";
 import { planSummary, progressLine } from "../replay/print.ts";
 import { specOf } from "../replay/spec.ts";
-import { counted, grouped, sized } from "../table.ts";
+import { counted, grouped, sized } from "../terminal/table.ts";
 import { run as showPlan } from "./replay-plan.ts";
 
 type Flags = PlanFlags & typeof runFlags;

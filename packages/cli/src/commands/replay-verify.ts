@@ -1,8 +1,8 @@
 // `varve replay verify`: compares a replay's range with what it wrote, and exits with 7 if they differ.
 
 import { verifyReplay } from "@varve/replay";
-import { withCluster } from "../cluster.ts";
-import { type Invocation, UsageError } from "../command.ts";
+import { withCluster } from "../cluster/connection.ts";
+import { type Invocation, UsageError } from "../definition/command.ts";
 import { rethrow } from "../replay/errors.ts";
 import type { checkpointFlags, reportFlags, SelectionFlags } from "../replay/flags.ts";
 import { printReport } from "../replay/print.ts";

@@ -1,17 +1,18 @@
-// `varve server`: one broker in this process. Settings come from file, environment and flags; the first signal drains, the second ends at once.
+// `varve server`: runs a node in this process. The first signal shuts it down gracefully; a second
+// one exits immediately.
 
 import process from "node:process";
 import { DataDirectoryError } from "@varve/log";
 import { CorruptionError, type ServerConfig } from "@varve/model";
 import { DiskError } from "@varve/runtime";
 import { type ExitReason, exitCodes, loadServerConfig } from "@varve/server";
-import { type Invocation, UsageError } from "../command.ts";
-import type { formatFlags, serverFlags } from "../flag-tables.ts";
-import { variableOf } from "../flags.ts";
-import { parsePath } from "../paths.ts";
-import { serverSettingFlags } from "../server-flags.ts";
+import { type Invocation, UsageError } from "../definition/command.ts";
+import type { formatFlags, serverFlags } from "../definition/flag-tables.ts";
+import { variableOf } from "../definition/flags.ts";
+import { serverSettingFlags } from "../definition/server-flags.ts";
+import { parsePath } from "../parsing/paths.ts";
 
-/** With the settings beside them. */
+/** The command also has a flag for each server setting. */
 type Flags = typeof formatFlags & typeof serverFlags;
 
 const prettyVariable = variableOf("server", "pretty");
@@ -22,7 +23,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   try {
     config = await loadConfig(invocation);
   } catch (error) {
-    if (error instanceof UsageError) return refused(error.problems, say);
+    if (error instanceof UsageError) return reportInvalidConfig(error.problems, say);
     throw error;
   }
   const { startNodeServer } = await import("@varve/server/node");
@@ -31,7 +32,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     const { address, addresses, httpAddress, clusterId } = server;
     if (flags.format === "json") output.json({ address, httpAddress, clusterId, nodeId: config["node.id"] });
     else {
-      // A node that is a controller alone has no listener for clients.
+      // A controller-only node has no client listener.
       const what = addresses.length === 0 ? "controls the cluster" : `listens on ${addresses.join(", ")}`;
       output.print(`varve ${what}${httpAddress === undefined ? "" : `, health and metrics on http://${httpAddress}`}`);
     }
@@ -50,7 +51,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   }
 }
 
-/** What was given on the command line, by the settings' keys. */
+/** The settings given as flags, by setting key. */
 function settingsOf(flags: Readonly<Record<string, unknown>>): ReadonlyMap<string, string> {
   const texts = new Map<string, string>();
   for (const [name, { setting }] of Object.entries(serverSettingFlags))
@@ -58,12 +59,12 @@ function settingsOf(flags: Readonly<Record<string, unknown>>): ReadonlyMap<strin
   return texts;
 }
 
-/** The loader knows variables of settings only. */
-function withoutOwn(environment: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
+/** The config loader rejects variables that are not settings. */
+function withoutPrettyVariable(environment: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
   return new Map([...environment].filter(([name]) => name !== prettyVariable));
 }
 
-function refused(problems: readonly string[], say: (line: string) => void): number {
+function reportInvalidConfig(problems: readonly string[], say: (line: string) => void): number {
   for (const problem of problems) say(`varve: ${problem}`);
   say(`       ${exitCodes.config.about} (exit code ${exitCodes.config.code})`);
   return exitCodes.config.code;
@@ -73,8 +74,9 @@ function refused(problems: readonly string[], say: (line: string) => void): numb
 async function loadConfig(invocation: Invocation<Flags>): Promise<ServerConfig> {
   const { flags, environment } = invocation;
   const name = flags.config;
-  const file = name === undefined ? {} : { file: { name, values: await (await import("../settings-file.ts")).readSettingsFile(name) } };
-  const loaded = loadServerConfig({ ...file, environment: withoutOwn(environment), flags: settingsOf(flags) });
+  const file =
+    name === undefined ? {} : { file: { name, values: await (await import("../parsing/settings-file.ts")).readSettingsFile(name) } };
+  const loaded = loadServerConfig({ ...file, environment: withoutPrettyVariable(environment), flags: settingsOf(flags) });
   if (loaded.kind === "problems") throw new UsageError(loaded.problems);
   const { config, sourceOf } = loaded;
   return { ...config, "data.dir": parsePath(`${sourceOf.get("data.dir")}: data.dir`, config["data.dir"], invocation) };
@@ -89,7 +91,7 @@ function reasonOf(error: unknown): ExitReason | undefined {
   return undefined;
 }
 
-/** A read, write or sync that failed while the logs were recovered is the disk's, and may pass; the directory a person has to mend. */
+/** Tells an unusable data directory, which needs an operator, from a possibly transient I/O error. */
 function isDirectoryProblem({ kind, message, cause }: DiskError): boolean {
   if (kind !== "io" && kind !== "unreadable") return true;
   const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";

@@ -1,18 +1,18 @@
 // `varve topic alter`: changes a topic's settings, key by key.
 
-import { withCluster } from "../cluster.ts";
-import { type Invocation, UsageError } from "../command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags, topicAlterFlags } from "../flag-tables.ts";
-import { topicSettings } from "../topic-settings.ts";
+import { withCluster } from "../cluster/connection.ts";
+import { type Invocation, UsageError } from "../definition/command.ts";
+import type { bootstrapFlags, formatFlags, timeoutFlags, topicAlterFlags } from "../definition/flag-tables.ts";
+import { parseTopicSettings } from "../parsing/topic-settings.ts";
 
 type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof topicAlterFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const name = args[0]!;
-  const set = topicSettings("--set", flags.set);
+  const set = parseTopicSettings("--set", flags.set);
   const { unset, "dry-run": isDryRun } = flags;
-  if (flags.set.length + unset.length === 0) throw new UsageError(["--set or --unset says what changes"]);
+  if (flags.set.length + unset.length === 0) throw new UsageError(["give --set or --unset"]);
   await withCluster(invocation, ({ admin }) => admin.alterConfigs(name, { set, unset }, { validateOnly: isDryRun, signal }));
   if (flags.format === "json") output.json({ name, changed: !isDryRun, set, unset });
   else {

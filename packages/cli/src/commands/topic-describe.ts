@@ -1,10 +1,10 @@
 // `varve topic desc`: a topic's partitions with their offsets, and its settings.
 
 import type { PartitionDescription, PartitionOffset } from "@varve/client";
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../flag-tables.ts";
-import { grouped, table } from "../table.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import { grouped, table } from "../terminal/table.ts";
 
 export async function run(invocation: Invocation<typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
@@ -19,7 +19,7 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof boo
     return {
       name,
       topicId,
-      partitions: partitions.map((partition) => described(partition, starts, ends)),
+      partitions: partitions.map((partition) => withOffsets(partition, starts, ends)),
       settings: settings.map(({ key, value, isSet, defaultValue, about }) => ({ key, value, isSet, default: defaultValue, about })),
     };
   });
@@ -33,18 +33,23 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof boo
     return [partition, leader ?? "none", leaderEpoch, replicas.join(","), inSyncReplicas.join(","), start ?? "?", end ?? "?"];
   });
   output.print(table(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "START", "END"], rows));
-  const settings = topic.settings.map(({ key, value, isSet, default: preset }) => [key, value, isSet ? "set" : "default", preset]);
+  const settings = topic.settings.map(({ key, value, isSet, default: defaultValue }) => [
+    key,
+    value,
+    isSet ? "set" : "default",
+    defaultValue,
+  ]);
   output.print(`\n${table(["SETTING", "VALUE", "FROM", "DEFAULT"], settings)}`);
   return 0;
 }
 
 interface DescribedPartition extends PartitionDescription {
-  /** Of the first record, and behind the last committed one. */
+  /** The log start offset; `end` is the high watermark. */
   readonly start: number | undefined;
   readonly end: number | undefined;
 }
 
-function described(
+function withOffsets(
   partition: PartitionDescription,
   starts: readonly PartitionOffset[],
   ends: readonly PartitionOffset[],

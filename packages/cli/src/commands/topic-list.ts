@@ -1,9 +1,9 @@
 // `varve topic ls`: the topics of a cluster.
 
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../flag-tables.ts";
-import { table } from "../table.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import { table } from "../terminal/table.ts";
 
 export async function run(invocation: Invocation<typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags>): Promise<number> {
   const { flags, output, say, signal } = invocation;
@@ -15,7 +15,7 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof boo
     replicationFactor,
   }));
   if (flags.format === "json") output.json(rows);
-  else if (rows.length === 0) say("no topics; `varve topic create NAME` makes one");
+  else if (rows.length === 0) say("no topics; `varve topic create NAME` creates one");
   else
     output.print(
       table(

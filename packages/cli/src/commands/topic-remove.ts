@@ -1,10 +1,10 @@
-// `varve topic rm`: deletes topics. Without --yes it says what would go and ends with the code of a condition that was not met.
+// `varve topic rm`: deletes topics. Without --yes it prints the plan and exits with 7.
 
 import type { Outcome, TopicDescription } from "@varve/client";
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import { exitCodes, exitOf } from "../exit-codes.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags, topicRemoveFlags } from "../flag-tables.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { bootstrapFlags, formatFlags, timeoutFlags, topicRemoveFlags } from "../definition/flag-tables.ts";
+import { exitCodes, exitOf } from "../process/exit-codes.ts";
 
 type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof topicRemoveFlags;
 
@@ -17,20 +17,20 @@ interface Result {
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
-  const isMeant = flags.yes && !flags["dry-run"];
+  const shouldDelete = flags.yes && !flags["dry-run"];
   const names = [...new Set(args)];
   const outcomes: readonly Outcome<Pick<TopicDescription, "name" | "topicId">>[] = await withCluster(invocation, ({ admin }) =>
-    isMeant ? admin.deleteTopics(names, { signal }) : admin.describeTopics(names, { signal }),
+    shouldDelete ? admin.deleteTopics(names, { signal }) : admin.describeTopics(names, { signal }),
   );
   const results = outcomes.map((outcome, at): Result => {
-    if (outcome.kind === "ok") return { name: names[at]!, topicId: outcome.value.topicId, deleted: isMeant };
+    if (outcome.kind === "ok") return { name: names[at]!, topicId: outcome.value.topicId, deleted: shouldDelete };
     return { name: names[at]!, deleted: false, error: outcome.failure };
   });
   if (flags.format === "json") output.json(results);
   else for (const result of results) output.print(lineOf(result));
   const failed = outcomes.flatMap((outcome) => (outcome.kind === "failed" ? [outcome.failure] : []));
   if (failed.length > 0) return failed.length < outcomes.length ? exitCodes.partial.code : exitCodes[exitOf(failed[0]!.code)].code;
-  if (isMeant || flags["dry-run"]) return exitCodes.ok.code;
+  if (shouldDelete || flags["dry-run"]) return exitCodes.ok.code;
   say("varve: nothing was deleted; add --yes to delete");
   return exitCodes.conditionNotMet.code;
 }

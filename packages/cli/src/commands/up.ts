@@ -1,10 +1,10 @@
-// `varve up`: a cluster on this machine, a process for each node, until Ctrl-C; with --detach in the background, until `varve down`.
+// `varve up`: runs a local cluster with one process per node, in the foreground or detached.
 
 import process from "node:process";
-import type { Invocation } from "../command.ts";
-import { CommandError } from "../failure.ts";
-import { bootstrapFlags, dataDirFlags, type formatFlags, type upFlags } from "../flag-tables.ts";
-import { sayWithinBounds, startInBackground } from "../local-cluster/background.ts";
+import type { Invocation } from "../definition/command.ts";
+import { CommandError } from "../process/failure.ts";
+import { bootstrapFlags, dataDirFlags, type formatFlags, type upFlags } from "../definition/flag-tables.ts";
+import { withLogSizeLimit, startInBackground } from "../local-cluster/background.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { NodeLines } from "../local-cluster/node-lines.ts";
 import { reportOf, reportText } from "../local-cluster/report.ts";
@@ -12,24 +12,24 @@ import { Startup } from "../local-cluster/startup.ts";
 
 type Flags = typeof formatFlags & typeof dataDirFlags & typeof upFlags;
 
-/** A node that has not ended by then is killed. */
+/** A node that takes longer to stop is killed. */
 const stopMsMax = 60_000;
-/** What a node gives to requests in flight when a person has pressed Ctrl-C; VARVE_SHUTDOWN_GRACE_MS counts before it. */
+/** How long nodes wait for in-flight requests after Ctrl-C, unless VARVE_SHUTDOWN_GRACE_MS is set. */
 const shutdownGrace = "5s";
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, output, say, signal } = invocation;
   const folder = flags["data-dir"];
-  const where = folder === dataDirFlags["data-dir"].default ? "" : ` --data-dir ${folder}`;
-  const tell = (report: Parameters<typeof reportText>[0], ending: string) => {
+  const dataDirFlag = folder === dataDirFlags["data-dir"].default ? "" : ` --data-dir ${folder}`;
+  const printReport = (report: Parameters<typeof reportText>[0], footer: string) => {
     if (flags.format === "json") output.json(report);
-    else output.print(reportText(report, bootstrapFlags.bootstrap.default, ending));
+    else output.print(reportText(report, bootstrapFlags.bootstrap.default, footer));
     return output.flush();
   };
   if (flags.detach) {
-    await tell(
+    await printReport(
       await startInBackground(folder, say, signal),
-      `\`varve down${where}\` ends it, and \`varve up${where}\` goes on with the data.`,
+      `\`varve down${dataDirFlag}\` stops it, and \`varve up${dataDirFlag}\` restarts it with the same data.`,
     );
     return 0;
   }
@@ -55,21 +55,21 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     say,
   });
   const { supervisor, layout } = cluster;
-  lines = new NodeLines(layout, isTerminal && process.env.NO_COLOR === undefined, sayWithinBounds(folder, say));
-  // A second Ctrl-C ends this process at once, and a fault of it may: no node stays behind.
+  lines = new NodeLines(layout, isTerminal && process.env.NO_COLOR === undefined, withLogSizeLimit(folder, say));
+  // Leave no node running after a second Ctrl-C or a crash.
   process.once("exit", () => supervisor.killAll());
   try {
     supervisor.start();
     await startup.wait(cluster, signal);
-    await tell(reportOf(folder, layout, supervisor), `Ctrl-C ends it, and \`varve up${where}\` goes on with the data.`);
+    await printReport(reportOf(folder, layout, supervisor), `Ctrl-C stops it, and \`varve up${dataDirFlag}\` restarts it with the same data.`);
     await supervisor.until((states) => states.every(({ kind }) => kind === "down"), signal);
   } catch (error) {
     if (!signal.aborted) throw error;
-    say(`varve: stopping the nodes; again, and they are killed`);
+    say(`varve: stopping the nodes; press Ctrl-C again to kill them`);
   } finally {
     await cluster.stop(stopMsMax);
   }
-  if (!signal.aborted) throw new CommandError("failed", "every node is down; what each said is above, and `varve up` tries again");
+  if (!signal.aborted) throw new CommandError("failed", "every node is down; see their output above, then run `varve up` again");
   say("varve: stopped; everything is synced");
   return 0;
 }

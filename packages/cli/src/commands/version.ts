@@ -1,8 +1,8 @@
-// `varve version`: which Varve this is, and on which Node it runs.
+// `varve version`: prints the versions of Varve and Node.
 
 import process from "node:process";
-import type { Invocation } from "../command.ts";
-import type { formatFlags } from "../flag-tables.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { formatFlags } from "../definition/flag-tables.ts";
 import { packageVersion } from "../package-version.ts";
 
 export async function run({ flags, output }: Invocation<typeof formatFlags>): Promise<number> {

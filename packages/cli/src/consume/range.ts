@@ -1,11 +1,11 @@
 // Checks --from and --until against the log, and splits the range into passes that each end.
 
 import { ClusterError, type Place, type Until, type Varve } from "@varve/client";
-import { UsageError } from "../command.ts";
-import type { bootstrapFlags, consumeFlags } from "../flag-tables.ts";
-import type { FlagValues } from "../flags.ts";
-import { partitionsOf } from "../partition-argument.ts";
-import { parsePlace } from "../places.ts";
+import { UsageError } from "../definition/command.ts";
+import type { bootstrapFlags, consumeFlags } from "../definition/flag-tables.ts";
+import type { FlagValues } from "../definition/flags.ts";
+import { parsePartitions } from "../parsing/ids.ts";
+import { parsePosition } from "../parsing/positions.ts";
 
 export type ConsumeFlags = typeof bootstrapFlags & typeof consumeFlags;
 
@@ -26,10 +26,10 @@ export interface Pass extends Range {
 
 /** @throws {UsageError} */
 export function parseRange(flags: FlagValues<ConsumeFlags>, nowMs: number): Range {
-  const from = parsePlace("--from", flags.from, nowMs);
-  const partitions = partitionsOf(flags.partition);
+  const from = parsePosition("--from", flags.from, nowMs);
+  const partitions = parsePartitions(flags.partition);
   if (flags.until === undefined) return { partitions, from, until: flags.follow ? "never" : "end" };
-  const until = parsePlace("--until", flags.until, nowMs);
+  const until = parsePosition("--until", flags.until, nowMs);
   if (until === "earliest") throw new UsageError(["--until start ends before it begins"]);
   const isReversed = [offsetOf, timeOf].some((numberOf) => (numberOf(from) ?? -Infinity) > (numberOf(until) ?? Infinity));
   if (isReversed) throw new UsageError([`the range is empty: --until ${flags.until} is before --from ${flags.from}`]);

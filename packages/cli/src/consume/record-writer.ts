@@ -2,8 +2,8 @@
 
 import { Buffer } from "node:buffer";
 import type { RecordView } from "@varve/client";
-import { separatorBytes, toJson } from "../line-formats.ts";
-import type { Output } from "../output.ts";
+import { separatorBytes, toJson } from "../parsing/line-formats.ts";
+import type { Output } from "../terminal/output.ts";
 
 /** Writes one record. @returns how many bytes of key and value it has. */
 export type WriteRecord = (partition: number, record: RecordView) => number;

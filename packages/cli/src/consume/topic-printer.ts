@@ -4,9 +4,9 @@
 import process from "node:process";
 import { ClusterError, type ConsumedBatch, type Consumer, type ConsumerOptions, GroupConsumer, type Varve } from "@varve/client";
 import type { RecordFilter } from "@varve/replay";
-import type { Invocation } from "../command.ts";
-import { lookUntil } from "../polling.ts";
-import { counted } from "../table.ts";
+import { pollUntil } from "../cluster/polling.ts";
+import type { Invocation } from "../definition/command.ts";
+import { counted } from "../terminal/table.ts";
 import type { ConsumeFlags, Pass } from "./range.ts";
 import { recordWriter, type WriteRecord } from "./record-writer.ts";
 
@@ -73,7 +73,7 @@ export class TopicPrinter {
       );
       return { count: unread.length, hasMembers: state !== "empty" };
     };
-    const { count, hasMembers } = await lookUntil(listUnread, (seen) => seen.count === 0 || !seen.hasMembers, {
+    const { count, hasMembers } = await pollUntil(listUnread, (seen) => seen.count === 0 || !seen.hasMembers, {
       timeoutMs: takeoverWaitMs,
       signal,
     });
@@ -92,7 +92,7 @@ export class TopicPrinter {
     const topic = this.#topic;
     const onDamaged: ConsumerOptions["onDamaged"] = (error) => {
       if (!flags["skip-damaged"]) return "throw";
-      say(`varve: left out: ${error.message}`);
+      say(`varve: skipped: ${error.message}`);
       return "skip";
     };
     const options = { from, until, signal, onDamaged };

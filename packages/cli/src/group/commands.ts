@@ -1,7 +1,7 @@
 // The `varve group` commands and their flags.
 
-import { type Command, command } from "../command.ts";
-import { bootstrapFlags, formatFlags, timeoutFlags } from "../flag-tables.ts";
+import { type Command, command } from "../definition/command.ts";
+import { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 
 export type GroupFlags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags;
 
@@ -24,7 +24,7 @@ export const lagFlags = {
 export const seekFlags = {
   to: {
     kind: "text",
-    value: "place",
+    value: "position",
     about: "The new position: start, end, @offset, a time as in 2026-05-01T12:00:00Z or -2h, group:NAME, or file:PATH",
   },
   shift: { kind: "text", value: "n", about: "Instead of --to: move each committed offset by this much, as in -100 or +1" },

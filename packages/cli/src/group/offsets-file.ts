@@ -7,9 +7,9 @@ import process from "node:process";
 import { addAbortSignal } from "node:stream";
 import type { SeekOffset } from "@varve/client";
 import { commitOffsetsMax } from "@varve/model";
-import { encodingOf } from "../encodings.ts";
-import { CommandError, refuseFolder } from "../failure.ts";
-import { printable } from "../table.ts";
+import { encodingOf } from "../parsing/encodings.ts";
+import { CommandError, rejectDirectory } from "../process/failure.ts";
+import { printable } from "../terminal/table.ts";
 
 const fileBytesMax = 16_777_216;
 const columnNames = ["topic", "partition", "offset"];
@@ -20,7 +20,7 @@ type Entry = readonly [where: string, fields: Readonly<Record<string, unknown>>]
 
 /** @param path `-` reads standard input. @throws {CommandError} naming the first invalid entry. */
 export async function readOffsetsFile(path: string, signal: AbortSignal): Promise<readonly SeekOffset[]> {
-  if (path !== "-") await refuseFolder(path);
+  if (path !== "-") await rejectDirectory(path);
   const name = path === "-" ? "standard input" : path;
   const chunks: Buffer[] = [];
   let byteLength = 0;

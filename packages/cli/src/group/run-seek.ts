@@ -1,10 +1,10 @@
 // Previews or applies a seek, for `group seek` and `group import`.
 
 import { ClusterError, type PartitionSeek, type SeekPlan, type SeekTarget } from "@varve/client";
-import { withCluster } from "../cluster.ts";
-import type { Invocation } from "../command.ts";
-import { exitCodes } from "../exit-codes.ts";
-import { counted, table } from "../table.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { counted, table } from "../terminal/table.ts";
 import type { ChangeFlags } from "./commands.ts";
 
 export async function runSeek(invocation: Invocation<ChangeFlags>, to: SeekTarget, partitions?: readonly number[]): Promise<number> {

@@ -1,35 +1,37 @@
-// `varve up` once more, as a process that nobody waits for: it supervises the nodes and writes to a file in the cluster's folder.
+// `varve up --detach`: reruns the command as a detached supervisor that logs to a file.
 
 import { spawn } from "node:child_process";
 import { closeSync, fstatSync, ftruncateSync, mkdirSync, openSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { CommandError } from "../failure.ts";
-import { claimFolder } from "./folder-lock.ts";
+import { CommandError } from "../process/failure.ts";
+import { claimDirectory } from "./directory-lock.ts";
 import type { ClusterReport } from "./report.ts";
 
 export const logFile = "up.log";
-/** Then it begins anew. */
+/** The log is emptied at this size. */
 const logBytesMax = 67_108_864;
-/** Between two looks at whether it is up. */
-const lookMs = 50;
+const pollIntervalMs = 50;
 /** A slow start may be a long recovery or a wait for disk space, so it is reported and not ended. */
 const progressIntervalMs = 20_000;
 const tailLines = 20;
 
-/** Resolves when it is up. @throws {CommandError} with what it said when it is not. The signal's reason, when the process has ended. */
-export async function startInBackground(folder: string, say: (line: string) => void, signal: AbortSignal): Promise<ClusterReport> {
-  mkdirSync(folder, { recursive: true });
-  // The log of one that is up stays.
-  await (await claimFolder(folder)).release();
-  const path = join(folder, logFile);
-  // Emptied, not made anew: another start at this moment writes to the same file.
+/**
+ * Resolves when the cluster is up. On abort, rejects once the supervisor has exited.
+ * @throws {CommandError} with the end of the log if startup fails.
+ */
+export async function startInBackground(directory: string, say: (line: string) => void, signal: AbortSignal): Promise<ClusterReport> {
+  mkdirSync(directory, { recursive: true });
+  // Fail before truncating the log of a running cluster.
+  await (await claimDirectory(directory)).release();
+  const path = join(directory, logFile);
+  // Truncate in place: a concurrent start may have the same file open.
   const log = openSync(path, "a");
   ftruncateSync(log);
   const words = process.argv.slice(2).filter((word) => word !== "--detach");
   const environment = { ...process.env };
   delete environment.VARVE_UP_DETACH;
-  // Its report is a line of the log: a pipe would end it when this process, the reader, has gone.
+  // The report goes to the log, because a pipe would break when this process exits.
   const child = spawn(process.execPath, [...process.execArgv, process.argv[1]!, ...words, "--format", "json"], {
     stdio: ["ignore", log, log],
     detached: true,
@@ -44,16 +46,16 @@ export async function startInBackground(folder: string, say: (line: string) => v
   let progressAtMs = performance.now() + progressIntervalMs;
   try {
     for (;;) {
-      const isOver = child.pid === undefined || child.exitCode !== null || child.signalCode !== null;
+      const hasExited = child.pid === undefined || child.exitCode !== null || child.signalCode !== null;
       const text = readFileSync(path, "utf8");
       const report = /^\{"clusterId".*$/m.exec(text)?.[0];
-      if (isOver) throw signal.aborted ? signal.reason : startFailure(text, path);
+      if (hasExited) throw signal.aborted ? signal.reason : startFailure(text, path);
       if (report !== undefined && !signal.aborted) return JSON.parse(report) as ClusterReport;
       if (performance.now() >= progressAtMs) {
         progressAtMs += progressIntervalMs;
         say(["varve: still starting; Ctrl-C stops it", ...tail(text).slice(-3)].join("\n"));
       }
-      await new Promise((resolve) => setTimeout(resolve, lookMs));
+      await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
     }
   } finally {
     signal.removeEventListener("abort", end);
@@ -77,11 +79,11 @@ function startFailure(log: string, path: string): CommandError {
   return new CommandError("failed", lines.join("\n"), { help: `The whole log is in ${path}.` });
 }
 
-/** How a process says something whose standard error may be the log of a cluster in the background. */
-export function sayWithinBounds(folder: string, say: (line: string) => void): (line: string) => void {
+/** Wraps `say` to cap the size of the log file, if that is where standard error goes. */
+export function withLogSizeLimit(directory: string, say: (line: string) => void): (line: string) => void {
   // A bigint stat does not disturb `require` on Node 20; see main.ts.
   const { ino } = fstatSync(2, { bigint: true });
-  const log = statSync(join(folder, logFile), { bigint: true, throwIfNoEntry: false });
+  const log = statSync(join(directory, logFile), { bigint: true, throwIfNoEntry: false });
   if (log === undefined || ino !== log.ino) return say;
   let written = 0;
   return (line) => {

@@ -1,10 +1,10 @@
-// The id of a new cluster, drawn once for all of its nodes: who keeps it is whoever starts them.
+// Generates cluster ids.
 
 import { uuidToText } from "@varve/model";
 import { nodeEntropy } from "@varve/runtime/node";
 
-/** A UUID of 22 characters that cannot be taken for a flag. */
-export function drawClusterId(): string {
+/** A 22-character UUID without a leading dash, which would look like a flag. */
+export function generateClusterId(): string {
   const entropy = nodeEntropy();
   for (;;) {
     const id = uuidToText(entropy.bytes(16));

@@ -1,21 +1,21 @@
-// Ports of loopback that nobody listens on. Somebody else may take one between the look and the use: the node then says so and stays down.
+// Finds free loopback ports. If another process takes one first, the node reports it and exits.
 
 import { createServer } from "node:net";
-import { CommandError } from "../failure.ts";
+import { CommandError } from "../process/failure.ts";
 
-/** Below what systems give to outgoing connections, which would take them away while a node is down. */
-const anyPort = { first: 15_000, last: 29_999 };
+/** Below the ephemeral range, so that outgoing connections cannot take a stopped node's port. */
+const randomRange = { first: 15_000, last: 29_999 };
 const triesMax = 2_000;
 
-/** The first free port from `from` on, or any when that is 0. It is added to `taken`, and none of those is given. */
+/** Finds the first free port at or above `from` (0: random) that is not in `taken`, and adds it. */
 export async function freePort(from: number, taken: Set<number>): Promise<number> {
-  const first = from === 0 ? anyPort.first + Math.floor(Math.random() * (anyPort.last - anyPort.first - triesMax)) : from;
+  const first = from === 0 ? randomRange.first + Math.floor(Math.random() * (randomRange.last - randomRange.first - triesMax)) : from;
   for (let port = first; port < Math.min(first + triesMax, 65_536); port += 1) {
     if (taken.has(port) || !(await isFree(port))) continue;
     taken.add(port);
     return port;
   }
-  throw new CommandError("failed", `no port from ${first} on is free; --port names another to begin at, and 0 takes any`);
+  throw new CommandError("failed", `no free port at or above ${first}; try another --port, or --port 0`);
 }
 
 export function isFree(port: number): Promise<boolean> {

@@ -1,4 +1,4 @@
-// How a cluster on one machine is laid out: which nodes there are, what each is for, and with which settings its process is started.
+// The layout of a local cluster: its nodes, with their roles, ports and server arguments.
 
 import { join } from "node:path";
 import type { NodeId } from "@varve/model";
@@ -6,7 +6,7 @@ import type { NodeId } from "@varve/model";
 export interface LocalNode {
   readonly nodeId: NodeId;
   readonly roles: readonly ("broker" | "controller")[];
-  /** Of loopback. A node that is no broker has no `client`, a cluster of one node no `cluster`. */
+  /** Loopback ports. Only brokers have `client`, and only multi-node clusters have `cluster`. */
   readonly ports: { readonly client?: number; readonly cluster?: number; readonly http: number };
 }
 
@@ -16,21 +16,21 @@ export interface LocalLayout {
 }
 
 export const nodesMax = 32;
-/** More would have to agree on each change, and three outlive the loss of one. */
+/** Three tolerate one failure; more would slow down metadata commits. */
 const controllersMax = 3;
-/** Ids of controllers that are no brokers begin behind this one. */
-const controllersBehind = 100;
+/** Controller-only nodes get ids above this. */
+const controllerIdBase = 100;
 
-/** Which nodes there are, before they have ports. */
+/** Assigns node ids and roles. */
 export function rolesOf(brokerCount: number, areRolesApart: boolean): readonly Omit<LocalNode, "ports">[] {
-  // Two controllers are lost with either of them: one is better.
+  // A quorum of two fails if either node does, so it is worse than one.
   const controllerCount = brokerCount < controllersMax ? 1 : controllersMax;
   const ids = (count: number) => Array.from({ length: count }, (_, at) => at + 1);
   if (!areRolesApart)
     return ids(brokerCount).map((nodeId) => ({ nodeId, roles: nodeId <= controllerCount ? ["broker", "controller"] : ["broker"] }));
   return [
     ...ids(brokerCount).map((nodeId) => ({ nodeId, roles: ["broker"] as const })),
-    ...ids(controllerCount).map((id) => ({ nodeId: controllersBehind + id, roles: ["controller"] as const })),
+    ...ids(controllerCount).map((id) => ({ nodeId: controllerIdBase + id, roles: ["controller"] as const })),
   ];
 }
 
@@ -38,22 +38,26 @@ export function addressOf(port: number): string {
   return `127.0.0.1:${port}`;
 }
 
-/** Where clients connect: any of them is enough. */
+/** The brokers' client addresses, comma-separated. */
 export function bootstrapOf({ nodes }: LocalLayout): string {
   return nodes.flatMap(({ ports }) => (ports.client === undefined ? [] : [addressOf(ports.client)])).join(",");
 }
 
-/** The folder of a node's data. */
-export function nodeFolder(folder: string, nodeId: NodeId): string {
-  return join(folder, `node-${nodeId}`);
+/** A node's data directory. */
+export function nodeFolder(directory: string, nodeId: NodeId): string {
+  return join(directory, `node-${nodeId}`);
 }
 
-/** What follows `varve` for this node. */
-export function serverArguments(folder: string, { clusterId, nodes }: LocalLayout, { nodeId, roles, ports }: LocalNode): readonly string[] {
+/** The `varve` arguments that start this node. */
+export function serverArguments(
+  directory: string,
+  { clusterId, nodes }: LocalLayout,
+  { nodeId, roles, ports }: LocalNode,
+): readonly string[] {
   const settings: Record<string, string> = {
     "node-id": String(nodeId),
     "cluster-id": clusterId,
-    "data-dir": nodeFolder(folder, nodeId),
+    "data-dir": nodeFolder(directory, nodeId),
     "http-listener": addressOf(ports.http),
   };
   if (ports.client !== undefined) settings.listener = addressOf(ports.client);
@@ -63,6 +67,6 @@ export function serverArguments(folder: string, { clusterId, nodes }: LocalLayou
     settings["cluster-listener"] = addressOf(ports.cluster);
     settings["controller-quorum-voters"] = voters.map((voter) => `${voter.nodeId}@${addressOf(voter.ports.cluster!)}`).join(",");
   }
-  // With an equals sign, for an id may begin with a dash.
+  // Use `--name=value`, because a cluster id may start with a dash.
   return ["server", "--format=json", ...Object.entries(settings).map(([name, text]) => `--${name}=${text}`)];
 }

@@ -1,15 +1,15 @@
-// A cluster on one machine: a folder that one supervisor uses at a time, with a node's data in each of its folders. `varve up` and `npm start` are
-// shells over it; tests kill and pause its nodes through `supervisor`.
+// A cluster on one machine: a locked directory with a subdirectory and a supervised process per
+// node. Used by `varve up`, `npm start` and tests.
 
 import { mkdirSync } from "node:fs";
 import type { NodeId } from "@varve/model";
 import type { DiskLock } from "@varve/runtime";
-import { CommandError } from "../failure.ts";
-import type { NodeEvent } from "../supervisor/kept-node.ts";
+import { CommandError } from "../process/failure.ts";
 import type { Program } from "../supervisor/node-process.ts";
+import type { NodeEvent } from "../supervisor/supervised-node.ts";
 import { Supervisor } from "../supervisor/supervisor.ts";
-import { drawClusterId } from "./cluster-id.ts";
-import { claimFolder, endLeftovers } from "./folder-lock.ts";
+import { generateClusterId } from "./cluster-id.ts";
+import { claimDirectory, stopOrphans } from "./directory-lock.ts";
 import { freePort, isFree } from "./free-ports.ts";
 import { bootstrapOf, type LocalLayout, type LocalNode, rolesOf, serverArguments } from "./layout.ts";
 import {
@@ -23,24 +23,24 @@ import {
 } from "./state-files.ts";
 
 export interface LocalClusterOptions {
-  /** Made when missing. */
+  /** The data directory; created if missing. */
   readonly folder: string;
-  /** How many brokers a new cluster has; one that is there keeps its own, and refuses another number. */
+  /** Number of brokers. If given, it must match that of an existing cluster. */
   readonly brokers: number | undefined;
-  /** Controllers of a new cluster are processes of their own. */
+  /** Runs the controllers of a new cluster as separate processes. */
   readonly areRolesApart: boolean;
-  /** Where a new cluster begins to look for free ports; 0 takes any. */
+  /** The first port that a new cluster tries; 0 picks random ports. */
   readonly port: number;
-  /** What `varve` is here. */
+  /** How to run `varve`. */
   readonly program: Program;
-  /** Its nodes log for a person instead of in JSON. */
+  /** Makes nodes write readable log lines instead of JSON. */
   readonly isPretty: boolean;
   readonly tell: (nodeId: NodeId, event: NodeEvent) => void;
   readonly say: (line: string) => void;
 }
 
-const brokersPreset = 3;
-/** In front of the ports for health and metrics, as `http.listener` has it. */
+const defaultBrokerCount = 3;
+/** The default port of `http.listener`. */
 const httpPortFirst = 9_644;
 
 export class LocalCluster {
@@ -62,19 +62,22 @@ export class LocalCluster {
     });
   }
 
-  /** Takes the folder, and lays out a cluster where none is. No node is started yet. @throws {CommandError} with what to do. */
+  /**
+   * Locks the directory and loads or creates the layout. Starts no nodes.
+   * @throws {CommandError}
+   */
   static async open(options: LocalClusterOptions): Promise<LocalCluster> {
     const { folder, say } = options;
     mkdirSync(folder, { recursive: true });
-    const lock = await claimFolder(folder);
+    const lock = await claimDirectory(folder);
     try {
-      // Whoever wants to end this start finds its number there; the nodes of the one before are still to be ended.
+      // Record this pid for `varve down`, keeping the old node pids so that orphans can be stopped.
       writeProcesses(folder, { supervisor: process.pid, nodes: readProcesses(folder)?.nodes ?? [] });
-      const found = readLayout(folder);
-      if (found !== undefined) await endLeftovers(folder, found, say);
-      const layout = found === undefined ? await newLayout(options) : await layoutAgain(found, options);
+      const existing = readLayout(folder);
+      if (existing !== undefined) await stopOrphans(folder, existing, say);
+      const layout = existing === undefined ? await newLayout(options) : await reuseLayout(existing, options);
       writeLayout(folder, layout);
-      if (found === undefined) markNewCluster(folder);
+      if (existing === undefined) markNewCluster(folder);
       return new LocalCluster(options, layout, lock);
     } catch (error) {
       await lock.release();
@@ -82,12 +85,12 @@ export class LocalCluster {
     }
   }
 
-  /** For `connect`. */
+  /** The addresses to pass to `connect`. */
   get bootstrap(): string {
     return bootstrapOf(this.layout);
   }
 
-  /** Ends the nodes in order, brokers before those that only control, and lets go of the folder. */
+  /** Gracefully stops the brokers, then the controller-only nodes, and releases the lock. */
   async stop(graceMs: number): Promise<void> {
     const isBroker = ({ roles }: LocalNode) => roles.includes("broker");
     const { nodes } = this.layout;
@@ -105,7 +108,8 @@ export class LocalCluster {
     try {
       writeProcesses(this.folder, { supervisor: process.pid, nodes });
     } catch (error) {
-      // On a full disk the old file stays, which names this supervisor; it is written again when a node serves.
+      // On a full disk, keep the old file: it has this supervisor's pid and is rewritten once a
+      // node serves.
       const { code } = error as NodeJS.ErrnoException;
       if (code !== "ENOSPC" && code !== "EDQUOT") throw error;
     }
@@ -116,7 +120,7 @@ function idsOf(nodes: readonly LocalNode[]): readonly NodeId[] {
   return nodes.map(({ nodeId }) => nodeId);
 }
 
-async function newLayout({ brokers = brokersPreset, areRolesApart, port }: LocalClusterOptions): Promise<LocalLayout> {
+async function newLayout({ brokers = defaultBrokerCount, areRolesApart, port }: LocalClusterOptions): Promise<LocalLayout> {
   const taken = new Set<number>();
   const nodes: LocalNode[] = [];
   const planned = rolesOf(brokers, areRolesApart);
@@ -125,28 +129,31 @@ async function newLayout({ brokers = brokersPreset, areRolesApart, port }: Local
     const cluster = planned.length > 1 ? { cluster: await freePort(port, taken) } : {};
     nodes.push({ ...node, ports: { ...client, ...cluster, http: await freePort(port === 0 ? 0 : httpPortFirst, taken) } });
   }
-  return { clusterId: drawClusterId(), nodes };
+  return { clusterId: generateClusterId(), nodes };
 }
 
-/** What is there, with other ports where somebody has taken one. @throws {CommandError} when something else was asked for. */
-async function layoutAgain(layout: LocalLayout, { folder, brokers, areRolesApart }: LocalClusterOptions): Promise<LocalLayout> {
+/**
+ * The existing layout, with occupied ports replaced.
+ * @throws {CommandError} if the options conflict with it.
+ */
+async function reuseLayout(layout: LocalLayout, { folder, brokers, areRolesApart }: LocalClusterOptions): Promise<LocalLayout> {
   const { nodes } = layout;
   const count = nodes.filter(({ roles }) => roles.includes("broker")).length;
   if ((brokers !== undefined && brokers !== count) || (areRolesApart && !nodes.some(({ roles }) => !roles.includes("broker")))) {
     throw new CommandError(
       "usage",
-      `the cluster in ${folder} has ${nodes.map((node) => `node ${node.nodeId} (${node.roles.join(", ")})`).join(", ")}; leave --nodes and --roles-apart out to go on with it, name another --data-dir, or delete it with \`varve reset\``,
+      `the cluster in ${folder} has ${nodes.map((node) => `node ${node.nodeId} (${node.roles.join(", ")})`).join(", ")}; omit --nodes and --roles-apart to start it, name another --data-dir, or delete it with \`varve reset\``,
     );
   }
   const taken = new Set(nodes.flatMap(({ ports }) => Object.values(ports)));
-  const again: LocalNode[] = [];
+  const updated: LocalNode[] = [];
   for (const node of nodes) {
     const ports = { ...node.ports };
     for (const kind of ["client", "cluster", "http"] as const) {
       const port = ports[kind];
       if (port !== undefined && !(await isFree(port))) ports[kind] = await freePort(port, taken);
     }
-    again.push({ ...node, ports });
+    updated.push({ ...node, ports });
   }
-  return { ...layout, nodes: again };
+  return { ...layout, nodes: updated };
 }

@@ -1,11 +1,11 @@
-// What the nodes of a cluster say, in one terminal: each line behind the node's short name, in its colour.
+// Merges the nodes' output into one stream, labelling each line with its node.
 
 import type { NodeId } from "@varve/model";
-import type { NodeEvent } from "../supervisor/kept-node.ts";
-import type { End } from "../supervisor/restart-policy.ts";
+import type { NodeEvent } from "../supervisor/supervised-node.ts";
+import type { ProcessExit } from "../supervisor/restart-policy.ts";
 import { addressOf, type LocalLayout } from "./layout.ts";
 
-/** Cyan, magenta, green, yellow, blue, red: told apart on dark and on light. */
+/** Cyan, magenta, green, yellow, blue, red: legible on dark and light backgrounds. */
 const colours = [36, 35, 32, 33, 34, 31];
 
 export class NodeLines {
@@ -42,9 +42,9 @@ export class NodeLines {
       }
       case "ended": {
         const { end, next, pid } = event;
-        const what = pid === undefined ? "did not start" : `process ${pid} ended ${howItEnded(end)}`;
+        const what = pid === undefined ? "did not start" : `process ${pid} ended ${describeExit(end)}`;
         if (next === undefined) return what;
-        return next.kind === "again" ? `${what}; started again in ${next.pauseMs / 1000} s` : `${what}, and stays down: ${next.why}`;
+        return next.kind === "again" ? `${what}; restarting in ${next.pauseMs / 1000} s` : `${what}, and stays down: ${next.why}`;
       }
     }
   }
@@ -54,13 +54,13 @@ function shortName(nodeId: NodeId): string {
   return `n${nodeId}`;
 }
 
-function howItEnded(end: End): string {
+function describeExit(end: ProcessExit): string {
   switch (end.kind) {
     case "exit":
       return `with exit code ${end.code}`;
     case "signal":
       return `by ${end.signal}`;
     case "unstartable":
-      return `before it began`;
+      return `before starting`;
   }
 }

@@ -1,4 +1,4 @@
-// What a person or a script is told of a cluster on this machine once it is up: who serves where, and what to try.
+// The report that `varve up` prints once the cluster is up: addresses and commands to try.
 
 import type { NodeId } from "@varve/model";
 import type { Supervisor } from "../supervisor/supervisor.ts";
@@ -9,7 +9,7 @@ export interface NodeReport {
   readonly roles: readonly string[];
   /** Null when the node is not serving. */
   readonly pid: number | null;
-  /** Null for a node that is no broker. */
+  /** Null for a controller-only node. */
   readonly address: string | null;
   readonly httpAddress: string;
 }
@@ -32,11 +32,10 @@ export function reportOf(folder: string, layout: LocalLayout, supervisor: Superv
   return { clusterId: layout.clusterId, folder, bootstrap: bootstrapOf(layout), nodes };
 }
 
-/** @param preset where commands connect that are told nothing. */
-export function reportText({ folder, bootstrap, nodes }: ClusterReport, preset: string, ending: string): string {
+export function reportText({ folder, bootstrap, nodes }: ClusterReport, defaultBootstrap: string, footer: string): string {
   const up = nodes.filter(({ pid }) => pid !== null);
-  const isPreset = bootstrap.split(",").includes(preset);
-  const to = isPreset ? "" : ` --bootstrap ${bootstrap.split(",")[0]}`;
+  const isDefault = bootstrap.split(",").includes(defaultBootstrap);
+  const to = isDefault ? "" : ` --bootstrap ${bootstrap.split(",")[0]}`;
   const lines = [
     `\n${up.length === nodes.length ? up.length : `${up.length} of ${nodes.length}`} ${nodes.length === 1 ? "node is" : "nodes are"} up at ${bootstrap}, data in ${folder}\n`,
     `  varve topic create orders --partitions 6${to}`,
@@ -45,6 +44,6 @@ export function reportText({ folder, bootstrap, nodes }: ClusterReport, preset: 
   ];
   const victim = up.findLast(({ address }) => address !== null);
   if (nodes.length > 1 && victim !== undefined)
-    lines.push(`  kill -9 ${victim.pid}    # node ${victim.nodeId}: others lead on, and it is started again`);
-  return [...lines, `\n${ending}`].join("\n");
+    lines.push(`  kill -9 ${victim.pid}    # node ${victim.nodeId}: its partitions fail over, and it restarts`);
+  return [...lines, `\n${footer}`].join("\n");
 }

@@ -1,8 +1,8 @@
 // Decides when `varve up` stops waiting for its nodes to start.
 
 import type { NodeId } from "@varve/model";
-import { CommandError } from "../failure.ts";
-import type { NodeEvent } from "../supervisor/kept-node.ts";
+import { CommandError } from "../process/failure.ts";
+import type { NodeEvent } from "../supervisor/supervised-node.ts";
 import type { LocalNode } from "./layout.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { isNewCluster } from "./state-files.ts";

@@ -1,17 +1,17 @@
-// What a cluster on one machine keeps beside the data of its nodes: `cluster.json`, what it is, for as long as its data; `processes.json`, who
-// runs it, for as long as that.
+// A local cluster's state files: `cluster.json` holds its layout, and `processes.json` its pids
+// while it runs.
 
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeId } from "@varve/model";
-import { CommandError } from "../failure.ts";
+import { CommandError } from "../process/failure.ts";
 import type { LocalLayout } from "./layout.ts";
 
 const layoutFile = "cluster.json";
 const processesFile = "processes.json";
 /** Exists from the creation of a cluster until one of its nodes has served. */
 const newClusterFile = "new-cluster";
-/** Of `cluster.json`. */
+/** The format version of `cluster.json`. */
 const version = 1;
 
 export interface Processes {
@@ -19,28 +19,31 @@ export interface Processes {
   readonly nodes: readonly { readonly nodeId: NodeId; readonly pid: number }[];
 }
 
-/** Undefined where no cluster is. @throws {CommandError} when the file says something that this version does not understand. */
-export function readLayout(folder: string): LocalLayout | undefined {
-  const path = join(folder, layoutFile);
-  const text = readIfThere(path);
+/**
+ * Returns undefined if there is no cluster.
+ * @throws {CommandError} if the format is unknown.
+ */
+export function readLayout(directory: string): LocalLayout | undefined {
+  const path = join(directory, layoutFile);
+  const text = readIfExists(path);
   if (text === undefined) return undefined;
-  const layout = parsed(text) as (LocalLayout & { readonly version?: unknown }) | undefined;
+  const layout = tryParseJson(text) as (LocalLayout & { readonly version?: unknown }) | undefined;
   if (layout?.version === version && typeof layout.clusterId === "string" && Array.isArray(layout.nodes))
     return { clusterId: layout.clusterId, nodes: layout.nodes };
   throw new CommandError(
     "failed",
-    `${path} is not what this version of varve writes; the data beside it is whole: put the file back, or run the version that made it`,
+    `${path} is corrupt or from another version of varve. The nodes' data is untouched: restore the file, or run the version that wrote it`,
   );
 }
 
-/** On the disk when it returns: nodes refuse to start as part of another cluster, so their cluster's id must outlive a power cut. */
-export function writeLayout(folder: string, layout: LocalLayout): void {
-  const path = join(folder, layoutFile);
+/** Writes durably: nodes reject a different cluster id, so the id must survive a power failure. */
+export function writeLayout(directory: string, layout: LocalLayout): void {
+  const path = join(directory, layoutFile);
   writeFileSync(`${path}.new`, `${JSON.stringify({ version, ...layout }, undefined, 2)}\n`, { flush: true });
   renameSync(`${path}.new`, path);
   // Windows rejects fsync on a directory with EPERM.
   if (process.platform === "win32") return;
-  const descriptor = openSync(folder, "r");
+  const descriptor = openSync(directory, "r");
   try {
     fsyncSync(descriptor);
   } finally {
@@ -48,40 +51,40 @@ export function writeLayout(folder: string, layout: LocalLayout): void {
   }
 }
 
-/** What was written last; only where the folder's lock is held does it say who runs. */
-export function readProcesses(folder: string): Processes | undefined {
-  const text = readIfThere(join(folder, processesFile));
-  return text === undefined ? undefined : (parsed(text) as Processes | undefined);
+/** The pids are stale unless the directory is locked. */
+export function readProcesses(directory: string): Processes | undefined {
+  const text = readIfExists(join(directory, processesFile));
+  return text === undefined ? undefined : (tryParseJson(text) as Processes | undefined);
 }
 
-export function writeProcesses(folder: string, processes: Processes): void {
-  const path = join(folder, processesFile);
+export function writeProcesses(directory: string, processes: Processes): void {
+  const path = join(directory, processesFile);
   writeFileSync(`${path}.new`, JSON.stringify(processes));
   renameSync(`${path}.new`, path);
 }
 
-export function removeProcesses(folder: string): void {
-  rmSync(join(folder, processesFile), { force: true });
+export function removeProcesses(directory: string): void {
+  rmSync(join(directory, processesFile), { force: true });
 }
 
-export function isNewCluster(folder: string): boolean {
-  return existsSync(join(folder, newClusterFile));
+export function isNewCluster(directory: string): boolean {
+  return existsSync(join(directory, newClusterFile));
 }
 
-export function markNewCluster(folder: string): void {
-  writeFileSync(join(folder, newClusterFile), "");
+export function markNewCluster(directory: string): void {
+  writeFileSync(join(directory, newClusterFile), "");
 }
 
-export function unmarkNewCluster(folder: string): void {
-  rmSync(join(folder, newClusterFile), { force: true });
+export function unmarkNewCluster(directory: string): void {
+  rmSync(join(directory, newClusterFile), { force: true });
 }
 
-export function removeLayout(folder: string): void {
-  unmarkNewCluster(folder);
-  rmSync(join(folder, layoutFile), { force: true });
+export function removeLayout(directory: string): void {
+  unmarkNewCluster(directory);
+  rmSync(join(directory, layoutFile), { force: true });
 }
 
-function readIfThere(path: string): string | undefined {
+function readIfExists(path: string): string | undefined {
   try {
     return readFileSync(path, "utf8");
   } catch (error) {
@@ -90,7 +93,7 @@ function readIfThere(path: string): string | undefined {
   }
 }
 
-function parsed(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

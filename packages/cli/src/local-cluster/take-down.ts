@@ -1,46 +1,45 @@
-// Ends a cluster on this machine from another process than its own.
+// Stops a local cluster that another process supervises.
 
 import { existsSync } from "node:fs";
 import type { DiskLock } from "@varve/runtime";
-import { CommandError } from "../failure.ts";
-import { endLeftovers, lockFolder, lockWhenFree, signalHolder } from "./folder-lock.ts";
+import { CommandError } from "../process/failure.ts";
+import { lockWhenFree, signalHolder, stopOrphans, tryLockDirectory } from "./directory-lock.ts";
 import type { LocalLayout } from "./layout.ts";
 import { readLayout, readProcesses, removeProcesses } from "./state-files.ts";
 
-/** The supervisor kills a node that takes too long, so it is gone by then. */
+/** Longer than the supervisor waits before it kills its nodes. */
 const stopMsMax = 90_000;
 
 export interface TakenDown {
   readonly layout: LocalLayout;
-  /** False when it was down before. */
   readonly wasUp: boolean;
-  /** Of the folder: nobody else uses it until this is released. */
+  /** The lock on the cluster's directory. The caller must release it. */
   readonly lock: DiskLock;
 }
 
-/** @throws {CommandError} no cluster is there, or it does not end. */
-export async function takeDown(folder: string, say: (line: string) => void): Promise<TakenDown> {
-  const layout = existsSync(folder) ? readLayout(folder) : undefined;
+/** @throws {CommandError} if the cluster does not exist or does not stop. */
+export async function takeDown(directory: string, say: (line: string) => void): Promise<TakenDown> {
+  const layout = existsSync(directory) ? readLayout(directory) : undefined;
   if (layout === undefined)
-    throw new CommandError("notFound", `there is no cluster in ${folder}; \`varve up\` makes one, --data-dir names another folder`);
-  let lock = await lockFolder(folder);
+    throw new CommandError("notFound", `there is no cluster in ${directory}; \`varve up\` creates one, --data-dir names another directory`);
+  let lock = await tryLockDirectory(directory);
   const wasUp = lock === undefined;
   if (lock === undefined) {
-    // A supervisor writes its number there as soon as it has the lock.
-    const pid = readProcesses(folder)?.supervisor;
-    const isTold = await signalHolder(folder, pid, "SIGTERM");
-    lock = await lockWhenFree(folder, isTold ? stopMsMax : 0);
+    // A supervisor records its pid as soon as it has the lock.
+    const pid = readProcesses(directory)?.supervisor;
+    const wasSignalled = await signalHolder(directory, pid, "SIGTERM");
+    lock = await lockWhenFree(directory, wasSignalled ? stopMsMax : 0);
     if (lock === undefined) {
-      const who = isTold
-        ? `process ${pid} does not end; \`kill -9 ${pid}\` ends it, and its nodes end by themselves`
+      const reason = wasSignalled
+        ? `process ${pid} did not stop; run \`kill -9 ${pid}\`, and its nodes will shut down`
         : "another process uses it";
-      throw new CommandError("failed", `the cluster in ${folder} is still up: ${who}`);
+      throw new CommandError("failed", `the cluster in ${directory} is still up: ${reason}`);
     }
   }
   try {
-    await endLeftovers(folder, layout, say);
-    // A supervisor that was killed has left it.
-    removeProcesses(folder);
+    await stopOrphans(directory, layout, say);
+    // A killed supervisor leaves this file behind.
+    removeProcesses(directory);
     return { layout, wasUp, lock };
   } catch (error) {
     await lock.release();

@@ -1,6 +1,6 @@
 // `-i csv`: one record per row. Cells stay text, so 007 and 1,50 are stored as written.
 
-import { counted } from "../table.ts";
+import { counted } from "../terminal/table.ts";
 import { type Row, readRows } from "./csv-rows.ts";
 import { excerpt, InputError, type InputRecord, type InputRecords, type Source } from "./input-record.ts";
 import type { Warnings } from "./warnings.ts";

@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import { pipeline } from "node:stream";
 import { TextDecoder } from "node:util";
 import { createGunzip } from "node:zlib";
-import { encodingOf, foreignFormatOf } from "../encodings.ts";
+import { encodingOf, foreignFormatOf } from "../parsing/encodings.ts";
 import { InputError } from "./input-record.ts";
 
 type Chunks = AsyncIterable<Buffer>;

@@ -1,7 +1,7 @@
 // What every input format yields, and how it fails.
 
 import type { Buffer } from "node:buffer";
-import { CommandError } from "../failure.ts";
+import { CommandError } from "../process/failure.ts";
 
 export type Field = string | Uint8Array | null;
 export type Headers = readonly (readonly [name: string, value: Field])[];

@@ -1,7 +1,7 @@
 // Counts what became of the records of one `produce`, and keeps the earliest failure.
 
 import { ClusterError, DeliveryError, type Receipt } from "@varve/client";
-import { exitCodes, exitOf } from "../exit-codes.ts";
+import { exitCodes, exitOf } from "../process/exit-codes.ts";
 import type { InputError } from "./input-record.ts";
 
 export interface Problem {

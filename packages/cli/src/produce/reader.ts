@@ -1,10 +1,10 @@
 // Chooses the input format of `produce` and checks that its flags fit together.
 
 import type { Buffer } from "node:buffer";
-import { UsageError } from "../command.ts";
-import type { produceFlags } from "../flag-tables.ts";
-import type { FlagValues } from "../flags.ts";
-import { separatorBytes } from "../line-formats.ts";
+import { UsageError } from "../definition/command.ts";
+import type { produceFlags } from "../definition/flag-tables.ts";
+import type { FlagValues } from "../definition/flags.ts";
+import { separatorBytes } from "../parsing/line-formats.ts";
 import { decode, skipLines } from "./decode.ts";
 import type { InputRecords } from "./input-record.ts";
 import { readJson } from "./json.ts";

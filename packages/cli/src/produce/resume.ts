@@ -4,7 +4,7 @@
 // `900,p2:640,of6,k10-25` means every record from 900 on, those of partition 2 (of 6) from 640 on,
 // and the 10th to 25th keyless ones. Keyless records have no fixed partition and are counted apart.
 
-import { UsageError } from "../command.ts";
+import { UsageError } from "../definition/command.ts";
 
 /** Identifies a record in every run over the same input. */
 export interface Ticket {

@@ -2,7 +2,7 @@
 
 import { Buffer } from "node:buffer";
 import { ClusterError, type Varve } from "@varve/client";
-import { counted } from "../table.ts";
+import { counted } from "../terminal/table.ts";
 import type { Field, Headers, InputRecord } from "./input-record.ts";
 import type { Warnings } from "./warnings.ts";
 

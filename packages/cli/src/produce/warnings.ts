@@ -1,6 +1,6 @@
 // Counts input that was accepted but may not mean what its author intended.
 
-import { counted } from "../table.ts";
+import { counted } from "../terminal/table.ts";
 
 const messages = {
   noSeparator: "no key separator, so the whole line is the value",

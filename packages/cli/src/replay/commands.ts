@@ -1,7 +1,7 @@
 // The `varve replay` branch of the command tree.
 
-import { type Command, command } from "../command.ts";
-import { bootstrapFlags, formatFlags } from "../flag-tables.ts";
+import { type Command, command } from "../definition/command.ts";
+import { bootstrapFlags, formatFlags } from "../definition/flag-tables.ts";
 import { checkpointFlags, deliveryFlags, diffFlags, reportFlags, runFlags, selectionFlags } from "./flags.ts";
 
 const common = { ...formatFlags, ...bootstrapFlags, ...selectionFlags };
@@ -11,7 +11,7 @@ const source = { usage: "<source>", about: "The topic to read" };
 export const replayCommands: readonly Command[] = [
   command({
     path: "replay plan",
-    about: "Show what a replay would do, or how far it has come",
+    about: "Show what a replay would do, or its progress",
     arguments: [source],
     flags: { ...common, ...checkpointFlags, ...deliveryFlags },
     shared,

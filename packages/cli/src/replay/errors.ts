@@ -2,8 +2,8 @@
 
 import { ReplayError, type ReplayErrorKind } from "@varve/replay";
 import { DiskError } from "@varve/runtime";
-import type { Exit } from "../exit-codes.ts";
-import { CommandError } from "../failure.ts";
+import type { Exit } from "../process/exit-codes.ts";
+import { CommandError } from "../process/failure.ts";
 
 const outcomes: Readonly<Record<ReplayErrorKind, readonly [exit: Exit, help?: string]>> = {
   invalid: ["usage"],

@@ -1,6 +1,6 @@
 // Flag tables of the replay commands.
 
-import type { bootstrapFlags, formatFlags } from "../flag-tables.ts";
+import type { bootstrapFlags, formatFlags } from "../definition/flag-tables.ts";
 
 export const selectionFlags = {
   from: { kind: "text", value: "position", default: "start", about: "Start of the range: start, @offset, a time, -2h or group:NAME" },

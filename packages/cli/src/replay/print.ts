@@ -1,10 +1,10 @@
 // Plans, progress and diff reports as text.
 
 import type { DiffReport, RecordLocation, ReplayPlan, ReplayProgress } from "@varve/replay";
-import type { Invocation } from "../command.ts";
-import { exitCodes } from "../exit-codes.ts";
-import type { formatFlags } from "../flag-tables.ts";
-import { counted, grouped, sized, table } from "../table.ts";
+import type { Invocation } from "../definition/command.ts";
+import type { formatFlags } from "../definition/flag-tables.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { counted, grouped, sized, table } from "../terminal/table.ts";
 
 export function planSummary({ source, target, total, remaining, status, guarantee, checkpoint, notes }: ReplayPlan): string {
   const state = {

@@ -4,17 +4,17 @@ import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Bound, Handler, ReplaySpec, ReplayTarget, Selection } from "@varve/replay";
-import { type Invocation, UsageError } from "../command.ts";
-import { refuseFolder } from "../failure.ts";
-import { partitionsOf } from "../partition-argument.ts";
-import { parsePlace } from "../places.ts";
+import { type Invocation, UsageError } from "../definition/command.ts";
+import { parsePartitions } from "../parsing/ids.ts";
+import { parsePosition } from "../parsing/positions.ts";
+import { rejectDirectory } from "../process/failure.ts";
 import type { checkpointFlags, PlanFlags, SelectionFlags } from "./flags.ts";
 
 /** A relative time stays relative, so that the same command names the same replay later. */
 export function parseBound(flag: string, text: string): Bound {
   if (text.startsWith("group:")) return { group: text.slice("group:".length) };
   const nowMs = Date.now();
-  const place = parsePlace(flag, text, nowMs);
+  const place = parsePosition(flag, text, nowMs);
   if (typeof place === "string" || !("timestamp" in place) || /^\s*\d/.test(text)) return place;
   // The parser clamps at the Unix epoch, and that does not move with the clock.
   return place.timestamp <= 0 ? { timestamp: 0 } : { agoMs: nowMs - place.timestamp };
@@ -25,7 +25,7 @@ export function selectionOf({ args, flags }: Invocation<SelectionFlags>): Select
     topic: args[0]!,
     from: parseBound("--from", flags.from),
     until: parseBound("--until", flags.until),
-    partitions: partitionsOf(flags.partition),
+    partitions: parsePartitions(flags.partition),
     where: flags.where,
     skipExpired: flags["skip-expired"],
   };
@@ -87,7 +87,7 @@ function parseHeader(text: string): [string, string] {
 }
 
 async function loadHandler(path: string): Promise<Handler> {
-  await refuseFolder(path);
+  await rejectDirectory(path);
   const module: { readonly default?: unknown } = await import(pathToFileURL(path).href).catch((error: unknown) => {
     throw new UsageError([`cannot load ${path}: ${String(error)}`]);
   });

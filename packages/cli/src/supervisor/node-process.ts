@@ -1,35 +1,35 @@
-// One process of a node: started, listened to, and sent signals. Whether it is started again is decided elsewhere: see kept-node.ts.
+// Spawns a node's process and reports its output and exit.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
-import type { End } from "./restart-policy.ts";
+import type { ProcessExit } from "./restart-policy.ts";
 
-/** What is run for each node; a node's own arguments follow. */
+/** The command that runs a node; the node's own arguments are appended. */
 export interface Program {
   readonly file: string;
   readonly args: readonly string[];
-  /** All of it: nothing is inherited. */
+  /** The complete environment; nothing is inherited. */
   readonly environment: Readonly<Record<string, string>>;
 }
 
 export interface NodeProcessEvents {
-  /** One of standard error, without its end. */
+  /** A line of standard error, without its newline. */
   line(text: string): void;
-  /** The first line of standard output, which it writes when it serves. */
+  /** The first line of standard output, which signals readiness. */
   serving(report: string): void;
-  /** The last call of all, and exactly one. */
-  ended(end: End): void;
+  /** Called exactly once, after all other events. */
+  ended(end: ProcessExit): void;
 }
 
-/** What is longer comes in pieces. */
+/** Longer lines may be split. */
 const lineCharactersMax = 65_536;
 
 export class NodeProcess {
   readonly #child: ChildProcess;
 
   /**
-   * It is in a group of its own, so that Ctrl-C in a terminal reaches it through its supervisor alone, in order. It has a channel to this
-   * process, which closes when this one ends, however that comes: `varve server` ends then.
+   * The child gets its own process group, so Ctrl-C reaches only the supervisor, which orders the
+   * shutdown. Its IPC channel closes if the supervisor dies, and `varve server` then exits.
    */
   constructor(program: Program, args: readonly string[], events: NodeProcessEvents) {
     this.#child = spawn(program.file, [...program.args, ...args], {
@@ -49,7 +49,7 @@ export class NodeProcess {
     this.#child.on("error", ({ message }) => {
       failure ??= message;
     });
-    // "close" comes when everything that it wrote has been read.
+    // Unlike "exit", "close" fires after all output has been read.
     this.#child.on("close", (code, signal) => {
       if (this.#child.pid === undefined) events.ended({ kind: "unstartable", message: failure ?? `${program.file} could not be started` });
       else events.ended(signal === null ? { kind: "exit", code: code ?? 0 } : { kind: "signal", signal });
@@ -61,24 +61,24 @@ export class NodeProcess {
     return this.#child.pid;
   }
 
-  /** Nothing once it has ended: the number may be another's by then. */
+  /** Does nothing after the exit, when the pid may have been reused. */
   signal(signal: NodeJS.Signals): void {
     this.#child.kill(signal);
   }
 }
 
-function readLines(stream: Readable, take: (text: string) => void): void {
+function readLines(stream: Readable, onLine: (text: string) => void): void {
   let rest = "";
   stream.setEncoding("utf8");
   stream.on("data", (text: string) => {
     const lines = (rest + text).split("\n");
     rest = lines.pop()!;
-    for (const line of lines) take(line);
+    for (const line of lines) onLine(line);
     if (rest.length < lineCharactersMax) return;
-    take(rest);
+    onLine(rest);
     rest = "";
   });
   stream.on("end", () => {
-    if (rest !== "") take(rest);
+    if (rest !== "") onLine(rest);
   });
 }

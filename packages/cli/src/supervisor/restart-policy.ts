@@ -1,29 +1,28 @@
-// Whether a node whose process has ended is started again, and when. It is told what happened and at what time, and touches nothing.
+// Decides whether to restart a node that has exited, and after what backoff.
 
 import { exitCodes } from "@varve/server";
-import { exitCodes as commandExitCodes } from "../exit-codes.ts";
+import { exitCodes as commandExitCodes } from "../process/exit-codes.ts";
 
-/** How a process ended: by itself, by a signal, or it could not be started at all. */
-export type End =
+export type ProcessExit =
   | { readonly kind: "exit"; readonly code: number }
   | { readonly kind: "signal"; readonly signal: string }
   | { readonly kind: "unstartable"; readonly message: string };
 
-export type Next =
+export type RestartDecision =
   | { readonly kind: "again"; readonly pauseMs: number }
-  /** A person has to change something first; `why` says what. */
+  /** An operator must first fix the problem in `why`. */
   | { readonly kind: "down"; readonly why: string };
 
-export const pauseMsMin = 200;
-export const pauseMsMax = 30_000;
-/** A node that has served for so long begins anew: its next pause is the shortest. */
+export const backoffMsMin = 200;
+export const backoffMsMax = 30_000;
+/** The backoff resets once a node has served for this long. */
 export const steadyMs = 60_000;
-/** So many failures of its disk within `diskFailuresWithinMs`, and it stays down. */
+/** A node stays down after this many disk failures within `diskFailuresWithinMs`. */
 export const diskFailuresMax = 3;
 export const diskFailuresWithinMs = 600_000;
 
-/** Where another start would end in the same way, with what it was. */
-const needsPerson: ReadonlyMap<number, string> = new Map(
+/** Exit codes that a restart cannot fix, with their descriptions. */
+const fatalExitCodes: ReadonlyMap<number, string> = new Map(
   [
     commandExitCodes.usage,
     commandExitCodes.notFound,
@@ -34,15 +33,15 @@ const needsPerson: ReadonlyMap<number, string> = new Map(
   ].map(({ code, about }) => [code, about]),
 );
 
-/** Of one node. Source: docs/operations.md, "Exit codes". */
+/** One instance per node. See "Exit codes" in docs/operations.md. */
 export class RestartPolicy {
-  #pauseMs = pauseMsMin;
+  #backoffMs = backoffMsMin;
   #diskFailedAtMs: readonly number[] = [];
 
   /** @param servedMs how long it had served; 0 when it never did. */
-  after(end: End, servedMs: number, nowMs: number): Next {
+  after(end: ProcessExit, servedMs: number, nowMs: number): RestartDecision {
     if (end.kind === "unstartable") return { kind: "down", why: end.message };
-    const why = end.kind === "exit" ? needsPerson.get(end.code) : undefined;
+    const why = end.kind === "exit" ? fatalExitCodes.get(end.code) : undefined;
     if (why !== undefined) return { kind: "down", why };
     if (end.kind === "exit" && end.code === exitCodes.diskFailed.code) {
       this.#diskFailedAtMs = [...this.#diskFailedAtMs.filter((atMs) => nowMs - atMs < diskFailuresWithinMs), nowMs];
@@ -52,9 +51,9 @@ export class RestartPolicy {
           why: `Its disk has failed ${diskFailuresMax} times within ${diskFailuresWithinMs / 60_000} minutes: replace it.`,
         };
     }
-    if (servedMs >= steadyMs) this.#pauseMs = pauseMsMin;
-    const pauseMs = this.#pauseMs;
-    this.#pauseMs = Math.min(pauseMs * 2, pauseMsMax);
+    if (servedMs >= steadyMs) this.#backoffMs = backoffMsMin;
+    const pauseMs = this.#backoffMs;
+    this.#backoffMs = Math.min(pauseMs * 2, backoffMsMax);
     return { kind: "again", pauseMs };
   }
 }

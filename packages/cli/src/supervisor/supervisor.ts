@@ -1,16 +1,16 @@
-// Keeps the nodes of a cluster up, a process each, and lets whoever tests it kill, pause and start them by their ids. It knows nothing of what
-// they do: anything that writes a line when it serves, and ends when its channel closes, can be kept.
+// Keeps one process per node running, and lets tests kill, pause and restart them. A process must
+// print a line when it is ready, and exit when its IPC channel closes.
 
 import type { NodeId } from "@varve/model";
-import { KeptNode, type NodeEvent, type NodeState } from "./kept-node.ts";
 import type { Program } from "./node-process.ts";
+import { type NodeEvent, type NodeState, SupervisedNode } from "./supervised-node.ts";
 
 export interface NodeArguments {
   readonly nodeId: NodeId;
   readonly args: readonly string[];
 }
 
-/** A node will not come up by itself any more. */
+/** A node is down and will not be restarted automatically. */
 export class NodeDownError extends Error {
   override readonly name = "NodeDownError";
   readonly nodeId: NodeId;
@@ -22,16 +22,16 @@ export class NodeDownError extends Error {
 }
 
 export class Supervisor {
-  readonly #nodes: ReadonlyMap<NodeId, KeptNode>;
+  readonly #nodes: ReadonlyMap<NodeId, SupervisedNode>;
   readonly #waiting: (() => void)[] = [];
 
-  constructor(program: Program, nodes: readonly NodeArguments[], tell: (nodeId: NodeId, event: NodeEvent) => void) {
-    const keep = ({ nodeId, args }: NodeArguments) =>
-      new KeptNode(program, args, (event) => {
-        tell(nodeId, event);
-        if (event.kind !== "line") for (const look of this.#waiting.splice(0)) look();
+  constructor(program: Program, nodes: readonly NodeArguments[], notify: (nodeId: NodeId, event: NodeEvent) => void) {
+    const supervise = ({ nodeId, args }: NodeArguments) =>
+      new SupervisedNode(program, args, (event) => {
+        notify(nodeId, event);
+        if (event.kind !== "line") for (const wake of this.#waiting.splice(0)) wake();
       });
-    this.#nodes = new Map(nodes.map((node) => [node.nodeId, keep(node)]));
+    this.#nodes = new Map(nodes.map((node) => [node.nodeId, supervise(node)]));
   }
 
   get nodeIds(): readonly NodeId[] {
@@ -42,7 +42,7 @@ export class Supervisor {
     return this.#node(nodeId).state;
   }
 
-  /** Of the process that the node has now; another one after each start. */
+  /** The current pid, which changes with each restart. */
   pidOf(nodeId: NodeId): number | undefined {
     return this.#node(nodeId).pid;
   }
@@ -51,7 +51,10 @@ export class Supervisor {
     for (const nodeId of nodeIds) this.#node(nodeId).start();
   }
 
-  /** Resolves when all of them serve at one moment. @throws {NodeDownError} one of them stays down. The signal's reason. */
+  /**
+   * Resolves when all the nodes are serving.
+   * @throws {NodeDownError} if one stays down.
+   */
   async whenServing(signal: AbortSignal, nodeIds: readonly NodeId[] = this.nodeIds): Promise<void> {
     const isSettled = (states: readonly NodeState[]) =>
       states.some(({ kind }) => kind === "down") || states.every(({ kind }) => kind === "serving");
@@ -62,33 +65,33 @@ export class Supervisor {
     }
   }
 
-  /** Resolves when `isSo` says true of the nodes' states, in the order of the ids. @throws the signal's reason. */
+  /** Resolves when `predicate` holds for the states of `nodeIds`, in that order. Rejects on abort. */
   async until(
-    isSo: (states: readonly NodeState[]) => boolean,
+    predicate: (states: readonly NodeState[]) => boolean,
     signal: AbortSignal,
     nodeIds: readonly NodeId[] = this.nodeIds,
   ): Promise<void> {
     for (;;) {
       signal.throwIfAborted();
-      if (isSo(nodeIds.map((nodeId) => this.stateOf(nodeId)))) return;
-      await this.#change(signal);
+      if (predicate(nodeIds.map((nodeId) => this.stateOf(nodeId)))) return;
+      await this.#nextChange(signal);
     }
   }
 
-  /** Ends them in order, and resolves when their processes are gone. @param graceMs for one that takes longer there is SIGKILL. */
+  /** Sends SIGTERM, then SIGKILL after `graceMs`. Resolves when the processes have exited. */
   async stop(nodeIds: readonly NodeId[], graceMs: number): Promise<void> {
-    for (const nodeId of nodeIds) this.#node(nodeId).end("SIGTERM");
-    const late = setTimeout(() => this.#killAll(nodeIds), graceMs);
-    await this.#whenGone(nodeIds).finally(() => clearTimeout(late));
+    for (const nodeId of nodeIds) this.#node(nodeId).stop("SIGTERM");
+    const killTimer = setTimeout(() => this.#killAll(nodeIds), graceMs);
+    await this.#whenExited(nodeIds).finally(() => clearTimeout(killTimer));
   }
 
-  /** As by `kill -9`. It stays down until `start`; resolves when the process is gone. */
+  /** Sends SIGKILL and waits for the exit. The node stays down until `start`. */
   async kill(nodeId: NodeId): Promise<void> {
     this.#killAll([nodeId]);
-    await this.#whenGone([nodeId]);
+    await this.#whenExited([nodeId]);
   }
 
-  /** Its process stands still, with everything that it has open, until `resume`. */
+  /** Suspends the process until `resume`. Its sockets and files stay open. */
   pause(nodeId: NodeId): void {
     this.#node(nodeId).signal("SIGSTOP");
   }
@@ -97,28 +100,28 @@ export class Supervisor {
     this.#node(nodeId).signal("SIGCONT");
   }
 
-  /** Without waiting for anything: for a process that ends. */
+  /** Sends SIGKILL without waiting, for use in an exit handler. */
   killAll(): void {
     this.#killAll(this.nodeIds);
   }
 
   #killAll(nodeIds: readonly NodeId[]): void {
-    for (const nodeId of nodeIds) this.#node(nodeId).end("SIGKILL");
+    for (const nodeId of nodeIds) this.#node(nodeId).stop("SIGKILL");
   }
 
-  async #whenGone(nodeIds: readonly NodeId[]): Promise<void> {
+  async #whenExited(nodeIds: readonly NodeId[]): Promise<void> {
     await this.until((states) => states.every(({ kind }) => kind === "down"), new AbortController().signal, nodeIds);
   }
 
-  #change(signal: AbortSignal): Promise<void> {
+  #nextChange(signal: AbortSignal): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const look = () => resolve();
-    this.#waiting.push(look);
-    signal.addEventListener("abort", look, { once: true });
-    return promise.finally(() => signal.removeEventListener("abort", look));
+    const wake = () => resolve();
+    this.#waiting.push(wake);
+    signal.addEventListener("abort", wake, { once: true });
+    return promise.finally(() => signal.removeEventListener("abort", wake));
   }
 
-  #node(nodeId: NodeId): KeptNode {
+  #node(nodeId: NodeId): SupervisedNode {
     const node = this.#nodes.get(nodeId);
     if (node === undefined) throw new RangeError(`there is no node ${nodeId}; there are ${this.nodeIds.join(", ")}`);
     return node;

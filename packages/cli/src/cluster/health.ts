@@ -1,0 +1,52 @@
+// Describes a cluster's health problems, with advice for each.
+
+import type { AffectedPartitions, ClusterHealth } from "@varve/client";
+
+export interface HealthProblem {
+  readonly what: string;
+  readonly next: string;
+}
+
+/** Maximum number of partitions listed per problem. */
+const namedMax = 5;
+
+export function problemsOf(health: ClusterHealth): readonly HealthProblem[] {
+  const { controllerId, controllers, brokers, leaderless, belowMinInSync, underReplicated } = health;
+  const problems: HealthProblem[] = [];
+  const add = (what: string, next: string) => problems.push({ what, next });
+  if (controllerId === undefined)
+    add("no controller is active: metadata changes and leader elections are blocked", "start controllers until a majority is up");
+  const unreachable = controllers.filter(({ isUp }) => !isUp);
+  if (unreachable.length > 0)
+    add(`${named("controller", unreachable)} down`, "start it; metadata changes need a majority of the controllers");
+  const fenced = brokers.filter(({ isFenced }) => isFenced);
+  if (fenced.length > 0) add(`${named("broker", fenced)} down`, "start it; its log says why it stopped");
+  if (leaderless.count > 0)
+    add(
+      `${partitions(leaderless)} no leader: reads and writes fail`,
+      "start the brokers that hold them, or accept data loss with `varve partition elect --unclean`",
+    );
+  if (belowMinInSync.count > 0)
+    add(
+      `${partitions(belowMinInSync)} too few replicas in sync for writes`,
+      "start the brokers that hold the other replicas; writes wait until then",
+    );
+  if (underReplicated.count > 0)
+    add(`${partitions(underReplicated)} replicas that are not in sync`, "they catch up automatically once their brokers are up");
+  return problems;
+}
+
+function named(noun: string, nodes: readonly { readonly id: number }[]): string {
+  const ids = nodes.map(({ id }) => id).join(", ");
+  return nodes.length === 1 ? `${noun} ${ids} is` : `${noun}s ${ids} are`;
+}
+
+function partitions({ count, first }: AffectedPartitions): string {
+  const names = first.slice(0, namedMax).map(({ topicName, id }) => `${topicName}-${id.partition}`);
+  const list = `${names.join(", ")}${count > names.length ? ", …" : ""}`;
+  return count === 1 ? `1 partition (${list}) has` : `${count} partitions (${list}) have`;
+}
+
+export function problemLines(problems: readonly HealthProblem[]): readonly string[] {
+  return problems.flatMap(({ what, next }) => [`- ${what}`, `  ${next}`]);
+}

@@ -1,0 +1,17 @@
+// Splits large admin requests, because a broker rejects one with more than 1,000 items.
+
+/**
+ * Calls sequentially with up to `perCall` items each, and returns the outcomes in input order. If a
+ * call throws, the earlier ones have still taken effect.
+ */
+export async function inChunks<T, R>(
+  items: readonly T[],
+  perCall: number,
+  call: (chunk: readonly T[]) => Promise<readonly R[]>,
+): Promise<readonly R[]> {
+  const outcomes: R[] = [];
+  for (let at = 0; at < items.length; at += perCall) outcomes.push(...(await call(items.slice(at, at + perCall))));
+  return outcomes;
+}
+
+export const partitionsPerCall = 500;

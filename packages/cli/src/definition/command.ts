@@ -1,0 +1,79 @@
+// The definition of a command: its name, arguments, flags and lazily loaded implementation.
+
+import type { Output } from "../terminal/output.ts";
+import { type FlagTable, type FlagValues, variableOf } from "./flags.ts";
+
+export interface Argument {
+  /** `<topic>` is required, `[file]` optional, and `<topic...>` one or more. */
+  readonly usage: string;
+  readonly about: string;
+  /** The value goes through `parsePath`. */
+  readonly isPath?: boolean;
+}
+
+/** One call of a command. */
+export interface Invocation<F extends FlagTable> {
+  readonly args: readonly string[];
+  readonly flags: FlagValues<F>;
+  /** Standard output, for data. */
+  readonly output: Output;
+  /** Writes a line to standard error. */
+  readonly say: (line: string) => void;
+  /** Excludes variables that belong only to other commands. */
+  readonly environment: ReadonlyMap<string, string>;
+  /** Aborts on SIGINT, SIGTERM or the parent's exit. */
+  readonly signal: AbortSignal;
+}
+
+/** @returns the exit code. */
+export type Run<F extends FlagTable> = (invocation: Invocation<F>) => Promise<number>;
+
+export interface Command {
+  /** `topic create` */
+  readonly path: readonly [string, ...string[]];
+  readonly alias?: string;
+  readonly about: string;
+  readonly arguments: readonly Argument[];
+  readonly flags: FlagTable;
+  /** Flags whose environment variable has no command prefix, such as `VARVE_TIMEOUT`. */
+  readonly shared: readonly string[];
+  /** A command line, without the leading `varve `. */
+  readonly example: string;
+  readonly load: () => Promise<Run<FlagTable>>;
+}
+
+interface Definition<F extends FlagTable> extends Omit<Command, "flags" | "load" | "arguments" | "path" | "shared"> {
+  /** Space-separated, as in `topic create`. */
+  readonly path: string;
+  readonly arguments?: readonly Argument[];
+  readonly flags: F;
+  readonly shared?: readonly string[];
+  readonly load: () => Promise<{ readonly run: Run<F> }>;
+}
+
+/** Defines a command, type-checking its flags against its implementation. */
+export function command<F extends FlagTable>({ load, path, arguments: args = [], shared = [], ...rest }: Definition<F>): Command {
+  return {
+    ...rest,
+    path: path.split(" ") as [string, ...string[]],
+    arguments: args,
+    shared,
+    load: async () => (await load()).run as unknown as Run<FlagTable>,
+  };
+}
+
+/** The name of the environment variable that sets a command's flag. */
+export function flagVariable({ path, shared }: Command, name: string): string {
+  return shared.includes(name) ? variableOf(name) : variableOf(...path, name);
+}
+
+/** An invalid command line. */
+export class UsageError extends Error {
+  override readonly name = "UsageError";
+  readonly problems: readonly string[];
+
+  constructor(problems: readonly string[]) {
+    super(problems.join("; "));
+    this.problems = problems;
+  }
+}

@@ -1,0 +1,93 @@
+// Turns errors into an exit code, a message and advice, as text or JSON.
+
+import { stat } from "node:fs/promises";
+import { ClusterError, errorTable } from "@varve/model";
+import { UsageError } from "../definition/command.ts";
+import { type Exit, exitCodes, exitOf } from "./exit-codes.ts";
+
+/**
+ * A failure of the command itself, or a cluster error (`cause`) for which the command has more
+ * specific `help` than the error table.
+ */
+export class CommandError extends Error {
+  override readonly name = "CommandError";
+  readonly exit: Exit;
+  readonly help: string | undefined;
+
+  constructor(exit: Exit, message: string, options?: { cause?: unknown; help?: string }) {
+    super(message, options);
+    this.exit = exit;
+    this.help = options?.help;
+  }
+}
+
+export interface Failure {
+  readonly exitCode: number;
+  /** A name from the error table. */
+  readonly code: string | undefined;
+  readonly message: string;
+  readonly help: string | undefined;
+}
+
+const notAFile = ["usage", "expected a file, found a directory"] as const;
+
+const systemMessages: Readonly<Record<string, readonly [exit: Exit, problem: string]>> = {
+  ENOENT: ["notFound", "no such file or directory"],
+  EACCES: ["denied", "permission denied"],
+  EISDIR: notAFile,
+  ENOTDIR: ["usage", "expected a directory, found a file"],
+};
+
+/**
+ * Checks up front, because the EISDIR of a later read would not name the path.
+ * @throws {CommandError}
+ */
+export async function rejectDirectory(path: string): Promise<void> {
+  const [exit, problem] = notAFile;
+  if ((await stat(path)).isDirectory()) throw new CommandError(exit, `${path}: ${problem}`);
+}
+
+/** @returns undefined for an unexpected error, which should be shown with its stack. */
+export function failureOf(error: unknown, command: string): Failure | undefined {
+  if (error instanceof ClusterError) {
+    const { code, message } = error;
+    const help =
+      code === "NETWORK_EXCEPTION"
+        ? "Is a broker running there? `varve up` starts a cluster; --bootstrap names another."
+        : errorTable[code].about;
+    return { exitCode: exitCodes[exitOf(code)].code, code, message, help };
+  }
+  if (error instanceof UsageError) {
+    return {
+      exitCode: exitCodes.usage.code,
+      code: undefined,
+      message: error.problems.join("\n"),
+      help: `\`varve ${command} --help\` shows the usage.`,
+    };
+  }
+  if (error instanceof CommandError) {
+    const { exit, message, help, cause } = error;
+    return { exitCode: exitCodes[exit].code, code: cause instanceof ClusterError ? cause.code : undefined, message, help };
+  }
+  const system = error instanceof Error && "code" in error && "path" in error ? systemMessages[String(error.code)] : undefined;
+  if (system === undefined) return undefined;
+  const [exit, problem] = system;
+  return {
+    exitCode: exitCodes[exit].code,
+    code: undefined,
+    message: `${String((error as { path?: unknown }).path)}: ${problem}`,
+    help: undefined,
+  };
+}
+
+export function failureText({ code, message, help }: Failure): string {
+  const lines = message.split("\n").map((line) => `varve: ${line}`);
+  if (help !== undefined) lines.push(`       ${code === undefined ? "" : `${code}: `}${help}`);
+  return lines.join("\n");
+}
+
+/** Always has a code and help: where the failure has none, those of its exit code, such as NOT_FOUND. */
+export function failureJson({ exitCode, code, message, help }: Failure): string {
+  const [exit, { about }] = Object.entries(exitCodes).find(([, row]) => row.code === exitCode)!;
+  return JSON.stringify({ error: { code: code ?? exit.replaceAll(/[A-Z]/g, "_$&").toUpperCase(), message, help: help ?? about } });
+}

@@ -1,0 +1,190 @@
+// Parses the command line with commander and runs the chosen command. Flags override environment
+// variables, which override defaults.
+
+import { type Command as CommanderCommand, CommanderError, Command as Program } from "commander";
+import { type Command, flagVariable, type Invocation, UsageError } from "../definition/command.ts";
+import { defaultOf, type Flag, type FlagTable, parseFlag, type RawValue, usageOf } from "../definition/flags.ts";
+import { groups, tree } from "../definition/tree.ts";
+import { type PathContext, parsePath } from "../parsing/paths.ts";
+import type { Output } from "../terminal/output.ts";
+import { exitCodes } from "./exit-codes.ts";
+import { failureJson, failureOf, failureText } from "./failure.ts";
+
+export interface ProcessContext {
+  readonly output: Output;
+  /** Writes to standard error without adding a newline. */
+  readonly sayRaw: (text: string) => void;
+  readonly environment: ReadonlyMap<string, string>;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * @param words the arguments after the script name.
+ * @returns the exit code.
+ */
+export async function run(words: readonly string[], context: ProcessContext): Promise<number> {
+  let exitCode: number = exitCodes.ok.code;
+  const program = build(commandsFor(words), context, async (command, args, raw) => {
+    exitCode = await invoke(command, args, raw, context);
+  });
+  try {
+    await program.parseAsync(words, { from: "user" });
+    return exitCode;
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    return error.exitCode === 0 ? exitCodes.ok.code : exitCodes.usage.code;
+  }
+}
+
+type Action = (command: Command, args: readonly string[], raw: Readonly<Record<string, unknown>>) => Promise<void>;
+
+/** Only the named command or, if none matches, all of them for help and error messages. */
+function commandsFor(words: readonly string[]): readonly Command[] {
+  const [first, second] = words;
+  const isSecond = ({ path, alias }: Command) =>
+    path[1] === undefined || (second !== undefined && (path[1] === second || alias === second));
+  const named = tree.find((command) => command.path[0] === first && isSecond(command));
+  return named === undefined ? tree : [named];
+}
+
+function build(commands: readonly Command[], { sayRaw, output }: ProcessContext, action: Action): Program {
+  const program = new Program("varve");
+  const settings = {
+    writeOut: (text: string) => output.print(text.trimEnd()),
+    writeErr: sayRaw,
+    outputError: (text: string, write: (text: string) => void) => write(text.replace(/^error: /, "varve: ")),
+  };
+  program
+    .description("Run, use and administer Varve, a distributed append-only log.")
+    .configureOutput(settings)
+    .exitOverride()
+    .showHelpAfterError("       `varve --help` shows the usage.")
+    .option("-V, --version", "Print the version")
+    .addHelpText(
+      "after",
+      "\nExample:\n  varve server & varve topic create orders && seq 10 | varve produce orders && varve consume orders",
+    );
+  const parents = new Map<string, Program>();
+  for (const command of commands) {
+    const [first, second] = command.path;
+    if (second === undefined) addCommand(program, first, command, action);
+    else addCommand(parents.get(first) ?? addGroup(program, first, parents), second, command, action);
+  }
+  return program;
+}
+
+function addGroup(program: Program, name: string, parents: Map<string, Program>): Program {
+  const parent = program.command(name).description(groups[name]!).helpCommand(false);
+  const first = tree.find(({ path }) => path[0] === name)!;
+  parent.addHelpText("after", `\nExample:\n  varve ${first.example}`);
+  parents.set(name, parent);
+  return parent;
+}
+
+function addCommand(parent: Program, name: string, command: Command, action: Action): void {
+  const words = command.path.join(" ");
+  const added: CommanderCommand = parent.command(name).description(command.about);
+  if (command.alias !== undefined) added.alias(command.alias);
+  for (const { usage, about } of command.arguments) added.argument(usage, about);
+  for (const [flagName, flag] of Object.entries(command.flags)) {
+    const defaultValue = defaultOf(flag);
+    const showsDefault =
+      defaultValue !== undefined && defaultValue !== false && !(Array.isArray(defaultValue) && defaultValue.length === 0);
+    const about = `${flag.about} (${showsDefault ? `default ${String(defaultValue)}, ` : ""}env ${flagVariable(command, flagName)})`;
+    if (flag.kind === "switch") added.option(usageOf(flagName, flag), about);
+    else added.option(usageOf(flagName, flag), about, (text: string, all: string[] = []) => [...all, text]);
+  }
+  added
+    .addHelpText("after", `\nExample:\n  varve ${command.example}`)
+    .showHelpAfterError(`       \`varve ${words} --help\` shows the usage.`)
+    .action(async (...given: unknown[]) => {
+      const args = given.slice(0, command.arguments.length).flat() as (string | undefined)[];
+      await action(
+        command,
+        args.filter((argument) => argument !== undefined),
+        added.opts(),
+      );
+    });
+}
+
+async function invoke(
+  command: Command,
+  args: readonly string[],
+  raw: Readonly<Record<string, unknown>>,
+  context: ProcessContext,
+): Promise<number> {
+  const words = command.path.join(" ");
+  const { output, sayRaw, environment, signal } = context;
+  const say = (line: string) => sayRaw(`${line}\n`);
+  let isJson = [raw.format].flat().at(-1) === "json";
+  try {
+    const flags = readFlags(command, raw, { environment, say });
+    isJson = flags.format === "json";
+    const runCommand = await command.load();
+    return await runCommand({
+      args: args.map((text, at) => (command.arguments[at]?.isPath ? parsePath("the path", text, { environment, say }) : text)),
+      flags: flags as Invocation<FlagTable>["flags"],
+      output,
+      say,
+      environment: environmentOf(command, environment),
+      signal,
+    });
+  } catch (error) {
+    const failure = failureOf(error, words);
+    // Do not report errors that the interruption caused.
+    const isAbort = error === signal.reason || (error instanceof Error && error.name === "AbortError");
+    if (signal.aborted && (isAbort || failure !== undefined)) return exitCodes.interrupted.code;
+    if (failure === undefined) throw error;
+    say(isJson ? failureJson(failure) : failureText(failure));
+    return failure.exitCode;
+  }
+}
+
+/** @throws {UsageError} with every problem. */
+function readFlags(command: Command, raw: Readonly<Record<string, unknown>>, context: PathContext): Record<string, unknown> {
+  const values: Record<string, unknown> = {};
+  const problems: string[] = [];
+  for (const [name, flag] of Object.entries(command.flags)) {
+    const fromArguments = mergeRepeats(name, flag, raw[camelCase(name)] as RawValue | undefined, context.say);
+    if (flag.setting !== undefined) {
+      values[name] = fromArguments;
+      continue;
+    }
+    const variable = flagVariable(command, name);
+    const text = fromArguments ?? context.environment.get(variable);
+    if (text === undefined) {
+      values[name] = defaultOf(flag);
+      continue;
+    }
+    const source = fromArguments === undefined ? variable : `--${name}`;
+    const parsed = parseFlag(source, flag, flag.isPath ? parsePath(source, String(text), context) : text);
+    if ("problem" in parsed) problems.push(parsed.problem);
+    else values[name] = parsed.value;
+  }
+  if (problems.length > 0) throw new UsageError(problems);
+  return values;
+}
+
+/** A flag with a single value takes the last one, so that a command line can override an alias. */
+function mergeRepeats(name: string, flag: Flag, raw: RawValue | undefined, say: (line: string) => void): RawValue | undefined {
+  if (typeof raw !== "object" || (flag.kind === "text" && flag.many)) return raw;
+  if (flag.isList) return raw.join(",");
+  if (new Set(raw).size > 1) say(`varve: warning: --${name} is given ${raw.length} times; only the last value counts`);
+  return raw.at(-1);
+}
+
+/** Drops the variables of other commands, because the server rejects unknown `VARVE_` variables. */
+function environmentOf(command: Command, environment: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
+  const own = variablesOf(command);
+  const others = new Set(tree.filter((other) => other !== command).flatMap((other) => [...variablesOf(other)]));
+  return new Map([...environment].filter(([name]) => own.has(name) || !others.has(name)));
+}
+
+function variablesOf(command: Command): ReadonlySet<string> {
+  return new Set(Object.keys(command.flags).map((name) => flagVariable(command, name)));
+}
+
+/** The key under which commander stores a flag. */
+function camelCase(name: string): string {
+  return name.replaceAll(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
+}

@@ -1,0 +1,42 @@
+// Formats tables, counts and sizes.
+
+/** Aligns columns, numeric ones to the right. Each row must have one cell per heading. */
+export function table(heads: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
+  const texts = rows.map((row) => row.map((cell) => printable(String(cell))));
+  const widths = heads.map((head, at) => texts.reduce((width, row) => Math.max(width, row[at]!.length), head.length));
+  const isNumeric = heads.map((_, at) => rows.length > 0 && rows.every((row) => typeof row[at] === "number"));
+  const line = (cells: readonly string[]) =>
+    cells
+      .map((cell, at) => (isNumeric[at] ? cell.padStart(widths[at]!) : cell.padEnd(widths[at]!)))
+      .join("  ")
+      .trimEnd();
+  return [line(heads), ...texts.map(line)].join("\n");
+}
+
+/** Escapes control characters, so that text chosen by a client cannot drive the terminal. */
+export function printable(text: string): string {
+  return text.replaceAll(/[\p{Cc}\p{Bidi_Control}]/gu, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+/** `1 member`, `2 members` */
+export function counted(count: number, noun: string): string {
+  return `${grouped(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** `1,234,567` */
+export function grouped(count: number): string {
+  return String(Math.round(count)).replaceAll(/\B(?=(\d{3})+$)/g, ",");
+}
+
+/** `12.3 MB`; powers of ten, three digits. */
+export function sized(bytes: number): string {
+  const units = ["B", "kB", "MB", "GB", "TB"];
+  let value = bytes;
+  let unit = 0;
+  while (value >= 999.5 && unit < units.length - 1) {
+    value /= 1000;
+    unit += 1;
+  }
+  const digits = unit === 0 || value >= 100 ? 0 : value >= 10 ? 1 : 2;
+  return `${value.toFixed(digits)} ${units[unit]}`;
+}
