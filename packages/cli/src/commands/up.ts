@@ -2,13 +2,13 @@
 
 import process from "node:process";
 import type { Invocation } from "../definition/command.ts";
-import { CommandError } from "../process/failure.ts";
 import { bootstrapFlags, dataDirFlags, type formatFlags, type upFlags } from "../definition/flag-tables.ts";
-import { withLogSizeLimit, startInBackground } from "../local-cluster/background.ts";
+import { startInBackground, withLogSizeLimit } from "../local-cluster/background.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { NodeLines } from "../local-cluster/node-lines.ts";
 import { reportOf, reportText } from "../local-cluster/report.ts";
 import { Startup } from "../local-cluster/startup.ts";
+import { CommandError } from "../process/failure.ts";
 
 type Flags = typeof formatFlags & typeof dataDirFlags & typeof upFlags;
 
@@ -55,13 +55,16 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     say,
   });
   const { supervisor, layout } = cluster;
-  lines = new NodeLines(layout, isTerminal && process.env.NO_COLOR === undefined, withLogSizeLimit(folder, say));
+  lines = new NodeLines(layout, isTerminal && process.env.NO_COLOR === undefined, withLogSizeLimit(folder, say), isTerminal);
   // Leave no node running after a second Ctrl-C or a crash.
   process.once("exit", () => supervisor.killAll());
   try {
     supervisor.start();
     await startup.wait(cluster, signal);
-    await printReport(reportOf(folder, layout, supervisor), `Ctrl-C stops it, and \`varve up${dataDirFlag}\` restarts it with the same data.`);
+    await printReport(
+      reportOf(folder, layout, supervisor),
+      `Ctrl-C stops it, and \`varve up${dataDirFlag}\` restarts it with the same data.`,
+    );
     await supervisor.until((states) => states.every(({ kind }) => kind === "down"), signal);
   } catch (error) {
     if (!signal.aborted) throw error;

@@ -1,22 +1,28 @@
 // Merges the nodes' output into one stream, labelling each line with its node.
 
 import type { NodeId } from "@varve/model";
-import type { NodeEvent } from "../supervisor/supervised-node.ts";
 import type { ProcessExit } from "../supervisor/restart-policy.ts";
+import type { NodeEvent } from "../supervisor/supervised-node.ts";
+import { printable } from "../terminal/table.ts";
 import { addressOf, type LocalLayout } from "./layout.ts";
 
 /** Cyan, magenta, green, yellow, blue, red: legible on dark and light backgrounds. */
 const colours = [36, 35, 32, 33, 34, 31];
+/** The only escape sequences that a node's pretty log uses: reset, dim, and the level colours. */
+const logStyles = [0, 2, 31, 33, 36].map((code) => `\u001b[${code}m`);
 
 export class NodeLines {
   readonly #layout: LocalLayout;
   readonly #isColoured: boolean;
+  readonly #isTerminal: boolean;
   readonly #say: (line: string) => void;
   readonly #width: number;
 
-  constructor(layout: LocalLayout, isColoured: boolean, say: (line: string) => void) {
+  /** @param isTerminal escapes control characters, which clients can get into log fields. */
+  constructor(layout: LocalLayout, isColoured: boolean, say: (line: string) => void, isTerminal: boolean = isColoured) {
     this.#layout = layout;
     this.#isColoured = isColoured;
+    this.#isTerminal = isTerminal;
     this.#say = say;
     this.#width = Math.max(...layout.nodes.map(({ nodeId }) => shortName(nodeId).length));
   }
@@ -34,7 +40,7 @@ export class NodeLines {
       case "started":
         return undefined;
       case "line":
-        return event.text;
+        return this.#isTerminal ? escapeLogLine(event.text, this.#isColoured) : event.text;
       case "serving": {
         const { ports, roles } = this.#layout.nodes.find((node) => node.nodeId === nodeId)!;
         const where = ports.client === undefined ? "controls" : `serves ${addressOf(ports.client)}`;
@@ -48,6 +54,13 @@ export class NodeLines {
       }
     }
   }
+}
+
+function escapeLogLine(line: string, isColoured: boolean): string {
+  return line.replaceAll(/[\p{Cc}\p{Bidi_Control}](?:\[\d+m)?/gu, (sequence) => {
+    if (!logStyles.includes(sequence)) return printable(sequence);
+    return isColoured ? sequence : "";
+  });
 }
 
 function shortName(nodeId: NodeId): string {
