@@ -1,5 +1,5 @@
-// The operations that brokers ask of the active controller: each is one decision of decide/, with the new ids and the knowledge that it needs
-// from outside of the metadata.
+// Implements `ControllerApi`: submits the matching function in decide/, along with inputs from
+// outside the metadata, such as new ids and broker liveness.
 
 import type { ControllerApi } from "@varve/api";
 import type { BrokerImage } from "@varve/metadata";
@@ -72,7 +72,7 @@ export function controllerApi(
     async removeController(nodeId, signal) {
       loop.refuseUnlessLeading();
       const isRemoved = await quorum.removeMember(nodeId, signal);
-      // Brokers ask it no more when this is answered.
+      // Publish the voters before responding, so that brokers stop using the removed controller.
       await loop.submit((image) => setControllers(image, quorum.voters), signal);
       return isRemoved;
     },

@@ -1,4 +1,4 @@
-// What a controller tells about itself and the cluster. Names and sentences are those of docs/operations.md.
+// Controller and cluster metrics.
 
 import type { Metrics } from "@varve/runtime";
 import { leaderCount } from "./decide/leader-count.ts";
@@ -9,7 +9,7 @@ export interface ControllerMetrics {
   batchCommitted(durationMs: number): void;
 }
 
-/** Registers all of them. Gauges are those of the committed state. */
+/** Registers the metrics. Cluster gauges reflect committed state. */
 export function controllerMetrics(metrics: Metrics, loop: DecisionLoop, state: StateMachine): ControllerMetrics {
   const commitSeconds = metrics.histogram({
     name: "varve_controller_commit_seconds",

@@ -1,5 +1,4 @@
-// The controller as a server knows it: the operations of `ControllerApi`, the committed image for whoever follows it, and the life of all that is
-// behind them. It decides nothing itself: one operation, one file in decide/.
+// Assembles a controller and manages its lifecycle. The logic of each operation is in decide/.
 
 import type { ConnectPeer, ControllerApi, MetadataUpdate, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
@@ -24,52 +23,64 @@ export type ControllerPorts = Pick<Ports, "clock" | "entropy" | "logger" | "metr
 
 export interface ControllerOptions {
   readonly nodeId: NodeId;
-  /** Undefined where there are no other nodes. */
+  /** Undefined on a single node. */
   readonly connect: ConnectPeer | undefined;
-  /** A broker that was not heard of for so long is fenced. */
+  /** A broker is fenced after this long without a heartbeat. */
   readonly sessionTimeoutMs: number;
-  /** The cluster that this node belongs to: given to a new one, compared with that of an old one. Undefined, for a single controller only, draws one. */
+  /**
+   * Assigned to a new cluster, or checked against an existing one. A single controller may omit it
+   * to generate one.
+   */
   readonly clusterId?: string;
   /** The feature level is not raised above this. Default: the highest that this version supports. */
   readonly featureLevelMax?: number;
   readonly defaults: TopicDefaults;
-  /** A snapshot is taken after so many records, or as many as it would hold, whichever is more. */
+  /** Minimum number of records between snapshots. See snapshots.ts. */
   readonly snapshotRecordsMin: number;
-  /** The storage failed and nothing is answered any more: the process should say why and end. Called once at most. */
+  /**
+   * Called at most once, when a storage failure stops the controller. The process should log it and
+   * exit.
+   */
   readonly onStorageFailure: (error: Error) => void;
 }
 
-/** What a controller needs of its quorum. */
+/** The part of the quorum that the controller uses. */
 export type ControllerLog = MetadataLog & Pick<Quorum, "addMember" | "committedIndex" | "members" | "removeMember" | "resign" | "voters">;
 
 export interface Controller {
-  /** Requests are decided in the order of the calls, and answered when what they led to is committed. A signal that aborts ends the waiting only. */
+  /**
+   * Requests are decided in call order and resolve on commit. Aborting does not undo a decided
+   * request.
+   */
   readonly api: ControllerApi;
-  /** Committed. */
+  /** The committed image. */
   readonly image: MetadataImage;
-  /** The same, with the index of the last entry in it. */
+  /** The committed image and the index of its last entry. */
   readonly committed: { readonly image: MetadataImage; readonly index: number };
   readonly leadership: Leadership;
   /**
-   * Calls `listener` with the present image, then with each committed one, in order, synchronously. @param listener must not take long, nor throw;
-   * `index` is that of the last entry in the image.
-   * @returns what ends it.
+   * Calls `listener` synchronously with the current image, then with each committed one, in order.
+   * @param listener must be fast and not throw. `index` is the image's last entry.
+   * @returns a function that unsubscribes.
    */
   follow(listener: (image: MetadataImage, index: number) => void): () => void;
   /** As `PeerApi.acceptMetadata`. */
   acceptMetadata(from: PeerIdentity, stream: PeerStream<MetadataUpdate>): PeerStreamEvents<never>;
   /**
-   * Resolves when the cluster has its id and this node has replayed what it holds. @throws {ClusterError} INCONSISTENT_CLUSTER_ID; {Error} of
-   * the storage; the signal's reason.
+   * Resolves once the local log is replayed and the cluster has an id.
+   * @throws {ClusterError} INCONSISTENT_CLUSTER_ID; a storage error; the signal's reason.
    */
   whenReady(signal: AbortSignal): Promise<void>;
-  /** Before a stop: another controller becomes the active one, where this is it and there is another. Resolves when that is so, or soon. */
+  /**
+   * Transfers leadership before a shutdown, if possible. Resolves when done or after a short
+   * timeout.
+   */
   resign(): Promise<void>;
-  /** Requests that wait are answered NOT_CONTROLLER; what is being written is finished. */
+  /** Rejects queued requests with NOT_CONTROLLER and waits for pending writes. */
   close(): Promise<void>;
 }
 
-/** Starts over what `log` holds, and owns it from then on. Waits for nobody: see `whenReady`. */
+/** Takes ownership of `log` and returns immediately. See `whenReady`. */
 export function startController(log: ControllerLog, ports: ControllerPorts, options: ControllerOptions): Controller {
   const { clock, entropy } = ports;
   const logger = ports.logger.with({ component: "controller" });
@@ -130,16 +141,16 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
   });
   const giveId = (): void => {
     const clusterId = options.clusterId ?? freshUuid(entropy);
-    // When this node loses the lead before, the next leader gives the id.
+    // If this node loses leadership first, the next leader assigns the id.
     loop.submit((image) => initCluster(image, clusterId), new AbortController().signal).catch(letOnlyOursPass);
   };
-  /** The quorum's log says who votes, and only controllers have it. A change of members is an entry too: it is committed when this is asked. */
+  /** Brokers cannot see Raft configurations, so the committed voter set is copied into the metadata. */
   const tellOfControllers = (): void => {
     const { committed } = state;
     if (loop.leader.kind !== "leader" || committed.clusterId === undefined || isSaid(committed, log.voters)) return;
     loop.submit((image) => setControllers(image, log.voters), new AbortController().signal).catch(letOnlyOursPass);
   };
-  // What the log delivers at its start is on its disk already, and may not be written out before all of it is there.
+  // No snapshot may be taken until the initial replay completes.
   let hasStarted = false;
   const started = log.start(loop).then(() => {
     hasStarted = true;
@@ -149,7 +160,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     const { clusterId, topics, partitionCount } = state.committed;
     logger.info("the metadata is there", { clusterId, index: state.committedIndex, topics: topics.size, partitions: partitionCount });
   });
-  // Whoever waits for it hears of it; nobody has to.
+  // `whenReady` reports the failure, but may never be called.
   ready.catch(letOnlyOursPass);
 
   const close = async (): Promise<void> => {
@@ -186,7 +197,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
   };
 }
 
-/** `promise`, unless the signal aborts first. @throws its reason. */
+/** Awaits `promise`, or rejects with the signal's reason. */
 function until(promise: Promise<void>, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const abandon = () => reject(signal.reason);

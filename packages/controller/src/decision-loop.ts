@@ -1,6 +1,6 @@
-// The loop through which every change of the metadata goes: requests that wait together are decided one after the other on the accepted
-// state, appended side by side, and answered when they are committed, or where they write nothing, when a majority has confirmed that this
-// controller leads. What a request means is decide/'s; how entries become durable and who leads is the log's.
+// The controller's event loop. Queued requests are decided in order against the accepted
+// (uncommitted) state, appended as one batch, and completed on commit. A batch without records
+// waits for a majority to confirm leadership instead.
 
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, InvariantError } from "@varve/model";
@@ -13,27 +13,26 @@ import type { Quorum } from "./quorum/quorum.ts";
 import type { StateMachine } from "./state-machine.ts";
 import { type Submission, submission } from "./submission.ts";
 
-/** What the loop tells its owner. */
 export interface DecisionLoopEvents {
-  /** The committed state is another one, by `entry`; by a snapshot where that is undefined. */
+  /** The committed state changed. `entry` is undefined if a snapshot replaced it. */
   committed(entry: LogEntry | undefined): void;
   leadership(leadership: Leadership): void;
-  /** From the append of a batch to its commit. */
+  /** Reports the time from a batch's append to its commit. */
   batchCommitted(durationMs: number): void;
 }
 
 interface DecidedRequest {
   readonly request: Submission;
-  /** Without records it takes no part in what becomes of the batch. */
+  /** Whether it produced records. If not, a failed batch leaves no doubt about its outcome. */
   readonly isWriting: boolean;
 }
 
-/** Decided together, and appended side by side. */
+/** Requests decided and appended together. */
 interface Batch {
   readonly requests: readonly DecidedRequest[];
-  /** Of each decision that writes something. */
+  /** One log entry per decision that has records. */
   readonly entries: readonly Decision<unknown>["records"][];
-  /** The log has them, or may have: whoever leads next may commit them. */
+  /** The entries may be in the log, so a later leader could commit them. */
   isProposed: boolean;
 }
 
@@ -66,8 +65,10 @@ export class DecisionLoop implements MetadataLogListener {
   }
 
   /**
-   * Decides `decide` in the order of the calls. @throws {ClusterError} of the decision; NOT_CONTROLLER when nothing was written;
-   * REQUEST_TIMED_OUT when the lead was lost meanwhile, so that the outcome is unknown; THROTTLING_QUOTA_EXCEEDED; the signal's reason.
+   * Queues an operation. Operations run in call order.
+   * @throws {ClusterError} from `decide`; NOT_CONTROLLER if nothing was written; REQUEST_TIMED_OUT
+   * if leadership was lost and the outcome is unknown; THROTTLING_QUOTA_EXCEEDED; the signal's
+   * reason.
    */
   async submit<Response>(decide: (image: MetadataImage) => Decision<Response>, signal: AbortSignal): Promise<Response> {
     signal.throwIfAborted();
@@ -81,7 +82,7 @@ export class DecisionLoop implements MetadataLogListener {
     return answer;
   }
 
-  /** As `submit`; answered at once, and from the committed state, when there is nothing to write. */
+  /** Like `submit`, but responds at once from the committed state if there is nothing to write. */
   async ask<Response>(decide: (image: MetadataImage) => Decision<Response>, signal: AbortSignal): Promise<Response> {
     signal.throwIfAborted();
     this.refuseUnlessLeading();
@@ -95,7 +96,7 @@ export class DecisionLoop implements MetadataLogListener {
     if (this.current.kind !== "leader") throw notController(describe(this.current));
   }
 
-  /** Requests that wait are answered NOT_CONTROLLER. Resolves when none is being appended any more. */
+  /** Rejects queued requests with NOT_CONTROLLER and waits for the batch in flight. */
   async close(): Promise<void> {
     this.life.abort();
     this.failWaiting("it shuts down");
@@ -130,13 +131,16 @@ export class DecisionLoop implements MetadataLogListener {
   }
 
   private async appendWaiting(): Promise<void> {
-    // Requests of one turn wait together.
+    // Let requests submitted in the same tick share a batch.
     await Promise.resolve();
     while (this.current.kind === "leader" && this.waiting.length > 0)
       await this.append(this.decideWaiting(this.current.term), this.current.term);
   }
 
-  /** One request at least, and no more than a step's time allows: also what writes nothing holds the loop. */
+  /**
+   * Decides at least one request, then stops at the time budget: even read-only requests block the
+   * event loop.
+   */
   private decideWaiting(term: number): Batch {
     const stepEndMs = this.clock.monotonicMs() + stepBudgetMs;
     const requests: DecidedRequest[] = [];
@@ -169,7 +173,7 @@ export class DecisionLoop implements MetadataLogListener {
   private async write(batch: Batch, term: number): Promise<ProposalOutcome> {
     const payloads: Uint8Array[] = [];
     for (const records of batch.entries) payloads.push(...(await encodeInSteps(records, Number.POSITIVE_INFINITY, this.clock)));
-    // Given up meanwhile, and answered as what was not written.
+    // The batch was aborted during encoding, and its requests have already failed.
     if (this.inFlight !== batch) return "refused";
     const beganMs = this.clock.monotonicMs();
     batch.isProposed = true;
@@ -179,14 +183,14 @@ export class DecisionLoop implements MetadataLogListener {
     return outcome;
   }
 
-  /** Another may lead by now, and have committed what would change the answers. */
+  /** Confirms leadership: a newer leader may have committed changes that make the responses stale. */
   private async confirm(): Promise<ProposalOutcome> {
-    // The only controller has its majority at once: without this, nothing else would run until all that waits is decided.
+    // A sole controller confirms without I/O, so yield to avoid starving the event loop.
     await turn(this.clock);
     return lostWhenItFails(this.log.committedIndex(this.life.signal).then(() => "committed"));
   }
 
-  /** Throws the accepted state away, and with it what is on its way: where the log may have it, its outcome is unknown. */
+  /** Reverts to the committed state and fails the batch in flight. */
   private giveUp(): void {
     const batch = this.inFlight;
     this.inFlight = undefined;
@@ -206,7 +210,7 @@ async function lostWhenItFails(outcome: Promise<ProposalOutcome>): Promise<Propo
     return await outcome;
   } catch (error) {
     if (error instanceof InvariantError) throw error;
-    // The storage failed: the log has said so, and whether the batch will be found after a restart is not known. Or this node leads no more.
+    // Leadership was lost, or storage failed (which the log reports). The outcome is unknown.
     return "lost";
   }
 }

@@ -1,5 +1,5 @@
-// What the active controller does unasked: it fences brokers that are gone, and gives leaderships back to the replicas that should have them.
-// Both are decisions like any other, and may come to nothing when the lead is lost.
+// Background tasks of the active controller: fencing dead brokers and preferred leader election.
+// Both go through the decision loop.
 
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
 import { InvariantError, type NodeId } from "@varve/model";
@@ -10,7 +10,10 @@ import type { DecisionLoop } from "./decision-loop.ts";
 import { balancedLeadersMax } from "./limits.ts";
 import { type SessionOptions, Sessions } from "./sessions.ts";
 
-/** A controller that reaches too few brokers offers the lead to another one once in this time; the next time it believes what it sees. */
+/**
+ * A controller that seems isolated resigns at most once per interval; otherwise it fences the
+ * brokers.
+ */
 export const offerIntervalMs = 300_000;
 /** Source: Kafka's leader.imbalance.check.interval.seconds. */
 export const balanceIntervalMs = 300_000;
@@ -21,16 +24,16 @@ export class Duties {
   private readonly clock: Clock;
   private readonly logger: Logger;
   private readonly resign: () => Promise<void>;
-  /** The lead is being offered to another controller. */
+  /** The latest attempt to transfer leadership. */
   private offering: Promise<void> | undefined;
   private nextOfferMs = 0;
-  /** Brokers whose fencing is on its way. */
+  /** Brokers with a fencing decision in flight. */
   private readonly fencing = new Set<NodeId>();
   private balancing: Timer | undefined;
-  /** Of the present leadership. */
+  /** Aborted when this controller stops being active. */
   private life = new AbortController();
 
-  /** @param resign hands the lead to another controller; resolves when that is so, or cannot be. */
+  /** @param resign attempts a leadership transfer, and resolves whether or not it succeeds. */
   constructor(loop: DecisionLoop, clock: Clock, logger: Logger, options: SessionOptions, resign: () => Promise<void>) {
     this.loop = loop;
     this.clock = clock;
@@ -39,7 +42,10 @@ export class Duties {
     this.sessions = new Sessions(clock, options, (broker) => void this.fence(broker));
   }
 
-  /** This node leads from now on. @param image with all that was committed before. */
+  /**
+   * Call on becoming active.
+   * @param image includes all earlier commits.
+   */
   begin(image: MetadataImage): void {
     this.end();
     this.life = new AbortController();
@@ -59,17 +65,17 @@ export class Duties {
     if (this.fencing.has(id)) return;
     this.fencing.add(id);
     try {
-      // Fenced by a controller that is cut off itself, healthy brokers would lead nothing for as long as that lasts.
+      // An isolated controller would keep healthy brokers fenced, so try to resign first.
       if (this.sessions.isCutOff) await this.offerLead();
       let reason: string | undefined;
       const partitions = await this.loop.submit((image) => {
-        // It may have been heard of while this waited.
+        // A heartbeat may have arrived while this was queued.
         reason = this.sessions.whyGone(broker);
         return reason === undefined ? { records: [], response: undefined } : fenceBroker(image, id, epoch);
       }, signal);
       if (partitions !== undefined) this.logger.warn("a broker is fenced", { broker: id, reason, partitions });
     } catch (error) {
-      // It is told again while the broker is up and this node leads.
+      // The next session check retries.
       if (error instanceof InvariantError) throw error;
     } finally {
       this.fencing.delete(id);
@@ -101,7 +107,7 @@ export class Duties {
       }
       if (total > 0) this.logger.info("leaderships went back to their preferred replicas", { partitions: total });
     } catch (error) {
-      // The next round finds what this one left.
+      // The next interval retries.
       if (error instanceof InvariantError) throw error;
     }
   }

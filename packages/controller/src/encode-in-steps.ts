@@ -1,14 +1,16 @@
-// Many records to bytes without holding the loop.
+// Encodes many records, yielding to the event loop between time slices.
 
 import type { MetadataRecord } from "@varve/metadata";
 import { RecordListWriter } from "@varve/metadata";
 import type { Clock } from "@varve/runtime";
 import { stepBudgetMs, turn } from "@varve/runtime";
 
-/** Records between two looks at the clock. */
 const recordsPerLook = 64;
 
-/** Lists of records (`decodeRecords`) as they are asked for, each but the last of at least `partBytesMin`; one at least, which may be empty. */
+/**
+ * Lazily yields one or more record lists. All but the last, which may be empty, have at least
+ * `partBytesMin` bytes.
+ */
 export async function* partsInSteps(records: Iterable<MetadataRecord>, partBytesMin: number, clock: Clock): AsyncGenerator<Uint8Array> {
   const writer = new RecordListWriter();
   let stepEndMs = clock.monotonicMs() + stepBudgetMs;

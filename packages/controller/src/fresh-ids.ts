@@ -1,13 +1,16 @@
-// New identities from the entropy port. Decisions take them as arguments.
+// Generates random ids. Decisions take them as arguments, to stay pure.
 
 import type { TopicId } from "@varve/model";
 import { InvariantError, uuidToText } from "@varve/model";
 import type { Entropy } from "@varve/runtime";
 
-/** Draws until one fits; each draw fails once in 64. */
+/** Each attempt fails with probability 1/64. */
 const drawsMax = 100;
 
-/** A random UUID (RFC 9562, version 4) as 22 characters that never begin with `-`, which a shell would take for an option. Source: Kafka's Uuid.randomUuid. */
+/**
+ * A random 22-character UUID (RFC 9562, version 4). Like Kafka's Uuid.randomUuid, it never starts
+ * with `-`, which would parse as a command-line option.
+ */
 export function freshUuid(entropy: Entropy): string {
   for (let draw = 0; draw < drawsMax; draw += 1) {
     const bytes = entropy.bytes(16);

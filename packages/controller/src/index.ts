@@ -1,4 +1,5 @@
-// The controller: the one place that changes the cluster's metadata. Its log is agreed on by a quorum of controllers, which may be one.
+// The controller: the only writer of cluster metadata, replicated by a Raft quorum of one or more
+// nodes.
 
 export { type Controller, type ControllerLog, type ControllerOptions, type ControllerPorts, startController } from "./controller.ts";
 export { noTopicId, type TopicDefaults } from "./decide/create-topics.ts";

@@ -1,42 +1,45 @@
-// How much metadata there may be, and how much work may wait. Every bound of this package that a user can meet is here.
+// User-visible limits on metadata size and queued controller work.
 
-/** Brokers of one cluster, also those that are down. */
+/** Brokers per cluster, including fenced ones. */
 export const brokersMax = 1000;
-/** Topics of one cluster. */
+/** Topics per cluster. */
 export const topicsMax = 10_000;
 /**
- * Removed topics that are remembered until every broker has deleted its logs of them: with more, no topic is created. A broker that is down keeps
- * them waiting.
+ * Deleted topics whose logs some broker, usually one that is down, has yet to delete. At the limit,
+ * topic creation fails.
  */
 export const removedTopicsMax = 100_000;
-/** Partitions of one cluster. */
+/** Partitions per cluster. */
 export const partitionsMax = 100_000;
 /**
- * Replicas of all partitions of one cluster. When a broker comes or goes, all partitions that it holds change in one entry of the metadata log, which
- * must fit into one message between nodes.
+ * Replicas per cluster. Fencing or registering a broker changes all its partitions in one log
+ * entry, which must fit into one inter-node message.
  */
 export const replicasMax = 500_000;
-/** Partitions of one topic. */
+/** Partitions per topic. */
 export const topicPartitionsMax = 10_000;
 /** Topics that one request may create or delete. */
 export const requestTopicsMax = 1000;
-/** Partitions that one request may create, or be about. Source: Kafka's MAX_PARTITIONS_PER_BATCH. */
+/** Partitions that one request may create or name. Source: Kafka's MAX_PARTITIONS_PER_BATCH. */
 export const requestPartitionsMax = 10_000;
-/** Replicas of the partitions that one request may create: placing them holds the loop. */
+/** Replicas that one request may create. Placement blocks the event loop. */
 export const requestReplicasMax = 100_000;
-/** Partitions that a registration names as lost: a broker that has lost more has lost its directory. */
+/** Lost partitions per registration. Beyond this, the whole data directory counts as lost. */
 export const lostPartitionsMax = 1000;
-/** Problems of one configuration that an answer lists; the rest is counted. */
+/** Problems listed in one error message; the rest are only counted. */
 export const listedProblemsMax = 20;
-/** Requests that wait to be decided; one more is refused with THROTTLING_QUOTA_EXCEEDED. */
+/** Queued requests. More are rejected with THROTTLING_QUOTA_EXCEEDED. */
 export const waitingRequestsMax = 1000;
-/** Requests that are decided after the batch has so many records wait for the next one. */
+/** A batch takes no more requests once it has this many records. */
 export const batchRecordsMax = 10_000;
-/** Nodes that follow the metadata of one controller; one more is refused with THROTTLING_QUOTA_EXCEEDED. */
+/** Metadata streams per controller. More are rejected with THROTTLING_QUOTA_EXCEEDED. */
 export const metadataFollowersMax = 1000;
-/** Entries that wait for one of them, where it is not one alone; with more its stream ends, and it begins again with a snapshot. */
+/**
+ * Backlog per metadata stream; a single entry may exceed it. On overflow the follower restarts from
+ * a snapshot.
+ */
 export const followerWaitingBytesMax = 8_388_608;
-/** Leaderships that one decision gives back to preferred leaders; more follow at once, in the next one. */
+/** Preferred leader elections per decision. The rest follow immediately in further decisions. */
 export const balancedLeadersMax = 1000;
 /** Producer ids in one block. Source: Kafka's ProducerIdsBlock. */
 export const producerIdBlockLength = 1000;

@@ -1,5 +1,5 @@
-// How other nodes learn the metadata: each is sent a snapshot, in parts, then every entry as it is committed. Any controller does that, whether
-// it leads or not. A node that does not take what it is sent costs a bounded amount of memory, then its stream.
+// Streams metadata to other nodes: a snapshot, then each committed entry. Standby controllers serve
+// it too. A follower that lags too far is disconnected.
 
 import type { MetadataUpdate, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { snapshotRecords } from "@varve/metadata";
@@ -10,9 +10,9 @@ import { followerWaitingBytesMax, metadataFollowersMax } from "./limits.ts";
 import type { LogEntry } from "./metadata-log.ts";
 import type { StateMachine } from "./state-machine.ts";
 
-/** What is sent as one message, so that entries and other streams get between. */
+/** Snapshot bytes per message; small enough to interleave with other traffic. */
 const partBytesMin = 65_536;
-/** What an entry costs while it waits, beside its bytes, which all followers share. */
+/** Memory overhead per queued entry. Followers share the payload itself. */
 const waitingEntryBytes = 100;
 
 export class MetadataFollowers {
@@ -53,7 +53,7 @@ export class MetadataFollowers {
     for (const follower of this.followers) follower.add(entry);
   }
 
-  /** The state is another one, and no entry says how it became that: whoever follows begins again. */
+  /** A snapshot replaced the state, so every follower must restart its stream. */
   replaced(): void {
     for (const follower of this.followers) {
       follower.end(new ClusterError("FETCH_SESSION_ID_NOT_FOUND", "this controller has skipped entries of the metadata log; begin again"));
@@ -78,7 +78,7 @@ class Follower {
     this.stream = stream;
   }
 
-  /** Sends what there is, then what comes, until the end. */
+  /** Sends the snapshot, then new entries until the stream closes. */
   async run(state: StateMachine, clock: Clock): Promise<void> {
     const { committed, committedIndex: index } = state;
     for await (const records of partsInSteps(snapshotRecords(committed), partBytesMin, clock)) {
@@ -120,7 +120,10 @@ class Follower {
     this.wake();
   }
 
-  /** Waits for room. @returns false when it is over. */
+  /**
+   * Waits out backpressure.
+   * @returns false if the stream is closed.
+   */
   private async send(update: MetadataUpdate): Promise<boolean> {
     while (!this.hasRoom && !this.isOver) await this.change();
     if (!this.isOver) this.hasRoom = this.stream.send(update);

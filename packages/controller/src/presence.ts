@@ -1,11 +1,11 @@
-// Whether the process of a broker on another node runs: a stream to it that lasts as long as it does. A process that stands still keeps it open;
-// one that has ended, or cannot be reached, closes it and refuses the next one.
+// Detects a remote broker's exit through an idle stream. A stalled process keeps it open; a dead or
+// unreachable one closes it, and reconnects fail.
 
 import type { ConnectPeer, PeerConnection, PeerStream } from "@varve/api";
 import type { BrokerImage } from "@varve/metadata";
 import type { Clock, Timer } from "@varve/runtime";
 
-/** Connections break while both ends live: a stream that ended is opened again for so long before its process counts as gone. */
+/** Connections can break between live nodes, so reconnects are tried for this long. */
 export const presenceGraceMs = 300;
 const reopenDelayMs = 50;
 
@@ -15,14 +15,14 @@ export class Presence {
   private readonly broken: () => void;
   private stream: PeerStream<never> | undefined;
   private openedMs = 0;
-  /** Since when no stream has lasted; undefined while the first one does. */
+  /** Start of the latest run of disconnects; undefined before the first. */
   private lostMs: number | undefined;
-  /** Since then it has said that it stops. */
+  /** The broker has closed a stream cleanly since `lostMs`. */
   private hasSaidGoodbye = false;
   private reopening: Timer | undefined;
   private isClosed = false;
 
-  /** @param broken the stream has ended; it is opened again unless `isGone`. */
+  /** @param onDisconnect called whenever the stream ends. It is reopened unless `isGone`. */
   constructor(clock: Clock, connect: ConnectPeer, { clusterAddress, id }: BrokerImage, broken: () => void) {
     this.clock = clock;
     this.connection = connect(clusterAddress, id);
@@ -34,22 +34,22 @@ export class Presence {
     return this.stream !== undefined;
   }
 
-  /** Whether a stream is open, and has been for long enough to say something where the one before it was lost. */
+  /** Whether the stream is open and, after a reconnect, has outlasted the grace period. */
   get isOpen(): boolean {
     return this.stream !== undefined && (this.lostMs === undefined || this.clock.monotonicMs() - this.openedMs >= presenceGraceMs);
   }
 
-  /** The process has ended its stream in order, which it does only when it stops: a connection that breaks ends with an error. */
+  /** Whether the broker shut down. Only then does the stream end without an error. */
   get hasStopped(): boolean {
     return this.hasSaidGoodbye && !this.isOpen;
   }
 
-  /** It has given up. */
+  /** Whether reconnecting has been given up. */
   get isGone(): boolean {
     return this.stream === undefined && this.reopening === undefined;
   }
 
-  /** Tries again where it has given up: there was a sign of life. */
+  /** Resumes reconnecting, after a heartbeat. */
   retry(): void {
     if (this.isGone && !this.isClosed) this.open();
   }

@@ -1,5 +1,5 @@
-// Which brokers are there, as far as the active controller can tell: it hears their heartbeats and holds a stream to each of their processes.
-// All of it is in memory and begins anew with each leadership. What follows from it is decided elsewhere: see duties.ts.
+// Tracks broker sessions on the active controller, using heartbeats and liveness streams. The state
+// is in memory and resets with each leadership. background-tasks.ts does the fencing.
 
 import type { ConnectPeer } from "@varve/api";
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
@@ -7,28 +7,27 @@ import type { NodeId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 import { Presence } from "./presence.ts";
 
-/** Looks at all sessions within one session time-out. */
 const looksPerTimeout = 10;
-/** Of a session time-out. Whoever was silent for so long has missed a heartbeat. */
+/** Silence for this fraction of the session timeout means a missed heartbeat. */
 const doubtShare = 0.5;
 
 export interface SessionOptions {
-  /** Of this process: its own broker needs no stream, and is there as long as who asks. */
+  /** This node. Its broker shares the process, so it needs no liveness stream. */
   readonly nodeId: NodeId;
-  /** Undefined where there are no other nodes. */
+  /** Undefined on a single node. */
   readonly connect: ConnectPeer | undefined;
   readonly sessionTimeoutMs: number;
 }
 
 interface Session {
   broker: BrokerImage;
-  /** As `awakeNowMs` says it. */
+  /** On the `awakeNowMs` clock. */
   heardMs: number;
-  /** This very incarnation has been heard of since its stream was opened. */
+  /** This incarnation has been in contact since its liveness stream opened. */
   isConfirmed: boolean;
-  /** It has sent a heartbeat in this leadership. */
+  /** Whether it has sent a heartbeat since this controller became active. */
   wasHeard: boolean;
-  /** Undefined for the broker of this process, and for one that has no address for other nodes. */
+  /** Undefined for the local broker, and for one without an inter-node address. */
   readonly presence: Presence | undefined;
 }
 
@@ -38,20 +37,20 @@ export class Sessions {
   private readonly gone: (broker: BrokerImage) => void;
   private readonly sessions = new Map<NodeId, Session>();
   private brokers: MetadataImage["brokers"] | undefined;
-  /** `awakeNowMs` at the last look. */
+  /** `awakeNowMs` at the last check. */
   private awakeMs = 0;
-  /** When that was. */
+  /** Monotonic time of the last check. */
   private lookedMs = 0;
   private timer: Timer | undefined;
 
-  /** @param gone is told again with each look, until the broker is fenced or there after all: see `whyGone`. */
+  /** @param onExpired called on every check until the broker is fenced or recovers. */
   constructor(clock: Clock, options: SessionOptions, gone: (broker: BrokerImage) => void) {
     this.clock = clock;
     this.options = options;
     this.gone = gone;
   }
 
-  /** Everybody has a whole session time-out from now on; processes that have ended show sooner. */
+  /** Gives every broker a full session timeout. Liveness streams detect exits sooner. */
   begin(brokers: MetadataImage["brokers"]): void {
     this.end();
     this.brokers = brokers;
@@ -60,7 +59,7 @@ export class Sessions {
     this.arm();
   }
 
-  /** @param brokers as committed. */
+  /** Syncs the sessions with the committed registrations. */
   follow(brokers: MetadataImage["brokers"]): void {
     if (this.brokers === undefined) return;
     for (const change of brokers.changesSince(this.brokers)) {
@@ -92,7 +91,7 @@ export class Sessions {
     session.presence?.retry();
   }
 
-  /** A sentence for the operator; undefined while the broker of this registration counts as there. */
+  /** Why this registration should be fenced, for the log; undefined if it should not. */
   whyGone({ id, epoch }: BrokerImage): string | undefined {
     const session = this.sessions.get(id);
     if (session?.broker.epoch !== epoch) return undefined;
@@ -104,19 +103,19 @@ export class Sessions {
     return isHere || this.awakeNowMs() - heardMs < sessionTimeoutMs ? undefined : `it was silent for ${sessionTimeoutMs} ms`;
   }
 
-  /** Whether nothing speaks against a broker that sends heartbeats. */
+  /** Whether the broker's liveness stream is healthy, or it needs none. */
   isReachable(brokerId: NodeId): boolean {
     return this.sessions.get(brokerId)?.presence?.isOpen ?? true;
   }
 
-  /** Whether the process of this very registration runs for certain, and is not given up. */
+  /** Whether this registration is unfenced and its process is known to be running. */
   isAlive({ id, epoch }: BrokerImage): boolean {
     const session = this.sessions.get(id);
     if (session?.broker.epoch !== epoch || session.broker.isFenced) return false;
     return session.isConfirmed && (session.presence !== undefined || id === this.options.nodeId);
   }
 
-  /** Whether this registration may be on its way to be given up: it has missed a heartbeat, or there is no stream to its process. */
+  /** Whether the broker has missed a heartbeat or lost its liveness stream. */
   isInDoubt({ id, epoch }: BrokerImage): boolean {
     const session = this.sessions.get(id);
     if (session?.broker.epoch !== epoch) return false;
@@ -125,8 +124,9 @@ export class Sessions {
   }
 
   /**
-   * Whether it may be this controller that is cut off, and not the brokers that are gone: most of those that are up are in doubt, at least two.
-   * Of who has said that it stops there is none. Not so where others are heard, and these never were: then whoever led before has missed them, too.
+   * Whether this controller may be the partitioned node: most running brokers, and at least two,
+   * are suspect. False if only non-suspects ever sent it heartbeats, since the previous leader then
+   * probably missed the suspects too.
    */
   get isCutOff(): boolean {
     const up = [...this.sessions.values()].filter(({ broker, presence }) => !broker.isFenced && presence?.hasStopped !== true);
@@ -145,7 +145,7 @@ export class Sessions {
       wasHeard: false,
       presence: isWatched
         ? new Presence(this.clock, connect, broker, () => {
-            // What answers at that address from now on may be another process.
+            // A reconnect may reach a different process.
             session.isConfirmed = false;
             this.check(session.broker);
           })
@@ -155,8 +155,8 @@ export class Sessions {
   }
 
   /**
-   * Time that has passed while this loop ran. What it did not hear while it stood still itself is nobody's silence: since the last look two
-   * intervals count at most.
+   * A clock that skips this process's own stalls, so that they do not expire sessions. It advances
+   * by at most two intervals between checks.
    */
   private awakeNowMs(): number {
     const sinceMs = this.clock.monotonicMs() - this.lookedMs;

@@ -1,5 +1,5 @@
-// When the state is written out whole, so that the log behind it may go: once as many records have come as the state itself would take, so
-// that the store holds at most about twice the state, and writing it out costs at most as much as the records did.
+// Takes a snapshot once the log has grown by as many records as the snapshot would hold. That
+// bounds both store size and write amplification to about 2x.
 
 import { type MetadataImage, type MetadataRecord, snapshotLength, snapshotRecords } from "@varve/metadata";
 import { InvariantError } from "@varve/model";
@@ -19,7 +19,7 @@ export class Snapshots {
   private running: Promise<void> | undefined;
   private isClosed = false;
 
-  /** @param recordsMin a small state is written out after so many records. */
+  /** @param recordsMin minimum number of records between snapshots. */
   constructor(log: MetadataLog, state: StateMachine, clock: Clock, recordsMin: number) {
     this.log = log;
     this.state = state;
@@ -27,7 +27,7 @@ export class Snapshots {
     this.recordsMin = recordsMin;
   }
 
-  /** Begins a snapshot when it is time for one and none is under way. */
+  /** Starts a snapshot if one is due and none is running. */
   consider(): void {
     if (this.isClosed || this.running !== undefined) return;
     if (this.state.recordsSinceSnapshot < Math.max(this.recordsMin, snapshotLength(this.state.committed))) return;
@@ -49,12 +49,12 @@ export class Snapshots {
     try {
       await this.log.saveSnapshot({ index: committedIndex, term: committedTerm, parts });
     } catch (error) {
-      // A failed storage has stopped the log, which says so itself.
+      // The log reports storage failures itself.
       if (error instanceof InvariantError) throw error;
     }
   }
 
-  /** Ends early when nobody will save them. */
+  /** Stops early on close. */
   private *recordsOf(image: MetadataImage): Generator<MetadataRecord> {
     for (const record of snapshotRecords(image)) {
       if (this.isClosed) return;

@@ -1,5 +1,5 @@
-// The two states of the controller: the committed one, which everyone sees, and the accepted one, which the next decision sees. It turns
-// what the log delivers into the former and keeps the latter honest; it neither proposes nor answers.
+// Holds the controller's two images: the committed one, which is published, and the accepted one,
+// which adds uncommitted records and feeds the next decision.
 
 import { decodeRecords, emptyImage, type MetadataImage, type MetadataRecord, replay, replayAll } from "@varve/metadata";
 import { InvariantError, invariant } from "@varve/model";
@@ -7,7 +7,7 @@ import type { Clock } from "@varve/runtime";
 import { stepBudgetMs, turn } from "@varve/runtime";
 import type { LogEntry, LogSnapshot } from "./metadata-log.ts";
 
-/** What one entry of ours will have made of the state when it is committed. */
+/** The precomputed result of one proposed entry. */
 interface AcceptedStep {
   readonly after: MetadataImage;
   readonly recordCount: number;
@@ -31,12 +31,12 @@ export class StateMachine {
     return this.acceptedImage;
   }
 
-  /** Of the last entry that is in `committed`. */
+  /** Index of the last entry in `committed`. */
   get committedIndex(): number {
     return this.index;
   }
 
-  /** Of the same entry. */
+  /** Term of the last entry in `committed`. */
   get committedTerm(): number {
     return this.term;
   }
@@ -46,12 +46,12 @@ export class StateMachine {
     return this.records;
   }
 
-  /** A snapshot of the present state is being taken. */
+  /** Call when starting a snapshot of the current state. */
   noteSnapshot(): void {
     this.records = 0;
   }
 
-  /** Takes the records of one decision, which make one entry of `term`. Not empty. */
+  /** Applies one decision's records, a non-empty entry of `term`, to the accepted image. */
   accept(records: readonly MetadataRecord[], term: number): void {
     invariant(this.steps.length === 0 || this.acceptedTerm === term, `entries of terms ${this.acceptedTerm} and ${term} are on their way`);
     this.acceptedTerm = term;
@@ -59,7 +59,7 @@ export class StateMachine {
     this.steps.push({ after: this.acceptedImage, recordCount: records.length });
   }
 
-  /** Throws the accepted state away: whether its entries will be committed is not known. */
+  /** Resets the accepted image to the committed one. */
   forget(): void {
     this.steps = [];
     this.acceptedTerm = undefined;
@@ -74,7 +74,7 @@ export class StateMachine {
     if (this.steps.length === 0) this.forget();
   }
 
-  /** Replaces the state. Decodes in steps. */
+  /** Replaces the state with a snapshot, yielding to the event loop between parts. */
   async install(snapshot: LogSnapshot, clock: Clock): Promise<void> {
     let image = emptyImage;
     let stepEndMs = clock.monotonicMs() + stepBudgetMs;
@@ -93,7 +93,7 @@ export class StateMachine {
 
   private apply(entry: LogEntry): void {
     if (this.acceptedTerm === entry.term) {
-      // A leader is alone in its term, so this is the oldest of our own: what it makes of the state was worked out when it was accepted.
+      // A term has one leader, so this is our oldest pending entry. Reuse its precomputed image.
       const step = this.steps.shift();
       if (step === undefined) throw new InvariantError(`entry ${entry.index} of our own term ${entry.term} was not proposed here`);
       this.committedImage = step.after;

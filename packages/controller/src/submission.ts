@@ -1,22 +1,26 @@
-// A request on its way: waiting to be decided, decided and waiting for its commit, or answered. Whoever asked may stop waiting at any time.
+// A request in the decision loop. It holds the result between decision and commit; the caller may
+// abort at any time.
 
 import { type MetadataImage, type MetadataRecord, recordProblem } from "@varve/metadata";
 import { ClusterError } from "@varve/model";
 import type { Decision } from "./decide/decision.ts";
 
-/** One request, whatever its response. */
+/** A request with its response type erased. */
 export interface Submission {
-  /** Nobody waits any more: a request that is not decided yet never will be. */
+  /** The caller aborted. The request is skipped unless already decided. */
   readonly isAbandoned: boolean;
-  /** @returns the records to write: none when the operation failed. Its response or its error is kept for `answer`. */
+  /**
+   * Keeps the response or error for `respond`.
+   * @returns the records to write; none on failure.
+   */
   decide(image: MetadataImage): Decision<unknown>["records"];
-  /** Answers with what was decided. */
+  /** Settles the request with the decided result. */
   answer(): void;
-  /** Answers with `error` instead. */
+  /** Rejects the request, whatever was decided. */
   fail(error: ClusterError): void;
 }
 
-/** @returns the submission, and a promise of its answer that rejects with the signal's reason when that aborts first. */
+/** @returns the submission and its response, which rejects with the signal's reason on abort. */
 export function submission<Response>(
   decide: (image: MetadataImage) => Decision<Response>,
   signal: AbortSignal,
@@ -55,7 +59,7 @@ export function submission<Response>(
   };
 }
 
-/** A record that nobody could read would end every process that follows the log, at each of its starts; so it costs the one request that led to it. */
+/** An invalid record would crash every node that replays the log, so fail the request instead. */
 function refuseUnreadable(records: readonly MetadataRecord[]): void {
   for (const record of records) {
     const problem = recordProblem(record);

@@ -1,5 +1,5 @@
-// One metadata record as protobuf and back: ids are text here and bytes there. Every record is held against record-rules.ts in both directions:
-// whoever reads one need not check it, and what nobody could read is not written. Contract: proto/varve/v1/metadata.proto.
+// Converts metadata records to and from protobuf (proto/varve/v1/metadata.proto). Both directions
+// validate against record-rules.ts, so an unreadable record is never written.
 
 import type { TopicId } from "@varve/model";
 import { ClusterError, InvariantError, requireFeatureLevel, supportedFeatureLevels, uuidFromText, uuidToText } from "@varve/model";
@@ -8,7 +8,10 @@ import { decodeMetadataRecord, encodeMetadataRecord } from "@varve/proto";
 import type { MetadataRecord, PartitionChangeRecord, PartitionRecord } from "./record.ts";
 import { recordProblem } from "./record-rules.ts";
 
-/** The bytes are fresh. @throws {InvariantError} when `decodeRecord` would refuse them. */
+/**
+ * @returns a new buffer.
+ * @throws {InvariantError} if the record is invalid.
+ */
 export function encodeRecord(record: MetadataRecord): Uint8Array {
   const problem = recordProblem(record);
   if (problem !== undefined) throw new InvariantError(`${record.kind} record: ${problem}`);
@@ -16,9 +19,9 @@ export function encodeRecord(record: MetadataRecord): Uint8Array {
 }
 
 /**
- * @throws {InvariantError} when the bytes are no record or one that cannot be: whoever stores them checks that they are those that
- * were written, so the fault is ours.
- * @throws {ClusterError} UNSUPPORTED_VERSION for a kind of record or a feature level that this version does not know.
+ * @throws {InvariantError} for a malformed or invalid record. Storage verifies checksums, so this
+ * indicates a bug.
+ * @throws {ClusterError} UNSUPPORTED_VERSION for an unknown record kind or feature level.
  */
 export function decodeRecord(bytes: Uint8Array): MetadataRecord {
   let record: MetadataRecord;

@@ -1,15 +1,15 @@
-// What changed between two images. Appliers see nothing else: a batch of records, a snapshot that replaces the state and the state found
-// at the start all reach them as a delta, so there is one code path.
+// The difference between two metadata images. New records, snapshots and the initial state are all
+// applied as deltas, through one code path.
 
 import type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from "./image.ts";
 import type { Change } from "./sorted-map.ts";
 
-/** One topic that both images hold and that changed. */
+/** Changes to a topic that exists in both images. */
 export interface TopicDelta {
   readonly before: TopicImage;
   readonly after: TopicImage;
   readonly configChanged: boolean;
-  /** Added and changed, by partition number; a partition never goes without its topic. */
+  /** Added and changed partitions, in order. Partitions are removed only with their topic. */
   readonly partitions: readonly Change<number, PartitionImage>[];
 }
 
@@ -17,13 +17,13 @@ export interface MetadataDelta {
   readonly before: MetadataImage;
   readonly after: MetadataImage;
   readonly brokers: readonly Change<number, BrokerImage>[];
-  /** A topic that was deleted and created again under one name stands among the removed and among the added, with two ids. */
+  /** A recreated topic appears as both removed and added, with different ids. */
   readonly topicsRemoved: readonly TopicImage[];
   readonly topicsAdded: readonly TopicImage[];
   readonly topicsChanged: readonly TopicDelta[];
 }
 
-/** O(what changed) when `after` was made from `before`; for any two images it is what differs in value. */
+/** Compares any two images by value. O(changes) if `after` derives from `before`. */
 export function deltaBetween(before: MetadataImage, after: MetadataImage): MetadataDelta {
   const topicsRemoved: TopicImage[] = [];
   const topicsAdded: TopicImage[] = [];
@@ -49,17 +49,17 @@ function topicDelta(before: TopicImage, after: TopicImage): TopicDelta {
   };
 }
 
-/** Whether a change is none: images that were built apart hold equal values in different objects. */
+/** Images built independently hold equal values in distinct objects. */
 function isSame<K, V>(change: Change<K, V>, same: (before: V, after: V) => boolean): boolean {
   return change.kind === "changed" && same(change.before, change.after);
 }
 
-/** A registration raises the epoch. */
+/** The other fields change only by registration, which bumps the epoch. */
 function sameBroker(before: BrokerImage, after: BrokerImage): boolean {
   return before.epoch === after.epoch && before.isFenced === after.isFenced && before.isDraining === after.isDraining;
 }
 
-/** A change raises the partition epoch. */
+/** Every change bumps the partition epoch. */
 function samePartition(before: PartitionImage, after: PartitionImage): boolean {
   return before.partitionEpoch === after.partitionEpoch;
 }

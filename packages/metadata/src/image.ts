@@ -1,5 +1,5 @@
-// The state of the cluster at one index of the metadata log, as an immutable value. Only replay.ts makes one from another; versions share
-// what did not change.
+// The immutable cluster state at one index of the metadata log, like KRaft's MetadataImage.
+// replay.ts derives new images, which share unchanged parts.
 
 import type { NodeId, TopicConfig, TopicConfigKey, TopicId } from "@varve/model";
 import { defaults, featureLevels, topicConfigTable } from "@varve/model";
@@ -8,20 +8,20 @@ import { SortedMap } from "./sorted-map.ts";
 
 export interface BrokerImage {
   readonly id: NodeId;
-  /** A UUID as 22 characters, drawn at each start of the broker. */
+  /** A 22-character UUID, new at each broker start. */
   readonly incarnation: string;
   readonly epoch: number;
-  /** `host:port` for clients, one for each of its listeners; at least one. */
+  /** `host:port` of each client listener; at least one. */
   readonly addresses: readonly string[];
-  /** `host:port` for the other nodes of the cluster; empty when it is alone. */
+  /** `host:port` of the inter-node listener; empty on a single node. */
   readonly clusterAddress: string;
   readonly rack: string;
   readonly host: string;
-  /** Of its data directory, as `BrokerRecord` has it. */
+  /** See `BrokerRecord.directoryId`. */
   readonly directoryId: string;
-  /** It leads nothing and is in no in-sync set. */
+  /** A fenced broker leads no partition and is in no ISR. */
   readonly isFenced: boolean;
-  /** It is to lead nothing, so that it can stop. */
+  /** Leaderships move off a draining broker, as in Kafka's controlled shutdown. */
   readonly isDraining: boolean;
 }
 
@@ -30,17 +30,20 @@ export type PartitionImage = PartitionState;
 export interface TopicImage {
   readonly topicId: TopicId;
   readonly name: string;
-  /** By number, from 0 on without a gap. */
+  /** Keyed by partition number, consecutive from 0. */
   readonly partitions: SortedMap<number, PartitionImage>;
-  /** By partition, in rising order: brokers that it was moved off. One that has been down since still has its log. */
+  /**
+   * Sorted ids of the brokers each partition was moved off. One that has been down since still has
+   * the log.
+   */
   readonly formerReplicas: SortedMap<number, readonly NodeId[]>;
-  /** What was set, by key, as `printValue` prints it. */
+  /** Config overrides, in `printValue` form. */
   readonly configTexts: SortedMap<TopicConfigKey, string>;
-  /** What is in force: `configTexts` over the defaults. */
+  /** The effective config: `configTexts` over the defaults. */
   readonly config: TopicConfig;
   /**
-   * Brokers registered with an epoch up to this one may have answered for records that were in their memory only: the topic's durability was
-   * `replicated` in their time. 0 when it never was, or still is.
+   * The last broker epoch when durability changed from `replicated` to `fsync`; 0 if it never did.
+   * Brokers registered up to this epoch may have acknowledged unsynced records.
    */
   readonly relaxedUntilEpoch: number;
 }
@@ -52,23 +55,26 @@ export interface MetadataImage {
   readonly featureLevel: number;
   /** A UUID that tells apart two metadata logs with the same cluster id. Absent at level 1. */
   readonly quorumId?: string | undefined;
-  /** Who votes in the quorum; empty until its first leader has said so. */
+  /** The quorum's voters; empty until the first active controller records them. */
   readonly controllers: readonly ControllerPlace[];
   readonly brokers: SortedMap<NodeId, BrokerImage>;
   readonly topics: SortedMap<TopicId, TopicImage>;
-  /** In order of code units: the order of listings. */
+  /** Keyed by name, in code unit order, which listings use. */
   readonly topicIds: SortedMap<string, TopicId>;
-  /** Names that hold a `.` or `_`, by `unifiedName`: no two topics may share one. */
+  /** Names containing `.` or `_`, keyed by `unifiedName`, which must be unique. */
   readonly collidingNames: SortedMap<string, string>;
-  /** Brokers that may still hold logs of a removed topic: what allows them to delete data, also after a restart. */
+  /**
+   * Brokers that may still hold logs of each deleted topic. An entry authorizes them to delete the
+   * data, even after a restart.
+   */
   readonly removedTopics: SortedMap<TopicId, readonly NodeId[]>;
-  /** Of all topics. */
+  /** Total over all topics. */
   readonly partitionCount: number;
-  /** Of all partitions, also those that are being added. */
+  /** Total over all partitions, including adding replicas. */
   readonly replicaCount: number;
-  /** The highest that any registration was given; 0 before the first. */
+  /** The highest broker epoch assigned; 0 before the first registration. */
   readonly lastBrokerEpoch: number;
-  /** Ids below it are taken. */
+  /** The first unallocated producer id. */
   readonly nextProducerId: number;
 }
 
@@ -87,7 +93,7 @@ export const emptyImage: MetadataImage = {
   nextProducerId: 0,
 };
 
-/** One object for every topic that sets nothing. */
+/** Shared by all topics without overrides. */
 export const defaultTopicConfig: TopicConfig = Object.freeze(defaults(topicConfigTable));
 
 export function topicByName(image: MetadataImage, name: string): TopicImage | undefined {
@@ -95,15 +101,15 @@ export function topicByName(image: MetadataImage, name: string): TopicImage | un
   return topicId === undefined ? undefined : image.topics.get(topicId);
 }
 
-/** The configuration in force for a topic; the defaults for one that the image lacks. */
+/** A topic's effective config; the defaults for an unknown topic. */
 export function topicConfigOf(image: MetadataImage, topicId: TopicId): TopicConfig {
   return image.topics.get(topicId)?.config ?? defaultTopicConfig;
 }
 
 /**
- * `min.insync.replicas`, as far as the partition has so many replicas at all: nothing is committed while fewer are in sync. Replicas that a
- * reassignment adds do not count before it is through, or a partition of one would stand still until the second had copied all of it.
- * Source: kafka-protocol.md 3.6.
+ * `min.insync.replicas`, capped at the replication factor. Nothing commits while the ISR is
+ * smaller. Adding replicas do not count, or a single-replica partition would stall until its
+ * reassignment completed.
  */
 export function effectiveMinInSync(minInSyncReplicas: number, state: Pick<PartitionState, "replicas" | "addingReplicas">): number {
   return Math.min(minInSyncReplicas, state.replicas.length - (state.addingReplicas?.length ?? 0));
@@ -114,7 +120,7 @@ export function unifiedName(name: string): string {
   return name.replaceAll(".", "_");
 }
 
-/** Whether `name` can collide with another one. Source: Kafka's Topic.hasCollisionChars; golden/tables/topic-name.json. */
+/** Whether `name` can collide with another. Source: Kafka's Topic.hasCollisionChars. */
 export function canCollide(name: string): boolean {
   return name.includes(".") || name.includes("_");
 }

@@ -1,4 +1,4 @@
-// The cluster's metadata as a log of typed records → immutable image → delta. Deciding what to write is packages/controller.
+// Cluster metadata: records, images and deltas. packages/controller decides which records to write.
 
 export { decodeRecord, encodeRecord } from "./codec.ts";
 export type { MetadataDelta, TopicDelta } from "./delta.ts";

@@ -1,16 +1,16 @@
-// Many metadata records as bytes: each behind its length as an unsigned varint (protobuf's delimited form), so that lists join by
-// concatenation. One list is what a decision appends, or one part of a snapshot.
+// Lists of varint-length-prefixed records (protobuf's delimited form), which can be concatenated. A
+// list is one log entry or one snapshot part.
 
 import { InvariantError } from "@varve/model";
 import { decodeRecord, encodeRecord } from "./codec.ts";
 import type { MetadataRecord } from "./record.ts";
 
-/** Gathers records until the caller has enough of them. */
+/** Builds a record list incrementally. */
 export class RecordListWriter {
   private parts: Uint8Array[] = [];
   private length = 0;
 
-  /** Bytes that `take` would give now. */
+  /** Size of the list so far. */
   get byteLength(): number {
     return this.length;
   }
@@ -22,7 +22,7 @@ export class RecordListWriter {
     this.length += prefix.length + bytes.length;
   }
 
-  /** @returns the list so far, as fresh bytes; the next one begins empty. */
+  /** Returns the list in a new buffer and resets the writer. */
   take(): Uint8Array {
     const list = new Uint8Array(this.length);
     let at = 0;
@@ -42,7 +42,10 @@ export function encodeRecords(records: Iterable<MetadataRecord>): Uint8Array {
   return writer.take();
 }
 
-/** Decodes one record after the other, as they are asked for. @throws as `decodeRecord`; {InvariantError} when a length leads past the end. */
+/**
+ * Decodes lazily.
+ * @throws as `decodeRecord`; {InvariantError} if the list is truncated.
+ */
 export function* decodeRecords(list: Uint8Array): Generator<MetadataRecord> {
   let at = 0;
   while (at < list.length) {

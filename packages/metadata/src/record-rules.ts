@@ -1,22 +1,22 @@
-// What a record may say, whatever was written before it: its numbers, its texts, and that its sets do not contradict each other. Bytes that break
-// a rule are no record, and none that breaks one becomes bytes.
+// Stateless validation of metadata records: number ranges, string lengths and consistent replica
+// sets.
 
 import { type NodeId, uuidFromText, validateTopicName } from "@varve/model";
 import type { BrokerRecord, ControllersRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord, PartitionState } from "./record.ts";
 
-/** Characters of a broker's address: the longest DNS name, a colon and a port fit. */
+/** Fits the longest DNS name, a colon and a port. */
 export const addressLengthMax = 261;
-/** Listeners for clients that one broker may have. */
+/** Client listeners per broker. */
 export const brokerAddressesMax = 8;
-/** Characters of a rack's or a host's name. */
+/** Characters in a rack or host name. */
 export const failureDomainLengthMax = 255;
-/** Characters of a configuration's key or value. */
+/** Characters in a config key or value. */
 export const configTextLengthMax = 4096;
 
 const int32Max = 2 ** 31 - 1;
 const noNodes: readonly NodeId[] = [];
 
-/** Which rule `record` breaks, with the field as the contract names it; undefined for one that can be written and read again. */
+/** Why `record` is invalid, using protobuf field names; undefined if it is valid. */
 export function recordProblem(record: MetadataRecord): string | undefined {
   switch (record.kind) {
     case "cluster":
@@ -55,7 +55,7 @@ export function recordProblem(record: MetadataRecord): string | undefined {
   }
 }
 
-/** How the sets of a partition contradict each other; undefined when they do not. */
+/** Why a partition's replica sets are inconsistent, or undefined. */
 export function setsProblem(state: PartitionState): string | undefined {
   const { replicas, inSyncReplicas, eligibleReplicas, targetReplicas, addingReplicas = noNodes, lostReplicas = noNodes, leader } = state;
   if (replicas.length === 0) return "replicas are empty";
@@ -119,7 +119,7 @@ function strangers(field: string, some: readonly NodeId[], whole: string, all: r
 function nodes(field: string, ids: readonly NodeId[]): string | undefined {
   for (let at = 0; at < ids.length; at += 1) {
     const id = ids[at]!;
-    // Lists are short, and there are five of them in each partition's record: a set would cost more than the rest of it.
+    // These lists are short and numerous, so a Set would be slower.
     if (ids.indexOf(id) !== at) return `${field} ${ids} name a broker twice`;
     const problem = int32(field, id);
     if (problem !== undefined) return problem;

@@ -1,5 +1,5 @@
-// What the metadata log holds: one tagged union, the words of proto/varve/v1/metadata.proto with our types. Bytes are codec.ts's,
-// meaning is replay.ts's.
+// Record types of the metadata log, mirroring proto/varve/v1/metadata.proto. codec.ts encodes them
+// and replay.ts applies them.
 
 import type { NodeId, TopicId } from "@varve/model";
 
@@ -18,53 +18,53 @@ export interface FeatureLevelRecord {
   readonly quorumId?: string | undefined;
 }
 
-/** A broker has registered, or registered again with a new incarnation; or, in the same epoch, it is fenced, drained or neither. */
+/** A broker registration or, with an unchanged epoch, a change of its fenced or draining state. */
 export interface BrokerRecord {
   readonly kind: "broker";
   readonly brokerId: NodeId;
-  /** A UUID as 22 characters, drawn at each start of the broker. */
+  /** A 22-character UUID, new at each broker start. */
   readonly incarnation: string;
-  /** Of a registration: above every broker epoch before it. */
+  /** Each registration gets an epoch above all earlier ones in the cluster. */
   readonly epoch: number;
-  /** `host:port` for clients, one for each of its listeners; at least one. */
+  /** `host:port` of each client listener; at least one. */
   readonly addresses: readonly string[];
-  /** `host:port` for the other nodes of the cluster; empty when it is alone. */
+  /** `host:port` of the inter-node listener; empty on a single node. */
   readonly clusterAddress: string;
-  /** Failure domains: replicas of one partition are kept apart. Empty where nothing is said. */
+  /** Placement spreads replicas across racks and hosts. Empty if unset. */
   readonly rack: string;
   readonly host: string;
-  /** A UUID as 22 characters, drawn when its data directory was made: another one means that its logs are gone. */
+  /** A 22-character UUID created with the data directory. A new id means the logs are lost. */
   readonly directoryId: string;
-  /** It leads nothing and is in no in-sync set. */
+  /** A fenced broker leads no partition and is in no ISR. */
   readonly isFenced: boolean;
-  /** It is to lead nothing, so that it can stop. */
+  /** Leaderships move off a draining broker, as in Kafka's controlled shutdown. */
   readonly isDraining: boolean;
 }
 
-/** A broker that will not come back; it has no replicas. */
+/** Unregisters a broker that has no replicas. */
 export interface RemoveBrokerRecord {
   readonly kind: "remove-broker";
   readonly brokerId: NodeId;
 }
 
-/** Which epochs were given to brokers that are there no more: only snapshots hold it. */
+/** Keeps the epochs of removed brokers from being reused. Appears only in snapshots. */
 export interface BrokerEpochsRecord {
   readonly kind: "broker-epochs";
-  /** Above those of all brokers that are registered. */
+  /** Higher than the epoch of any registered broker. */
   readonly lastBrokerEpoch: number;
 }
 
-/** A controller that votes, and where the nodes of the cluster reach it. */
+/** A voter and its inter-node address. */
 export interface ControllerPlace {
   readonly nodeId: NodeId;
   /** `host:port`. */
   readonly address: string;
 }
 
-/** The quorum's own log says who votes; this says it to brokers. Replaces the one before. */
+/** Publishes the Raft voter set to brokers, replacing the previous one. */
 export interface ControllersRecord {
   readonly kind: "controllers";
-  /** None twice. */
+  /** No duplicates. */
   readonly controllers: readonly ControllerPlace[];
 }
 
@@ -72,40 +72,49 @@ export interface TopicRecord {
   readonly kind: "topic";
   readonly topicId: TopicId;
   readonly name: string;
-  /** As `TopicImage` has it: only snapshots hold it; absent where it is 0. */
+  /** See `TopicImage.relaxedUntilEpoch`. Appears only in snapshots; omitted when 0. */
   readonly relaxedUntilEpoch?: number;
 }
 
-/** Who holds a partition, who of them is in sync, who leads. */
+/** A partition's replicas, ISR and leader. */
 export interface PartitionState {
-  /** The preferred leader first; at least one, none twice. */
+  /** Preferred leader first. Non-empty, without duplicates. */
   readonly replicas: readonly NodeId[];
-  /** Some of `replicas`; none while nobody of them is there. */
+  /** The ISR, a subset of `replicas`. Empty once all its members are fenced. */
   readonly inSyncReplicas: readonly NodeId[];
-  /** Some of the other `replicas`: known to hold everything that is committed. None while enough are in sync. Source: KIP-966. */
+  /**
+   * The ELR (KIP-966): replicas outside the ISR that hold all committed records. Empty while the
+   * ISR meets its minimum.
+   */
   readonly eligibleReplicas: readonly NodeId[];
-  /** What `replicas` is to become when all of these are in sync; empty when nothing moves. */
+  /**
+   * Replaces `replicas` once all of these are in the ISR. Empty unless a reassignment is in
+   * progress.
+   */
   readonly targetReplicas: readonly NodeId[];
-  /** Those of `replicas` that came with the reassignment under way, and go again when it is taken back; absent when there are none. */
+  /** Replicas added by the current reassignment; cancelling it removes them. Omitted when empty. */
   readonly addingReplicas?: readonly NodeId[];
-  /** Those of `replicas` whose log is gone since they were in sync last; absent when there are none. Where losses are accepted, others lead before them. */
+  /**
+   * Replicas that lost their log since they were last in the ISR. An unclean election picks them
+   * last. Omitted when empty.
+   */
   readonly lostReplicas?: readonly NodeId[];
-  /** One of `inSyncReplicas`; undefined while nobody leads. */
+  /** A member of the ISR; undefined while the partition is offline. */
   readonly leader: NodeId | undefined;
-  /** Never falls; rises whenever another broker, or another incarnation of the same one, is to lead. */
+  /** Never decreases. Bumped whenever the leader or its incarnation changes. */
   readonly leaderEpoch: number;
-  /** One more with each change of any of the above. */
+  /** Incremented by every change to this state. */
   readonly partitionEpoch: number;
 }
 
-/** A new partition, numbered on from those that its topic has. */
+/** Adds a topic's next partition. */
 export interface PartitionRecord extends PartitionState {
   readonly kind: "partition";
   readonly topicId: TopicId;
   readonly partition: number;
 }
 
-/** Another state of a partition that is there. */
+/** Replaces the state of an existing partition. */
 export interface PartitionChangeRecord extends PartitionState {
   readonly kind: "partition-change";
   readonly topicId: TopicId;
@@ -117,11 +126,11 @@ export interface RemoveTopicRecord {
   readonly topicId: TopicId;
 }
 
-/** Who may still hold logs of a removed topic. */
+/** Lists the brokers that may still hold logs of a deleted topic. */
 export interface RemovedTopicRecord {
   readonly kind: "removed-topic";
   readonly topicId: TopicId;
-  /** None twice; empty when all have dropped theirs, and the topic is forgotten. */
+  /** No duplicates. An empty list drops the topic from the image. */
   readonly holders: readonly NodeId[];
 }
 
@@ -130,14 +139,14 @@ export interface TopicConfigRecord {
   readonly kind: "topic-config";
   readonly topicId: TopicId;
   readonly key: string;
-  /** As `printValue` prints it; undefined puts the default in force again. */
+  /** In `printValue` form; undefined restores the default. */
   readonly value: string | undefined;
 }
 
-/** Producer ids below `nextProducerId` are handed out, or will be by the broker that asked for their block. */
+/** Marks the producer ids below `nextProducerId` as allocated to brokers. */
 export interface ProducerIdsRecord {
   readonly kind: "producer-ids";
-  /** Above the one before. */
+  /** Strictly increasing. */
   readonly nextProducerId: number;
 }
 

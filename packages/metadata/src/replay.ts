@@ -1,5 +1,5 @@
-// replay(image, record) → image: what each record does to the state. Total over records that a controller wrote; anything else is refused,
-// because a state that no decision led to must not be built upon.
+// Applies metadata records to an image. A record that no controller could have written throws, so
+// nothing builds on an invalid state.
 
 import type { NodeId, TopicConfigKey, TopicId } from "@varve/model";
 import { InvariantError, invariant, parseTopicConfig, topicConfigTable } from "@varve/model";
@@ -24,7 +24,10 @@ import { SortedMap } from "./sorted-map.ts";
 
 const noNodes: readonly NodeId[] = [];
 
-/** @throws {InvariantError} when no controller can have written `record` after the records that made `image`. O(√topics). */
+/**
+ * O(√topics).
+ * @throws {InvariantError} if `record` is inconsistent with `image`.
+ */
 export function replay(image: MetadataImage, record: MetadataRecord): MetadataImage {
   switch (record.kind) {
     case "cluster":
@@ -83,7 +86,7 @@ function replayBroker(image: MetadataImage, { kind: _, brokerId, ...state }: Bro
 
 function replayRemoveBroker(image: MetadataImage, { brokerId }: RemoveBrokerRecord): MetadataImage {
   invariant(image.brokers.has(brokerId), `broker ${brokerId} is removed and does not exist`);
-  // Nobody is left to say that its logs of removed topics are gone.
+  // A removed broker will never confirm its pending deletions.
   const removedTopics = image.removedTopics.withValues((holders) => {
     if (!holders.includes(brokerId)) return holders;
     return holders.length === 1 ? undefined : holders.filter((holder) => holder !== brokerId);
@@ -158,7 +161,10 @@ function changeProblem(before: PartitionImage, { leader, leaderEpoch, partitionE
   return `leader ${leader} follows ${before.leader} in one epoch`;
 }
 
-/** @throws {InvariantError} when the sets contradict each other. Lists that are equal are one list: there are many partitions. */
+/**
+ * Shares equal lists to save memory.
+ * @throws {InvariantError} if the replica sets are inconsistent.
+ */
 function stateOf(record: PartitionRecord | PartitionChangeRecord): PartitionImage {
   const { kind: _, topicId, partition, ...state } = record;
   const problem = setsProblem(state);
@@ -188,7 +194,7 @@ function replayRemoveTopic(image: MetadataImage, { topicId, kind }: RemoveTopicR
   };
 }
 
-/** Every broker that has or had a replica of any of the partitions, in rising order; nobody waits for one that was removed since. */
+/** Sorted ids of the topic's current and former replicas, except unregistered brokers. */
 function holdersOf({ brokers }: MetadataImage, { partitions, formerReplicas }: TopicImage): readonly NodeId[] {
   const holders = new Set<NodeId>();
   for (const { replicas } of partitions.values()) for (const node of replicas) holders.add(node);

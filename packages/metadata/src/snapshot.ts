@@ -1,10 +1,10 @@
-// An image as the records that rebuild it. Equal images give equal records in one order, whatever way led to them.
+// Converts an image to the records that rebuild it. Equal images yield identical sequences.
 
 import { featureLevels } from "@varve/model";
 import type { MetadataImage } from "./image.ts";
 import type { MetadataRecord } from "./record.ts";
 
-/** Records that turn the empty image into `image`; drawn one by one, so that a long snapshot can be taken in steps. */
+/** Yields lazily, so that a large snapshot can be encoded in steps. */
 export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord> {
   if (image.clusterId !== undefined) yield { kind: "cluster", clusterId: image.clusterId };
   // Before the records that need it, so that an older node stops here.
@@ -13,7 +13,7 @@ export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord
   if (image.controllers.length > 0) yield { kind: "controllers", controllers: image.controllers };
   const brokers = [...image.brokers.values()].sort((some, other) => some.epoch - other.epoch);
   for (const { id, ...state } of brokers) yield { kind: "broker", brokerId: id, ...state };
-  // The epochs of removed brokers stay taken: messages of theirs may still be on their way.
+  // Epochs of removed brokers must not be reused: their messages may still be in flight.
   const { lastBrokerEpoch } = image;
   if (lastBrokerEpoch > (brokers.at(-1)?.epoch ?? 0)) yield { kind: "broker-epochs", lastBrokerEpoch };
   for (const { topicId, name, configTexts, partitions, formerReplicas, relaxedUntilEpoch } of image.topics.values()) {
@@ -25,7 +25,7 @@ export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord
         yield { kind: "partition", topicId, partition, ...state };
         continue;
       }
-      // Who was a replica is told by moving the partition once more.
+      // Former replicas have no record field, so encode them as a reassignment.
       const { replicas, partitionEpoch } = state;
       const before = { ...state, replicas: [...replicas, ...former], partitionEpoch: partitionEpoch - 1 };
       yield { kind: "partition", topicId, partition, ...before };
@@ -35,7 +35,7 @@ export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord
   for (const [topicId, holders] of image.removedTopics) yield { kind: "removed-topic", topicId, holders };
 }
 
-/** About how many records `snapshotRecords` gives: configurations, and moves of partitions, are not counted. */
+/** Estimates the record count of a snapshot, ignoring configs and former replicas. */
 export function snapshotLength(image: MetadataImage): number {
   return 4 + image.brokers.size + image.topics.size + image.partitionCount + image.removedTopics.size;
 }

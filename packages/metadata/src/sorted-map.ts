@@ -1,7 +1,7 @@
-// An immutable map in key order: a list of short sorted runs. A change copies one run and the list of runs and shares all else, so that
-// one topic among 10,000 changes in about a microsecond, and what differs between two versions is found by looking at the runs they do not share.
+// A persistent sorted map, stored as a list of short sorted runs. An update copies one run and the
+// list (about a microsecond for 10,000 keys); a diff skips shared runs.
 
-/** A run is cut in two past this length. 10,000 keys make a list of about 100 runs: the two copies of a change are of one size. */
+/** Longer runs are split. 10,000 keys make about 100 runs, which balances an update's two copies. */
 const runLengthMax = 128;
 
 interface Run<K, V> {
@@ -18,7 +18,7 @@ export type Change<K, V> =
 /** Keys are strings in order of code units, or numbers; never both. Values are compared by identity. */
 export class SortedMap<K extends string | number, V> {
   readonly size: number;
-  /** No run is empty; keys rise within runs and from run to run. */
+  /** Runs are non-empty, and keys ascend within and across them. */
   private readonly runs: readonly Run<K, V>[];
 
   private constructor(size: number, runs: readonly Run<K, V>[]) {
@@ -50,7 +50,10 @@ export class SortedMap<K extends string | number, V> {
     return run !== undefined && run.keys[lowerBound(run.keys, key)] === key;
   }
 
-  /** @returns this very map when `key` already has this value. O(√size). */
+  /**
+   * O(√size).
+   * @returns the same map if `key` already has this value.
+   */
   set(key: K, value: V): SortedMap<K, V> {
     const index = Math.max(runOf(this.runs, key), 0);
     const run = this.runs[index];
@@ -63,14 +66,17 @@ export class SortedMap<K extends string | number, V> {
     const keys = run.keys.toSpliced(at, 0, key);
     const values = run.values.toSpliced(at, 0, value);
     if (keys.length <= runLengthMax) return new SortedMap(this.size + 1, this.runs.with(index, { keys, values }));
-    // Keys that come in rising order leave full runs behind them; any other order leaves halves.
+    // Ascending inserts leave full runs; other inserts split in half.
     const cut = at === run.keys.length && index === this.runs.length - 1 ? runLengthMax : keys.length >> 1;
     const left = { keys: keys.slice(0, cut), values: values.slice(0, cut) };
     const right = { keys: keys.slice(cut), values: values.slice(cut) };
     return new SortedMap(this.size + 1, this.runs.toSpliced(index, 1, left, right));
   }
 
-  /** @returns this very map when it lacks `key`. O(√size). */
+  /**
+   * O(√size).
+   * @returns the same map if `key` is absent.
+   */
   delete(key: K): SortedMap<K, V> {
     const index = runOf(this.runs, key);
     const run = this.runs[index];
@@ -81,7 +87,7 @@ export class SortedMap<K extends string | number, V> {
     const keys = run.keys.toSpliced(at, 1);
     const values = run.values.toSpliced(at, 1);
     const next = this.runs[index + 1];
-    // Joining small neighbours bounds the number of runs by the number of keys, whatever was deleted before.
+    // Merge small neighbours, so that deletions do not leave many tiny runs.
     if (next !== undefined && keys.length + next.keys.length <= runLengthMax >> 1) {
       const joined = { keys: keys.concat(next.keys), values: values.concat(next.values) };
       return new SortedMap(this.size - 1, this.runs.toSpliced(index, 2, joined));
@@ -89,7 +95,7 @@ export class SortedMap<K extends string | number, V> {
     return new SortedMap(this.size - 1, keys.length === 0 ? this.runs.toSpliced(index, 1) : this.runs.with(index, { keys, values }));
   }
 
-  /** Every value as `change` makes it; a key for which that is undefined is not there any more. Shares what does not change. O(size). */
+  /** Maps every value, dropping keys mapped to undefined. Shares unchanged runs. O(size). */
   withValues(change: (value: V) => V | undefined): SortedMap<K, V> {
     const runs: Run<K, V>[] = [];
     let size = 0;
@@ -121,7 +127,7 @@ export class SortedMap<K extends string | number, V> {
     }
   }
 
-  /** What differs from `before` to this map, in key order. O(what differs + number of runs). */
+  /** Changes from `before` to this map, in key order. O(changes + runs). */
   *changesSince(before: SortedMap<K, V>): Generator<Change<K, V>> {
     if (before === this) return;
     const old = new Cursor(before.runs);

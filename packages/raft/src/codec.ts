@@ -1,5 +1,5 @@
-// Messages and entries as bytes, for the network and for a disk: fixed fields, big-endian, every length bounded by what is there. Whoever
-// reads them trusts nothing: who is at the other end may be of another version, or wrong. Layout: the functions below, top down.
+// Binary encoding of Raft messages and entries: fixed big-endian fields. Decoding checks every
+// length, since the peer may be faulty or run another version.
 
 import { ClusterError, type NodeId } from "@varve/model";
 import type { Configuration } from "./configuration.ts";
@@ -8,10 +8,10 @@ import type { Message, MessageBody } from "./message.ts";
 import { ByteReader, ByteWriter } from "./wire-bytes.ts";
 
 const formatVersion = 2;
-/** More members than any quorum has; what a count may claim before anything is made of it. */
+/** Bounds a decoded member count before allocation. */
 const membersMax = 1_000;
 
-/** The position of a kind is its number on the wire: new ones come at the end. */
+/** A kind's position is its wire number, so only append to this list. */
 const messageKinds = [
   "pre-vote-request",
   "pre-vote-response",
@@ -33,7 +33,7 @@ const messageKinds = [
 
 const contentKinds = ["empty", "payload", "configuration"] as const satisfies readonly EntryContent["kind"][];
 
-/** version u8, kind u8, from u32, to u32, term u64, then what the kind has. */
+/** Layout: version u8, kind u8, from u32, to u32, term u64, body. */
 export function encodeMessage(message: Message): Uint8Array {
   const writer = new ByteWriter();
   writer.u8(formatVersion);
@@ -45,7 +45,7 @@ export function encodeMessage(message: Message): Uint8Array {
   return writer.finish();
 }
 
-/** @throws {ClusterError} INVALID_REQUEST when the bytes are no message, or have more behind it; UNSUPPORTED_VERSION. */
+/** @throws {ClusterError} INVALID_REQUEST for malformed or trailing bytes; UNSUPPORTED_VERSION. */
 export function decodeMessage(bytes: Uint8Array): Message {
   const reader = new ByteReader(bytes);
   const version = reader.u8();
@@ -59,7 +59,7 @@ export function decodeMessage(bytes: Uint8Array): Message {
   return message;
 }
 
-/** kind u8, then a payload's bytes to the end, or a configuration. Index and term are the key's and the keeper's. */
+/** Layout: kind u8, then the payload or configuration. The caller stores index and term. */
 export function encodeContent(content: EntryContent): Uint8Array {
   const writer = new ByteWriter();
   writer.u8(contentKinds.indexOf(content.kind));
@@ -175,13 +175,16 @@ function takeBody(reader: ByteReader, kind: MessageBody["kind"]): MessageBody {
   }
 }
 
-/** term u64, length u32, content: the index follows from the place. */
+/** Layout: term u64, length u32, content. The index is implied by the position. */
 function putEntry(writer: ByteWriter, { term, content }: Entry): void {
   writer.u64(term);
   writer.bytes(encodeContent(content));
 }
 
-/** @throws {ClusterError} INVALID_REQUEST. Whether their terms make sense is asked where the message is taken: message-checks.ts. */
+/**
+ * Terms are validated later, in message-checks.ts.
+ * @throws {ClusterError} INVALID_REQUEST.
+ */
 function takeEntries(reader: ByteReader, prevIndex: number): readonly Entry[] {
   const count = reader.u32();
   if (!Number.isSafeInteger(prevIndex + count)) throw new ClusterError("INVALID_REQUEST", `${count} entries behind entry ${prevIndex}`);
@@ -222,7 +225,7 @@ function putConfiguration(writer: ByteWriter, { voters, learners, addresses = ne
   }
 }
 
-/** @throws {ClusterError} INVALID_REQUEST, also when a node is in it twice. */
+/** @throws {ClusterError} INVALID_REQUEST if malformed or a node is listed twice. */
 function takeConfiguration(reader: ByteReader, how: "whole" | "perhaps without addresses" = "whole"): Configuration {
   const take = <Item>(takeOne: () => Item): readonly Item[] => {
     const count = reader.u32();
@@ -233,7 +236,7 @@ function takeConfiguration(reader: ByteReader, how: "whole" | "perhaps without a
   const [voters, learners] = [take(node), take(node)];
   const all = [...voters, ...learners];
   if (new Set(all).size < all.length) throw new ClusterError("INVALID_REQUEST", `members ${all.join(", ")}: one is there twice`);
-  // Entries that were written before members could come later end here.
+  // Entries written before membership changes were supported have no addresses.
   const addresses = how !== "whole" && reader.isAtEnd ? [] : take(() => [node(), new TextDecoder().decode(reader.bytes())] as const);
   return addresses.length === 0 ? { voters, learners } : { voters, learners, addresses: new Map(addresses) };
 }

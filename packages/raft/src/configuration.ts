@@ -1,14 +1,17 @@
-// Who votes and who only follows, and how that changes: one node at a time, so that any two successive configurations have a voter in
-// common in each two of their majorities. When a change may be proposed: membership.ts. Source: Raft thesis, 4.1.
+// Voters, learners and single-server membership changes, which keep the majorities of successive
+// configurations overlapping. Source: Raft thesis, 4.1.
 
 import { InvariantError, type NodeId } from "@varve/model";
 
-/** An id is one node's for ever, and in one of the two lists at most. */
+/** A node id is never reused, and appears in at most one list. */
 export interface Configuration {
   readonly voters: readonly NodeId[];
-  /** They receive everything and count for nothing. */
+  /** Non-voting members: they replicate the log but count toward no majority. */
   readonly learners: readonly NodeId[];
-  /** Where members are reached that came later. Consensus only keeps it: whoever has the log knows whom to speak to, before it applies anything. */
+  /**
+   * Addresses of members added after bootstrap. Kept in the log so that a node can reach its peers
+   * before applying any entry.
+   */
   readonly addresses?: ReadonlyMap<NodeId, string>;
 }
 
@@ -18,7 +21,7 @@ export type ConfigurationChange =
   | { readonly kind: "promote"; readonly node: NodeId }
   | { readonly kind: "remove"; readonly node: NodeId };
 
-/** @returns why a change makes no sense in this configuration; undefined when it does. */
+/** @returns why the change is invalid for this configuration, or undefined. */
 export function problemOf({ voters, learners }: Configuration, { kind, node }: ConfigurationChange): string | undefined {
   switch (kind) {
     case "add-learner":
@@ -31,7 +34,7 @@ export function problemOf({ voters, learners }: Configuration, { kind, node }: C
   }
 }
 
-/** @throws {InvariantError} where `problemOf` finds something. */
+/** @throws {InvariantError} if the change is invalid. */
 export function changed(configuration: Configuration, change: ConfigurationChange): Configuration {
   const problem = problemOf(configuration, change);
   if (problem !== undefined) throw new InvariantError(problem);

@@ -1,50 +1,40 @@
-// A voter whose disk knows nothing. Either the cluster is new, or this node has lost its term, its vote and its log; only the others can tell. So
-// it asks all of them, and says nothing else before it knows what it must keep to. Why the answers are enough: docs/decisions/0011-raft.md, and where
-// members come and go, 0014-members-of-the-quorum.md.
+// Startup of a voter with a blank disk. Either the cluster is new or the node lost its term, vote
+// and log, so it queries its peers before taking part in Raft. Safety arguments:
+// docs/decisions/0011-raft.md and 0014-members-of-the-quorum.md.
 
 import type { NodeId } from "@varve/model";
 import { type Configuration, membersOf } from "./configuration.ts";
 import type { LogEnd } from "./entry.ts";
 import type { Message, MessageOf } from "./message.ts";
 import { majority } from "./quorum.ts";
-import type { RaftState } from "./state.ts";
+import type { Inquiry, RaftState } from "./state.ts";
 
-export interface Inquiry {
-  /** Answers to an earlier question count for nothing. */
-  context: number;
-  readonly answers: Map<NodeId, MessageOf<"state-response">>;
-  /** Whoever speaks as one of a quorum that works: those who came later than the settings know this node, and it does not know them. */
-  readonly speakers: Set<NodeId>;
-  elapsedTicks: number;
-  /** Since everybody was asked. */
-  roundTicks: number;
-  /** That there was something is known, and not what: the cluster is not new, whatever the others say. */
-  readonly hasLost: boolean;
-}
-
-/** More than one life of a node asks for: an answer to another life's question is as good as none. */
+/** Request ids start at random below this, so responses to an earlier incarnation do not match. */
 const contextBound = 2 ** 31;
-/** Election time-outs after which answers are old: their senders may know other members by now, and another leader. */
+/** Election timeouts after which responses are refreshed: members and leader may have changed. */
 const roundTimeoutsMax = 3;
 
-/** Nothing leaves before the first tick, or before another member is there. */
+/** No request is sent until a tick or a peer's connection triggers it. */
 export function newInquiry(random: (bound: number) => number, hasLost: boolean): Inquiry {
   return { context: random(contextBound), answers: new Map(), speakers: new Set(), elapsedTicks: 0, roundTicks: 0, hasLost };
 }
 
-/** Whether this node had something that it has not got back yet; one that others speak to had, or is about to be added. */
+/**
+ * Whether this node has unrecovered state. A blank node contacted by an established quorum either
+ * has, or is being added.
+ */
 function hasLost({ lostEnd, inquiry }: RaftState): boolean {
   return lostEnd !== undefined || inquiry?.hasLost === true || (inquiry?.speakers.size ?? 0) > 0;
 }
 
-/** Also of those who have answered. */
+/** Whether this node or any responding peer has unrecovered state. */
 export function knowsOfLoss(state: RaftState): boolean {
   return hasLost(state) || [...(state.inquiry?.answers.values() ?? [])].some((answer) => answer.hasLost);
 }
 
 /**
- * Asks everybody anew. Also when another member's process has ended: what the others say of terms must be said behind its last word, or a leader
- * that has lost its disk since could be missing from it.
+ * Discards all responses and queries again. Also needed when a peer restarts: reported terms must
+ * postdate its last message, or they could miss a leader that has since lost its disk.
  */
 export function askAnew(state: RaftState, inquiry: Inquiry): void {
   inquiry.context += 1;
@@ -56,14 +46,18 @@ export function tickInquiry(state: RaftState, inquiry: Inquiry): void {
   inquiry.elapsedTicks += 1;
   inquiry.roundTicks += 1;
   if (inquiry.elapsedTicks < state.options.heartbeatTicks) return;
-  // All have answered, and nobody led: somebody will.
+  // All peers responded, but there is no leader yet.
   if (askedBy(state, inquiry).every((node) => inquiry.answers.has(node))) askAnew(state, inquiry);
-  // Somebody does not answer, and may be no member any more: the others can tell by now. Until they have, what they said holds.
+  // A silent peer may have been removed by now. Refresh the responses, keeping the old ones
+  // meanwhile.
   else if (inquiry.roundTicks >= roundTimeoutsMax * state.options.electionTicks) askEverybody(state, inquiry);
   else askUnanswered(state, inquiry);
 }
 
-/** Any role answers, also who asks itself, and whoever asks: it may be a member that is not known here yet. */
+/**
+ * Responds in any role, even during an inquiry, and to any sender: it may be a member this node
+ * does not know yet.
+ */
 export function onStateRequest(state: RaftState, { from, context }: MessageOf<"state-request">): void {
   const { log } = state;
   const { lastIndex, lastTerm, configuration, configurationIndex, commitIndex } = log;
@@ -73,7 +67,10 @@ export function onStateRequest(state: RaftState, { from, context }: MessageOf<"s
   state.send(from, { kind: "state-response", context, lastIndex, lastTerm, isLeader, hasLost: hasLost(state), configurations });
 }
 
-/** Another message than an answer has come, and is dropped: but who leads, or has entries and wants to, belongs to a quorum that has begun. */
+/**
+ * Other messages are dropped during an inquiry, but a leader or a candidate with entries proves
+ * that a quorum exists.
+ */
 export function noteSpeaker({ speakers }: Inquiry, message: Message): void {
   const { kind, from } = message;
   const isLeader = kind === "append" || kind === "heartbeat" || kind === "snapshot";
@@ -93,13 +90,13 @@ export function onStateResponse(state: RaftState, inquiry: Inquiry, message: Mes
   const first = othersIn(state, [state.log.configuration]).map((node) => answers.get(node));
   const isNew =
     !inquiry.hasLost && inquiry.speakers.size === 0 && state.isVoter && first.every((answer) => answer?.lastIndex === 0 && !answer.hasLost);
-  // Nobody has an entry or had one, so nobody ever led for long enough to be promised anything.
+  // No node ever had an entry, so this one cannot have acknowledged any.
   if (isNew) settle(state, term, undefined);
 }
 
 /**
- * Who leads knows the members, and whoever else may have had this node's vote is one of them. A node that is none has promised nothing, as long as that
- * leader is no old one: and then a majority would not be in its term yet.
+ * A member needs responses from all members the leader lists, since it may have voted for any of
+ * them. A non-member needs only a majority, to prove that the leader is not stale.
  */
 function isEnough(state: RaftState, answers: Inquiry["answers"], configurations: readonly Configuration[]): boolean {
   const isMember = configurations.some((one) => membersOf(one).includes(state.id));
@@ -107,7 +104,10 @@ function isEnough(state: RaftState, answers: Inquiry["answers"], configurations:
   return configurations.every(({ voters }) => voters.filter((voter) => answers.has(voter)).length >= majority(voters.length));
 }
 
-/** From now on it is a member as others are. In `term` it may have voted, and does not do so again; up to `lostEnd` it may have had the log. */
+/**
+ * Rejoins as a follower. The node may already have voted in `term`, so it uses up that vote; it may
+ * have acknowledged entries up to `lostEnd`.
+ */
 function settle(state: RaftState, term: number, lostEnd: LogEnd | undefined): void {
   state.inquiry = undefined;
   state.becomeFollower(term, undefined);
@@ -130,7 +130,7 @@ function ask(state: RaftState, inquiry: Inquiry, nodes: readonly NodeId[]): void
   for (const node of nodes) state.send(node, { kind: "state-request", context: inquiry.context });
 }
 
-/** Those whom this node knows of by itself, whom they know of, and who speaks to it. */
+/** Members of the local and the reported configurations, plus active senders. */
 function askedBy(state: RaftState, { answers, speakers }: Inquiry): readonly NodeId[] {
   const known = othersIn(state, [state.log.configuration, ...[...answers.values()].flatMap(({ configurations }) => configurations)]);
   return [...new Set([...known, ...speakers])];

@@ -1,5 +1,5 @@
-// A leader: its term begins with an entry of its own, it appends what is proposed, asks again and again whether a majority is still there, and
-// leaves when it is not. How its log reaches the others: replication.ts. Source: Raft 5.2, 5.3, 8; Raft thesis 6.2.
+// The leader role: starts its term, appends proposals, and steps down when it loses contact with a
+// majority (CheckQuorum). Source: Raft 5.2, 5.3, 8; Raft thesis 6.2.
 
 import type { Configuration } from "./configuration.ts";
 import type { EntryContent } from "./entry.ts";
@@ -25,12 +25,12 @@ export function becomeLeader(state: RaftState): void {
   followConfiguration(state, role);
   state.role = role;
   state.restartElectionClock();
-  // The first entry of a log names its members: whoever has only the log knows them.
+  // The log's first entry lists the members, so the log alone determines them.
   const { lastIndex, configuration } = state.log;
   appendOwn(state, role, [lastIndex === 0 ? { kind: "configuration", configuration } : { kind: "empty" }]);
 }
 
-/** Appends behind the end and sends it on its way. It is committed when a majority, this node's disk perhaps included, has it. */
+/** Appends entries in the current term and starts replicating them. */
 export function appendOwn(state: RaftState, role: LeaderRole, contents: readonly EntryContent[]): void {
   const { log, term } = state;
   for (const content of contents) log.append({ index: log.lastIndex + 1, term, content });
@@ -38,7 +38,7 @@ export function appendOwn(state: RaftState, role: LeaderRole, contents: readonly
   sendAppends(state, role);
 }
 
-/** In force from now on, also for who counts: less may be needed than a moment ago. */
+/** The configuration applies at once, so a smaller majority may now commit entries or confirm reads. */
 export function appendConfiguration(state: RaftState, role: LeaderRole, configuration: Configuration): void {
   appendOwn(state, role, [{ kind: "configuration", configuration }]);
   commitOwn(state, role);
@@ -63,23 +63,23 @@ export function onHeartbeatResponse(state: RaftState, role: LeaderRole, message:
   progress.heard();
   noteRound(state, role, message);
   if (progress.matchIndex < state.log.lastIndex) sendAppend(state, role, message.from, "also empty");
-  // The first word of it may have been lost.
+  // An earlier TimeoutNow may have been lost.
   continueTransfer(state, role, message.from);
 }
 
-/** Something more of this node's log is on its disk, or one voter less is needed. */
+/** Rechecks the commit index after a local write or a configuration change. */
 export function commitOwn(state: RaftState, role: LeaderRole): void {
   if (commit(state, role)) sendAppends(state, role);
   leaveWhenRemoved(state, role);
 }
 
-/** A leader that is no voter any more leads until that is committed: only it can bring it about. Source: Raft thesis, 4.2.2. */
+/** A removed leader keeps leading until it has committed its removal. Source: Raft thesis, 4.2.2. */
 export function leaveWhenRemoved(state: RaftState, role: LeaderRole): void {
   if (state.role !== role || state.isVoter) return;
   if (state.log.configurationIndex <= state.log.commitIndex) state.becomeFollower(state.term, undefined);
 }
 
-/** Asks who was heard of since it last asked, and begins to listen anew. */
+/** Whether a majority responded since the last check. Resets the activity flags. */
 function hearsFromMajority(state: RaftState, role: LeaderRole): boolean {
   const { voters } = state.log.configuration;
   const present = voters.filter((voter) => voter === state.id || role.progress.get(voter)?.isActive === true).length;

@@ -1,9 +1,9 @@
-// When the configuration may change: never two changes at once, and none before the leader has committed an entry of its own term. Without the
-// second, two leaders of different terms could each change the same configuration, and their majorities need not meet.
-// Source: Raft thesis 4.1, and the correction of it (raft-dev, 2015).
+// Preconditions for a membership change: one at a time, and only after the leader has committed an
+// entry of its term. Otherwise leaders of two terms could change the same configuration into
+// disjoint majorities. Source: Raft thesis 4.1 and its correction (raft-dev, 2015).
 //
-// Two rules more are for a member that loses its disk and asks the others what it has promised (inquiry.ts): whoever it asks must know the members, but
-// for the last change. docs/decisions/0014-members-of-the-quorum.md has the argument.
+// Two more rules protect a member that loses its disk (inquiry.ts): the peers it queries may be at
+// most one change behind. See docs/decisions/0014-members-of-the-quorum.md.
 
 import type { NodeId } from "@varve/model";
 import { type ConfigurationChange, changed, problemOf } from "./configuration.ts";
@@ -11,7 +11,7 @@ import { appendConfiguration } from "./leader.ts";
 import { majority } from "./quorum.ts";
 import type { LeaderRole, RaftState } from "./state.ts";
 
-/** @returns why not; undefined when the change is appended, and in force. It is made for good when it is committed. */
+/** @returns the reason for rejection, or undefined once the change is appended (not yet committed). */
 export function proposeChange(state: RaftState, role: LeaderRole, change: ConfigurationChange): string | undefined {
   const { log } = state;
   if (log.commitIndex < role.firstIndex) return "nothing of this term is committed yet";
@@ -19,7 +19,7 @@ export function proposeChange(state: RaftState, role: LeaderRole, change: Config
   if (role.transfer !== undefined) return "the leadership is being handed over";
   const problem = problemOf(log.configuration, change) ?? problemOfAnswers(state, role, change);
   if (problem !== undefined) return problem;
-  // A voter that has nothing would keep a majority from everything until it has caught up.
+  // A lagging voter could block commits until it catches up.
   const { matchIndex = 0, isActive = false } = role.progress.get(change.node) ?? {};
   if (change.kind === "promote" && matchIndex < log.commitIndex) {
     return `learner ${change.node} has come to ${matchIndex}, committed is ${log.commitIndex}`;
@@ -30,8 +30,9 @@ export function proposeChange(state: RaftState, role: LeaderRole, change: Config
 }
 
 /**
- * @returns why a member that loses its disk after the change might ask nobody who knows what it has promised. Nobody comes while a voter does not know
- * the members; who goes takes only votes away, and is perhaps one of those who are down.
+ * Why the change could leave a member unable to recover from disk loss, if so. Adding needs all
+ * voters to have the current configuration. Removing only takes votes away, often of a node that is
+ * down, so a majority suffices.
  */
 function problemOfAnswers({ id, log }: RaftState, { progress }: LeaderRole, change: ConfigurationChange): string | undefined {
   const { voters } = log.configuration;
@@ -41,7 +42,7 @@ function problemOfAnswers({ id, log }: RaftState, { progress }: LeaderRole, chan
     return `node ${staying[0]} would be the only voter left, and nobody could tell it what it has lost`;
   const knows = (voter: NodeId) => {
     const { matchIndex, isActive } = progress.get(voter)!;
-    // Without a majority that is there, nothing could change any more.
+    // A removal must leave a live majority, or the quorum could never change again.
     return matchIndex >= log.configurationIndex && (isActive || !isRemoval);
   };
   const behind = staying.filter((voter) => voter !== id && !knows(voter));

@@ -1,11 +1,11 @@
-// Whether a message can be what a member has said, by itself: what a peer that is wrong sends must cost that peer, and not this process.
+// Validates incoming messages, so that a faulty peer cannot crash this process.
 
 import type { Message } from "./message.ts";
 
-/** Terms that others may be ahead: more elections than there ever are. Who believed any number would soon have none left for the next election. */
+/** How far ahead a peer's term may be. Without a bound, one message could exhaust the term range. */
 const termsAheadMax = 2 ** 32;
 
-/** @param ownTerm of the receiver. @returns what is wrong with it; undefined when nothing is. */
+/** @returns why the message is invalid, or undefined. */
 export function messageProblem(message: Message, ownTerm: number): string | undefined {
   for (const [name, value] of Object.entries(message)) {
     if (typeof value === "number" && !(Number.isSafeInteger(value) && value >= 0)) return `its ${name} is ${value}`;

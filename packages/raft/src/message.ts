@@ -1,5 +1,5 @@
-// What the members of a quorum say to each other. A message may be lost, late, repeated or overtaken; none may be forged (who is at the
-// other end is the transport's to know). How they travel is the shell's business.
+// Raft messages. They may be lost, delayed, duplicated or reordered, but not forged: the transport
+// identifies the sender.
 
 import type { NodeId } from "@varve/model";
 import type { Configuration } from "./configuration.ts";
@@ -8,15 +8,15 @@ import type { Entry, Snapshot } from "./entry.ts";
 export interface Envelope {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The sender's; of "pre-vote-request" and of the grant of one, the term that the sender would campaign in. */
+  /** The sender's term. Pre-vote requests and grants carry the candidate's next term instead. */
   readonly term: number;
 }
 
 export type MessageBody =
-  /** Would you vote for me? Nobody's term changes by it. Source: Raft thesis, 9.6. */
+  /** Tests whether an election could be won, without changing any term. Source: Raft thesis, 9.6. */
   | { readonly kind: "pre-vote-request"; readonly lastIndex: number; readonly lastTerm: number }
   | { readonly kind: "pre-vote-response"; readonly granted: boolean }
-  /** `isTransfer`: the leader itself has asked the sender to campaign, so that a living leader is no reason to refuse. */
+  /** RequestVote. `isTransfer` marks a leadership transfer, which overrides the leader lease. */
   | { readonly kind: "vote-request"; readonly lastIndex: number; readonly lastTerm: number; readonly isTransfer: boolean }
   | { readonly kind: "vote-response"; readonly granted: boolean }
   | {
@@ -26,21 +26,21 @@ export type MessageBody =
       readonly entries: readonly Entry[];
       readonly commitIndex: number;
     }
-  /** The sender's log is the leader's up to `matchIndex`, and so is its disk by the time that this leaves. */
+  /** The sender's log durably matches the leader's up to `matchIndex`. */
   | { readonly kind: "append-accepted"; readonly matchIndex: number }
-  /** What lies at `prevIndex` is not the leader's; the highest place that may be: `hintIndex`, in `hintTerm`. */
+  /** The logs differ at `prevIndex`. The hint is the last entry that may still match. */
   | { readonly kind: "append-rejected"; readonly prevIndex: number; readonly hintIndex: number; readonly hintTerm: number }
-  /** `round` is what the leader's pending reads wait for. */
+  /** `round` numbers the heartbeats that confirm pending reads. */
   | { readonly kind: "heartbeat"; readonly commitIndex: number; readonly round: number }
   | { readonly kind: "heartbeat-response"; readonly round: number }
   | { readonly kind: "snapshot"; readonly snapshot: Snapshot }
-  /** A follower asks on behalf of a reader of its own; `context` is that reader's. */
+  /** A follower's ReadIndex request. `context` identifies the read. */
   | { readonly kind: "read-request"; readonly context: number }
   | { readonly kind: "read-response"; readonly context: number; readonly index: number }
   | { readonly kind: "timeout-now" }
-  /** The answer to a leader whose term is over. */
+  /** Tells a stale leader of the current term. */
   | { readonly kind: "term-is-over" }
-  /** How far are you? From one that knows nothing, not even its own term. */
+  /** Sent by a node with a blank disk. See inquiry.ts. */
   | { readonly kind: "state-request"; readonly context: number }
   | {
       readonly kind: "state-response";
@@ -48,9 +48,9 @@ export type MessageBody =
       readonly lastIndex: number;
       readonly lastTerm: number;
       readonly isLeader: boolean;
-      /** The sender had something that it has not got back: that its log is empty does not mean that nobody's ever had an entry. */
+      /** The sender has unrecovered state, so its empty log does not imply a new cluster. */
       readonly hasLost: boolean;
-      /** In force there, and the one before it while that is not committed. */
+      /** The sender's latest configuration and, while that is uncommitted, the previous one. */
       readonly configurations: readonly Configuration[];
     };
 

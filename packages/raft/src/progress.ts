@@ -1,8 +1,8 @@
-// What a leader knows of one other member, and what it may send it: one message at a time while it looks for the place where the logs
-// part, a bounded stream once it has found it, nothing but a snapshot where the log does not reach back far enough.
+// The leader's replication state and flow control for one follower: probe for the last matching
+// entry, then pipeline appends; send a snapshot if the needed entries are compacted.
 
 export interface FlowLimits {
-  /** Messages with entries that may be unanswered, and their bytes. */
+  /** Limits on unacknowledged appends that carry entries. */
   readonly inFlightMessagesMax: number;
   readonly inFlightBytesMax: number;
 }
@@ -13,21 +13,21 @@ interface Sent {
 }
 
 type Mode =
-  /** Nobody knows yet where the logs part. One message, then an answer to it or to a heartbeat. */
+  /** The match point is unknown. Sends one append per append or heartbeat response. */
   | { readonly kind: "probe"; isWaiting: boolean }
   | { readonly kind: "replicate"; readonly inFlight: Sent[]; inFlightBytes: number }
-  /** A snapshot is on its way. */
+  /** A snapshot is in flight. */
   | { readonly kind: "snapshot"; readonly index: number; waitedTicks: number };
 
 export class Progress {
   readonly #limits: FlowLimits;
-  /** Up to here its log is ours, on its disk. */
+  /** Highest index known to be durably replicated on the follower. */
   matchIndex = 0;
-  /** What is sent next. */
+  /** Index of the next entry to send. */
   nextIndex: number;
-  /** It was heard of since the leader last asked. */
+  /** Whether the follower has responded since the last quorum check. */
   isActive = true;
-  /** It was before that, since the leader had asked for the last time but one. */
+  /** The value of `isActive` at the last quorum check. */
   wasActive = false;
   #mode: Mode = { kind: "probe", isWaiting: false };
 
@@ -36,7 +36,7 @@ export class Progress {
     this.#limits = limits;
   }
 
-  /** Nothing goes there before it has answered. */
+  /** Whether appends must wait for a response. */
   get isPaused(): boolean {
     const mode = this.#mode;
     if (mode.kind === "probe") return mode.isWaiting;
@@ -44,7 +44,10 @@ export class Progress {
     return mode.inFlight.length >= this.#limits.inFlightMessagesMax || mode.inFlightBytes >= this.#limits.inFlightBytesMax;
   }
 
-  /** A message went out that ends with entry `lastIndex`. @param bytes 0 when it has no entries. */
+  /**
+   * Records an append ending at `lastIndex`.
+   * @param bytes 0 if it has no entries.
+   */
   sent(lastIndex: number, bytes: number): void {
     const mode = this.#mode;
     if (mode.kind === "probe") mode.isWaiting = true;
@@ -59,7 +62,10 @@ export class Progress {
     this.nextIndex = index + 1;
   }
 
-  /** @param firstIndex of the leader's log. @returns whether that was news. */
+  /**
+   * @param firstIndex first index of the leader's log.
+   * @returns whether `matchIndex` advanced.
+   */
   accepted(matchIndex: number, firstIndex: number): boolean {
     const isNews = matchIndex > this.matchIndex;
     if (isNews) this.matchIndex = matchIndex;
@@ -67,7 +73,8 @@ export class Progress {
     if (mode.kind === "replicate") {
       while (mode.inFlight.length > 0 && mode.inFlight[0]!.lastIndex <= matchIndex) mode.inFlightBytes -= mode.inFlight.shift()!.bytes;
     } else if (mode.kind === "probe" || this.matchIndex >= mode.index || this.matchIndex + 1 >= firstIndex) {
-      // Also before the snapshot has arrived, when an older message has brought it far enough. What follows may be gone again by then.
+      // A delayed append can catch the follower up before the snapshot arrives. The next entries
+      // may also have been compacted meanwhile.
       this.#mode = { kind: "replicate", inFlight: [], inFlightBytes: 0 };
       this.nextIndex = this.matchIndex + 1;
     }
@@ -75,7 +82,10 @@ export class Progress {
     return isNews;
   }
 
-  /** @param prevIndex what was rejected. @param nextIndex to try instead. @returns false for the answer to a message that is overtaken. */
+  /**
+   * Backs up to `nextIndex` after a mismatch at `prevIndex`.
+   * @returns false for a stale rejection.
+   */
   rejected(prevIndex: number, nextIndex: number): boolean {
     if (prevIndex <= this.matchIndex) return false;
     if (this.#mode.kind === "replicate") {
@@ -88,7 +98,7 @@ export class Progress {
     return true;
   }
 
-  /** It has answered a heartbeat: what was sent to it before, and is unanswered, may be lost. */
+  /** Allows one more append, since the unacknowledged ones may have been lost. */
   heard(): void {
     this.isActive = true;
     const mode = this.#mode;
@@ -96,30 +106,28 @@ export class Progress {
     else if (mode.kind === "replicate" && this.isPaused) mode.inFlightBytes -= mode.inFlight.shift()!.bytes;
   }
 
-  /** The leader has asked who was heard of, and begins to listen anew. */
+  /** Starts a new quorum check interval. */
   listenAnew(): void {
     this.wasActive = this.isActive;
     this.isActive = false;
   }
 
-  /** What was sent is lost. */
+  /** Falls back to probing after messages were dropped. */
   lost(): void {
     if (this.#mode.kind === "replicate") this.#probe();
   }
 
-  /** A snapshot did not arrive. */
   snapshotFailed(): void {
     if (this.#mode.kind === "snapshot") this.#probe();
   }
 
-  /** A snapshot may have arrived and be lost with its receiver, which nobody is told. @param ticksMax it is given up after so many. */
+  /** Abandons a snapshot after `ticksMax`: the follower may have received it and then crashed. */
   tickSnapshot(ticksMax: number): void {
     if (this.#mode.kind !== "snapshot") return;
     this.#mode.waitedTicks += 1;
     if (this.#mode.waitedTicks >= ticksMax) this.#probe();
   }
 
-  /** Looks for the place where the logs part. */
   #probe(): void {
     this.#mode = { kind: "probe", isWaiting: false };
     this.nextIndex = this.matchIndex + 1;

@@ -1,4 +1,4 @@
-// Majorities, as arithmetic over the voters' numbers. Who the voters are is the caller's business.
+// Majority arithmetic for commit indexes and elections.
 
 import type { NodeId } from "@varve/model";
 
@@ -8,10 +8,8 @@ export function majority(voters: number): number {
 }
 
 /**
- * The largest number that a majority of voters has reached.
- *
- * @param reached of each voter, 0 for one that nothing is known of. O(v log v).
- * @returns 0 without voters: nothing is agreed on by nobody.
+ * The highest index that a majority of voters has reached; 0 without voters. O(v log v).
+ * @param reached a voter's index, or 0 if unknown.
  */
 export function agreedIndex(voters: readonly NodeId[], reached: (voter: NodeId) => number): number {
   if (voters.length === 0) return 0;
@@ -19,7 +17,7 @@ export function agreedIndex(voters: readonly NodeId[], reached: (voter: NodeId) 
   return falling[majority(voters.length) - 1]!;
 }
 
-/** @param votes of those who have answered; of nodes that are no voters they count for nothing. */
+/** @param votes responses so far. Those of non-voters are ignored. */
 export function outcomeOf(voters: readonly NodeId[], votes: ReadonlyMap<NodeId, boolean>): "won" | "lost" | "open" {
   const needed = majority(voters.length);
   const granted = voters.filter((voter) => votes.get(voter) === true).length;

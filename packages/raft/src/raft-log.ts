@@ -1,13 +1,14 @@
-// One node's log in memory: the entries behind the last snapshot, how far they are on the disk, committed and delivered, and the configuration
-// that they put in force. It compares, appends and cuts; who may ask for that is the roles' business.
+// The in-memory Raft log: entries since the last snapshot, the persisted, commit and delivered
+// indexes, and the configurations.
 //
-// Invariant: snapshot.index ≤ deliveredIndex ≤ commitIndex ≤ lastIndex, deliveredIndex ≤ persistedIndex ≤ lastIndex.
+// Invariants: snapshot.index ≤ deliveredIndex ≤ commitIndex ≤ lastIndex,
+// and deliveredIndex ≤ persistedIndex ≤ lastIndex.
 
 import { invariant } from "@varve/model";
 import type { Configuration } from "./configuration.ts";
 import { type Entry, entryBytes, type Snapshot } from "./entry.ts";
 
-/** What came of an append by a leader: how far both logs are the same, or where to look next. */
+/** Result of AppendEntries: how far the logs match, or where the leader should probe next. */
 export type MatchResult =
   | { readonly kind: "accepted"; readonly matchIndex: number }
   | { readonly kind: "rejected"; readonly hintIndex: number; readonly hintTerm: number };
@@ -19,18 +20,18 @@ interface ConfigurationAt {
 
 export class RaftLog {
   #snapshot: Snapshot;
-  /** One that a leader has sent, until it is on the disk. */
+  /** A snapshot received from the leader and not yet persisted. */
   #unwritten: Snapshot | undefined;
   /** `#entries[at]` has index `#base.index + 1 + at`. */
   #entries: Entry[];
-  /** Of the entry in front of the first, which a compaction has removed. */
+  /** The last compacted entry. */
   #base: { readonly index: number; readonly term: number };
   #configurations: ConfigurationAt[];
   #commitIndex: number;
   #persistedIndex: number;
   #deliveredIndex: number;
 
-  /** @param entries all of them on the disk. @param commitIndex as the disk knows it. */
+  /** All arguments are as recovered from disk. */
   constructor(snapshot: Snapshot, entries: readonly Entry[], commitIndex: number) {
     this.#snapshot = snapshot;
     this.#base = { index: snapshot.index, term: snapshot.term };
@@ -57,7 +58,7 @@ export class RaftLog {
     return this.#unwritten;
   }
 
-  /** Of the first entry that is here; above `lastIndex` when none is. */
+  /** Index of the first retained entry; `lastIndex + 1` if there is none. */
   get firstIndex(): number {
     return this.#base.index + 1;
   }
@@ -74,38 +75,37 @@ export class RaftLog {
     return this.#commitIndex;
   }
 
-  /** Up to here the log is on the disk. */
+  /** Index of the last durable entry. */
   get persistedIndex(): number {
     return this.#persistedIndex;
   }
 
-  /** Up to here the state machine has been given the log. */
+  /** Index of the last entry given to the state machine (the paper's lastApplied). */
   get deliveredIndex(): number {
     return this.#deliveredIndex;
   }
 
-  /** The newest that has been appended, committed or not. */
+  /** The latest configuration, committed or not. */
   get configuration(): Configuration {
     return this.#configurations.at(-1)!.configuration;
   }
 
-  /** Of the entry that put `configuration` in force. */
+  /** Index of the entry that holds `configuration`. */
   get configurationIndex(): number {
     return this.#configurations.at(-1)!.index;
   }
 
-  /** @returns the one that the entries up to `index` have put in force. */
   configurationAt(index: number): Configuration {
     return this.#configurations.findLast((at) => at.index <= index)!.configuration;
   }
 
-  /** @returns undefined for an index that is not here: behind the end, or gone. */
+  /** @returns undefined if the index is compacted or past the end. */
   termAt(index: number): number | undefined {
     if (index === this.#base.index) return this.#base.term;
     return this.#entries[index - this.firstIndex]?.term;
   }
 
-  /** Entries from `from` up to `to`, at least one while there is one, and no more than `bytesMax` beyond that. */
+  /** Entries `from` to `to`, inclusive, within `bytesMax`. The first is returned whatever its size. */
   slice(from: number, to: number, bytesMax: number): readonly Entry[] {
     const first = from - this.firstIndex;
     invariant(first >= 0, `entry ${from} is gone, the log begins at ${this.firstIndex}`);
@@ -119,14 +119,13 @@ export class RaftLog {
     return this.#entries.slice(first, at);
   }
 
-  /** Of what is appended and not committed. O(uncommitted). */
+  /** O(uncommitted entries). */
   get uncommittedBytes(): number {
     let bytes = 0;
     for (let index = this.lastIndex; index > this.#commitIndex; index--) bytes += entryBytes(this.#entries[index - this.firstIndex]!);
     return bytes;
   }
 
-  /** A leader's own: behind the end. */
   append(entry: Entry): void {
     invariant(entry.index === this.lastIndex + 1, `entry ${entry.index} was appended at ${this.lastIndex + 1}`);
     invariant(entry.term >= this.lastTerm, `term ${entry.term} was appended behind term ${this.lastTerm}`);
@@ -135,12 +134,12 @@ export class RaftLog {
   }
 
   /**
-   * A leader's entries behind the one at `prevIndex`. What contradicts them is cut off; what is here already stays, also behind them: a
-   * message that comes late knows less than the log. Source: Raft, figure 2, AppendEntries 3 and 4.
-   * @throws {InvariantError} when they contradict what is committed: somebody's promise is broken.
+   * Appends a leader's entries after `prevIndex`. Truncates only on a conflict, since a delayed
+   * message may be shorter than the log. Source: Raft, figure 2, AppendEntries 3 and 4.
+   * @throws {InvariantError} if they conflict with a committed entry.
    */
   match(prevIndex: number, prevTerm: number, entries: readonly Entry[]): MatchResult {
-    // Below the commit index all logs are the same, and what is compacted cannot be compared.
+    // Committed entries match in all logs, and compacted ones cannot be compared.
     const isKnown = prevIndex < this.#commitIndex || this.termAt(prevIndex) === prevTerm;
     if (!isKnown) return this.#hint(prevIndex, prevTerm);
     const matchIndex = prevIndex + entries.length;
@@ -156,14 +155,20 @@ export class RaftLog {
     return { kind: "accepted", matchIndex };
   }
 
-  /** The highest entry up to `index` whose term is at most `term`: where a log that bears `term` at `index` may be the same as this one. */
+  /**
+   * The last entry that could match a log with `term` at `index`: neither its index nor its term is
+   * higher.
+   */
   lastAtMost(index: number, term: number): { readonly index: number; readonly term: number } {
     let at = Math.min(index, this.lastIndex);
     while (at > this.#base.index && this.termAt(at)! > term) at--;
     return { index: at, term: this.termAt(at) ?? 0 };
   }
 
-  /** @returns whether it has risen; it never falls. @param index at most `lastIndex`. */
+  /**
+   * @param index at most `lastIndex`.
+   * @returns whether the commit index advanced.
+   */
   commitTo(index: number): boolean {
     if (index <= this.#commitIndex) return false;
     invariant(index <= this.lastIndex, `entry ${index} was committed, the log ends at ${this.lastIndex}`);
@@ -172,8 +177,8 @@ export class RaftLog {
   }
 
   /**
-   * A batch is on the disk. The last entry of it that is still the log's is there now, and all before it, unless a snapshot has come meanwhile:
-   * that one will replace everything.
+   * Records a completed write. Ignores entries that were truncated, or superseded by a snapshot,
+   * while it ran.
    */
   persisted(snapshot: Snapshot | undefined, entries: readonly Entry[]): void {
     if (snapshot === this.#unwritten) this.#unwritten = undefined;
@@ -188,7 +193,7 @@ export class RaftLog {
     this.#deliveredIndex = index;
   }
 
-  /** Everything is what this snapshot says. It is on the disk with the next `Ready`. */
+  /** Replaces the log with a snapshot, which the next `Ready` persists. */
   restore(snapshot: Snapshot): void {
     invariant(snapshot.index > this.#commitIndex, `a snapshot at ${snapshot.index} would undo entry ${this.#commitIndex}`);
     this.#snapshot = snapshot;
@@ -201,7 +206,10 @@ export class RaftLog {
     this.#deliveredIndex = snapshot.index;
   }
 
-  /** Entries up to `snapshot.index` go, but for the last `kept` of them: followers that are a little behind need no snapshot. */
+  /**
+   * Discards entries up to `snapshot.index`, except the last `kept`, which spare slightly lagging
+   * followers a snapshot.
+   */
   compact(snapshot: Snapshot, kept: number): void {
     const { index, term } = snapshot;
     invariant(

@@ -1,8 +1,9 @@
-// One member of a Raft quorum as an object without time, disk and network: messages, ticks and proposals go in; what to write, send and
-// apply comes out as a `Ready`. The same inputs give the same outputs. Rules are in the files of the roles.
+// A deterministic Raft node. Messages, ticks and proposals go in; a `Ready` says what to persist,
+// send and apply.
 //
-// The shell's loop: `ready`, write it all in one synced batch, send its messages, hand on what is committed, `advance`. Messages promise what
-// the batch holds: none may leave before it is on the disk, but for those that `takeUrgent` gives. After a write that failed there is only `fail`.
+// The caller loops: `ready`, write one synced batch, send the messages, apply committed entries,
+// `advance`. Only messages from `takeUrgent` may be sent before the batch is durable. After a
+// failed write, call `fail`.
 
 import { invariant, type NodeId } from "@varve/model";
 import {
@@ -38,7 +39,7 @@ import { takeUrgent } from "./urgent.ts";
 export type Proposed = { readonly kind: "appended"; readonly firstIndex: number } | { readonly kind: "refused"; readonly why: string };
 
 export type Standing =
-  /** Everything that earlier leaders have committed is known to be, and delivered. */
+  /** Reported only once all entries committed by earlier leaders are delivered. */
   | { readonly kind: "leader"; readonly term: number }
   | { readonly kind: "follower"; readonly term: number; readonly leader: NodeId | undefined }
   | { readonly kind: "failed"; readonly term: number };
@@ -46,9 +47,9 @@ export type Standing =
 export class Raft {
   readonly #state: RaftState;
   #hardState: HardState;
-  /** What the shell is writing. */
+  /** The `Ready` that the caller is processing. */
   #writing: Ready | undefined;
-  /** Since it has begun to. */
+  /** Ticks since `#writing` was handed out. */
   #writingTicks = 0;
   #hasFailed = false;
 
@@ -56,7 +57,7 @@ export class Raft {
     const log = new RaftLog(snapshot, entries, Math.max(hardState.commitIndex, snapshot.index));
     invariant(hardState.term >= log.lastTerm, `term ${hardState.term} on the disk, its log ends in term ${log.lastTerm}`);
     this.#state = new RaftState(options, log, hardState);
-    // A majority of one has it on its disk, and nobody is elected without this node's vote: no other log will ever be.
+    // A sole voter is a majority, so all its durable entries are committed.
     if (this.#state.isOnlyVoter) log.commitTo(log.lastIndex);
     else if (isBlank === true) this.#state.inquiry = newInquiry(options.random, wasThere === true);
     this.#hardState = hardState;
@@ -80,28 +81,28 @@ export class Raft {
     return this.#state.log;
   }
 
-  /** Whether it leads, also while nothing of its term is committed yet. */
+  /** True from election on, even before an entry of this term is committed. */
   get isLeader(): boolean {
     return this.#leader() !== undefined;
   }
 
-  /** Whether it still has to learn from the others what it has promised them. */
+  /** Whether this node started blank and is still querying its peers. See inquiry.ts. */
   get isAsking(): boolean {
     return this.#state.inquiry !== undefined;
   }
 
-  /** Whoever may have to be spoken to: the members in force, and while this node asks, those of whom it was told. */
+  /** Configurations whose members this node must reach: its own, and those reported to its inquiry. */
   get configurations(): readonly Configuration[] {
     const { log, inquiry } = this.#state;
     return [log.configuration, ...[...(inquiry?.answers.values() ?? [])].flatMap(({ configurations }) => configurations)];
   }
 
-  /** Whether it, or somebody who has answered it, had something that is not there again yet. */
+  /** Whether this node or a peer that responded to its inquiry has unrecovered state. */
   get knowsOfLoss(): boolean {
     return knowsOfLoss(this.#state);
   }
 
-  /** What may be told to others. */
+  /** The leadership as exposed to the application. */
   get standing(): Standing {
     const { role, term, leader, log } = this.#state;
     if (this.#hasFailed) return { kind: "failed", term };
@@ -109,7 +110,7 @@ export class Raft {
     return log.deliveredIndex >= knownFrom(this.#state, role) ? { kind: "leader", term } : { kind: "follower", term, leader: undefined };
   }
 
-  /** One unit of time has passed. */
+  /** Advances the logical clock. */
   tick(): void {
     if (this.#hasFailed) return;
     this.#writingTicks += 1;
@@ -119,7 +120,10 @@ export class Raft {
     else tickElection(this.#state);
   }
 
-  /** A message has come. @returns why it is none that a member can have meant for this one, and was dropped; undefined otherwise. */
+  /**
+   * Handles a message.
+   * @returns the reason if it was dropped as invalid.
+   */
   step(message: Message): string | undefined {
     if (this.#hasFailed) return undefined;
     const problem = message.to === this.id ? messageProblem(message, this.term) : `it is for node ${message.to}`;
@@ -137,23 +141,23 @@ export class Raft {
     this.#dispatch(message);
   }
 
-  /** Campaigns without waiting for a time-out, unless it leads or is being elected: for who has reason to believe that nobody leads. */
+  /** Starts a pre-vote without waiting for the election timeout. No-op on a leader or candidate. */
   campaign(): void {
     const { kind } = this.#state.role;
     if (this.#hasFailed || kind === "leader" || kind === "candidate" || !mayCampaign(this.#state)) return;
     preCampaign(this.#state);
   }
 
-  /** That node's process has ended: if it led, this one need not wait for an election time-out, and grants others that they need not. */
+  /** Reports that the leader's process exited, so an election need not wait for its lease to expire. */
   leaderLost(leader: NodeId): void {
     if (!this.#hasFailed) forgetLeader(this.#state, leader);
   }
 
   /**
-   * Appends one entry for each payload. They are committed when `Ready.committed` has them; when another leader's entry stands in the place of
-   * one, it is lost.
-   * @param payloads of which the caller bounds the size.
-   * @param expectedTerm the caller's belief: another term's leadership is another's.
+   * Appends one entry per payload. An entry either appears in `Ready.committed` or is overwritten
+   * by a later leader.
+   * @param payloads the caller bounds their size.
+   * @param expectedTerm the proposal is rejected in any other term.
    */
   propose(payloads: readonly Uint8Array[], expectedTerm: number): Proposed {
     const { role, term, log, options } = this.#state;
@@ -171,33 +175,36 @@ export class Raft {
     return { kind: "appended", firstIndex };
   }
 
-  /** @returns why not; undefined when the change is under way. */
+  /** @returns the reason for rejection, or undefined once the change is appended. */
   proposeChange(change: ConfigurationChange): string | undefined {
     const leader = this.#leader();
     return leader === undefined ? "this node does not lead" : proposeChange(this.#state, leader, change);
   }
 
-  /** Whether a node whose log ends there would have this one's vote, as far as the log goes. */
+  /** Whether a candidate's log is up to date enough for this node's vote. */
   isUpToDate(candidate: { readonly lastIndex: number; readonly lastTerm: number }): boolean {
     return isUpToDate(this.#state, candidate);
   }
 
-  /** Whom it is best to hand the leadership to; undefined when nobody is there. */
+  /** The best target for a leadership transfer, if any. */
   get successor(): NodeId | undefined {
     const leader = this.#leader();
     return leader === undefined ? undefined : successorOf(this.#state, leader);
   }
 
-  /** @returns why not; undefined when it has begun. */
+  /**
+   * Starts a leadership transfer.
+   * @returns the reason for rejection, or undefined.
+   */
   transfer(target: NodeId): string | undefined {
     const leader = this.#leader();
     return leader === undefined ? "this node does not lead" : beginTransfer(this.#state, leader, target);
   }
 
   /**
-   * Asks how far the state machine must be for a read to see every write that was committed before this call. `Ready.reads` answers, or
-   * nothing does: when the leader changes or a message is lost.
-   * @param context never used before by this node.
+   * Requests the read index for a linearizable read. It arrives in `Ready.reads`, or never if the
+   * leader changes or a message is lost.
+   * @param context an id that this node has not used before.
    */
   read(context: number): void {
     const leader = this.#leader();
@@ -205,12 +212,12 @@ export class Raft {
     else if (!this.#hasFailed && this.#state.leader !== undefined) this.#state.send(this.#state.leader, { kind: "read-request", context });
   }
 
-  /** What was sent to a member is lost. */
+  /** Reports that messages to a member were dropped. */
   unreachable(member: NodeId): void {
     this.#leader()?.progress.get(member)?.lost();
   }
 
-  /** The member's process is another one, and may have lost what the one before it had: it is asked anew how far its log goes. */
+  /** Reports that a member restarted. It may have lost its log, so its progress is reset. */
   restarted(member: NodeId): void {
     if (this.#state.inquiry !== undefined) askAnew(this.#state, this.#state.inquiry);
     const leader = this.#leader();
@@ -218,26 +225,27 @@ export class Raft {
     leader.progress.set(member, new Progress(this.#state.log.lastIndex + 1, this.#state.options));
   }
 
-  /** A snapshot did not arrive there. */
+  /** Reports that a snapshot did not reach a member. */
   snapshotFailed(member: NodeId): void {
     this.#leader()?.progress.get(member)?.snapshotFailed();
   }
 
   /**
-   * What the state machine came to at entry `index`, which `advance` has been told of, to be written before `compact`.
-   * @returns undefined when a leader's snapshot has overtaken it, or the configuration of that index is not known here yet.
+   * Builds a snapshot at a delivered `index`. Persist it before calling `compact`.
+   * @returns undefined if a leader's snapshot supersedes it, or the configuration at `index` is
+   * unknown.
    */
   snapshotAt(index: number, parts: readonly Uint8Array[]): Snapshot | undefined {
     const { log } = this.#state;
     if (index <= log.snapshot.index) return undefined;
     const term = log.termAt(index);
     invariant(term !== undefined && index <= log.deliveredIndex, `a snapshot at ${index}, delivered is ${log.deliveredIndex}`);
-    // As of that entry: a change that is only proposed may yet be lost.
+    // Not the latest configuration: an uncommitted change may still be truncated.
     const configuration = log.configurationAt(index);
     return configuration.voters.length === 0 ? undefined : { index, term, configuration, parts };
   }
 
-  /** The snapshot is on the disk: what lies below it may go. */
+  /** Discards the entries covered by a durable snapshot. */
   compact(snapshot: Snapshot): void {
     const { log, options } = this.#state;
     if (snapshot.index > log.snapshot.index) log.compact(snapshot, options.keptEntries);
@@ -256,7 +264,7 @@ export class Raft {
     );
   }
 
-  /** What is to be done now, in the order of its fields. One at a time: `advance` ends it. */
+  /** Takes the pending work, to be done in field order. Call `advance` before the next `ready`. */
   ready(): Ready {
     invariant(this.hasReady, "there is nothing to do");
     const { log } = this.#state;
@@ -269,7 +277,7 @@ export class Raft {
       snapshot,
       entries,
       messages: this.#state.outbox,
-      // What of it is not on this disk yet is among `entries`.
+      // Any of these that are not durable yet are also in `entries`.
       committed: log.slice(log.deliveredIndex + 1, log.commitIndex, Number.POSITIVE_INFINITY),
       reads: this.#state.readStates,
     };
@@ -280,13 +288,13 @@ export class Raft {
     return ready;
   }
 
-  /** Messages that may leave at once, beside what `ready` has given out and `advance` has not ended. */
+  /** Takes the messages that may be sent while a `Ready` is still being processed. */
   takeUrgent(): readonly Message[] {
     if (this.#hasFailed || this.#writing === undefined || this.#hardState.term !== this.#state.term) return [];
     return takeUrgent(this.#state, this.#writingTicks);
   }
 
-  /** All of it is done. */
+  /** Reports that the last `Ready` is fully processed. */
   advance(): void {
     const done = this.#writing;
     invariant(done !== undefined, "nothing was under way");
@@ -301,7 +309,7 @@ export class Raft {
     if (leader !== undefined) commitOwn(this.#state, leader);
   }
 
-  /** The disk failed: what it holds is unknown. This member says nothing more, for whatever it says is a promise. */
+  /** Silences the node after a disk failure: its durable state is unknown, so no message is safe. */
   fail(): void {
     this.#hasFailed = true;
     this.#state.outbox = [];

@@ -1,5 +1,5 @@
-// Reads that see every write that was committed before they were asked: the leader notes what is committed, makes sure by a round of heartbeats
-// that it still leads, and says how far the state machine must be. No clock is trusted. Source: Raft 8; Raft thesis, 6.4.
+// Linearizable reads by ReadIndex: the leader records its commit index, then confirms its
+// leadership with a round of heartbeats. Uses no clock. Source: Raft 8; Raft thesis, 6.4.
 
 import type { NodeId } from "@varve/model";
 import type { MessageOf } from "./message.ts";
@@ -7,16 +7,16 @@ import { agreedIndex } from "./quorum.ts";
 import type { LeaderRole, PendingRead, RaftState } from "./state.ts";
 
 /**
- * From which index on all that earlier leaders have committed is known to be. The first entry of the term brings that about (Raft 5.4.2); where
- * nobody else votes, there is nothing to be found out.
+ * The commit index at which a new leader knows all earlier commits: its term's first entry (Raft
+ * 5.4.2). A sole voter need not wait for that entry.
  */
 export function knownFrom({ isOnlyVoter }: RaftState, { firstIndex }: LeaderRole): number {
   return isOnlyVoter ? firstIndex - 1 : firstIndex;
 }
 
-/** @param context the reader's; `from` asks with it once, a second try has another. */
+/** @param context identifies the read; a retry must use a new one. */
 export function read(state: RaftState, role: LeaderRole, context: number, from: NodeId): void {
-  // What earlier leaders have committed is known to a new one only with an entry of its own.
+  // A new leader's commit index may be stale until it commits an entry of its own term.
   if (state.log.commitIndex < knownFrom(state, role)) {
     role.earlyReads.push({ context, from });
     return;
@@ -27,7 +27,7 @@ export function read(state: RaftState, role: LeaderRole, context: number, from: 
   answerReads(state, role);
 }
 
-/** The first entry of the term is committed. */
+/** Starts the reads that waited for the term's first commit. */
 export function answerEarlyReads(state: RaftState, role: LeaderRole): void {
   if (role.earlyReads.length === 0 || state.log.commitIndex < knownFrom(state, role)) return;
   const early = role.earlyReads;
@@ -35,7 +35,7 @@ export function answerEarlyReads(state: RaftState, role: LeaderRole): void {
   for (const { context, from } of early) read(state, role, context, from);
 }
 
-/** Each says how far its receiver's log is known to be committed, and no further. */
+/** Each heartbeat carries the commit index, capped at the follower's match index. */
 export function sendHeartbeats(state: RaftState, role: LeaderRole): void {
   role.heartbeatElapsed = 0;
   const { commitIndex } = state.log;
@@ -45,13 +45,13 @@ export function sendHeartbeats(state: RaftState, role: LeaderRole): void {
 }
 
 export function noteRound(state: RaftState, role: LeaderRole, { from, round }: MessageOf<"heartbeat-response">): void {
-  // A lie about rounds to come would answer reads that nobody has confirmed.
+  // Accepting a future round would complete unconfirmed reads.
   if (round > role.round) return;
   role.answered.set(from, Math.max(round, role.answered.get(from) ?? 0));
   answerReads(state, role);
 }
 
-/** Answers whose round a majority has answered: each of them still took this node for the leader after the read was asked. */
+/** Completes the reads whose heartbeat round a majority has acknowledged. */
 export function answerReads(state: RaftState, role: LeaderRole): void {
   if (role.reads.length === 0) return;
   const confirmed = agreedIndex(state.log.configuration.voters, (voter) =>

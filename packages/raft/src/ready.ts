@@ -1,49 +1,57 @@
-// What a member of a quorum wants done: to be written together and synced, then sent, then applied.
+// The state that a Raft node persists, and the work it hands to its caller.
 
 import type { NodeId } from "@varve/model";
 import type { Entry, LogEnd, Snapshot } from "./entry.ts";
 import type { Message } from "./message.ts";
-import type { ReadState } from "./state.ts";
 
-/** What must survive besides the log; of the commit index whatever was last written, for a leader says it again. */
+/** Persistent state besides the log. The commit index may lag, since the leader resends it. */
 export interface HardState {
   readonly term: number;
   readonly vote: NodeId | undefined;
   readonly commitIndex: number;
   /**
-   * Up to here this node has said that it has the log, and a damaged disk has lost it: as long as the log is shorter, the node campaigns never and
-   * votes for nobody who has less. Absent when nothing is lost.
+   * End of a log that this node acknowledged and then lost to corruption. Until it catches up, the
+   * node neither campaigns nor votes for a candidate behind this point.
    */
   readonly lostEnd?: LogEnd | undefined;
 }
 
-/** What a disk holds of a member. Of a new one: term 0, no vote, a snapshot at 0 with the first configuration, no entries. */
+/**
+ * State recovered from disk. A new node has term 0, no vote, no entries, and a snapshot at 0 with
+ * the bootstrap configuration.
+ */
 export interface Persisted {
   readonly hardState: HardState;
   readonly snapshot: Snapshot;
   readonly entries: readonly Entry[];
-  /** Nothing was ever written there, or all of it is lost, promises too: with other voters, this one asks them which it is. */
+  /** The disk is new or lost everything, including term and vote. Starts an inquiry (inquiry.ts). */
   readonly isBlank?: boolean;
-  /** Of a blank one: something was there. */
+  /** With `isBlank`: the disk is known to have held state. */
   readonly hasLost?: boolean;
 }
 
+/** A confirmed read, which may be served once `index` is applied. */
+export interface ReadState {
+  readonly context: number;
+  readonly index: number;
+}
+
 export interface Ready {
-  /** Otherwise there is nothing to write: the commit index alone rides on the next batch. */
+  /** False if at most the commit index changed; that is written with the next batch. */
   readonly mustWrite: boolean;
   readonly hardState: HardState;
-  /** It replaces the whole log on the disk, and the state machine. */
+  /** Replaces the stored log and the state machine. */
   readonly snapshot: Snapshot | undefined;
-  /** Whatever stands on the disk at and above the first one's index goes. */
+  /** Overwrite the stored log from the first entry's index on. */
   readonly entries: readonly Entry[];
-  /** To be sent when all of the above is on the disk; any may be lost. */
+  /** Send once the fields above are durable. Delivery is best effort. */
   readonly messages: readonly Message[];
-  /** To be applied in this order, each once, when all of the above is on the disk. */
+  /** Apply in order, exactly once, after the fields above are durable. */
   readonly committed: readonly Entry[];
   readonly reads: readonly ReadState[];
 }
 
-/** Whether `one` on the disk is as good as `other`: only what others were promised by it counts. */
+/** Compares term and vote, the fields that must be durable before a message is sent. */
 export function isSameVote(one: HardState, other: HardState): boolean {
   return one.term === other.term && one.vote === other.vote;
 }

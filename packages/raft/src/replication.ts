@@ -1,5 +1,5 @@
-// How a leader brings its log to the others and learns how far it has come: what it sends next to whom, what an answer changes, and when that
-// commits. Source: Raft 5.3, 5.4.2.
+// Log replication on the leader: sends appends and snapshots, handles the responses and advances
+// the commit index. Source: Raft 5.3, 5.4.2.
 
 import type { NodeId } from "@varve/model";
 import { membersOf } from "./configuration.ts";
@@ -11,7 +11,7 @@ import { answerEarlyReads } from "./reads.ts";
 import type { LeaderRole, RaftState } from "./state.ts";
 import { continueTransfer } from "./transfer.ts";
 
-/** The members that there are now: new ones are looked at from the end, those that left are forgotten. */
+/** Tracks new members, probing from the log end, and forgets removed ones. */
 export function followConfiguration(state: RaftState, role: LeaderRole): void {
   const members = membersOf(state.log.configuration).filter((member) => member !== state.id);
   for (const known of [...role.progress.keys()]) {
@@ -24,12 +24,15 @@ export function followConfiguration(state: RaftState, role: LeaderRole): void {
   }
 }
 
-/** To everybody what is next for them; what they have yet to hear of the commit index goes with it. */
+/** Sends each follower its next entries and the commit index. */
 export function sendAppends(state: RaftState, role: LeaderRole): void {
   for (const to of role.progress.keys()) sendAppend(state, role, to, "also empty");
 }
 
-/** What is next for one; "also empty" when it waits for something, and be it the commit index. @returns whether a message went out. */
+/**
+ * @param when "also empty" sends even without entries, to probe or carry the commit index.
+ * @returns whether a message was sent.
+ */
 export function sendAppend(state: RaftState, role: LeaderRole, to: NodeId, when: "also empty" | "with entries"): boolean {
   const progress = role.progress.get(to)!;
   if (progress.isPaused) return false;
@@ -47,7 +50,7 @@ export function sendAppend(state: RaftState, role: LeaderRole, to: NodeId, when:
   return true;
 }
 
-/** To one that is known to be there: a snapshot is much to send into nothing. */
+/** Snapshots are large, so only recently active followers get one. */
 function sendSnapshot(state: RaftState, to: NodeId, progress: Progress): boolean {
   if (!progress.isActive) return false;
   const { snapshot } = state.log;
@@ -58,7 +61,7 @@ function sendSnapshot(state: RaftState, to: NodeId, progress: Progress): boolean
 
 export function onAppendAccepted(state: RaftState, role: LeaderRole, { from, matchIndex }: MessageOf<"append-accepted">): void {
   const progress = role.progress.get(from);
-  // One that has left counts for nothing, and nobody has what we have not.
+  // Ignore removed members and impossible indexes.
   if (progress === undefined || matchIndex > state.log.lastIndex) return;
   progress.isActive = true;
   const wasPaused = progress.isPaused;
@@ -77,19 +80,19 @@ export function onAppendRejected(
   const progress = role.progress.get(from);
   if (progress === undefined) return;
   progress.isActive = true;
-  // One step back for each term that parts the logs, and not for each entry.
+  // Backs up by a term at a time rather than an entry.
   const likely = state.log.lastAtMost(hintIndex, hintTerm).index;
   if (progress.rejected(prevIndex, likely + 1)) sendAppend(state, role, from, "also empty");
 }
 
 /**
- * What a majority of the voters has on its disk is committed, when it is of this term: an entry of an earlier one, however many have it, may
- * still be cut off by a leader that has none. Source: Raft 5.4.2, figure 8.
- * @returns whether anything new is.
+ * Commits the highest entry of this term that is durable on a majority. Counting replicas is unsafe
+ * for earlier terms (Raft 5.4.2, figure 8).
+ * @returns whether the commit index advanced.
  */
 export function commit(state: RaftState, role: LeaderRole): boolean {
   const { log } = state;
-  // Our own disk counts like any other, and only when we are a voter.
+  // The leader counts only its durable entries, and only if it is a voter.
   const agreed = agreedIndex(log.configuration.voters, (voter) =>
     voter === state.id ? log.persistedIndex : (role.progress.get(voter)?.matchIndex ?? 0),
   );

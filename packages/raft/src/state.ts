@@ -1,39 +1,37 @@
-// What one member of a quorum knows, and the few steps that several roles share: a new term, a new role, a message, a clock that begins
-// again. Each role's own rules are in its file; raft.ts is the object around all of this.
+// A Raft node's mutable state and the transitions that all roles share.
 
 import { invariant, type NodeId } from "@varve/model";
 import { isAsFar, type LogEnd } from "./entry.ts";
-import type { Inquiry } from "./inquiry.ts";
-import type { Message, MessageBody } from "./message.ts";
+import type { Message, MessageBody, MessageOf } from "./message.ts";
 import type { FlowLimits, Progress } from "./progress.ts";
 import type { RaftLog } from "./raft-log.ts";
-import type { HardState } from "./ready.ts";
+import type { HardState, ReadState } from "./ready.ts";
 
 export interface RaftOptions extends FlowLimits {
   readonly id: NodeId;
-  /** Without a word from a leader for so many ticks, up to twice as many, a voter campaigns. */
+  /** Minimum election timeout. The actual one is random, up to twice this. */
   readonly electionTicks: number;
-  /** Between two heartbeats; a fraction of `electionTicks`. */
+  /** Heartbeat interval; well below `electionTicks`. */
   readonly heartbeatTicks: number;
-  /** A snapshot that nobody has confirmed for so many ticks is taken for lost. */
+  /** A snapshot unacknowledged for this long counts as lost. */
   readonly snapshotTicksMax: number;
-  /** Bytes of entries in one message, but for a single entry that is larger. */
+  /** Entry bytes per message. A single entry may exceed it. */
   readonly messageBytesMax: number;
-  /** Proposals are refused while more than this is appended and not committed. */
+  /** Proposals are rejected while uncommitted entries exceed this. */
   readonly uncommittedBytesMax: number;
-  /** Entries that a compaction keeps below the snapshot, for followers that are a little behind. */
+  /** Entries kept below a snapshot for slightly lagging followers. */
   readonly keptEntries: number;
-  /** @returns a whole number from 0 up to `bound`, which it does not reach. */
+  /** @returns an integer in [0, bound). */
   readonly random: (bound: number) => number;
 }
 
 export interface PendingRead {
   readonly context: number;
-  /** Who asked; the reader is ours when it is this node. */
+  /** The requesting node, possibly the leader itself. */
   readonly from: NodeId;
-  /** What was committed when it was asked. */
+  /** The commit index when the read arrived. */
   readonly index: number;
-  /** It may be answered when a majority has answered a heartbeat of this round or a later one. */
+  /** The read completes once a majority acknowledges this heartbeat round or a later one. */
   readonly round: number;
 }
 
@@ -44,13 +42,13 @@ export interface Transfer {
 
 export interface LeaderRole {
   readonly kind: "leader";
-  /** Of all members but this one. */
+  /** One entry per other member. */
   readonly progress: Map<NodeId, Progress>;
-  /** Of the entry that began the term. Nothing is promised before it is committed. */
+  /** Index of the term's first entry. Reads and membership changes wait for its commit. */
   readonly firstIndex: number;
   heartbeatElapsed: number;
   round: number;
-  /** The latest round that each has answered. */
+  /** The latest heartbeat round that each follower acknowledged. */
   readonly answered: Map<NodeId, number>;
   reads: PendingRead[];
   /** Reads that came before the term's first entry was committed. */
@@ -59,7 +57,7 @@ export interface LeaderRole {
 }
 
 export interface CandidateRole {
-  /** A pre-candidate asks whether it would be voted for, and changes nobody's term by that. */
+  /** A pre-candidate collects pre-votes and has not incremented its term. */
   readonly kind: "pre-candidate" | "candidate";
   readonly votes: Map<NodeId, boolean>;
 }
@@ -71,24 +69,38 @@ export interface FollowerRole {
 
 export type Role = FollowerRole | CandidateRole | LeaderRole;
 
-/** What of a read is told: the state machine may answer it when it has applied `index`. */
-export interface ReadState {
-  readonly context: number;
-  readonly index: number;
+/** A blank node's query of its peers. See inquiry.ts. */
+export interface Inquiry {
+  /** Id of the current request. Responses with another id are ignored. */
+  context: number;
+  readonly answers: Map<NodeId, MessageOf<"state-response">>;
+  /**
+   * Senders from an established quorum. Members added after bootstrap know this node, but are
+   * missing from its settings.
+   */
+  readonly speakers: Set<NodeId>;
+  elapsedTicks: number;
+  /** Ticks since all peers were last queried. */
+  roundTicks: number;
+  /** This node is known to have lost state, so the cluster is not new, whatever peers report. */
+  readonly hasLost: boolean;
 }
 
 export class RaftState {
   readonly options: RaftOptions;
   readonly log: RaftLog;
   term: number;
-  /** In `term`. It is never taken back, whatever becomes of the role. */
+  /** The vote cast in `term` (the paper's votedFor). It survives role changes. */
   vote: NodeId | undefined;
-  /** What this node has said to have and lost: `HardState.lostEnd`. Undefined as soon as the log has come as far again. */
+  /** See `HardState.lostEnd`. Cleared once the log catches up. */
   lostEnd: LogEnd | undefined;
-  /** While it does not know what it has promised, it asks, and is asked, and does nothing else. */
+  /** While set, the node exchanges only state requests and responses. */
   inquiry: Inquiry | undefined;
   role: Role = { kind: "follower", leader: undefined };
-  /** Since the leader was heard of, a vote was given or a campaign began; for a leader, since it last asked who is there. */
+  /**
+   * Ticks since the last leader contact, vote or campaign; on a leader, since the last quorum
+   * check.
+   */
   electionElapsed = 0;
   electionTimeout: number;
   outbox: Message[] = [];
@@ -113,33 +125,33 @@ export class RaftState {
     return this.log.configuration.voters.includes(this.id);
   }
 
-  /** Nobody else votes: what is on this node's disk is committed by that. */
+  /** A sole voter commits an entry by persisting it. */
   get isOnlyVoter(): boolean {
     return this.isVoter && this.log.configuration.voters.length === 1;
   }
 
-  /** Whom this node takes for the leader of its term. */
+  /** The current term's leader, if known. */
   get leader(): NodeId | undefined {
     if (this.role.kind === "leader") return this.id;
     return this.role.kind === "follower" ? this.role.leader : undefined;
   }
 
-  /** To itself nobody sends: that is a caller's mistake. */
+  /** Queues a message for another node. */
   send(to: NodeId, body: MessageBody, term: number = this.term): void {
     invariant(to !== this.id, `a ${body.kind} to itself`);
     this.outbox.push({ from: this.id, to, term, ...body });
   }
 
   /**
-   * The log is another one. Once it has come as far as the one that was lost, all that this node has ever promised is there again: both are
-   * parts of logs of leaders, and whoever leads has what is committed.
+   * Clears `lostEnd` once the log is as up to date as the lost one. Both are prefixes of leaders'
+   * logs, so by Leader Completeness every committed entry is back.
    */
   noteLogEnd(): void {
     const { lostEnd, log } = this;
     if (lostEnd !== undefined && isAsFar({ index: log.lastIndex, term: log.lastTerm }, lostEnd)) this.lostEnd = undefined;
   }
 
-  /** @param term at least the present one; a later one begins without a vote. */
+  /** @param term at least the current term. A later one clears the vote. */
   becomeFollower(term: number, leader: NodeId | undefined): void {
     this.enterTerm(term);
     this.role = { kind: "follower", leader };
@@ -151,7 +163,7 @@ export class RaftState {
     if (term === this.term) return;
     this.term = term;
     this.vote = undefined;
-    // What the leader of an earlier term was to be told of this log may be cut off before it leaves.
+    // Entries acknowledged to the old leader may be truncated before the ack is sent.
     this.outbox = this.outbox.filter(({ kind }) => kind !== "append-accepted");
   }
 

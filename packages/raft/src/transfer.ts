@@ -1,18 +1,18 @@
-// A leader hands its place to a voter of its choice: it takes no proposals, brings the other up to its own end, and has it campaign at once.
-// When that takes longer than an election it goes on as before. Its vote stays what it was. Source: Raft thesis, 3.10.
+// Leadership transfer: the leader rejects proposals, catches the target up and sends it TimeoutNow.
+// It keeps its vote, and resumes after an election timeout. Source: Raft thesis, 3.10.
 
 import type { NodeId } from "@varve/model";
 import type { LeaderRole, RaftState } from "./state.ts";
 
-/** @returns the voter whose log reaches furthest among those that were heard of lately; undefined when none was. */
+/** @returns the recently active voter with the highest match index, if any. */
 export function successorOf({ log }: RaftState, { progress }: LeaderRole): NodeId | undefined {
-  // Right after the leader has asked who is there nobody has answered yet: what was heard before that counts, too.
+  // A quorum check clears `isActive`, so the previous interval counts too.
   const present = [...progress].filter(([id, known]) => log.configuration.voters.includes(id) && (known.isActive || known.wasActive));
   const [first] = present.sort(([, one], [, other]) => other.matchIndex - one.matchIndex || Number(other.isActive) - Number(one.isActive));
   return first?.[0];
 }
 
-/** @returns why not; undefined when it has begun. */
+/** @returns the reason for rejection, or undefined once the transfer has started. */
 export function beginTransfer(state: RaftState, role: LeaderRole, target: NodeId): string | undefined {
   if (target === state.id) return `node ${target} leads already`;
   if (!state.log.configuration.voters.includes(target)) return `node ${target} is no voter`;
@@ -21,7 +21,7 @@ export function beginTransfer(state: RaftState, role: LeaderRole, target: NodeId
   return undefined;
 }
 
-/** `from` may have come as far as this log goes: then it is its turn. */
+/** Sends TimeoutNow if `from` is the target and has caught up. */
 export function continueTransfer(state: RaftState, role: LeaderRole, from: NodeId): void {
   if (role.transfer?.target !== from) return;
   if (role.progress.get(from)?.matchIndex === state.log.lastIndex) state.send(from, { kind: "timeout-now" });

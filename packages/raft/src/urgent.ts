@@ -1,24 +1,27 @@
-// What need not wait for the write that is under way: whoever has a slow disk is there all the same. Everything else promises what the write holds.
+// Heartbeats and pre-votes bypass a pending write, so a slow disk does not trigger an election.
 
 import type { Message, MessageBody } from "./message.ts";
 import type { RaftState } from "./state.ts";
 
-/** Each may leave as soon as the sender's term is on its disk, for it promises no more than that. */
+/** These messages depend only on the sender's term being durable. */
 const urgentKinds: ReadonlySet<MessageBody["kind"]> = new Set<MessageBody["kind"]>([
-  // I lead this term, for which I have voted, and so much is on the disks of a majority.
+  // The leader's vote is durable, and committed entries are durable on a majority.
   "heartbeat",
-  // I have been in no later term by now. Of my log it says nothing.
+  // Confirms the term, and says nothing about the log.
   "heartbeat-response",
-  // I ask, and may ask again after a restart.
+  // Safe to repeat after a restart.
   "pre-vote-request",
-  // I would vote so at this moment, and may vote otherwise.
+  // Does not bind the real vote.
   "pre-vote-response",
 ]);
 
-/** Election time-outs after which a write that is under way keeps those back too: others shall take a member with a stuck disk for dead. */
+/** Election timeouts after which the bypass stops, so that peers treat a stuck disk as a dead node. */
 const writeTimeoutsMax = 2;
 
-/** @param writingTicks since the write began. @returns what may leave at once; it is taken out of what waits. */
+/**
+ * Removes the urgent messages from the outbox.
+ * @param writingTicks age of the pending write.
+ */
 export function takeUrgent(state: RaftState, writingTicks: number): readonly Message[] {
   if (writingTicks >= writeTimeoutsMax * state.options.electionTicks) return [];
   const urgent = state.outbox.filter(({ kind }) => urgentKinds.has(kind));

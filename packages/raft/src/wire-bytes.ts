@@ -1,4 +1,4 @@
-// Big-endian numbers and byte strings, written and read one after the other. A reader believes no length that goes beyond what is there.
+// Sequential writer and bounds-checked reader for big-endian integers and byte strings.
 
 import { ClusterError, InvariantError } from "@varve/model";
 
@@ -11,7 +11,7 @@ export class ByteWriter {
   #length = 0;
 
   u8(value: number): void {
-    // The place first: with it the view may become another one.
+    // Reserve first: growing replaces `#view`.
     const at = this.#room(1);
     this.#view.setUint8(at, value);
   }
@@ -33,7 +33,7 @@ export class ByteWriter {
     this.#view.setUint32(at + 4, value % (u32Max + 1));
   }
 
-  /** With its length in front: u32. */
+  /** Writes a u32 length, then the bytes. */
   bytes(value: Uint8Array): void {
     this.u32(value.length);
     this.raw(value);
@@ -48,7 +48,10 @@ export class ByteWriter {
     return this.#bytes.subarray(0, this.#length);
   }
 
-  /** @returns where the next `length` bytes go. */
+  /**
+   * Grows the buffer if needed.
+   * @returns the position of the reserved bytes.
+   */
   #room(length: number): number {
     const at = this.#length;
     this.#length += length;
@@ -62,7 +65,7 @@ export class ByteWriter {
   }
 }
 
-/** Every method throws {ClusterError} INVALID_REQUEST where the bytes end too early. */
+/** Reads throw {ClusterError} INVALID_REQUEST on truncated input. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
@@ -93,7 +96,7 @@ export class ByteReader {
     return value;
   }
 
-  /** A copy: what it came in may be large, and reused. */
+  /** Returns a copy, since the source buffer may be large or reused. */
   bytes(): Uint8Array {
     const length = this.u32();
     const at = this.#take(length);
@@ -109,7 +112,7 @@ export class ByteReader {
     return this.#bytes.slice(at);
   }
 
-  /** @throws {ClusterError} INVALID_REQUEST when something is left. */
+  /** @throws {ClusterError} INVALID_REQUEST if bytes remain. */
   end(): void {
     const left = this.#bytes.length - this.#at;
     if (left > 0) throw new ClusterError("INVALID_REQUEST", `${left} bytes behind the end of a quorum message`);

@@ -1,4 +1,4 @@
-// Hand out a block of producer ids. A block that is not used up is lost with the broker that asked for it; no id is handed out twice.
+// Allocates a block of producer ids. Ids are never reused, even if a broker exits with some left.
 
 import type { ProducerIdBlock } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";

@@ -1,4 +1,4 @@
-// Change a topic's configuration, key by key: what the request does not name stays as it is.
+// Alters a topic's config incrementally: keys absent from the request are unchanged.
 
 import type { ConfigChange } from "@varve/api";
 import { type MetadataImage, type MetadataRecord, replayAll } from "@varve/metadata";
@@ -31,8 +31,9 @@ export function alterConfigs(image: MetadataImage, change: ConfigChange, levelBl
     if (configTexts.has(key as TopicConfigKey)) records.push({ kind: "topic-config", topicId, key, value: undefined });
   }
   if (records.length === 0) return { records, response: undefined };
-  // With fewer that must be in sync, who is eligible no longer is; an unclean election may be allowed now. Both in one entry with the change: a
-  // leader that knows of it commits alone what the eligible lack.
+  // A lower min ISR can clear the ELR, and an unclean election may now be allowed. Update
+  // partitions in the same entry: under the new config a leader can commit records that the ELR
+  // lacks.
   const after = replayAll(image, records).topics.get(topicId)!;
   const rules = rulesFor(image, after);
   for (const [partition, state] of after.partitions) {

@@ -1,5 +1,5 @@
-// A leader asks for other in-sync sets. Whoever asks with old knowledge is refused, and so is a replica that may have lost what it had when the
-// leader heard from it. Source: kafka-protocol.md section 4, "AlterPartition", whose checks these are, in their order; KIP-903.
+// Handles a leader's ISR change, with the checks of Kafka's AlterPartition in the same order.
+// Rejects stale epochs, and replicas that restarted since the leader heard from them (KIP-903).
 
 import type { InSyncChange, Outcome } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";

@@ -1,14 +1,13 @@
-// What becomes of a broker's partitions when the broker itself changes.
+// Derives the partition changes that follow from a broker's state change.
 
 import { type BrokerImage, type MetadataImage, type MetadataRecord, type PartitionState, replay, type TopicImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 import { changedPartition, type PartitionChange, rulesFor } from "./partition-change.ts";
 
 /**
- * The changes of all partitions with a replica on the broker. O(partitions of the cluster): half a millisecond for 10,000, and writing what is
- * found takes longer.
- *
- * @param image with the broker as it is from now on.
+ * Changes every partition with a replica on the broker. Scans all partitions: about 0.5 ms per
+ * 10,000, less than writing the result.
+ * @param image already includes the broker's new state.
  */
 export function changesOfBroker(
   image: MetadataImage,
@@ -27,7 +26,7 @@ export function changesOfBroker(
   return records;
 }
 
-/** Fences, drains or neither, within the broker's registration. Without records when it stands so already. */
+/** Sets a broker's fenced and draining flags. Returns no records if they are unchanged. */
 export function changeStanding(
   image: MetadataImage,
   broker: BrokerImage,
@@ -37,6 +36,6 @@ export function changeStanding(
   const { id: brokerId, ...state } = broker;
   const record: MetadataRecord = { kind: "broker", brokerId, ...state, isFenced, isDraining };
   const changes = changesOfBroker(replay(image, record), brokerId, () => ({}));
-  // In an order in which nobody fenced is ever in sync.
+  // Ordered so that no intermediate image has a fenced broker in an ISR.
   return isFenced ? [...changes, record] : [record, ...changes];
 }

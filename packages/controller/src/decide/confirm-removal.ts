@@ -1,10 +1,11 @@
-// A broker has deleted its logs of removed topics. Once every holder has, the topic is forgotten.
+// Records that a broker deleted its logs of removed topics. A topic is forgotten after the last
+// confirmation.
 
 import type { MetadataImage, MetadataRecord } from "@varve/metadata";
 import type { NodeId, TopicId } from "@varve/model";
 import type { Decision } from "./decision.ts";
 
-/** @param topicIds those that are not removed, or not held by the broker, change nothing: a broker may repeat itself. */
+/** Idempotent: ignores topics for which the broker has no pending deletion. */
 export function confirmRemoval(image: MetadataImage, brokerId: NodeId, topicIds: readonly TopicId[]): Decision<void> {
   const records: MetadataRecord[] = [];
   for (const topicId of new Set(topicIds)) {

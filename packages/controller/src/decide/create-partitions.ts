@@ -1,4 +1,4 @@
-// Add partitions to a topic. What was in it stays where it is; keys may go to other partitions from now on.
+// Adds partitions to a topic. Existing records do not move, so keys may map to new partitions.
 
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError } from "@varve/model";

@@ -1,4 +1,4 @@
-// Create topics: each on its own, in the order of the request; one that fails leaves the others alone.
+// Creates topics in request order. Each succeeds or fails independently.
 
 import type { NewTopic, Outcome, TopicSummary } from "@varve/api";
 import type { MetadataImage, MetadataRecord } from "@varve/metadata";
@@ -11,16 +11,16 @@ import { checkPartitionCount, checkPartitionLimits, checkReplicationFactor, newP
 import { place, placesFor, upCount } from "./placement.ts";
 import { checkConfigGates, checkTopicConfig } from "./topic-config.ts";
 
-/** What a topic is given that asks for nothing. */
+/** Used for values that a request omits. */
 export interface TopicDefaults {
   readonly partitionCount: number;
-  /** Where fewer brokers are up, their number. */
+  /** Capped at the number of unfenced brokers. */
   readonly replicationFactor: number;
 }
 
 export interface CreateTopicsRequest {
   readonly topics: readonly NewTopic[];
-  /** Answers as if, and writes nothing. The ids in the answer are `noTopicId`. */
+  /** Validates without writing. The response's ids are `noTopicId`. */
   readonly validateOnly: boolean;
   /** A fresh id for each of `topics`. */
   readonly topicIds: readonly TopicId[];
@@ -32,7 +32,7 @@ export interface CreateTopicsRequest {
 /** Kafka's zero UUID: the id of a topic that was only validated. */
 export const noTopicId: TopicId = toTopicId("AAAAAAAAAAAAAAAAAAAAAA");
 
-/** What the topics before this one in the request have taken. */
+/** Names and counts used by earlier topics of the same request. */
 interface Taken {
   readonly names: Set<string>;
   /** By `unifiedName`. */
@@ -102,7 +102,7 @@ function createTopic(
     ...config.map(([key, value]) => ({ kind: "topic-config", topicId, key, value }) as const),
   ];
   const places = placesFor(image, replicationFactor);
-  // Topics of one partition each would all be led by the first broker if every topic began there.
+  // Rotate the starting broker, or the first would lead every single-partition topic.
   const placed = place(places, partitionsBefore % places.length, 0, partitionCount, replicationFactor);
   records.push(...newPartitions(image, replayAll(image, records).topics.get(topicId)!, 0, placed));
   return { records, response: { name, topicId, ...counts } };

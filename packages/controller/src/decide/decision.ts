@@ -1,19 +1,20 @@
-// What a decision is. Each operation is one pure function in a file of its own: state, request and new ids in; records and response out.
+// The result of a controller operation, like KRaft's ControllerResult. Each operation is a pure
+// function from image and request to records and response.
 
 import type { Outcome } from "@varve/api";
 import type { MetadataRecord } from "@varve/metadata";
 import { failureOf } from "@varve/model";
 
 /**
- * What an operation writes, all of it or nothing, and what it answers once that is committed. An operation that fails as a whole throws a
- * `ClusterError` instead; that answer too waits for what it was based on.
+ * Records to append atomically, and the response to send once they commit. A failed operation
+ * throws `ClusterError` instead, which is also held until the state it saw commits.
  */
 export interface Decision<Response> {
   readonly records: readonly MetadataRecord[];
   readonly response: Response;
 }
 
-/** What came of one item of a request: a `ClusterError` that `decide` throws is that item's own, and the others go on. */
+/** Runs one item of a request, turning a `ClusterError` into a per-item failure. */
 export function outcomeOf<Value>(decide: () => Value): Outcome<Value> {
   try {
     return { kind: "ok", value: decide() };

@@ -1,4 +1,5 @@
-// Delete topics: each on its own, in the order of the request. The record is what allows brokers to delete data; nothing else does.
+// Deletes topics independently, in request order. Brokers delete a topic's data only on this
+// record.
 
 import type { DeletedTopic, Outcome, TopicReference } from "@varve/api";
 import type { MetadataImage, MetadataRecord } from "@varve/metadata";

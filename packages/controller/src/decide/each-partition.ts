@@ -1,4 +1,4 @@
-// Requests about many partitions: each is decided on its own, in the order of the request; one that fails leaves the others alone.
+// Runs a multi-partition request in order. Each partition succeeds or fails independently.
 
 import type { Outcome } from "@varve/api";
 import type { MetadataImage, MetadataRecord, PartitionState, TopicImage } from "@varve/metadata";
@@ -10,16 +10,16 @@ import { changedPartition, type PartitionChange, type PartitionRules, rulesFor }
 
 export interface FoundPartition {
   readonly topic: TopicImage;
-  /** `<topic>-<partition>`, for people. */
+  /** `<topic>-<partition>`, for messages. */
   readonly name: string;
   readonly state: PartitionState;
   readonly rules: PartitionRules;
 }
 
 /**
- * @param changeOf what an item asks for. Its `ClusterError` is the outcome of that item.
- * @param answer of an item whose partition is in `state` from now on.
- * @throws {ClusterError} INVALID_REQUEST when there are more than `requestPartitionsMax` items.
+ * @param changeOf the change an item requests. A `ClusterError` fails only that item.
+ * @param responseOf builds an item's response from the new state.
+ * @throws {ClusterError} INVALID_REQUEST for more than `requestPartitionsMax` items.
  */
 export function decideEach<Item extends { readonly id: PartitionId }, Value>(
   image: MetadataImage,

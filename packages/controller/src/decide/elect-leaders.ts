@@ -1,4 +1,4 @@
-// Elections that somebody asks for: the preferred replica takes its leadership back, or one that may lack records leads where no other can.
+// Runs preferred and unclean leader elections on request.
 
 import type { ElectionKind, Outcome } from "@varve/api";
 import type { MetadataImage, MetadataRecord } from "@varve/metadata";
@@ -10,11 +10,11 @@ import { changedPartition, rulesFor } from "./partition-change.ts";
 export type ElectedLeader = Outcome<{ readonly id: PartitionId; readonly leader: NodeId }>;
 
 /**
- * Failures of a partition: ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE.
- *
- * @param partitions empty for all that have another leader than they could: these succeed, and others are not in the answer.
- * @param electionsMax where all are meant, those beyond it are left as they are.
- * @throws {ClusterError} INVALID_REQUEST when there are too many partitions.
+ * Per-partition errors: ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE,
+ * ELIGIBLE_LEADERS_NOT_AVAILABLE.
+ * @param partitions empty means all; the response then lists only those whose leader changed.
+ * @param electionsMax limits the elections when `partitions` is empty.
+ * @throws {ClusterError} INVALID_REQUEST for too many partitions.
  */
 export function electLeaders(
   image: MetadataImage,
@@ -30,7 +30,7 @@ export function electLeaders(
       refuseNeedless(found, kind);
       return { election: kind };
     },
-    // With nobody to lead it was refused.
+    // `checkElection` ensured that a leader is available.
     ({ leader }, { id }) => ({ id, leader: leader! }),
   );
 }

@@ -1,4 +1,4 @@
-// Fence a broker that is gone: it is in no in-sync set any more, and its leaderships go to others.
+// Fences a broker: removes it from every ISR and moves its leaderships.
 
 import type { MetadataImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
@@ -6,8 +6,8 @@ import { changeStanding } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
 
 /**
- * @param brokerEpoch of the registration that is gone: one that came after it is not concerned.
- * @returns how many partitions changed; undefined when there was nobody to fence.
+ * @param brokerEpoch the registration to fence. A later one is unaffected.
+ * @returns the number of partitions changed; undefined if no broker was fenced.
  */
 export function fenceBroker(image: MetadataImage, brokerId: NodeId, brokerEpoch: number): Decision<number | undefined> {
   const broker = image.brokers.get(brokerId);

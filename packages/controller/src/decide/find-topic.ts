@@ -1,4 +1,4 @@
-// A topic by either of its identities, or the error that says it is not there.
+// Looks up a topic by name or id.
 
 import type { TopicReference } from "@varve/api";
 import type { MetadataImage, TopicImage } from "@varve/metadata";

@@ -1,4 +1,4 @@
-// A broker says that it is there, and how it is: whoever was fenced comes back by it, and whoever wants to stop or is unwell is drained.
+// Handles a broker heartbeat: unfences the broker, and drains it if it is stopping or unhealthy.
 
 import type { BrokerHeartbeat, HeartbeatAnswer } from "@varve/api";
 import { type MetadataImage, replayAll } from "@varve/metadata";
@@ -8,7 +8,7 @@ import type { Decision } from "./decision.ts";
 import { leaderCount } from "./leader-count.ts";
 
 /**
- * @param isReachable whether its process can be reached from here: while it cannot, it stays fenced.
+ * @param isReachable a fenced broker stays fenced until the controller can reach it.
  * @throws {ClusterError} BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH.
  */
 export function heartbeat(image: MetadataImage, request: BrokerHeartbeat, isReachable: boolean): Decision<HeartbeatAnswer> {

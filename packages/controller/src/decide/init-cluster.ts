@@ -1,4 +1,4 @@
-// Give the cluster its id: the first record of all, written by the first leader that finds none.
+// Assigns the cluster id, the first record of the metadata log.
 
 import type { MetadataImage } from "@varve/metadata";
 import type { Decision } from "./decision.ts";

@@ -1,12 +1,12 @@
-// How many partitions each broker leads, and how many nobody does.
+// Counts partitions by leader.
 
 import type { MetadataImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 
-/** Counted once for each state of the topics, however many ask. */
+/** Cached per version of the topic map. */
 const counted = new WeakMap<MetadataImage["topics"], ReadonlyMap<NodeId | undefined, number>>();
 
-/** @param leader undefined for partitions that nobody leads. */
+/** @param leader undefined counts the leaderless partitions. */
 export function leaderCount({ topics }: MetadataImage, leader: NodeId | undefined): number {
   let counts = counted.get(topics);
   if (counts === undefined) {

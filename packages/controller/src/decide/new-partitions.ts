@@ -1,4 +1,4 @@
-// Records of partitions that begin their life, in epoch 0: every replica that is up is in sync, and the first of them leads.
+// Validates and creates partitions. They start in epoch 0, with all unfenced replicas in the ISR.
 
 import type { MetadataImage, PartitionRecord, TopicImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
@@ -6,7 +6,11 @@ import { ClusterError } from "@varve/model";
 import { partitionsMax, replicasMax, requestPartitionsMax, requestReplicasMax, topicPartitionsMax } from "../limits.ts";
 import { changedPartition, rulesFor } from "./partition-change.ts";
 
-/** @param from number of the first of them. @param placed their replicas, in order. Where none is up, the first that comes back leads. */
+/**
+ * If all replicas of a partition are fenced, the first to return leads.
+ * @param from the first new partition number.
+ * @param placed the replicas of each partition.
+ */
 export function newPartitions(
   image: MetadataImage,
   topic: Pick<TopicImage, "topicId" | "config">,
@@ -16,13 +20,16 @@ export function newPartitions(
   const rules = rulesFor(image, topic);
   const unborn = { eligibleReplicas: [], targetReplicas: [], leader: undefined, leaderEpoch: -1, partitionEpoch: -1 };
   return placed.map((replicas, at) => {
-    // All that is committed is nothing, and everybody holds that.
+    // The log is empty, so every replica starts in sync.
     const state = changedPartition({ ...unborn, replicas, inSyncReplicas: replicas }, { isNewEpoch: true }, rules)!;
     return { kind: "partition", topicId: topic.topicId, partition: from + at, ...state };
   });
 }
 
-/** @throws {ClusterError} INVALID_REPLICATION_FACTOR when `replicationFactor` brokers are not there, or none of them is up. */
+/**
+ * @throws {ClusterError} INVALID_REPLICATION_FACTOR if too few brokers are registered, or all are
+ * fenced.
+ */
 export function checkReplicationFactor(topicName: string, replicationFactor: number, brokerCount: number, upCount: number): void {
   if (Number.isInteger(replicationFactor) && replicationFactor >= 1 && replicationFactor <= brokerCount && upCount > 0) return;
   const what = `${topicName}: ${replicationFactor} replicas, and ${brokerCount} brokers are registered, ${upCount} of them up`;
@@ -35,12 +42,11 @@ export function checkPartitionCount(topicName: string, partitionCount: number): 
   throw new ClusterError("INVALID_PARTITIONS", `${topicName}: a topic has 1 to ${topicPartitionsMax} partitions, not ${partitionCount}`);
 }
 
-/** How many partitions, and how many replicas they have together. */
 export type PartitionCounts = Pick<MetadataImage, "partitionCount" | "replicaCount">;
 
 /**
- * @param inRequest what this request has created before. It is not in `image`.
- * @throws {ClusterError} POLICY_VIOLATION when `added` is too much for the request or the cluster.
+ * @param inRequest counts created earlier in this request, not yet in `image`.
+ * @throws {ClusterError} POLICY_VIOLATION if `added` exceeds a request or cluster limit.
  */
 export function checkPartitionLimits(image: MetadataImage, topicName: string, inRequest: PartitionCounts, added: PartitionCounts): void {
   const check = (count: number, countMax: number, what: string): void => {

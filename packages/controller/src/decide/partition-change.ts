@@ -1,44 +1,50 @@
-// The one rule for who is in sync, who is eligible and who leads. Every change of a partition goes through it, whatever the reason: a broker
-// that comes or goes, a leader's wish, an election, a reassignment, another configuration. Source: KIP-966; Kafka's PartitionChangeBuilder.
+// Computes a partition's next ISR, eligible leader replicas (ELR) and leader. Every partition
+// change goes through here. Source: KIP-966; Kafka's PartitionChangeBuilder.
 
 import type { ElectionKind } from "@varve/api";
 import { effectiveMinInSync, type MetadataImage, type PartitionState, type TopicImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 
-/** What a broker may be asked for: to lead; to follow, and to lead only where nobody else can; nothing. */
+/** A draining broker follows, but leads only as a last resort. "down" is fenced or unregistered. */
 export type Standing = "up" | "draining" | "down";
 
-/** What decides about a partition beside its own state. */
+/** Broker states and topic config that affect a partition change. */
 export interface PartitionRules {
   readonly standing: (node: NodeId) => Standing;
-  /** As configured, however many replicas there are. */
+  /** The configured value, not capped at the replication factor. */
   readonly minInSyncReplicas: number;
-  /** Whether a replica that may lack committed records leads where no other can. */
+  /** Whether unclean leader election is enabled. */
   readonly allowsUnclean: boolean;
 }
 
-/** What is to be different. With nothing in it, the rules alone say what changes. */
+/** A requested change. An empty one just reapplies the rules. */
 export interface PartitionChange {
   /** The three lists of a reassignment change together. */
   readonly assignment?: Required<Pick<PartitionState, "replicas" | "targetReplicas" | "addingReplicas">>;
   /**
-   * A change also when it is the set in force: a leader asks for that when it does not know what became of an earlier request, which may still be on
-   * its way and must come too late from now on.
+   * Bumps the partition epoch even if the ISR is unchanged. A leader uses that to fence an earlier
+   * request that may still be in flight.
    */
   readonly inSyncReplicas?: readonly NodeId[];
-  /** A broker with a new incarnation: it has to catch up with the others in sync; without any, it goes on in a new leader epoch. */
+  /**
+   * A restarted broker leaves the ISR to catch up. If it is the only member, it leads in a new
+   * leader epoch.
+   */
   readonly restarted?: NodeId;
   /**
-   * The restarted broker stays in sync: none of the others is known to run, and they may never come back. It lacks nothing that is committed:
-   * every acknowledgement has waited until its log was safe from such an end (else it is `lossy`), and none comes without it while it is in the set.
+   * Keeps the restarted broker in the ISR, because no other member is known to be alive. This is
+   * safe unless it is `lossy`: every ack waited for it, so it holds all committed records.
    */
   readonly keepsPlace?: boolean;
-  /** A broker whose log may lack what is committed: neither in sync nor eligible. */
+  /** A broker that may have lost committed records. It leaves the ISR and the ELR. */
   readonly lossy?: NodeId;
-  /** The lossy one has nothing left at all. */
+  /** The `lossy` broker lost its entire log. */
   readonly isLogLost?: boolean;
   readonly election?: ElectionKind;
-  /** A new leader epoch begins whoever leads: what replicas have said in the present one counts no more. */
+  /**
+   * Bumps the leader epoch even if the leader stays, invalidating the progress that replicas
+   * reported.
+   */
   readonly isNewEpoch?: true;
 }
 
@@ -59,13 +65,13 @@ export function rulesFor(image: MetadataImage, { config }: Pick<TopicImage, "con
 }
 
 /**
- * The state after `change`; undefined when it is the same.
+ * The state after `change`, or undefined if nothing changes.
  *
- * - Nobody is in sync whose broker is down. When nobody is left, the first eligible replica that is up is in sync alone.
- * - One of those in sync leads: who does, unless it is draining; else the first of the replicas that is up.
- * - Nothing is committed while fewer than the effective minimum are in sync, so whoever was in sync or eligible until then stays eligible.
- * - A reassignment is through when all that it wants are in sync.
- * - The leader epoch rises whenever somebody else is to lead, or another incarnation, or nobody.
+ * - Fenced brokers leave the ISR. If that empties it, the first live ELR member joins.
+ * - The leader stays unless it is draining or out of the ISR; then the first live member leads.
+ * - Nothing commits below min ISR, so former ISR and ELR members stay eligible meanwhile.
+ * - A reassignment completes when all target replicas are in the ISR.
+ * - The leader epoch is bumped when the leader changes, restarts or is lost.
  */
 export function changedPartition(before: PartitionState, change: PartitionChange, rules: PartitionRules): PartitionState | undefined {
   let { replicas, targetReplicas, addingReplicas = [] } = change.assignment ?? before;
@@ -104,7 +110,10 @@ export function changedPartition(before: PartitionState, change: PartitionChange
   };
 }
 
-/** In the order of `replicas`; empty when none of their brokers may lead. @param lost have nothing, and come last where losses are accepted. */
+/**
+ * The new ISR, in replica order; empty if no replica may lead.
+ * @param lost replicas without a log, which an unclean election picks last.
+ */
 function inSyncAfter(
   before: PartitionState,
   change: PartitionChange,
@@ -124,13 +133,13 @@ function inSyncAfter(
   return next === undefined ? [] : [next];
 }
 
-/** Those of `replicas` that hold everything that was committed before the change. */
+/** The replicas that hold all records committed before the change. */
 function ableAfter(before: PartitionState, { lossy }: PartitionChange, replicas: readonly NodeId[]): readonly NodeId[] {
   const { inSyncReplicas, eligibleReplicas } = before;
   return replicas.filter((node) => node !== lossy && (inSyncReplicas.includes(node) || eligibleReplicas.includes(node)));
 }
 
-/** @param inSync in the order of the replicas; their brokers are there. */
+/** @param inSync the new ISR, in replica order. */
 function leaderOf(
   inSync: readonly NodeId[],
   preferred: NodeId,
@@ -141,7 +150,7 @@ function leaderOf(
   const canLead = (node: NodeId) => inSync.includes(node) && rules.standing(node) === "up";
   if (election === "preferred" && canLead(preferred)) return preferred;
   if (present !== undefined && canLead(present)) return present;
-  // Where all of them are draining, whoever leads goes on until it is gone.
+  // If the whole ISR is draining, the current leader stays.
   return inSync.find(canLead) ?? inSync.find((node) => node === present) ?? inSync[0];
 }
 

@@ -1,15 +1,14 @@
-// Which brokers hold a partition: round-robin, so that leaders are spread evenly; followers at a distance that grows with each round, so
-// that the partitions of a broker that fails are led by all others in equal parts. Where racks and machines are named, replicas of one partition
-// are kept apart. Source: the rule of Kafka's AdminUtils.
+// Rack- and host-aware replica placement, after Kafka's AdminUtils. Leaders go round-robin. The
+// follower shift grows with each pass, so a failed broker's leaderships spread evenly.
 
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 import { invariant } from "@varve/model";
 
-/** A broker, and what it may go down with. */
+/** A broker and its failure domains. */
 export type Place = Pick<BrokerImage, "id" | "rack" | "host">;
 
-/** How many brokers are up: as many replicas can be in sync from the beginning. */
+/** The number of unfenced brokers. */
 export function upCount({ brokers }: MetadataImage): number {
   let count = 0;
   for (const { isFenced } of brokers.values()) if (!isFenced) count += 1;
@@ -17,10 +16,8 @@ export function upCount({ brokers }: MetadataImage): number {
 }
 
 /**
- * The brokers that new partitions go round, in the order in which they do: neighbours share no rack and no machine as long as there are others; by
- * rising id where neither is named.
- *
- * @param replicationFactor brokers that are draining are left out as long as there are enough others, and so are those that are fenced.
+ * Brokers in placement order: alternating racks and hosts, otherwise by id. Draining and fenced
+ * brokers are included only if needed to reach `replicationFactor`.
  */
 export function placesFor({ brokers }: MetadataImage, replicationFactor: number): readonly Place[] {
   const all = [...brokers.values()];
@@ -31,7 +28,7 @@ export function placesFor({ brokers }: MetadataImage, replicationFactor: number)
   return inTurns(racks);
 }
 
-/** A broker of which nothing is said is a group by itself. */
+/** A broker without a failure domain forms its own group. */
 function groupsBy(places: readonly Place[], domainOf: (place: Place) => string): readonly (readonly Place[])[] {
   const groups = new Map<string | NodeId, Place[]>();
   for (const place of places) {
@@ -52,9 +49,9 @@ function inTurns(groups: readonly (readonly Place[])[]): readonly Place[] {
 }
 
 /**
- * @param places as `placesFor` gives them; at least `replicationFactor`.
- * @param first index in `places` of the leader of partition 0.
- * @returns for partitions `from` to `to` - 1 the replicas, the leader first.
+ * @param places from `placementOrder`; at least `replicationFactor` brokers.
+ * @param first index in `places` of partition 0's leader.
+ * @returns the replicas of partitions `from` to `to - 1`, leader first.
  */
 export function place(
   places: readonly Place[],
@@ -75,7 +72,7 @@ export function place(
   });
 }
 
-/** For each place the first one that names the same domain; itself where it names none. */
+/** Numbers each domain by its first occurrence. Every empty name is a domain of its own. */
 function domainNumbers(names: readonly string[]): readonly number[] {
   const firsts = new Map<string, number>();
   return names.map((name, at) => {
@@ -86,7 +83,7 @@ function domainNumbers(names: readonly string[]): readonly number[] {
   });
 }
 
-/** The brokers of one partition so far, by their index among all places, and how many of them each machine and each rack has. */
+/** The brokers chosen so far for one partition, by index, with counts per host and rack. */
 class Chosen {
   private readonly hosts: readonly number[];
   private readonly racks: readonly number[];
@@ -114,7 +111,7 @@ class Chosen {
     this.inRack[this.racks[place]!]! += 1;
   }
 
-  /** Hands them out, and begins anew. */
+  /** Returns the chosen brokers and resets. */
   take(): readonly number[] {
     const { places } = this;
     this.places = [];
@@ -130,13 +127,19 @@ class Chosen {
     return this.isTaken[place] === 1;
   }
 
-  /** What a place has in common with them: one machine weighs more than all racks. */
+  /**
+   * Penalty for sharing failure domains with the chosen brokers. One shared host outweighs all
+   * shared racks.
+   */
   sharedWith(place: number): number {
     return this.inHost[this.hosts[place]!]! * (this.places.length + 1) + this.inRack[this.racks[place]!]!;
   }
 }
 
-/** Of those that are left the one that shares least with `chosen`; the nearest of them, counted from a distance that `round` moves on. */
+/**
+ * The unchosen broker with the lowest penalty. Ties go to the first after the leader, shifted by
+ * `round`.
+ */
 function nextFollower(count: number, leader: number, round: number, chosen: Chosen): number {
   let best = leader;
   let leastShared = Number.POSITIVE_INFINITY;

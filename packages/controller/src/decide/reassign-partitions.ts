@@ -1,4 +1,5 @@
-// Move partitions to other brokers. The new replicas come beside the old ones; when all that are wanted are in sync, the others go.
+// Reassigns partitions: adds the new replicas, and drops the old ones once all targets are in the
+// ISR.
 
 import type { Outcome, Reassignment } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
@@ -9,11 +10,10 @@ import { decideEach, type FoundPartition } from "./each-partition.ts";
 import type { PartitionChange } from "./partition-change.ts";
 
 /**
- * Another reassignment of a partition takes the place of the one under way. Failures of a partition: INVALID_REPLICA_ASSIGNMENT, also where
- * only a replica that would go holds everything that is committed; NO_REASSIGNMENT_IN_PROGRESS; POLICY_VIOLATION when the cluster would have too
- * many replicas while they move.
- *
- * @throws {ClusterError} INVALID_REQUEST when there are too many partitions.
+ * Replaces any reassignment in progress. Per-partition errors: INVALID_REPLICA_ASSIGNMENT, also if
+ * every complete replica would be dropped; NO_REASSIGNMENT_IN_PROGRESS; POLICY_VIOLATION if the
+ * move would exceed the replica limit.
+ * @throws {ClusterError} INVALID_REQUEST for too many partitions.
  */
 export function reassignPartitions(image: MetadataImage, changes: readonly Reassignment[]): Decision<readonly Outcome<void>[]> {
   let { replicaCount } = image;
@@ -27,7 +27,8 @@ export function reassignPartitions(image: MetadataImage, changes: readonly Reass
         throw new ClusterError("POLICY_VIOLATION", `${found.name}: the cluster would have ${count} replicas, the limit is ${replicasMax}`);
       }
       replicaCount = count;
-      // A broker that had a replica before has none any more, and the leader may not have heard of that: what it knows of it counts no more.
+      // A re-added broker has deleted its old log. Bump the epoch so that the leader forgets its
+      // progress.
       const isNewEpoch = assignment.replicas.some((node) => !found.state.replicas.includes(node));
       return isNewEpoch ? { assignment, isNewEpoch } : { assignment };
     },

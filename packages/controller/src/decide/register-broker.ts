@@ -1,5 +1,5 @@
-// Register a broker. A new incarnation may lack what the one before it had not synced, so every partition that the broker goes on to lead gets
-// a new leader epoch, also when it is alone: else two different batches could bear one offset and one epoch.
+// Registers a broker. A new incarnation may have lost unsynced records, so every partition it leads
+// gets a new leader epoch. Otherwise two batches could share an offset and epoch.
 
 import type { BrokerRegistration } from "@varve/api";
 import {
@@ -22,13 +22,11 @@ import { wasRelaxed } from "./unclean-recovery.ts";
 const brokerIdMax = 2 ** 31 - 1;
 
 /**
- * The same registration again is answered with the epoch that it was given, so a broker may repeat one whose answer it has not seen; one
- * that differs replaces the one before it.
- *
- * @param isAlive whether the process of a registered broker is known to run. Of another one than this, "no" is always a safe answer.
+ * Idempotent: an identical registration gets its existing epoch, and a different one replaces it.
+ * @param isAlive whether a broker is known to be running. For other brokers, false is always safe.
  * @param successors by partition key, replicas whose logs extend this broker's and lead instead.
- * @throws {ClusterError} INVALID_REQUEST, with what is wrong; INCONSISTENT_CLUSTER_ID; DUPLICATE_BROKER_REGISTRATION; POLICY_VIOLATION;
- *   UNSUPPORTED_VERSION.
+ * @throws {ClusterError} INVALID_REQUEST, INCONSISTENT_CLUSTER_ID, DUPLICATE_BROKER_REGISTRATION,
+ * POLICY_VIOLATION, UNSUPPORTED_VERSION.
  */
 export function registerBroker(
   image: MetadataImage,
@@ -61,7 +59,8 @@ export function registerBroker(
   const isLossy = ({ inSyncReplicas, eligibleReplicas }: PartitionState, topic: TopicImage, partition: number): boolean => {
     if (before === undefined || isLost(topic, partition)) return true;
     if (startedClean || !wasRelaxed(topic, before)) return false;
-    // It may lack the newest records. Where nobody else is known to have them, it leads unless there is a successor.
+    // The broker may have lost its tail. As the last ISR or ELR member it still leads, unless there
+    // is a successor.
     return [...inSyncReplicas, ...eligibleReplicas].some((node) => node !== brokerId);
   };
   const others = new Set([...image.brokers.values()].filter((other) => other.id !== brokerId && isAlive(other)).map(({ id }) => id));
@@ -108,7 +107,7 @@ function check(registration: BrokerRegistration): void {
   if (!Number.isInteger(brokerId) || brokerId < 0 || brokerId > brokerIdMax) refuse(`its id is not between 0 and ${brokerIdMax}`);
   if (addresses.length < 1 || addresses.length > brokerAddressesMax)
     refuse(`it has ${addresses.length} addresses, not 1 to ${brokerAddressesMax}`);
-  // Others connect to it on this word, and must find something that an address can be.
+  // Other nodes and clients will dial these addresses.
   const checkAddress = (name: string, text: string): void => {
     checkLength(name, text, 1, addressLengthMax);
     if (hostOf(text) === undefined) refuse(`its ${name} is host:port, not ${JSON.stringify(text)}`);

@@ -1,10 +1,13 @@
-// Forget a broker that will not come back.
+// Unregisters a decommissioned broker.
 
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, type NodeId } from "@varve/model";
 import type { Decision } from "./decision.ts";
 
-/** @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST while it is up or has replicas, with one of them. */
+/**
+ * @throws {ClusterError} BROKER_ID_NOT_REGISTERED; INVALID_REQUEST if it is unfenced or has
+ * replicas.
+ */
 export function removeBroker(image: MetadataImage, brokerId: NodeId): Decision<void> {
   const broker = image.brokers.get(brokerId);
   if (broker === undefined) throw new ClusterError("BROKER_ID_NOT_REGISTERED", `no broker ${brokerId} is registered`);

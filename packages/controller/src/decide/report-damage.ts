@@ -1,5 +1,5 @@
-// A broker has found damage in its replicas. Where others have all that is committed it is to copy them anew: nobody counts on it any more, nor on
-// what it has said of its log so far.
+// Handles a report of corrupt replicas. If another live replica is complete, the reporter leaves
+// the ISR and ELR, and replicates the log again in a new leader epoch.
 
 import type { DamagedReplica, Outcome } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";

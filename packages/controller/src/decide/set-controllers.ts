@@ -1,9 +1,9 @@
-// Say in the metadata who votes in the quorum, so that brokers find the controllers that came later than their settings.
+// Publishes the voter set, so that brokers find controllers missing from their settings.
 
 import type { ControllerPlace, MetadataImage } from "@varve/metadata";
 import type { Decision } from "./decision.ts";
 
-/** @param controllers with an empty address where this controller knows none: what was said before holds. */
+/** @param controllers an empty address keeps the one already published. */
 export function setControllers(image: MetadataImage, controllers: readonly ControllerPlace[]): Decision<void> {
   const known = new Map(image.controllers.map(({ nodeId, address }) => [nodeId, address]));
   const places = controllers.map(({ nodeId, address }) => ({ nodeId, address: address || (known.get(nodeId) ?? "") }));
@@ -11,7 +11,7 @@ export function setControllers(image: MetadataImage, controllers: readonly Contr
   return { records: [{ kind: "controllers", controllers: places }], response: undefined };
 }
 
-/** Whether the metadata says so already, as far as the addresses are known. */
+/** Whether the image already lists these voters. An empty address matches any. */
 export function isSaid({ controllers }: MetadataImage, places: readonly ControllerPlace[]): boolean {
   const isSame = ({ nodeId, address }: ControllerPlace, at: number) =>
     nodeId === controllers[at]!.nodeId && (address === "" || address === controllers[at]!.address);

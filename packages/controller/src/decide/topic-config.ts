@@ -1,4 +1,4 @@
-// A topic's configuration as a client gives it: all problems in one answer, and texts in one form for one value.
+// Validates and normalizes a topic config, reporting all problems in one error.
 
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, closedGate, gateError, parseTopicConfig, printValue } from "@varve/model";

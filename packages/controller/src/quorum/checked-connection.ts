@@ -1,5 +1,5 @@
-// A CRC-32C in front of everything that one controller sends to another: a bit that flips on the way, where TCP's sum does not see it, would make
-// metadata differ between nodes, or be a vote that nobody gave. Four bytes, big-endian, over all that follows them in the message.
+// Prefixes each message between controllers with a big-endian CRC-32C. A bit flip that TCP misses
+// could otherwise make metadata diverge or fake a vote.
 
 import type { PeerConnection, PeerStream, PeerStreamEvents } from "@varve/api";
 import { ClusterError, type Compression } from "@varve/model";
@@ -9,7 +9,7 @@ const checksumByteLength = 4;
 
 type Checksums = Pick<Compression, "crc32c">;
 
-/** `connection` whose streams to another controller bear the sums. */
+/** Wraps `connection` to checksum outgoing quorum and snapshot messages. */
 export function checkedConnection(connection: PeerConnection, compression: Checksums): PeerConnection {
   const checked = (stream: PeerStream<Uint8Array>): PeerStream<Uint8Array> => ({
     send: (bytes) => stream.send(withChecksum(bytes, compression)),
@@ -28,7 +28,7 @@ export function checkedConnection(connection: PeerConnection, compression: Check
   };
 }
 
-/** What such a stream brings, without the sums; `stream` ends at the first that is wrong, and nothing is told of what comes behind it. */
+/** Verifies and strips checksums. The first mismatch closes `stream` and drops all later messages. */
 export function checkedEvents(
   events: PeerStreamEvents<Uint8Array>,
   stream: PeerStream<never>,
@@ -57,7 +57,7 @@ export function withChecksum(content: Uint8Array, compression: Checksums): Uint8
   return bytes;
 }
 
-/** @returns undefined when the content is not what was sent. */
+/** @returns undefined on a checksum mismatch. */
 export function withoutChecksum(bytes: Uint8Array, compression: Checksums): Uint8Array | undefined {
   if (bytes.length < checksumByteLength) return undefined;
   const content = bytes.subarray(checksumByteLength);

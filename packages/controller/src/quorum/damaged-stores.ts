@@ -1,20 +1,25 @@
-// Stores that were found damaged. Each is moved as it is into a folder of its own, `<folder>/damaged-<n>`, and stays there until this node has all
-// that it had: while others have lost theirs too, nobody knows which copy will be needed. The folders also say, over restarts, that something is lost.
+// Quarantines corrupt stores in `damaged-<n>` directories until this node has caught up: if other
+// nodes lose data too, any copy may be needed. The directories also record the loss across
+// restarts.
 
 import { CorruptionError } from "@varve/model";
 import { type Disk, DiskError } from "@varve/runtime";
 import type { StorePlace } from "./recovery.ts";
 
-/** Damaged one after the other, without one in between that had everything: such a disk is not gone on with. */
+/** After this many corruptions without a full recovery, the controller does not start. */
 const damagedStoresMax = 10;
 
-/** @returns the paths of the folders, in no order. */
+/** @returns the quarantine directories, unordered. */
 export async function damagedStores(disk: Disk, folder: string): Promise<readonly string[]> {
   const names = await disk.list(folder);
   return names.filter((name) => /^damaged-[0-9]+$/.test(name)).map((name) => `${folder}/${name}`);
 }
 
-/** Makes durable that something is lost. @returns the folder for what is left of it. @throws {CorruptionError} when too many are there. */
+/**
+ * Durably creates a quarantine directory.
+ * @returns its path.
+ * @throws {CorruptionError} if there are too many.
+ */
 export async function placeForDamaged(disk: Disk, { folder, advice }: StorePlace): Promise<string> {
   const taken = await damagedStores(disk, folder);
   for (let number = 1; number <= damagedStoresMax; number += 1) {
@@ -24,20 +29,20 @@ export async function placeForDamaged(disk: Disk, { folder, advice }: StorePlace
       await disk.syncFolder(folder);
       return path;
     }
-    // One that died before it had moved the store.
+    // Reuse a directory left empty by a crash before the move.
     if ((await disk.list(path)).length === 0) return path;
   }
   const what = `${damagedStoresMax} stores were damaged one after the other, and all of them are still here: replace the disk`;
   throw new CorruptionError(folder, 0, `${what}. ${advice}`);
 }
 
-/** Moves a store that nobody has open. */
+/** The store must be closed. */
 export async function moveStore(disk: Disk, folder: string, target: string): Promise<void> {
   await disk.rename(`${folder}/store`, `${target}/store`);
   await Promise.all([disk.syncFolder(target), disk.syncFolder(folder)]);
 }
 
-/** This node has again all that was in them. */
+/** Deletes all quarantined stores. Call only after catching up. */
 export async function removeDamaged(disk: Disk, folder: string): Promise<void> {
   for (const path of await damagedStores(disk, folder)) {
     await removeStore(disk, `${path}/store`);

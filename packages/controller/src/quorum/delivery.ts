@@ -1,12 +1,12 @@
-// What the log has committed, on its way to the listener: in its order, one call at a time, and in steps, so that a long log does not hold the
-// loop. It also tells who leads, once for each change.
+// Delivers committed entries, snapshots and leadership changes to the listener in order, yielding
+// so that a long log does not block the event loop.
 
 import type { NodeId } from "@varve/model";
 import type { Entry, Ready, Snapshot } from "@varve/raft";
 import { type Clock, stepBudgetMs, turn } from "@varve/runtime";
 import type { Leadership, LogEntry, MetadataLogListener } from "../metadata-log.ts";
 
-/** Payloads that one call hands over, about: between two calls it looks at the clock. */
+/** Approximate payload bytes per listener call. The time budget is checked between calls. */
 const callBytesMax = 65_536;
 
 const noPayload = new Uint8Array();
@@ -17,7 +17,7 @@ export class Delivery {
   private isInstalling = false;
   private isClosed = false;
   private told: Leadership | undefined;
-  /** What is to be told when the snapshot is through. */
+  /** A leadership change deferred until the snapshot is installed. */
   private next: Leadership | undefined;
 
   constructor(clock: Clock, listener: MetadataLogListener) {
@@ -33,7 +33,7 @@ export class Delivery {
     if (this.next !== undefined) this.leadership(this.next);
   }
 
-  /** Resolves when all are handed over, or it was closed meanwhile. */
+  /** Resolves once all entries are delivered, or on close. */
   async commit(entries: Ready["committed"]): Promise<void> {
     let stepEndMs = this.clock.monotonicMs() + stepBudgetMs;
     for (let at = 0; at < entries.length && !this.isClosed; ) {
@@ -58,7 +58,6 @@ export class Delivery {
     this.listener.leadership(leadership);
   }
 
-  /** Nothing is handed over after it. */
   close(): void {
     this.isClosed = true;
   }

@@ -1,24 +1,27 @@
-// Elections that nobody needs to wait a time-out for: when a node starts, and when the leader's process has ended. The voters take turns, so that
-// the first to ask is elected before the next one does; who is wrong deposes nobody (pre-vote). After a few turns the time-outs of consensus
-// are left to do it.
+// Campaigns ahead of the election timeout, at startup or when the leader exits. Voters take turns
+// to avoid split votes, and pre-vote makes a false alarm harmless. After a few rounds Raft's
+// timeouts take over.
 
 import type { NodeId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
-/** Of an election time-out: long enough to be elected in, where disks and network are well. */
+/** Turn length as a fraction of the election timeout; enough for a healthy election. */
 const turnShare = 1 / 8;
-/** Of a turn. The others need a moment to see what this node has seen. */
+/** Initial delay as a fraction of a turn, so that the other voters notice the exit too. */
 const firstPauseShare = 0.1;
-/** Of a turn, so that two nodes that count differently do not meet every time. */
+/** Jitter as a fraction of a turn, so that nodes with different voter lists do not always collide. */
 const jitterShare = 0.1;
 const roundsMax = 5;
 
 export interface ElectionPlace {
   readonly nodeId: NodeId;
   readonly electionTimeoutMs: number;
-  /** @returns from 0 up to 1, which it does not reach. */
+  /** @returns a random number in [0, 1). */
   readonly fraction: () => number;
-  /** Asks for votes. @returns false when there is no reason any more: somebody leads, or is being elected. */
+  /**
+   * Starts a pre-vote.
+   * @returns false if a leader exists or an election is in progress.
+   */
   readonly campaign: () => boolean;
 }
 
@@ -34,7 +37,7 @@ export class EarlyElection {
     this.place = place;
   }
 
-  /** @param candidates those who may be there; this node is one of them. */
+  /** @param candidates the voters that may be alive, including this node. */
   begin(candidates: readonly NodeId[]): void {
     this.end();
     const turnMs = this.place.electionTimeoutMs * turnShare;
@@ -44,7 +47,7 @@ export class EarlyElection {
     this.plan(delayMs, roundsMax);
   }
 
-  /** Another one asks, and would have this node's vote: it gets a round's time before this one asks again. */
+  /** Waits a full round, because another up-to-date node is campaigning. */
   standBack(): void {
     if (this.timer === undefined) return;
     this.timer.cancel();

@@ -1,26 +1,26 @@
-// The way back for one of several voters whose store has lost something. The others have what is committed; what they still count on from this
-// node is its term, its vote, and that it votes for nobody who lacks what it had. Where the slots know all of that, the node begins with an empty
-// log and these promises (`HardState.lostEnd`); else it begins as one that knows nothing, and asks the others (`Persisted.isBlank`). Either way its
-// leader gives it the rest. A quorum of one has nobody to get it from, and stops.
+// Restarts a voter whose store is corrupt with an empty log, which the leader refills. If the slots
+// are intact, it keeps its term, vote and acknowledged log end (`HardState.lostEnd`). Otherwise it
+// starts blank and queries its peers (`Persisted.isBlank`). A sole voter cannot recover this way.
 
 import { type Compression, CorruptionError } from "@varve/model";
 import type { KeyValueStore } from "@varve/runtime";
 import { placeForDamaged } from "./damaged-stores.ts";
 import { everyKey, type Recovered, recoveredBlank, type StorePlace } from "./recovery.ts";
 import type { SlotPair } from "./slots.ts";
-import type { StorePorts } from "./store.ts";
+import type { StorePorts } from "./recovery.ts";
 import { decodeValue, encodeState, encodeValue, stateKey } from "./stored-values.ts";
 
-/** What a store holds, as far as that hangs on the slots. */
+/** The facts about a store that are checked against the slots. */
 interface Content {
   readonly isEmpty: boolean;
   readonly lastBatch: number;
 }
 
 /**
- * Finds out what a node with a damaged store begins with, and makes durable that something is lost.
- * @param damaged undefined when it cannot be opened.
- * @returns what is to be written into an empty store, and where the damaged one is to be moved before; nowhere when there is nothing in it.
+ * Durably records the loss and computes the state to restart from.
+ * @param corrupt undefined if the store cannot be opened.
+ * @returns the state for a new store, and where to move the corrupt one first (undefined if it is
+ * empty).
  */
 export async function beginAnew(
   { disk, compression }: StorePorts,
@@ -31,21 +31,21 @@ export async function beginAnew(
   const target = await placeForDamaged(disk, place);
   const content = damaged && (await contentOf(damaged, compression));
   const promised = content && promisesOf(slots, content, place, compression);
-  // Before the store goes: beside an empty one they would be taken at their word.
+  // Erase before moving the store: next to an empty one, these slots would be trusted.
   if (promised === undefined) await slots.erase();
   return { recovered: promised ?? recoveredBlank(place.first), target: content?.isEmpty === true ? undefined : target };
 }
 
-/** @returns what a store without a log says of them; undefined when the slots do not know all of them. */
+/** @returns an empty log with the slots' hard state; undefined if the slots may be out of date. */
 function promisesOf(
   { newest, isComplete }: SlotPair,
   { lastBatch }: Content,
   { first }: StorePlace,
   compression: Pick<Compression, "crc32c">,
 ): Recovered | undefined {
-  // Slots from an older copy know less than was promised.
+  // Slots restored from an older backup may miss votes or acks.
   if (newest === undefined || !isComplete || lastBatch > newest.batch + 1) return undefined;
-  // Nothing was written since it began with nothing: what it may have promised before is the others' to say.
+  // Nothing was written since a blank start, so only peers know about earlier votes and acks.
   if (newest.batch === 0) return undefined;
   const { term, vote, end } = newest;
   const batch = newest.batch + 1;

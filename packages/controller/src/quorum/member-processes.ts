@@ -1,20 +1,20 @@
-// Which process of another member may speak. One that was started anew, perhaps with another disk, has replaced the one before it, whose promises are
-// void; should that one live all the same, it is refused. Nothing orders two processes but when each was first heard of here, and that may be wrong
-// where streams have overtaken each other: so an earlier one is heard again when the later has been away for a while.
+// Fences a peer's old incarnation once a newer one connects, perhaps with another disk.
+// Incarnations are ordered by first contact, which racing streams can invert, so an older one is
+// accepted again after the newer has been disconnected for a while.
 
 import type { PeerIdentity } from "@varve/api";
 import type { NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
-/** Of each member. The oldest are forgotten. */
+/** Incarnations remembered per peer. */
 const processesMax = 100;
-/** How long the later process must have been away. */
+/** How long the newest incarnation must be disconnected before an older one is accepted. */
 const replacedMsMin = 10_000;
 
 interface Known {
-  /** In the order in which they were first heard of. */
+  /** In order of first contact. */
   readonly incarnations: string[];
-  /** When the stream of the last one has closed; undefined while it is open. */
+  /** When the newest incarnation disconnected; undefined while it is connected. */
   leftMs: number | undefined;
 }
 
@@ -32,7 +32,6 @@ export class MemberProcesses {
     return known.leftMs === undefined || this.clock.monotonicMs() - known.leftMs < replacedMsMin;
   }
 
-  /** Its stream is open. */
   came({ nodeId, incarnation }: PeerIdentity): void {
     const known = this.known.get(nodeId) ?? { incarnations: [], leftMs: undefined };
     this.known.set(nodeId, known);
@@ -41,7 +40,7 @@ export class MemberProcesses {
     if (known.incarnations.at(-1) === incarnation) known.leftMs = undefined;
   }
 
-  /** Its stream has closed, and it has no other. */
+  /** Call when the peer's last stream closes. */
   left({ nodeId, incarnation }: PeerIdentity): void {
     const known = this.known.get(nodeId);
     if (known?.incarnations.at(-1) === incarnation) known.leftMs = this.clock.monotonicMs();

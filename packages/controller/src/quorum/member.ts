@@ -1,5 +1,5 @@
-// The shell around consensus. Whatever happens (a tick, a message, a proposal) goes into `raft`, and what that wants done is done in this order:
-// one synced batch, then the messages leave, then what is committed goes to the listener. It decides nothing about terms, votes and entries.
+// Drives the Raft core with I/O. Feeds it ticks, messages and proposals, and processes each
+// `Ready`: sync one batch, send the messages, deliver committed entries.
 
 import type { PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { ClusterError, InvariantError, invariant, type NodeId } from "@varve/model";
@@ -16,17 +16,17 @@ import { Standstill } from "./standstill.ts";
 import type { QuorumStore } from "./store.ts";
 import { untilAborted } from "./until-aborted.ts";
 
-/** So much is taken in while a disk stands still: enough to notice that somebody else must lead. */
+/** Bounds the input accepted during a stalled write; enough to notice a leader change. */
 const messagesPerWriteMax = 10_000;
 const ticksPerWriteMax = 100;
-/** Consensus gives up handing the lead over after one election time-out. */
+/** Election timeouts to wait for a leadership transfer. Raft abandons it after one. */
 const resignTimeouts = 1.5;
 
 export interface MemberPorts extends Pick<QuorumPorts, "clock" | "logger" | "compression"> {
   readonly store: QuorumStore;
   readonly raft: Raft;
   readonly tickMs: number;
-  /** @returns from 0 up to 1, which it does not reach. */
+  /** @returns a random number in [0, 1). */
   readonly fraction: () => number;
 }
 
@@ -49,17 +49,17 @@ export class QuorumMember implements Quorum {
   private delivery: Delivery | undefined;
   private condition: Condition = "opening";
   private proposal: Proposal | undefined;
-  /** The others have yet to say what this node must keep to. */
+  /** The last seen value of `raft.isInquiring`. */
   private isAsking: boolean;
-  /** In which nobody led when `early` began. */
+  /** The leaderless term in which the early election started. */
   private hurriedTerm = 0;
   private resigning: PromiseWithResolvers<void> | undefined;
-  /** Whom this node has last tried to hand the lead to. */
+  /** Target of the latest leadership transfer. */
   private successor: NodeId | undefined;
   private ticking: Timer | undefined;
-  /** What consensus wants done is being done, one `Ready` after the other. */
+  /** Whether the `Ready` loop is running. */
   private isWorking = false;
-  /** Resolves when the present one is through. */
+  /** Resolves when the current `Ready` is processed. */
   private performed: Promise<void> | undefined;
   private messagesSinceReady = 0;
   private ticksSinceReady = 0;
@@ -109,7 +109,8 @@ export class QuorumMember implements Quorum {
       this.hurry(this.membership.otherVoters);
       this.observe();
     } else {
-      // The term becomes durable with the first entry that is proposed: nothing that bears it leaves before, and a start needs no write.
+      // The new term is persisted with the first proposal. Nothing exposes it earlier, so startup
+      // needs no write.
       raft.campaign();
       this.observe();
     }
@@ -127,13 +128,13 @@ export class QuorumMember implements Quorum {
   }
 
   async saveSnapshot({ index, parts }: LogSnapshot): Promise<void> {
-    // Consensus hears that entries are delivered when all of one `Ready` are.
+    // `deliveredIndex` advances only after the whole `Ready` is processed.
     if (index > this.raft.log.deliveredIndex) await this.performed;
     if (this.condition !== "open") return;
     const snapshot = this.raft.snapshotAt(index, parts);
     if (snapshot === undefined) return;
     await this.stopOnFailure(() => this.ports.store.saveSnapshot(snapshot));
-    // Where there is nobody to send it to, it is on the disk and nowhere else.
+    // A single node never sends its snapshot, so it need not stay in memory.
     this.raft.compact(this.membership.isAlone ? { ...snapshot, parts: [] } : snapshot);
   }
 
@@ -206,7 +207,7 @@ export class QuorumMember implements Quorum {
     if (this.condition !== "open") throw new ClusterError("NOT_CONTROLLER", "this controller has not started, or stops");
   }
 
-  /** Something goes into consensus; what comes of it is told, and done. */
+  /** Runs an action on the Raft core, then handles its effects. */
   private enter<Value>(act: () => Value): Value {
     const value = act();
     this.membership.meet();
@@ -218,7 +219,7 @@ export class QuorumMember implements Quorum {
   }
 
   private step(message: Message): string | undefined {
-    // Beyond the bound it is as lost as one that never came.
+    // Dropping is safe: Raft tolerates message loss.
     if (this.condition !== "open" || (this.isWorking && this.messagesSinceReady >= messagesPerWriteMax)) return undefined;
     this.messagesSinceReady += 1;
     if (message.kind === "pre-vote-request" && this.raft.isUpToDate(message)) this.early.standBack();
@@ -239,7 +240,7 @@ export class QuorumMember implements Quorum {
     });
   }
 
-  /** The others have said what this node must keep to; where the cluster is new, somebody has to be elected. */
+  /** Campaigns early after the inquiry, since a new cluster has no leader yet. */
   private hasLearned(): void {
     this.isAsking = false;
     const { term } = this.raft;
@@ -256,13 +257,13 @@ export class QuorumMember implements Quorum {
     this.hurry(this.membership.otherVoters.filter((other) => other !== peer));
   }
 
-  /** @param rivals who may be there and want the same. */
+  /** @param rivals the other voters that may campaign. */
   private hurry(rivals: readonly NodeId[]): void {
     this.hurriedTerm = this.raft.term;
     this.early.begin([...rivals, this.options.nodeId]);
   }
 
-  /** @returns false when somebody leads, or a term has begun in which somebody may be elected. */
+  /** @returns false if a leader exists or a new term has started. */
   private campaign(): boolean {
     const { standing, term } = this.raft;
     const isInVain = standing.kind !== "follower" || standing.leader !== undefined || term !== this.hurriedTerm;
@@ -271,7 +272,7 @@ export class QuorumMember implements Quorum {
     return true;
   }
 
-  /** Tells what has become of the lead: first to those who hang on it. */
+  /** Reports leadership to the listener, after failing any operations that depended on it. */
   private observe(): void {
     const { standing } = this.raft;
     if (this.condition !== "open" || standing.kind === "failed") return;
@@ -279,7 +280,7 @@ export class QuorumMember implements Quorum {
     this.delivery?.leadership(standing);
   }
 
-  /** Nobody waits any more for what only a leader can bring about. */
+  /** Fails all pending operations that need leadership. */
   private abandon(outcome: "lost" | Error): void {
     const { proposal } = this;
     this.proposal = undefined;
@@ -304,11 +305,11 @@ export class QuorumMember implements Quorum {
       await this.perform(this.raft.ready());
       resolve();
     }
-    // In the same step as the last look: what comes later begins anew.
+    // No await since the last `hasReady` check, so no wakeup is lost.
     this.isWorking = false;
   }
 
-  /** The order is the promise: nothing is said, and nothing handed on, that is not on the disk. */
+  /** Order matters: state must be durable before it is sent or delivered. */
   private async perform(ready: Ready): Promise<void> {
     const { raft, ports, peers } = this;
     const delivery = this.delivery!;
@@ -324,7 +325,7 @@ export class QuorumMember implements Quorum {
     raft.advance();
     if (this.condition !== "open") return;
     if (this.proposal !== undefined && this.proposal.lastIndex <= raft.log.deliveredIndex) {
-      // Ours, for this node has led without a break since it was made.
+      // These entries are the proposal's: any loss of leadership would have cleared it.
       this.proposal.outcome.resolve("committed");
       this.proposal = undefined;
     }
@@ -333,7 +334,7 @@ export class QuorumMember implements Quorum {
     this.observe();
   }
 
-  /** A write that failed is the end: what the disk holds is not known any more, so nothing is said and nothing written after it. */
+  /** A failed write leaves the disk state unknown, so the member stops sending and writing. */
   private async stopOnFailure(write: () => Promise<void>): Promise<void> {
     try {
       await write();
@@ -355,7 +356,7 @@ export class QuorumMember implements Quorum {
       this.abandon(condition.failure);
       this.delivery?.leadership({ kind: "stopped", error: condition.failure });
     }
-    // The others see their streams end, and need not wait for an election time-out.
+    // Closing the streams lets peers elect a leader without waiting for a timeout.
     this.leaving ??= this.peers.close();
   }
 }

@@ -1,5 +1,5 @@
-// Who the members of the quorum are, as this node's log has it: where they are reached, and how an operator changes them. When a change may be made is
-// consensus' to say (packages/raft/src/membership.ts); here it is asked for until it may, or the time is up.
+// Resolves member addresses and runs an operator's membership changes, retrying until Raft permits
+// them (packages/raft/src/membership.ts) or time runs out.
 
 import { ClusterError, hostOf, type NodeId } from "@varve/model";
 import { type Configuration, type ConfigurationChange, membersOf, type Raft } from "@varve/raft";
@@ -8,7 +8,10 @@ import type { Peers } from "./peers.ts";
 import type { QuorumOptions, Voter } from "./quorum.ts";
 import { untilAborted } from "./until-aborted.ts";
 
-/** Election time-outs for which a change is tried: who has just ended seems to be there yet, and a new leader has yet to hear from the others. */
+/**
+ * Election timeouts to keep retrying: a stopped node may still look alive, and a new leader has yet
+ * to hear from its peers.
+ */
 const changeTimeouts = 3;
 
 export interface MembershipParts {
@@ -17,24 +20,27 @@ export interface MembershipParts {
   readonly raft: Raft;
   readonly peers: Peers;
   readonly options: QuorumOptions;
-  /** Between two tries. */
+  /** Retry interval. */
   readonly tickMs: number;
-  /** Does something with consensus, and whatever comes of it. */
+  /** Runs an action on the Raft core and handles its effects. */
   readonly enter: <Value>(act: () => Value) => Value;
   /** @throws {ClusterError} NOT_CONTROLLER */
   readonly requireLead: () => void;
 }
 
-/** The change that is to come next; "done" when there is none. @throws {ClusterError} why it may not come yet. */
+/**
+ * The change to propose, or "done".
+ * @throws {ClusterError} if it is not allowed yet.
+ */
 type NextChange = (members: readonly NodeId[]) => ConfigurationChange | "done";
 
 export class Membership {
   /** The settings name no other voter, so none can be added before a restart. */
   readonly isAlone: boolean;
   private readonly parts: MembershipParts;
-  /** Where the first voters are reached, as this node's settings have it. */
+  /** Voter addresses from this node's settings. */
   private readonly settled: ReadonlyMap<NodeId, string>;
-  /** Those whose members `peers` knows. */
+  /** The configurations last passed to `peers`. */
   private met: readonly Configuration[] = [];
   /** The last change, until it is committed. */
   private pending: { readonly index: number; readonly outcome: PromiseWithResolvers<"committed" | "lost"> } | undefined;
@@ -46,7 +52,7 @@ export class Membership {
     this.isAlone = voters.every((voter) => voter.nodeId === nodeId);
   }
 
-  /** It was there from the beginning, or an operator has put it into the settings since. */
+  /** Whether this node's settings list it as a voter. */
   get isNamed(): boolean {
     return this.isAlone || this.settled.has(this.parts.options.nodeId);
   }
@@ -69,7 +75,7 @@ export class Membership {
     return raft.log.configuration.voters.filter((voter) => voter !== options.nodeId);
   }
 
-  /** Lets the streams follow: the members may be others than a moment ago. */
+  /** Updates peer connections if the membership changed. */
   meet(): void {
     const { raft, peers, options } = this.parts;
     const { configurations } = raft;
@@ -83,7 +89,7 @@ export class Membership {
     peers.meet([...places.values()]);
   }
 
-  /** Who has all of the log votes: each learner was added for that. */
+  /** Promotes a learner that has caught up. Every learner is meant to become a voter. */
   promoteLearners(): void {
     const { raft, logger } = this.parts;
     if (!raft.isLeader) return;
@@ -104,7 +110,7 @@ export class Membership {
       if (known!.address !== address)
         throw refused(`controller ${nodeId} is reached at ${known!.address}; remove it before it comes elsewhere`);
     } else {
-      // One that never comes would be sent the log for ever.
+      // Probe first, or the leader would retry a nonexistent learner forever.
       const problem = await this.parts.peers.knock({ nodeId, address }, signal);
       if (problem !== undefined) throw refused(`node ${nodeId} does not run as a controller at ${address}: ${problem.message}`);
     }
@@ -129,7 +135,7 @@ export class Membership {
     if (this.pending !== undefined && this.pending.index <= index) this.settle("committed");
   }
 
-  /** This node leads no more. */
+  /** Call on losing leadership. */
   lost(): void {
     this.settle("lost");
   }
@@ -156,7 +162,7 @@ export class Membership {
     await this.whenCommitted(signal);
   }
 
-  /** @throws {ClusterError} why not. */
+  /** @throws {ClusterError} if the change is rejected. */
   private propose(next: NextChange): void {
     const { raft, enter } = this.parts;
     const change = next(membersOf(raft.log.configuration));
@@ -167,7 +173,7 @@ export class Membership {
   private async whenCommitted(signal: AbortSignal): Promise<void> {
     const { configurationIndex, commitIndex } = this.parts.raft.log;
     if (configurationIndex <= commitIndex) return;
-    // A change follows only one that is committed, of which who waits for it may not have been told yet.
+    // The previous change is committed, but its waiter may not have been notified yet.
     this.committed(commitIndex);
     this.pending ??= { index: configurationIndex, outcome: Promise.withResolvers() };
     if ((await untilAborted(this.pending.outcome.promise, signal)) === "committed") return;
@@ -175,7 +181,10 @@ export class Membership {
     throw new ClusterError("REQUEST_TIMED_OUT", what);
   }
 
-  /** What the log says of an address is newer than the settings; where neither says anything the node itself may have. Empty where nobody has. */
+  /**
+   * Takes each address from the log, else the settings, else the peer's own advertisement. Empty if
+   * unknown.
+   */
   private placesOf(nodes: readonly NodeId[], { addresses }: Configuration): readonly Voter[] {
     const { peers } = this.parts;
     return nodes.map((nodeId) => ({

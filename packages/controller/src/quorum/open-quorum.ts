@@ -1,4 +1,4 @@
-// Puts a member of the quorum together: what its disk holds, consensus with its limits, and the shell between them (member.ts).
+// Assembles a quorum member from its store, the Raft core and the driver (member.ts).
 
 import { ClusterError, type NodeId } from "@varve/model";
 import { membersOf, Raft, type RaftOptions } from "@varve/raft";
@@ -6,7 +6,7 @@ import { QuorumMember } from "./member.ts";
 import type { Quorum, QuorumOptions, QuorumPorts } from "./quorum.ts";
 import { QuorumStore } from "./store.ts";
 
-/** Ticks of consensus in an election time-out. */
+/** Raft ticks per election timeout. */
 const electionTicks = 10;
 
 const raftLimits = {
@@ -19,7 +19,7 @@ const raftLimits = {
   uncommittedBytesMax: 67_108_864,
 } as const satisfies Omit<RaftOptions, "id" | "keptEntries" | "random">;
 
-/** Entries that stay in memory behind a snapshot, for members that are a little behind. */
+/** Entries kept in memory below a snapshot, for slightly lagging followers. */
 const keptEntriesMax = 1_000;
 
 const adviceToOne =
@@ -28,9 +28,10 @@ const adviceToOne =
 const adviceToSeveral = "The other controllers have what was in it";
 
 /**
- * Opens the log and finds out what it holds; it delivers nothing before `start`.
- * @throws {CorruptionError} when something that was promised is not there, and there are no others to get it from; {DiskError}; {ClusterError}
- *   UNSUPPORTED_VERSION, INVALID_CONFIG when the configured voters contradict the log.
+ * Opens and recovers the log. Nothing is delivered before `start`.
+ * @throws {CorruptionError} if acknowledged state is missing and there are no peers; {DiskError};
+ * {ClusterError} UNSUPPORTED_VERSION, or INVALID_CONFIG if the configured voters contradict the
+ * log.
  */
 export async function openQuorum(ports: QuorumPorts, options: QuorumOptions): Promise<Quorum> {
   const { nodeId, folder, connect, electionTimeoutMs } = options;
@@ -47,7 +48,7 @@ export async function openQuorum(ports: QuorumPorts, options: QuorumOptions): Pr
   const advice = isAlone ? adviceToOne : adviceToSeveral;
   const { store, found } = await QuorumStore.open(ports, { folder, first: { voters, learners: [] }, hasOthers: !isAlone, advice });
   try {
-    /** From 0 up to 1, which it does not reach. */
+    /** A random number in [0, 1). */
     const fraction = () => ports.entropy.u32() / 2 ** 32;
     const random = (bound: number) => Math.floor(fraction() * bound);
     const raft = new Raft({ ...raftLimits, id: nodeId, keptEntries: isAlone ? 0 : keptEntriesMax, random }, found);

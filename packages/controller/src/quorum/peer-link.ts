@@ -1,21 +1,21 @@
-// This node's way to one other member: one stream of messages, opened again when it has closed, and a stream of its own for each snapshot. A
-// message that cannot go is dropped, and its owner told: consensus says everything again.
+// The outbound link to one peer: a reconnecting message stream, plus a stream per snapshot.
+// Undeliverable messages are dropped and reported, and Raft resends.
 
 import type { PeerConnection, PeerStream } from "@varve/api";
 import type { MessageOf } from "@varve/raft";
 import type { Clock, Timer } from "@varve/runtime";
 import { type Sending, sendSnapshot } from "./snapshot-stream.ts";
 
-/** What may wait for a peer that does not take it, each message with what it costs beside its bytes; one alone may be larger. */
+/** Send queue limit, including per-message overhead. A single message may exceed it. */
 const waitingBytesMax = 8_388_608;
 const messageOverheadBytes = 64;
-/** Between two streams; twice as long after each that did not last, up to the second. */
+/** Reconnect backoff, doubled after each short-lived stream. */
 const reopenPauseMsMin = 20;
 const reopenPauseMsMax = 1_000;
 
-/** Told in a turn of its own or during `send`. */
+/** Called asynchronously, or from within `send`. */
 export interface PeerLinkEvents {
-  /** Something that was sent may not arrive. */
+  /** A message may have been dropped. */
   lost(): void;
   snapshotFailed(): void;
 }
@@ -53,13 +53,13 @@ export class PeerLink {
     this.waitingBytes += bytes;
   }
 
-  /** One at a time: an earlier one, which its owner has given up, is broken off. */
+  /** Aborts any snapshot still in flight. */
   sendSnapshot(message: MessageOf<"snapshot">): void {
     this.snapshot?.abandon();
     this.snapshot = sendSnapshot(this.connection, message, () => this.events.snapshotFailed());
   }
 
-  /** The peer is there, as it has shown: it is tried at once, and soon again when it does not listen yet. */
+  /** Resets the backoff and reconnects now, because the peer is known to be up. */
   wake(): void {
     this.pauseMs = reopenPauseMsMin;
     if (this.pause === undefined) return;

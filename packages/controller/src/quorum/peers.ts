@@ -1,6 +1,6 @@
-// The other members of the quorum, as streams: one to each, one from each. Who speaks is what the stream's identity says; whoever says anything
-// else, or what no member can have said, loses the stream and nothing besides. Every controller of the cluster is listened to, also one that is no
-// member as far as this node knows: it may be behind, and its leader a later member. Source: Raft thesis, 4.1.
+// Streams to and from the other controllers. An invalid message, or one whose sender is not the
+// stream's identity, closes only that stream. Non-members are accepted too: this node's
+// configuration may predate its leader. Source: Raft thesis, 4.1.
 
 import type { ConnectPeer, PeerConnection, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { ClusterError, type Compression, type NodeId } from "@varve/model";
@@ -13,13 +13,13 @@ import type { Voter } from "./quorum.ts";
 import { receiveSnapshot } from "./snapshot-stream.ts";
 
 export interface PeersEvents {
-  /** @returns why it is none that a member can have meant; undefined otherwise. */
+  /** @returns why the message is invalid, or undefined. */
   message(message: Message): string | undefined;
-  /** Its process is another one than before. */
+  /** The peer connected with a new incarnation. */
   restarted(peer: NodeId): void;
-  /** The stream from it has closed: its process has ended, as a rule. */
+  /** The peer's inbound stream closed, usually because it exited. */
   gone(peer: NodeId): void;
-  /** Something that was sent to it may not arrive. */
+  /** A message to the peer may have been dropped. */
   unreachable(peer: NodeId): void;
   snapshotFailed(peer: NodeId): void;
 }
@@ -31,10 +31,10 @@ export interface PeersPorts {
   readonly connect: ConnectPeer | undefined;
 }
 
-/** Controllers that are no members as far as this node knows, and speak to it all the same. */
+/** Limit on connected controllers outside the known membership. */
 const strangersMax = 16;
 
-/** How much later than an answer to a call the refusal of a stream may come. */
+/** How long after the probe's response a rejection of its stream may still arrive. */
 const knockMs = 100;
 
 interface Linked {
@@ -50,12 +50,12 @@ export class Peers {
   private readonly incoming = new Map<NodeId, PeerStream<never>>();
   private readonly incarnations = new Map<NodeId, string>();
   private readonly saidAddresses = new Map<NodeId, string>();
-  /** Links that are ending. */
+  /** Links being closed. */
   private readonly closing = new Set<Promise<void>>();
   private readonly processes: MemberProcesses;
-  /** The last one that was refused because another one has replaced it. */
+  /** The last stale incarnation rejected, to avoid repeating the warning. */
   private refused: string | undefined;
-  /** One snapshot at a time is put together here, whoever sends it. */
+  /** The inbound snapshot stream. Only one is received at a time. */
   private arriving: PeerStream<never> | undefined;
 
   constructor(ports: PeersPorts, events: PeersEvents) {
@@ -64,7 +64,7 @@ export class Peers {
     this.processes = new MemberProcesses(ports.clock);
   }
 
-  /** These are the other members from now on. Who is none any more is still answered while it speaks. */
+  /** Sets the other members. A former member keeps its link while it stays connected. */
   meet(members: readonly Voter[]): void {
     this.members = new Set(members.map(({ nodeId }) => nodeId));
     for (const { nodeId, address } of members) {
@@ -73,14 +73,15 @@ export class Peers {
     for (const nodeId of this.links.keys()) this.leaveStranger(nodeId);
   }
 
-  /** @returns why this node is no controller, or is not reached there; undefined when all is well. */
+  /** @returns an error unless a controller that can join is listening at the address. */
   async knock({ nodeId, address }: Voter, signal: AbortSignal): Promise<ClusterError | undefined> {
     const connection = this.ports.connect!(address, nodeId);
     let problem: ClusterError | undefined;
     const note = (error: ClusterError | undefined) => {
       problem ??= error;
     };
-    // Who is no controller refuses it, at about the time at which it answers that it does not lead. One that hears from this node already ends it in order.
+    // A non-controller rejects this stream at about the time it responds NOT_CONTROLLER. A
+    // controller already connected to this node closes it cleanly.
     const stream = connection.openQuorum({ message: () => {}, room: () => {}, closed: note });
     try {
       const leads = () =>
@@ -103,7 +104,7 @@ export class Peers {
     else link?.send(encodeMessage(message));
   }
 
-  /** The latest stream of each counts. */
+  /** A new stream replaces the peer's previous one. */
   acceptQuorum(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array> {
     const { nodeId, incarnation, address = "" } = from;
     this.requirePresent(from);
@@ -111,7 +112,7 @@ export class Peers {
     if (address !== "") this.saidAddresses.set(nodeId, address);
     this.incoming.get(nodeId)?.close();
     this.incoming.set(nodeId, stream);
-    // First, for there may be something to say to it at once.
+    // Connect first: the events below may send messages.
     if (this.links.has(nodeId)) this.links.get(nodeId)!.link.wake();
     else if (address !== "") this.openLink(nodeId, address);
     this.processes.came(from);
@@ -151,17 +152,17 @@ export class Peers {
     return checkedEvents(events, stream, this.ports);
   }
 
-  /** Where a node has said that it is reached. */
+  /** The address that a peer advertised. */
   addressOf(peer: NodeId): string | undefined {
     return this.saidAddresses.get(peer);
   }
 
-  /** Whether its process speaks to this one. */
+  /** Whether the peer has an open stream to this node. */
   isThere(peer: NodeId): boolean {
     return this.incoming.has(peer);
   }
 
-  /** Nothing is told after it. */
+  /** No events fire after this call. */
   async close(): Promise<void> {
     for (const stream of this.incoming.values()) stream.close();
     this.arriving?.close(new ClusterError("NOT_CONTROLLER", "this controller stops"));
@@ -178,7 +179,7 @@ export class Peers {
     try {
       connection = checkedConnection(connect!(address, nodeId), compression);
     } catch (error) {
-      // It stands in a log, or another node has said so.
+      // The address came from the log or a peer, so a bad one must not crash this node.
       const reason = error instanceof Error ? error.message : String(error);
       return logger.error("a controller cannot be reached at such an address", { node: nodeId, address, reason });
     }
@@ -229,7 +230,7 @@ export class Peers {
   }
 }
 
-/** @returns what is wrong with the bytes where they are no message. */
+/** @returns the message, or the decoding error's text. */
 function decoded(bytes: Uint8Array): Message | string {
   try {
     return decodeMessage(bytes);

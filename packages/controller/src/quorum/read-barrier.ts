@@ -1,7 +1,5 @@
-// Reads that must see everything that was committed before them: each needs a round of messages to a majority, and those that come while one is
-// under way share the next.
+// Batches ReadIndex requests: reads that arrive during one heartbeat round share the next.
 
-/** Waits for one round. */
 type Round = PromiseWithResolvers<number>;
 
 export class ReadBarrier {
@@ -10,7 +8,10 @@ export class ReadBarrier {
   private current: Round | undefined;
   private next: Round | undefined;
 
-  /** @param begin asks the quorum; `answer` is to be called with the same context, or `fail`. */
+  /**
+   * @param sendRequest starts a round, to be ended by `complete` with the same context, or by
+   * `fail`.
+   */
   constructor(begin: (context: number) => void) {
     this.begin = begin;
   }
@@ -28,7 +29,7 @@ export class ReadBarrier {
 
   answer(context: number, index: number): void {
     const round = this.current;
-    // Of a round that was given up with an earlier leadership.
+    // A stale response from an earlier leadership.
     if (round === undefined || context !== this.context) return;
     const { next } = this;
     this.current = undefined;
@@ -37,7 +38,7 @@ export class ReadBarrier {
     round.resolve(index);
   }
 
-  /** @param reason is asked only when somebody waits: a follower says with each message that it does not lead. */
+  /** @param reason lazy, because a follower calls this for every message. */
   fail(reason: () => Error): void {
     const { current, next } = this;
     if (current === undefined) return;

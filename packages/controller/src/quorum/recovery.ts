@@ -1,10 +1,10 @@
-// What a store and its slots say together when they are opened: the state that was promised, or why it is not there. LevelDB is not
-// believed: every value is checked, nothing may be missing between the first entry and the last, and the store must know what the slots know.
+// Recovers Raft state from the store. LevelDB can lose data silently, so this verifies checksums,
+// log continuity and agreement with the slots (slots.ts).
 
 import type { Compression } from "@varve/model";
 import { ClusterError, CorruptionError } from "@varve/model";
 import type { Configuration, Entry, HardState, Persisted } from "@varve/raft";
-import type { KeyValueStore } from "@varve/runtime";
+import type { KeyValueStore, Ports } from "@varve/runtime";
 import type { Slot } from "./slots.ts";
 import { slotPath } from "./slots.ts";
 import {
@@ -19,37 +19,38 @@ import {
 } from "./stored-values.ts";
 
 export interface Recovered extends Persisted {
-  /** Of the last batch that the store holds; 0 for a store that was never written to. */
+  /** Number of the store's last batch; 0 if it was never written. */
   readonly batch: number;
-  /** Keys that the snapshot has made useless and that were not deleted yet. */
+  /** Keys superseded by the snapshot and not yet deleted. */
   readonly stale: readonly string[];
-  /** Values that the last batch wrote, as they stand. */
+  /** The raw values written by the last batch. */
   readonly lastValues: readonly (readonly [key: string, value: Uint8Array])[];
 }
 
-/** Whose store it is. */
 export interface StorePlace {
-  /** Of the slots; the store is `<folder>/store`. */
+  /** Holds the slot files and the `store` subdirectory. */
   readonly folder: string;
-  /** Members of a log that begins here. */
+  /** The configuration of a new log. */
   readonly first: Configuration;
-  /** Others may have what is missing here. */
+  /** Whether peers exist to recover lost data from. */
   readonly hasOthers: boolean;
-  /** What the operator is told when something is missing. */
+  /** Operator guidance appended to corruption errors. */
   readonly advice: string;
 }
+
+export type StorePorts = Pick<Ports, "disk" | "openStore" | "compression" | "logger">;
 
 type Fail = (what: string) => never;
 
 /** A value, and the bytes that it was read from. */
 type FoundValue = StoredValue & { readonly value: Uint8Array };
 
-/** From the first key to behind the last: keys are ASCII, and that ends with this character. */
+/** A range that covers all keys, which are ASCII. */
 export const everyKey = ["", "\u007f"] as const;
 
 /**
- * @throws {CorruptionError} when the store lacks something that was promised, or holds something that was not written so.
- * @throws {ClusterError} UNSUPPORTED_VERSION when another version wrote it.
+ * @throws {CorruptionError} if acknowledged state is missing or corrupt.
+ * @throws {ClusterError} UNSUPPORTED_VERSION for an unknown format.
  */
 export async function recover(
   store: KeyValueStore,
@@ -77,7 +78,7 @@ export async function recover(
   return readLog(values, stateValue.batch, state, fail);
 }
 
-/** Everything behind the snapshot, without a gap and with nothing behind it, each entry behind the one that it was appended to. */
+/** Reads the snapshot and later entries, checking for gaps, extra entries and a broken term chain. */
 function readLog(values: ReadonlyMap<string, FoundValue>, batch: number, state: StoredState, fail: Fail): Recovered {
   const { hardState, snapshot } = state;
   const stale: string[] = [];
@@ -124,7 +125,7 @@ function recoverEmpty(valueCount: number, newestSlot: Slot | undefined, first: C
   return recoveredBlank(first);
 }
 
-/** A store that was never written to. @param first members of the log that begins with it. */
+/** The state of a store that was never written. */
 export function recoveredBlank(first: Configuration): Recovered {
   return {
     batch: 0,
@@ -146,7 +147,7 @@ function compareWithSlot(batch: number, { term, vote, commitIndex }: HardState, 
   }
 }
 
-/** What stands under a checksum that fits and is none of ours all the same is as wrong as a checksum that does not. */
+/** Treats an undecodable value as corruption, even though its checksum matched. */
 function decoded<Value>(key: string, decode: () => Value | undefined, fail: Fail): Value {
   try {
     return decode() ?? fail(`the value of ${key} is none that is written there`);

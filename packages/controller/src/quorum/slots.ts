@@ -1,5 +1,5 @@
-// Two small files beside the store that say how far it was synced, because LevelDB drops a damaged batch of its write-ahead log without a
-// word. They take turns: a write that is torn leaves the other one whole. What they mean for the store is recovery.ts's.
+// Two slot files record the store's last synced batch, because LevelDB silently drops corrupt
+// WAL batches. Writes alternate, so a torn write leaves one slot intact. See recovery.ts.
 //
 //   byte  0  magic "VSLT"
 //         4  CRC-32C of bytes 8 to 63
@@ -8,7 +8,7 @@
 //        16  number of the last synced batch
 //        24  term
 //        32  commit index
-//        40  index of the last entry that this node has said to have
+//        40  index of the last entry that this node acknowledged
 //        48  term of that entry
 //        56  zeros up to byte 64
 //
@@ -24,13 +24,13 @@ export const slotByteLength = 64;
 const magic = 0x56534c54;
 const version = 2;
 
-/** What this node has promised to others, as of one batch. */
+/** The Raft state as of one synced batch. */
 export interface Slot {
   readonly batch: number;
   readonly term: number;
   readonly vote: NodeId | undefined;
   readonly commitIndex: number;
-  /** Up to here it has said that it has the log: with a store that is damaged, this is all that is known of it. */
+  /** The acknowledged log end, which survives here if the store is corrupt. */
   readonly end: LogEnd;
 }
 
@@ -50,8 +50,9 @@ export function encodeSlot(slot: Slot, compression: Pick<Compression, "crc32c">)
 }
 
 /**
- * @returns undefined when the bytes are no whole slot: torn, never written, or damaged.
- * @throws {ClusterError} UNSUPPORTED_VERSION for a whole one that another version has written: it promises something all the same.
+ * @returns undefined for a torn, unwritten or corrupt slot.
+ * @throws {ClusterError} UNSUPPORTED_VERSION for an unknown format, which may hold a vote and
+ * cannot be ignored.
  */
 export function decodeSlot(bytes: Uint8Array, compression: Pick<Compression, "crc32c">): Slot | undefined {
   if (bytes.length !== slotByteLength) return undefined;
@@ -74,11 +75,14 @@ export function decodeSlot(bytes: Uint8Array, compression: Pick<Compression, "cr
 
 export type SlotPorts = Pick<Ports, "disk" | "compression">;
 
-/** The two files, open. */
+/** The two open slot files. */
 export class SlotPair {
-  /** The later of the whole ones; undefined when none is whole. */
+  /** The newest valid slot, if any. */
   readonly newest: Slot | undefined;
-  /** Whether the other one is whole too, and of the batch before: then nothing later was promised that is lost with it. */
+  /**
+   * Whether both slots are valid and at most one batch apart, which proves that no later slot was
+   * lost.
+   */
   readonly isComplete: boolean;
   private readonly folder: string;
   private readonly disk: Disk;
@@ -101,8 +105,8 @@ export class SlotPair {
   }
 
   /**
-   * Reads both, and makes the newest durable before anyone builds upon it: a process that died may have left it in the page cache, where it
-   * looks the same. So it is written again, whether it has to be or not.
+   * Reads both slots, then rewrites and syncs the newest: a crashed process may have left it only
+   * in the page cache.
    */
   static async open(ports: SlotPorts, folder: string): Promise<SlotPair> {
     const files: (DiskFile | undefined)[] = [];
@@ -124,12 +128,12 @@ export class SlotPair {
     return pair;
   }
 
-  /** Makes both files hold `slot`; the names of the files are the caller's to sync. For a store that has never been written to. */
+  /** Initializes both files for a new store. The caller must sync the directory. */
   async create(slot: Slot): Promise<void> {
     await Promise.all([this.writeTo(0, slot), this.writeTo(1, slot)]);
   }
 
-  /** Makes both files say nothing, durably. */
+  /** Durably zeroes both files. */
   async erase(): Promise<void> {
     for (const file of this.files) {
       file?.writeSync(new Uint8Array(slotByteLength), 0);
@@ -137,7 +141,10 @@ export class SlotPair {
     }
   }
 
-  /** Durable when it resolves. @throws {DiskError} and then nothing more may be promised. */
+  /**
+   * Durable when it resolves.
+   * @throws {DiskError} after which the member must stop.
+   */
   async write(slot: Slot): Promise<void> {
     const number = slot.batch % 2;
     const isMissing = this.files[number] === undefined;

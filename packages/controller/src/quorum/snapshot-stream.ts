@@ -1,26 +1,26 @@
-// A snapshot on its way from a leader to a member that is too far behind, over a stream of its own, so that nothing waits behind it.
+// Transfers a snapshot on its own stream, so that it does not delay other Raft messages.
 //
-//   first piece    the message, as the quorum's other messages are encoded, with all parts empty
-//   every other    byte 0: 1 when it ends its part, else 0; 1 bytes of the part, in order; as long as a piece may be unless it ends its part
+//   first chunk    the encoded snapshot message, with all parts empty
+//   later chunks   a flag byte (1 ends a part, else 0), then data; full-size unless it ends a part
 //
-// The sender ends the stream when all parts are through. What ends before is dropped, whatever the end says.
+// The sender closes the stream after the last part. An incomplete snapshot is discarded.
 
 import type { PeerConnection, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { decodeMessage, encodeMessage, type MessageOf } from "@varve/raft";
 
-/** One message of the stream. */
+/** Size limit of one stream message. */
 export const snapshotPieceBytesMax = 1_048_576;
-/** What a member takes of one snapshot. Metadata at its limits comes to a tenth of it. */
+/** Size limit of a received snapshot; about ten times the largest possible metadata. */
 export const snapshotBytesMax = 268_435_456;
 
 /** A snapshot that is being sent. */
 export interface Sending {
-  /** Breaks it off; `failed` is not called. Idempotent, and without effect when it is through. */
+  /** Aborts without calling `failed`. Idempotent, and a no-op once sent. */
   abandon(): void;
 }
 
-/** @param failed called once when it does not arrive; in a turn of its own. */
+/** @param failed called once, asynchronously, if the transfer fails. */
 export function sendSnapshot(connection: PeerConnection, message: MessageOf<"snapshot">, failed: () => void): Sending {
   const pieces = piecesOf(message);
   let state: "sending" | "sent" | "abandoned" = "sending";
@@ -69,8 +69,8 @@ function* piecesOf(message: MessageOf<"snapshot">): Generator<Uint8Array, void> 
 }
 
 /**
- * Puts one snapshot together, and closes the stream when what comes is none.
- * @param received told when all of it is here.
+ * Reassembles a snapshot, closing the stream on invalid input.
+ * @param received called with the complete snapshot.
  */
 export function receiveSnapshot(
   from: PeerIdentity,
@@ -116,7 +116,7 @@ export function receiveSnapshot(
   };
 }
 
-/** @throws {ClusterError} INVALID_REQUEST when it announces no snapshot, or another node's. */
+/** @throws {ClusterError} INVALID_REQUEST unless it is a snapshot message from this peer. */
 function headerOf(piece: Uint8Array, { nodeId }: PeerIdentity): MessageOf<"snapshot"> {
   const message = decodeMessage(piece);
   if (message.kind === "snapshot" && message.from === nodeId) return message;

@@ -1,10 +1,10 @@
-// What an operator reads of a controller that cannot help itself: it waits to be added; or nobody leads, and it lacks what it had, or has yet to hear
-// whether there was anything.
+// Warns the operator when a controller is stuck: it waits to be added, or has no leader while its
+// state is lost or unknown.
 
 import { type Message, membersOf, type Raft } from "@varve/raft";
 import type { Logger } from "@varve/runtime";
 
-/** Of consensus: twenty election time-outs. Without a leader for so long it is said, and again after as many. */
+/** Leaderless ticks before each warning: twenty election timeouts. */
 const leaderlessTicks = 200;
 
 const lost =
@@ -14,7 +14,7 @@ const lost =
   "If this is a new controller, it only needs `varve controller add`";
 const waits =
   "This controller has no metadata yet and waits for an answer of every other one: only all of them together can tell whether the cluster is new";
-/** With the settings of the beginning, one that came later and has lost everything knows no better. */
+/** Also logged by an added member that lost its disk and has only the bootstrap settings. */
 const waitsToBeAdded =
   "This controller is none of those that it knows of: unless it was one and has lost its metadata, it waits until it is added";
 
@@ -51,7 +51,10 @@ export class Standstill {
     this.tell();
   }
 
-  /** It is none of the members that it has heard of: no leader speaks to it, however well the others are. */
+  /**
+   * Whether this node is in no known configuration, so that even a healthy leader will not contact
+   * it.
+   */
   get isOutside(): boolean {
     const { configurations, id, log } = this.raft;
     return (this.isUnlisted && log.lastIndex === 0) || !configurations.some((one) => membersOf(one).includes(id));
@@ -63,7 +66,7 @@ export class Standstill {
       const add = `varve controller add ${id}@HOST:PORT`;
       return this.logger.warn(waitsToBeAdded, { add });
     }
-    // The others may just be starting: whether it is more than that, this node cannot know.
+    // Only a warning: the peers may just be starting.
     this.logger.warn(knowsOfLoss ? lost : waits, { term });
   }
 }

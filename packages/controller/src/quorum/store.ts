@@ -1,21 +1,20 @@
-// What a member of the quorum has on its disk: its log, term, vote and last snapshot. One synced batch of the store for each `Ready` that must
-// write and for each snapshot, then the slot that says so; what a batch promises may leave when its write has resolved. Layouts: slots.ts,
-// stored-values.ts; what is found at the start: recovery.ts; what becomes of a member whose store is damaged: lost-log.ts.
+// Persists the Raft log, hard state and snapshot. Each write is one synced LevelDB batch, followed
+// by a synced slot. Formats: stored-values.ts, slots.ts. Startup: recovery.ts, lost-log.ts.
 
 import { CorruptionError, invariant } from "@varve/model";
 import type { Entry, HardState, LogEnd, Persisted, Ready, Snapshot } from "@varve/raft";
-import type { KeyValueStore, Ports, StoreOperation } from "@varve/runtime";
+import type { KeyValueStore, StoreOperation } from "@varve/runtime";
 import { DiskError } from "@varve/runtime";
 import { damagedStores, moveStore, removeDamaged } from "./damaged-stores.ts";
 import { beginAnew } from "./lost-log.ts";
-import { type Recovered, recover, type StorePlace } from "./recovery.ts";
+import { type Recovered, recover, type StorePlace, type StorePorts } from "./recovery.ts";
 import { type Slot, SlotPair } from "./slots.ts";
 import { encodeEntry, encodeState, encodeValue, entryKey, type StoredSnapshot, snapshotKey, stateKey } from "./stored-values.ts";
 
-/** Keys behind a snapshot that one batch deletes; with one entry or more in each batch, they go faster than new ones come. */
+/** Compacted keys deleted per batch; enough to outpace new entries. */
 const staleKeysPerBatchMax = 1000;
 
-export type StorePorts = Pick<Ports, "disk" | "openStore" | "compression" | "logger">;
+
 
 type Put = readonly [key: string, payload: Uint8Array];
 
@@ -23,7 +22,7 @@ interface Opened {
   readonly store: KeyValueStore;
   readonly slots: SlotPair;
   readonly recovered: Recovered;
-  /** Damaged stores lie beside this one, with what it may lack. */
+  /** Whether quarantined stores exist, which may hold data that this one lacks. */
   readonly hasDamaged: boolean;
 }
 
@@ -38,7 +37,7 @@ export class QuorumStore {
   private end: LogEnd;
   private stale: string[];
   private hasDamaged: boolean;
-  /** The last write that was asked for. One that failed fails those after it: what the disk holds is not known any more. */
+  /** Tail of the write queue. A failure fails all later writes, since the disk state is unknown. */
   private writing: Promise<void> = Promise.resolve();
 
   private constructor(ports: StorePorts, folder: string, { store, slots, recovered, hasDamaged }: Opened) {
@@ -56,15 +55,15 @@ export class QuorumStore {
   }
 
   /**
-   * Opens the store, and finds out what is there.
-   * @throws {CorruptionError} when something that was promised is not there, and this node cannot go on without it; {DiskError};
-   *   {ClusterError} UNSUPPORTED_VERSION.
+   * Opens the store and recovers its state.
+   * @throws {CorruptionError} if acknowledged state is missing and cannot be recovered;
+   * {DiskError}; {ClusterError} UNSUPPORTED_VERSION.
    */
   static async open(ports: StorePorts, place: StorePlace): Promise<{ readonly store: QuorumStore; readonly found: Persisted }> {
     const { compression, openStore, logger, disk } = ports;
     const { folder, hasOthers } = place;
     await makeFolder(ports, folder);
-    /** @throws `error` where it is no damage, or there is nobody to get the log from. */
+    /** Rethrows `error` unless it is corruption that peers can repair. */
     const tellOfDamage = (error: unknown): undefined => {
       if (!(error instanceof CorruptionError) || !hasOthers) throw error;
       logger.error("the metadata log on this disk is damaged: this node begins without it and gets it from the others", { error });
@@ -98,9 +97,9 @@ export class QuorumStore {
   }
 
   /**
-   * Durable when it resolves: then what it promises may be said.
-   * @param termBefore of the entry in front of the first one; of no meaning without entries.
-   * @throws {DiskError} and then nothing more may be promised.
+   * Durable when it resolves.
+   * @param termBefore term of the entry preceding `entries`; ignored if there are none.
+   * @throws {DiskError} after which the member must stop.
    */
   write({ hardState, snapshot, entries }: Pick<Ready, "entries" | "hardState" | "snapshot">, termBefore: number): Promise<void> {
     return this.exclusively(async () => {
@@ -111,7 +110,7 @@ export class QuorumStore {
         before = entry.term;
       }
       const end = entries.at(-1) ?? snapshot ?? this.end;
-      // What another leader has cut off, or a snapshot replaces, goes with the same batch: it must not be there beside what took its place.
+      // Delete the truncated suffix atomically with the write that replaces it.
       const cut: string[] = [];
       for (let index = end.index + 1; index <= this.end.index; index += 1) cut.push(entryKey(index));
       const replaced = snapshot === undefined ? [] : this.keysUpTo(snapshot.index);
@@ -120,7 +119,10 @@ export class QuorumStore {
     });
   }
 
-  /** Durable when it resolves; one that a later snapshot has overtaken is not written. @throws {DiskError} as `write`. */
+  /**
+   * Durable when it resolves. Skips a superseded snapshot.
+   * @throws {DiskError} as `write`.
+   */
   saveSnapshot(snapshot: Snapshot): Promise<void> {
     return this.exclusively(async () => {
       if (snapshot.index <= this.snapshot.index) return;
@@ -132,19 +134,19 @@ export class QuorumStore {
         snapshot: stored(snapshot),
         end: this.end,
       });
-      // Deleted by the batches to come: not before the snapshot is durable, and without a sync of its own.
+      // Later batches delete these, after the snapshot is durable and without an extra sync.
       for (const key of replaced) this.stale.push(key);
     });
   }
 
-  /** Waits for what is being written. */
+  /** Waits for pending writes. */
   async close(): Promise<void> {
     await this.writing.catch(() => {});
     await this.slots.close();
     await this.store.close();
   }
 
-  /** One batch, and the slot that promises it. */
+  /** Writes one batch, then its slot. */
   private async commit(
     puts: readonly Put[],
     cut: readonly string[],
@@ -159,7 +161,7 @@ export class QuorumStore {
       operations.push({ type: "put", key, value: encodeValue(key, batch, payload, compression) });
     }
     await this.store.write(operations);
-    // The store may lose a batch and not say so; the slot is what a restart holds against it. Both before anything is said.
+    // The slot lets recovery detect a silently lost batch, so it must be durable before any ack.
     await this.slots.write(slotOf(batch, hardState, end));
     this.batch = batch;
     this.hardState = hardState;
@@ -168,7 +170,7 @@ export class QuorumStore {
     if (this.hasDamaged && hardState.lostEnd === undefined) await this.removeDamaged();
   }
 
-  /** Everything that was lost is on this disk again. A folder that cannot go now goes after the next start. */
+  /** Deletes quarantined stores after catching up. A failure is retried after the next restart. */
   private async removeDamaged(): Promise<void> {
     const { disk, logger } = this.ports;
     this.hasDamaged = false;
@@ -180,7 +182,7 @@ export class QuorumStore {
     }
   }
 
-  /** Of the entries and the snapshot that one at `index` replaces. */
+  /** Keys of the entries and snapshot parts that a snapshot at `index` supersedes. */
   private keysUpTo(index: number): readonly string[] {
     const keys: string[] = [];
     for (let part = 0; part < this.snapshot.partCount; part += 1) keys.push(snapshotKey(this.snapshot.index, part));
@@ -211,13 +213,13 @@ function endOf(snapshot: LogEnd, entries: readonly Entry[]): LogEnd {
   return { index, term };
 }
 
-/** A store that cannot be opened says by itself only what is wrong. */
+/** Adds operator guidance to a corruption error. */
 function withAdvice(error: unknown, { advice }: StorePlace): unknown {
   if (!(error instanceof CorruptionError)) return error;
   return new CorruptionError(error.file, error.position, `the store cannot be opened. ${advice}`, { cause: error });
 }
 
-/** What was lost and is not there again yet is promised all the same. */
+/** Lost entries still count as acknowledged, so `lostEnd` takes precedence. */
 function slotOf(batch: number, { term, vote, commitIndex, lostEnd }: HardState, end: LogEnd): Slot {
   return { batch, term, vote, commitIndex, end: lostEnd ?? end };
 }
@@ -231,7 +233,7 @@ async function makeFolder({ disk }: StorePorts, folder: string): Promise<void> {
   }
 }
 
-/** Makes durable what was found in the store, as `SlotPair.open` does with the slots. */
+/** Makes the recovered state durable, as `SlotPair.open` does for the slots. */
 async function settle(
   { disk }: StorePorts,
   folder: string,
@@ -239,16 +241,16 @@ async function settle(
   slots: SlotPair,
   { batch, hardState, snapshot, entries, lastValues }: Recovered,
 ): Promise<void> {
-  // The store was synced before the slot that knows its last batch was written.
+  // A batch is synced before its slot is written, so this one is already durable.
   if (batch > 0 && batch === slots.newest?.batch) return;
   const slot = slotOf(batch, hardState, endOf(snapshot, entries));
   if (batch === 0) {
     await slots.create(slot);
-    // LevelDB syncs its files, and not the entry that leads to its folder.
+    // LevelDB syncs its files, but not its own directory entry.
     await Promise.all([disk.syncFolder(folder), disk.syncFolder("")]);
     return;
   }
-  // A batch that its slot does not know was under way when the last life ended: the same values under the same number.
+  // A batch without a slot was interrupted by a crash and may be unsynced. Rewrite it unchanged.
   await store.write(lastValues.map(([key, value]) => ({ type: "put", key, value })));
   await slots.write(slot);
 }

@@ -1,8 +1,8 @@
-// Keys and values of the store. Each value names its own key and the number of the batch that wrote it, under a checksum: a value that is
-// damaged, old or in another's place is found when it is read.
+// The store's key and value formats. Each value embeds its key and batch number under a checksum,
+// so corrupt, stale and misplaced values are detected on read.
 //
 //   key                            payload
-//   entry/<index, 16 digits>       byte 0 term; 8 term of the entry before; 16 content, as the quorum's messages have it
+//   entry/<index, 16 digits>       byte 0 term; 8 term of the entry before; 16 content, encoded as in Raft messages
 //   snapshot/<index>/<part, 6>     the part
 //   state                          byte 0 version, 2; 4 vote, plus one; 8 term; 16 commit index; 24 last index;
 //                                  32 snapshot index; 40 snapshot term; 48 snapshot parts; 52 zero; 56 lost index; 64 lost term;
@@ -16,21 +16,21 @@ import type { Compression } from "@varve/model";
 import { type Configuration, decodeContent, type Entry, encodeContent, type HardState, type LogEnd } from "@varve/raft";
 import { getU64, putU64 } from "./integers.ts";
 
-/** What the store says of itself, rewritten by every batch. */
+/** The value of the `state` key, rewritten by every batch. */
 export interface StoredState {
   readonly hardState: HardState;
-  /** Of the last entry, or of the snapshot where no entry follows it; 0 when there is neither. */
+  /** Index of the last entry, else of the snapshot, else 0. */
   readonly lastIndex: number;
   readonly snapshot: StoredSnapshot;
 }
 
-/** Of a log that has no snapshot yet: index and term 0, no parts, and the members that it begins with. */
+/** Before the first snapshot: index and term 0, no parts, and the bootstrap configuration. */
 export interface StoredSnapshot extends LogEnd {
   readonly configuration: Configuration;
   readonly partCount: number;
 }
 
-/** A value as it was written. */
+/** A decoded value and the batch that wrote it. */
 export interface StoredValue {
   readonly batch: number;
   readonly payload: Uint8Array;
@@ -41,7 +41,7 @@ const stateVersion = 2;
 const stateByteLength = 72;
 const entryHeaderByteLength = 16;
 
-/** 16 digits order every index below 2^53. */
+/** Padded to 16 digits, so that all indexes below 2^53 sort numerically. */
 export function entryKey(index: number): string {
   return `entry/${String(index).padStart(16, "0")}`;
 }
@@ -50,7 +50,7 @@ export function snapshotKey(index: number, part: number): string {
   return `snapshot/${String(index).padStart(16, "0")}/${String(part).padStart(6, "0")}`;
 }
 
-/** What a key stands for; undefined for a key that nothing here writes. */
+/** @returns undefined unless it is an entry or snapshot key. */
 export function parseKey(
   key: string,
 ):
@@ -75,7 +75,7 @@ export function encodeValue(key: string, batch: number, payload: Uint8Array, com
   return value;
 }
 
-/** @returns undefined when `value` is not what was written under `key`. The payload is a view into it. */
+/** @returns undefined on a checksum or key mismatch. The payload is a view into `value`. */
 export function decodeValue(key: string, value: Uint8Array, compression: Pick<Compression, "crc32c">): StoredValue | undefined {
   const name = new TextEncoder().encode(key);
   if (value.length < 14 + name.length) return undefined;
@@ -85,7 +85,10 @@ export function decodeValue(key: string, value: Uint8Array, compression: Pick<Co
   return { batch: getU64(view, 6 + name.length), payload: value.subarray(14 + name.length) };
 }
 
-/** @param termBefore of the entry before it: a log in which each names the one before is the log of one leader, whole. */
+/**
+ * @param termBefore the previous entry's term, which lets recovery detect a mix of two leaders'
+ * logs.
+ */
 export function encodeEntry({ term, content }: Entry, termBefore: number): Uint8Array {
   const encoded = encodeContent(content);
   const bytes = new Uint8Array(entryHeaderByteLength + encoded.length);
@@ -96,7 +99,10 @@ export function encodeEntry({ term, content }: Entry, termBefore: number): Uint8
   return bytes;
 }
 
-/** @returns undefined when the bytes are too short. @throws {ClusterError} INVALID_REQUEST when they hold no entry. */
+/**
+ * @returns undefined if truncated.
+ * @throws {ClusterError} INVALID_REQUEST if malformed.
+ */
 export function decodeEntry(index: number, bytes: Uint8Array): { readonly entry: Entry; readonly termBefore: number } | undefined {
   if (bytes.length < entryHeaderByteLength) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -124,8 +130,8 @@ export function encodeState({ hardState, lastIndex, snapshot }: StoredState): Ui
 }
 
 /**
- * @returns the version when it is not ours; undefined when the bytes are no state at all.
- * @throws {ClusterError} INVALID_REQUEST when they hold none all the same.
+ * @returns `unknownVersion` for another format; undefined if truncated or without a configuration.
+ * @throws {ClusterError} INVALID_REQUEST if a field is malformed.
  */
 export function decodeState(bytes: Uint8Array): StoredState | { readonly unknownVersion: number } | undefined {
   if (bytes.length < 4) return undefined;

@@ -1,6 +1,6 @@
-// Waiting that its caller may end.
+// Makes a wait abortable.
 
-/** What `promise` comes to. @throws the signal's reason when that aborts first. */
+/** Awaits `promise`, or rejects with the signal's reason if it aborts meanwhile. */
 export function untilAborted<Value>(promise: Promise<Value>, signal: AbortSignal): Promise<Value> {
   return new Promise((resolve, reject) => {
     const abandon = () => reject(signal.reason);
