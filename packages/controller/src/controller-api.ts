@@ -42,7 +42,7 @@ export function controllerApi(
       // A broker serves clients once registered, and by then a new cluster must have its level.
       if (upgrade.isBootstrapping) await upgrade.poll();
       const isSelf = ({ id }: BrokerImage) => id === registration.brokerId;
-      const isAlive = (broker: BrokerImage) => sessions.isAlive(broker) && (isSelf(broker) || !sessions.isInDoubt(broker));
+      const isAlive = (broker: BrokerImage) => sessions.isAlive(broker) && (isSelf(broker) || !sessions.isSuspect(broker));
       let surveyed: readonly Contest[] = [];
       let successors: ReadonlyMap<string, NodeId> = new Map();
       // Repeats while brokers that share these partitions register or are fenced during the survey.
@@ -60,17 +60,17 @@ export function controllerApi(
     },
     heartbeat(request, signal) {
       const { brokerId, brokerEpoch } = request;
-      sessions.heard(brokerId, brokerEpoch);
-      return loop.ask((image) => heartbeat(image, request, sessions.isReachable(brokerId)), signal);
+      sessions.recordHeartbeat(brokerId, brokerEpoch);
+      return loop.readOrSubmit((image) => heartbeat(image, request, sessions.isReachable(brokerId)), signal);
     },
     removeBroker: (brokerId, signal) => loop.submit((image) => removeBroker(image, brokerId), signal),
     async addController(nodeId, address, signal) {
-      loop.refuseUnlessLeading();
+      loop.requireActive();
       await upgrade.admit({ nodeId, address }, signal);
       await quorum.addMember({ nodeId, address }, signal);
     },
     async removeController(nodeId, signal) {
-      loop.refuseUnlessLeading();
+      loop.requireActive();
       const isRemoved = await quorum.removeMember(nodeId, signal);
       // Publish the voters before responding, so that brokers stop using the removed controller.
       await loop.submit((image) => setControllers(image, quorum.voters), signal);
@@ -100,7 +100,7 @@ export function controllerApi(
     electLeaders: (partitions, kind, signal) => loop.submit((image) => electLeaders(image, partitions, kind), signal),
     reassignPartitions: (changes, signal) => loop.submit((image) => reassignPartitions(image, changes), signal),
     async committedIndex(signal) {
-      loop.refuseUnlessLeading();
+      loop.requireActive();
       return quorum.committedIndex(signal);
     },
   };

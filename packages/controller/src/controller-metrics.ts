@@ -13,18 +13,18 @@ export interface ControllerMetrics {
 export function controllerMetrics(metrics: Metrics, loop: DecisionLoop, state: StateMachine): ControllerMetrics {
   const commitSeconds = metrics.histogram({
     name: "varve_controller_commit_seconds",
-    help: "From the append of a batch of decisions to its commit.",
+    help: "Time from appending a metadata batch to its commit.",
     buckets: [0.001, 0.005, 0.02, 0.1, 0.5, 2],
   });
-  metrics.gauge({ name: "varve_controller_waiting_requests", help: "Requests that wait to be decided." }, () => loop.waitingCount);
-  metrics.gauge({ name: "varve_cluster_brokers_fenced", help: "Brokers that are registered and down." }, () => {
+  metrics.gauge({ name: "varve_controller_waiting_requests", help: "Requests queued at the controller." }, () => loop.waitingCount);
+  metrics.gauge({ name: "varve_cluster_brokers_fenced", help: "Registered brokers that are fenced." }, () => {
     let count = 0;
     for (const { isFenced } of state.committed.brokers.values()) if (isFenced) count += 1;
     return count;
   });
-  metrics.gauge({ name: "varve_cluster_topics", help: "Topics of the cluster." }, () => state.committed.topics.size);
-  metrics.gauge({ name: "varve_cluster_partitions", help: "Partitions of the cluster." }, () => state.committed.partitionCount);
-  metrics.gauge({ name: "varve_cluster_partitions_leaderless", help: "Partitions that nobody leads." }, () =>
+  metrics.gauge({ name: "varve_cluster_topics", help: "Topics in the cluster." }, () => state.committed.topics.size);
+  metrics.gauge({ name: "varve_cluster_partitions", help: "Partitions in the cluster." }, () => state.committed.partitionCount);
+  metrics.gauge({ name: "varve_cluster_partitions_leaderless", help: "Partitions without a leader." }, () =>
     leaderCount(state.committed, undefined),
   );
   return { batchCommitted: (durationMs) => commitSeconds.observe(durationMs / 1000) };

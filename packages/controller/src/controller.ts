@@ -4,13 +4,13 @@ import type { ConnectPeer, ControllerApi, MetadataUpdate, PeerIdentity, PeerStre
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, InvariantError, type NodeId, supportedFeatureLevels } from "@varve/model";
 import type { Ports } from "@varve/runtime";
+import { BackgroundTasks } from "./background-tasks.ts";
 import { controllerApi } from "./controller-api.ts";
 import { controllerMetrics } from "./controller-metrics.ts";
 import type { TopicDefaults } from "./decide/create-topics.ts";
 import { initCluster } from "./decide/init-cluster.ts";
-import { isSaid, setControllers } from "./decide/set-controllers.ts";
+import { isPublished, setControllers } from "./decide/set-controllers.ts";
 import { DecisionLoop } from "./decision-loop.ts";
-import { Duties } from "./duties.ts";
 import { FeatureUpgrade } from "./feature-upgrade.ts";
 import { freshUuid } from "./fresh-ids.ts";
 import { MetadataFollowers } from "./metadata-followers.ts";
@@ -93,7 +93,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
   const identify = (clusterId: string): void => {
     const { clusterId: expected = clusterId } = options;
     if (clusterId === expected) return identified.resolve();
-    const what = `this node is configured for cluster ${expected}, its metadata is that of ${clusterId}`;
+    const what = `this node is configured for cluster ${expected}, but its metadata belongs to cluster ${clusterId}`;
     identified.reject(new ClusterError("INCONSISTENT_CLUSTER_ID", what));
   };
   const loop: DecisionLoop = new DecisionLoop(log, state, clock, {
@@ -103,19 +103,19 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
       for (const listener of listeners) listener(committed, committedIndex);
       if (entry === undefined) followers.replaced();
       else followers.committed(entry);
-      duties.sessions.follow(committed.brokers);
-      tellOfControllers();
-      if (hasStarted) snapshots.consider();
+      tasks.sessions.follow(committed.brokers);
+      publishVoters();
+      if (hasStarted) snapshots.maybeSnapshot();
     },
     leadership(leadership) {
       if (leadership.kind === "leader" && closing === undefined) {
-        duties.begin(state.committed);
-        if (state.committed.clusterId === undefined) giveId();
-        tellOfControllers();
-        upgrade.begin();
+        tasks.start(state.committed);
+        if (state.committed.clusterId === undefined) assignClusterId();
+        publishVoters();
+        upgrade.start();
       } else {
-        duties.end();
-        upgrade.end();
+        tasks.stop();
+        upgrade.stop();
       }
       if (leadership.kind === "stopped") {
         options.onStorageFailure(leadership.error);
@@ -126,7 +126,7 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
   });
   const resign = () => log.resign(new AbortController().signal);
   const metrics = controllerMetrics(ports.metrics, loop, state);
-  const duties = new Duties(loop, clock, logger, options, resign);
+  const tasks = new BackgroundTasks(loop, clock, logger, options, resign);
   const { nodeId, connect, featureLevelMax: levelMax = supportedFeatureLevels.max } = options;
   const upgrade = new FeatureUpgrade({
     nodeId,
@@ -139,40 +139,40 @@ export function startController(log: ControllerLog, ports: ControllerPorts, opti
     quorum: log,
     image: () => state.committed,
   });
-  const giveId = (): void => {
+  const assignClusterId = (): void => {
     const clusterId = options.clusterId ?? freshUuid(entropy);
     // If this node loses leadership first, the next leader assigns the id.
-    loop.submit((image) => initCluster(image, clusterId), new AbortController().signal).catch(letOnlyOursPass);
+    loop.submit((image) => initCluster(image, clusterId), new AbortController().signal).catch(rethrowInvariantError);
   };
   /** Brokers cannot see Raft configurations, so the committed voter set is copied into the metadata. */
-  const tellOfControllers = (): void => {
+  const publishVoters = (): void => {
     const { committed } = state;
-    if (loop.leader.kind !== "leader" || committed.clusterId === undefined || isSaid(committed, log.voters)) return;
-    loop.submit((image) => setControllers(image, log.voters), new AbortController().signal).catch(letOnlyOursPass);
+    if (loop.leader.kind !== "leader" || committed.clusterId === undefined || isPublished(committed, log.voters)) return;
+    loop.submit((image) => setControllers(image, log.voters), new AbortController().signal).catch(rethrowInvariantError);
   };
   // No snapshot may be taken until the initial replay completes.
   let hasStarted = false;
   const started = log.start(loop).then(() => {
     hasStarted = true;
-    snapshots.consider();
+    snapshots.maybeSnapshot();
   });
   const ready = Promise.all([started, identified.promise]).then(() => {
     const { clusterId, topics, partitionCount } = state.committed;
-    logger.info("the metadata is there", { clusterId, index: state.committedIndex, topics: topics.size, partitions: partitionCount });
+    logger.info("metadata loaded", { clusterId, index: state.committedIndex, topics: topics.size, partitions: partitionCount });
   });
   // `whenReady` reports the failure, but may never be called.
-  ready.catch(letOnlyOursPass);
+  ready.catch(rethrowInvariantError);
 
   const close = async (): Promise<void> => {
-    duties.end();
-    upgrade.end();
+    tasks.stop();
+    upgrade.stop();
     followers.close();
     await loop.close();
     await snapshots.close();
     await log.close();
-    identified.reject(new ClusterError("NOT_CONTROLLER", "this controller was closed before it knew its cluster"));
+    identified.reject(new ClusterError("NOT_CONTROLLER", "this controller was closed before it became ready"));
   };
-  const api = controllerApi(loop, duties.sessions, upgrade, entropy, options.defaults, log, { clock, logger, connect });
+  const api = controllerApi(loop, tasks.sessions, upgrade, entropy, options.defaults, log, { clock, logger, connect });
 
   return {
     api,
@@ -207,6 +207,6 @@ function until(promise: Promise<void>, signal: AbortSignal): Promise<void> {
   });
 }
 
-function letOnlyOursPass(error: unknown): void {
+function rethrowInvariantError(error: unknown): void {
   if (error instanceof InvariantError) throw error;
 }

@@ -47,7 +47,7 @@ export class DecisionLoop implements MetadataLogListener {
   private inFlight: Batch | undefined;
   private running: Promise<void> | undefined;
   private current: Leadership = { kind: "follower", term: 0, leader: undefined };
-  private readonly life = new AbortController();
+  private readonly lifetime = new AbortController();
 
   constructor(log: DecisionLog, state: StateMachine, clock: Clock, events: DecisionLoopEvents) {
     this.log = log;
@@ -72,39 +72,42 @@ export class DecisionLoop implements MetadataLogListener {
    */
   async submit<Response>(decide: (image: MetadataImage) => Decision<Response>, signal: AbortSignal): Promise<Response> {
     signal.throwIfAborted();
-    this.refuseUnlessLeading();
+    this.requireActive();
     if (this.waiting.length >= waitingRequestsMax) {
-      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `${waitingRequestsMax} requests wait for the controller, which is the limit`);
+      throw new ClusterError(
+        "THROTTLING_QUOTA_EXCEEDED",
+        `${waitingRequestsMax} requests are queued at the controller, which is the limit`,
+      );
     }
-    const { submission: request, answer } = submission(decide, signal);
+    const { submission: request, response } = submission(decide, signal);
     this.waiting.push(request);
     this.run();
-    return answer;
+    return response;
   }
 
   /** Like `submit`, but responds at once from the committed state if there is nothing to write. */
-  async ask<Response>(decide: (image: MetadataImage) => Decision<Response>, signal: AbortSignal): Promise<Response> {
+  async readOrSubmit<Response>(decide: (image: MetadataImage) => Decision<Response>, signal: AbortSignal): Promise<Response> {
     signal.throwIfAborted();
-    this.refuseUnlessLeading();
+    this.requireActive();
     const { records, response } = decide(this.state.committed);
     return records.length === 0 ? response : this.submit(decide, signal);
   }
 
   /** @throws {ClusterError} NOT_CONTROLLER */
-  refuseUnlessLeading(): void {
-    if (this.life.signal.aborted) throw notController("it shuts down");
+  requireActive(): void {
+    if (this.lifetime.signal.aborted) throw notController("it is shutting down");
     if (this.current.kind !== "leader") throw notController(describe(this.current));
   }
 
   /** Rejects queued requests with NOT_CONTROLLER and waits for the batch in flight. */
   async close(): Promise<void> {
-    this.life.abort();
-    this.failWaiting("it shuts down");
+    this.lifetime.abort();
+    this.failWaiting("it is shutting down");
     await this.running;
   }
 
   async snapshot(snapshot: LogSnapshot): Promise<void> {
-    this.giveUp();
+    this.abortBatch();
     await this.state.install(snapshot, this.clock);
     this.events.committed(undefined);
   }
@@ -118,7 +121,7 @@ export class DecisionLoop implements MetadataLogListener {
 
   leadership(leadership: Leadership): void {
     this.current = leadership;
-    this.giveUp();
+    this.abortBatch();
     if (leadership.kind !== "leader") this.failWaiting(describe(leadership));
     this.events.leadership(leadership);
   }
@@ -163,11 +166,11 @@ export class DecisionLoop implements MetadataLogListener {
   private async append(batch: Batch, term: number): Promise<void> {
     if (batch.requests.length === 0) return;
     this.inFlight = batch;
-    const outcome = batch.entries.length > 0 ? await this.write(batch, term) : await this.confirm();
+    const outcome = batch.entries.length > 0 ? await this.write(batch, term) : await this.confirmLeadership();
     if (this.inFlight !== batch) return;
-    if (outcome !== "committed") return this.giveUp();
+    if (outcome !== "committed") return this.abortBatch();
     this.inFlight = undefined;
-    for (const { request } of batch.requests) request.answer();
+    for (const { request } of batch.requests) request.respond();
   }
 
   private async write(batch: Batch, term: number): Promise<ProposalOutcome> {
@@ -175,28 +178,28 @@ export class DecisionLoop implements MetadataLogListener {
     for (const records of batch.entries) payloads.push(...(await encodeInSteps(records, Number.POSITIVE_INFINITY, this.clock)));
     // The batch was aborted during encoding, and its requests have already failed.
     if (this.inFlight !== batch) return "refused";
-    const beganMs = this.clock.monotonicMs();
+    const startMs = this.clock.monotonicMs();
     batch.isProposed = true;
     const outcome = await lostWhenItFails(this.log.propose(payloads, term));
     batch.isProposed = outcome !== "refused";
-    if (outcome === "committed") this.events.batchCommitted(this.clock.monotonicMs() - beganMs);
+    if (outcome === "committed") this.events.batchCommitted(this.clock.monotonicMs() - startMs);
     return outcome;
   }
 
   /** Confirms leadership: a newer leader may have committed changes that make the responses stale. */
-  private async confirm(): Promise<ProposalOutcome> {
+  private async confirmLeadership(): Promise<ProposalOutcome> {
     // A sole controller confirms without I/O, so yield to avoid starving the event loop.
     await turn(this.clock);
-    return lostWhenItFails(this.log.committedIndex(this.life.signal).then(() => "committed"));
+    return lostWhenItFails(this.log.committedIndex(this.lifetime.signal).then(() => "committed"));
   }
 
   /** Reverts to the committed state and fails the batch in flight. */
-  private giveUp(): void {
+  private abortBatch(): void {
     const batch = this.inFlight;
     this.inFlight = undefined;
-    this.state.forget();
+    this.state.revertToCommitted();
     for (const { request, isWriting } of batch?.requests ?? []) {
-      request.fail(isWriting && batch?.isProposed ? outcomeUnknown() : notController("it has lost the lead, or hands it over"));
+      request.fail(isWriting && batch?.isProposed ? outcomeUnknown() : notController("it lost leadership or is transferring it"));
     }
   }
 
@@ -216,22 +219,22 @@ async function lostWhenItFails(outcome: Promise<ProposalOutcome>): Promise<Propo
 }
 
 function notController(why: string): ClusterError {
-  return new ClusterError("NOT_CONTROLLER", `this controller does not answer: ${why}`);
+  return new ClusterError("NOT_CONTROLLER", `this controller is not active: ${why}`);
 }
 
 function outcomeUnknown(): ClusterError {
   return new ClusterError(
     "REQUEST_TIMED_OUT",
-    "this controller lost the lead before it could answer; whether the request took effect is unknown",
+    "this controller lost leadership before it could respond; whether the request took effect is unknown",
   );
 }
 
 function describe(leadership: Leadership): string {
   switch (leadership.kind) {
     case "leader":
-      return "it has just begun to lead";
+      return "it was only just elected";
     case "follower":
-      return leadership.leader === undefined ? "nobody leads" : `node ${leadership.leader} leads`;
+      return leadership.leader === undefined ? "no leader is elected" : `node ${leadership.leader} is the leader`;
     case "stopped":
       return `its storage failed (${leadership.error.message})`;
   }

@@ -5,7 +5,7 @@ import { RecordListWriter } from "@varve/metadata";
 import type { Clock } from "@varve/runtime";
 import { stepBudgetMs, turn } from "@varve/runtime";
 
-const recordsPerLook = 64;
+const recordsPerClockCheck = 64;
 
 /**
  * Lazily yields one or more record lists. All but the last, which may be empty, have at least
@@ -23,7 +23,7 @@ export async function* partsInSteps(records: Iterable<MetadataRecord>, partBytes
       isFirst = false;
     }
     count += 1;
-    if (count % recordsPerLook !== 0 || clock.monotonicMs() < stepEndMs) continue;
+    if (count % recordsPerClockCheck !== 0 || clock.monotonicMs() < stepEndMs) continue;
     await turn(clock);
     stepEndMs = clock.monotonicMs() + stepBudgetMs;
   }

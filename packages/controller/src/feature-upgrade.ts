@@ -64,13 +64,13 @@ export class FeatureUpgrade {
   }
 
   /** This controller has become active. */
-  begin(): void {
-    this.end();
+  start(): void {
+    this.stop();
     this.#leadership = new AbortController();
     if (this.#isBehind) void this.poll();
   }
 
-  end(): void {
+  stop(): void {
     this.#leadership?.abort(new ClusterError("NOT_CONTROLLER", "this controller is no longer active"));
     this.#leadership = undefined;
     this.#polling = undefined;
@@ -118,7 +118,7 @@ export class FeatureUpgrade {
       if (probes.length > 0) await Promise.all(probes);
       const members = () => [nodeId, ...quorum.members.map((member) => member.nodeId)];
       const quorumId = freshUuid(entropy);
-      const blockers = await loop.ask((current) => raiseFeatureLevel(current, members(), reports, quorumId), signal);
+      const blockers = await loop.readOrSubmit((current) => raiseFeatureLevel(current, members(), reports, quorumId), signal);
       if (blockers !== "" && blockers !== this.#blockers) logger.info("feature level cannot be raised yet", { reason: blockers });
       this.#blockers = blockers;
     } catch (error) {

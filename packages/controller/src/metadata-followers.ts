@@ -28,7 +28,7 @@ export class MetadataFollowers {
 
   /** @throws {ClusterError} NOT_CONTROLLER once closed, INCONSISTENT_CLUSTER_ID, THROTTLING_QUOTA_EXCEEDED. */
   accept(from: PeerIdentity, stream: PeerStream<MetadataUpdate>): PeerStreamEvents<never> {
-    if (this.isClosed) throw new ClusterError("NOT_CONTROLLER", "this controller shuts down");
+    if (this.isClosed) throw new ClusterError("NOT_CONTROLLER", "this controller is shutting down");
     const { clusterId } = this.state.committed;
     if (clusterId !== undefined && clusterId !== from.clusterId) {
       throw new ClusterError("INCONSISTENT_CLUSTER_ID", `node ${from.nodeId} belongs to cluster ${from.clusterId}, this is ${clusterId}`);
@@ -41,7 +41,7 @@ export class MetadataFollowers {
     void follower.run(this.state, this.clock);
     return {
       message: () => {},
-      room: () => follower.room(),
+      room: () => follower.onWritable(),
       closed: () => {
         follower.end();
         this.followers.delete(follower);
@@ -56,7 +56,7 @@ export class MetadataFollowers {
   /** A snapshot replaced the state, so every follower must restart its stream. */
   replaced(): void {
     for (const follower of this.followers) {
-      follower.end(new ClusterError("FETCH_SESSION_ID_NOT_FOUND", "this controller has skipped entries of the metadata log; begin again"));
+      follower.end(new ClusterError("FETCH_SESSION_ID_NOT_FOUND", "this controller installed a snapshot; reopen the metadata stream"));
     }
   }
 
@@ -70,8 +70,8 @@ class Follower {
   private readonly stream: PeerStream<MetadataUpdate>;
   private readonly waiting: LogEntry[] = [];
   private waitingBytes = 0;
-  private hasRoom = true;
-  private isOver = false;
+  private isWritable = true;
+  private isEnded = false;
   private wake: () => void = () => {};
 
   constructor(stream: PeerStream<MetadataUpdate>) {
@@ -85,10 +85,10 @@ class Follower {
       if (!(await this.send({ kind: "snapshot", index, records, isLast: false }))) return;
     }
     await this.send({ kind: "snapshot", index, records: new Uint8Array(), isLast: true });
-    while (!this.isOver) {
+    while (!this.isEnded) {
       const next = this.waiting.shift();
       if (next === undefined) {
-        await this.change();
+        await this.nextWakeup();
         continue;
       }
       await this.send({ kind: "entry", index: next.index, records: next.payload });
@@ -97,24 +97,24 @@ class Follower {
   }
 
   add(entry: LogEntry): void {
-    if (this.isOver) return;
+    if (this.isEnded) return;
     this.waiting.push(entry);
     this.waitingBytes += entry.payload.length + waitingEntryBytes;
     if (this.waiting.length > 1 && this.waitingBytes > followerWaitingBytesMax) {
-      const what = `the metadata is ${this.waitingBytes} bytes ahead of this node, the limit is ${followerWaitingBytesMax}; begin again`;
+      const what = `the metadata is ${this.waitingBytes} bytes ahead of this node, the limit is ${followerWaitingBytesMax}; reopen the metadata stream`;
       this.end(new ClusterError("THROTTLING_QUOTA_EXCEEDED", what));
     }
     this.wake();
   }
 
-  room(): void {
-    this.hasRoom = true;
+  onWritable(): void {
+    this.isWritable = true;
     this.wake();
   }
 
   end(error?: ClusterError): void {
-    if (this.isOver) return;
-    this.isOver = true;
+    if (this.isEnded) return;
+    this.isEnded = true;
     this.waiting.length = 0;
     this.stream.close(error);
     this.wake();
@@ -125,12 +125,12 @@ class Follower {
    * @returns false if the stream is closed.
    */
   private async send(update: MetadataUpdate): Promise<boolean> {
-    while (!this.hasRoom && !this.isOver) await this.change();
-    if (!this.isOver) this.hasRoom = this.stream.send(update);
-    return !this.isOver;
+    while (!this.isWritable && !this.isEnded) await this.nextWakeup();
+    if (!this.isEnded) this.isWritable = this.stream.send(update);
+    return !this.isEnded;
   }
 
-  private change(): Promise<void> {
+  private nextWakeup(): Promise<void> {
     return new Promise((resolve) => {
       this.wake = resolve;
     });

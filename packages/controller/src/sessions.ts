@@ -5,11 +5,11 @@ import type { ConnectPeer } from "@varve/api";
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
-import { Presence } from "./presence.ts";
+import { LivenessStream } from "./liveness-stream.ts";
 
-const looksPerTimeout = 10;
+const checksPerTimeout = 10;
 /** Silence for this fraction of the session timeout means a missed heartbeat. */
-const doubtShare = 0.5;
+const suspectFraction = 0.5;
 
 export interface SessionOptions {
   /** This node. Its broker shares the process, so it needs no liveness stream. */
@@ -22,41 +22,41 @@ export interface SessionOptions {
 interface Session {
   broker: BrokerImage;
   /** On the `awakeNowMs` clock. */
-  heardMs: number;
+  lastHeartbeatMs: number;
   /** This incarnation has been in contact since its liveness stream opened. */
   isConfirmed: boolean;
   /** Whether it has sent a heartbeat since this controller became active. */
-  wasHeard: boolean;
+  hasHeartbeat: boolean;
   /** Undefined for the local broker, and for one without an inter-node address. */
-  readonly presence: Presence | undefined;
+  readonly liveness: LivenessStream | undefined;
 }
 
 export class Sessions {
   private readonly clock: Clock;
   private readonly options: SessionOptions;
-  private readonly gone: (broker: BrokerImage) => void;
+  private readonly onExpired: (broker: BrokerImage) => void;
   private readonly sessions = new Map<NodeId, Session>();
   private brokers: MetadataImage["brokers"] | undefined;
   /** `awakeNowMs` at the last check. */
   private awakeMs = 0;
   /** Monotonic time of the last check. */
-  private lookedMs = 0;
+  private lastCheckMs = 0;
   private timer: Timer | undefined;
 
   /** @param onExpired called on every check until the broker is fenced or recovers. */
-  constructor(clock: Clock, options: SessionOptions, gone: (broker: BrokerImage) => void) {
+  constructor(clock: Clock, options: SessionOptions, onExpired: (broker: BrokerImage) => void) {
     this.clock = clock;
     this.options = options;
-    this.gone = gone;
+    this.onExpired = onExpired;
   }
 
   /** Gives every broker a full session timeout. Liveness streams detect exits sooner. */
-  begin(brokers: MetadataImage["brokers"]): void {
-    this.end();
+  start(brokers: MetadataImage["brokers"]): void {
+    this.stop();
     this.brokers = brokers;
-    this.lookedMs = this.clock.monotonicMs();
+    this.lastCheckMs = this.clock.monotonicMs();
     for (const broker of brokers.values()) this.add(broker, false);
-    this.arm();
+    this.scheduleCheck();
   }
 
   /** Syncs the sessions with the committed registrations. */
@@ -68,59 +68,59 @@ export class Sessions {
         session.broker = change.after;
         continue;
       }
-      session?.presence?.close();
+      session?.liveness?.close();
       this.sessions.delete(change.key);
       if (change.kind !== "removed") this.add(change.after, true);
     }
     this.brokers = brokers;
   }
 
-  end(): void {
+  stop(): void {
     this.timer?.cancel();
-    for (const { presence } of this.sessions.values()) presence?.close();
+    for (const { liveness } of this.sessions.values()) liveness?.close();
     this.sessions.clear();
     this.brokers = undefined;
   }
 
-  heard(brokerId: NodeId, brokerEpoch: number): void {
+  recordHeartbeat(brokerId: NodeId, brokerEpoch: number): void {
     const session = this.sessions.get(brokerId);
     if (session?.broker.epoch !== brokerEpoch) return;
-    session.heardMs = this.awakeNowMs();
-    session.wasHeard = true;
-    session.isConfirmed = session.presence?.hasStream ?? true;
-    session.presence?.retry();
+    session.lastHeartbeatMs = this.awakeNowMs();
+    session.hasHeartbeat = true;
+    session.isConfirmed = session.liveness?.hasStream ?? true;
+    session.liveness?.retry();
   }
 
   /** Why this registration should be fenced, for the log; undefined if it should not. */
-  whyGone({ id, epoch }: BrokerImage): string | undefined {
+  expiryReason({ id, epoch }: BrokerImage): string | undefined {
     const session = this.sessions.get(id);
     if (session?.broker.epoch !== epoch) return undefined;
-    const { presence, heardMs, isConfirmed } = session;
-    if (presence?.hasStopped === true) return "it has stopped";
-    if (presence?.isGone === true) return "its process has ended, or cannot be reached";
+    const { liveness, lastHeartbeatMs, isConfirmed } = session;
+    if (liveness?.hasStopped === true) return "it has stopped";
+    if (liveness?.isGone === true) return "its process has ended, or cannot be reached";
     const { sessionTimeoutMs, nodeId } = this.options;
-    const isHere = id === nodeId && isConfirmed;
-    return isHere || this.awakeNowMs() - heardMs < sessionTimeoutMs ? undefined : `it was silent for ${sessionTimeoutMs} ms`;
+    const isLocal = id === nodeId && isConfirmed;
+    return isLocal || this.awakeNowMs() - lastHeartbeatMs < sessionTimeoutMs ? undefined : `it was silent for ${sessionTimeoutMs} ms`;
   }
 
   /** Whether the broker's liveness stream is healthy, or it needs none. */
   isReachable(brokerId: NodeId): boolean {
-    return this.sessions.get(brokerId)?.presence?.isOpen ?? true;
+    return this.sessions.get(brokerId)?.liveness?.isOpen ?? true;
   }
 
   /** Whether this registration is unfenced and its process is known to be running. */
   isAlive({ id, epoch }: BrokerImage): boolean {
     const session = this.sessions.get(id);
     if (session?.broker.epoch !== epoch || session.broker.isFenced) return false;
-    return session.isConfirmed && (session.presence !== undefined || id === this.options.nodeId);
+    return session.isConfirmed && (session.liveness !== undefined || id === this.options.nodeId);
   }
 
   /** Whether the broker has missed a heartbeat or lost its liveness stream. */
-  isInDoubt({ id, epoch }: BrokerImage): boolean {
+  isSuspect({ id, epoch }: BrokerImage): boolean {
     const session = this.sessions.get(id);
     if (session?.broker.epoch !== epoch) return false;
-    const { presence, heardMs } = session;
-    return presence?.hasStream === false || this.awakeNowMs() - heardMs >= doubtShare * this.options.sessionTimeoutMs;
+    const { liveness, lastHeartbeatMs } = session;
+    return liveness?.hasStream === false || this.awakeNowMs() - lastHeartbeatMs >= suspectFraction * this.options.sessionTimeoutMs;
   }
 
   /**
@@ -128,11 +128,11 @@ export class Sessions {
    * are suspect. False if only non-suspects ever sent it heartbeats, since the previous leader then
    * probably missed the suspects too.
    */
-  get isCutOff(): boolean {
-    const up = [...this.sessions.values()].filter(({ broker, presence }) => !broker.isFenced && presence?.hasStopped !== true);
-    const doubtful = up.filter(({ broker }) => this.isInDoubt(broker));
-    if (doubtful.length < 2 || 2 * doubtful.length <= up.length) return false;
-    return doubtful.some(({ wasHeard }) => wasHeard) || !up.some(({ wasHeard }) => wasHeard);
+  get mayBeIsolated(): boolean {
+    const up = [...this.sessions.values()].filter(({ broker, liveness }) => !broker.isFenced && liveness?.hasStopped !== true);
+    const suspects = up.filter(({ broker }) => this.isSuspect(broker));
+    if (suspects.length < 2 || 2 * suspects.length <= up.length) return false;
+    return suspects.some(({ hasHeartbeat }) => hasHeartbeat) || !up.some(({ hasHeartbeat }) => hasHeartbeat);
   }
 
   private add(broker: BrokerImage, isConfirmed: boolean): void {
@@ -140,11 +140,11 @@ export class Sessions {
     const isWatched = connect !== undefined && broker.id !== nodeId && broker.clusterAddress !== "";
     const session: Session = {
       broker,
-      heardMs: this.awakeNowMs(),
+      lastHeartbeatMs: this.awakeNowMs(),
       isConfirmed,
-      wasHeard: false,
-      presence: isWatched
-        ? new Presence(this.clock, connect, broker, () => {
+      hasHeartbeat: false,
+      liveness: isWatched
+        ? new LivenessStream(this.clock, connect, broker, () => {
             // A reconnect may reach a different process.
             session.isConfirmed = false;
             this.check(session.broker);
@@ -159,24 +159,24 @@ export class Sessions {
    * by at most two intervals between checks.
    */
   private awakeNowMs(): number {
-    const sinceMs = this.clock.monotonicMs() - this.lookedMs;
-    return this.awakeMs + Math.min(sinceMs, (2 * this.options.sessionTimeoutMs) / looksPerTimeout);
+    const sinceMs = this.clock.monotonicMs() - this.lastCheckMs;
+    return this.awakeMs + Math.min(sinceMs, (2 * this.options.sessionTimeoutMs) / checksPerTimeout);
   }
 
-  private arm(): void {
-    this.timer = this.clock.setTimer(this.options.sessionTimeoutMs / looksPerTimeout, () => {
-      this.look();
-      this.arm();
+  private scheduleCheck(): void {
+    this.timer = this.clock.setTimer(this.options.sessionTimeoutMs / checksPerTimeout, () => {
+      this.checkAll();
+      this.scheduleCheck();
     });
   }
 
-  private look(): void {
+  private checkAll(): void {
     this.awakeMs = this.awakeNowMs();
-    this.lookedMs = this.clock.monotonicMs();
+    this.lastCheckMs = this.clock.monotonicMs();
     for (const { broker } of this.sessions.values()) this.check(broker);
   }
 
   private check(broker: BrokerImage): void {
-    if (!broker.isFenced && this.whyGone(broker) !== undefined) this.gone(broker);
+    if (!broker.isFenced && this.expiryReason(broker) !== undefined) this.onExpired(broker);
   }
 }

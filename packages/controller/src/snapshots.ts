@@ -28,7 +28,7 @@ export class Snapshots {
   }
 
   /** Starts a snapshot if one is due and none is running. */
-  consider(): void {
+  maybeSnapshot(): void {
     if (this.isClosed || this.running !== undefined) return;
     if (this.state.recordsSinceSnapshot < Math.max(this.recordsMin, snapshotLength(this.state.committed))) return;
     this.running = this.take().finally(() => {

@@ -53,14 +53,17 @@ export class StateMachine {
 
   /** Applies one decision's records, a non-empty entry of `term`, to the accepted image. */
   accept(records: readonly MetadataRecord[], term: number): void {
-    invariant(this.steps.length === 0 || this.acceptedTerm === term, `entries of terms ${this.acceptedTerm} and ${term} are on their way`);
+    invariant(
+      this.steps.length === 0 || this.acceptedTerm === term,
+      `entries of terms ${this.acceptedTerm} and ${term} are both in flight`,
+    );
     this.acceptedTerm = term;
     this.acceptedImage = replayAll(this.acceptedImage, records);
     this.steps.push({ after: this.acceptedImage, recordCount: records.length });
   }
 
   /** Resets the accepted image to the committed one. */
-  forget(): void {
+  revertToCommitted(): void {
     this.steps = [];
     this.acceptedTerm = undefined;
     this.acceptedImage = this.committedImage;
@@ -71,7 +74,7 @@ export class StateMachine {
     this.index = entry.index;
     this.term = entry.term;
     if (entry.payload.length > 0) this.apply(entry);
-    if (this.steps.length === 0) this.forget();
+    if (this.steps.length === 0) this.revertToCommitted();
   }
 
   /** Replaces the state with a snapshot, yielding to the event loop between parts. */
@@ -88,7 +91,7 @@ export class StateMachine {
     this.index = snapshot.index;
     this.term = snapshot.term;
     this.records = 0;
-    this.forget();
+    this.revertToCommitted();
   }
 
   private apply(entry: LogEntry): void {

@@ -15,7 +15,7 @@ export interface Submission {
    */
   decide(image: MetadataImage): Decision<unknown>["records"];
   /** Settles the request with the decided result. */
-  answer(): void;
+  respond(): void;
   /** Rejects the request, whatever was decided. */
   fail(error: ClusterError): void;
 }
@@ -24,13 +24,13 @@ export interface Submission {
 export function submission<Response>(
   decide: (image: MetadataImage) => Decision<Response>,
   signal: AbortSignal,
-): { readonly submission: Submission; readonly answer: Promise<Response> } {
+): { readonly submission: Submission; readonly response: Promise<Response> } {
   let settle: () => void = () => {};
   const { promise, resolve, reject } = Promise.withResolvers<Response>();
   const abandon = () => reject(signal.reason);
   signal.addEventListener("abort", abandon, { once: true });
   return {
-    answer: promise,
+    response: promise,
     submission: {
       get isAbandoned() {
         return signal.aborted;
@@ -38,7 +38,7 @@ export function submission<Response>(
       decide(image) {
         try {
           const { records, response } = decide(image);
-          refuseUnreadable(records);
+          validateRecords(records);
           settle = () => resolve(response);
           return records;
         } catch (error) {
@@ -47,7 +47,7 @@ export function submission<Response>(
           return [];
         }
       },
-      answer() {
+      respond() {
         signal.removeEventListener("abort", abandon);
         settle();
       },
@@ -60,10 +60,10 @@ export function submission<Response>(
 }
 
 /** An invalid record would crash every node that replays the log, so fail the request instead. */
-function refuseUnreadable(records: readonly MetadataRecord[]): void {
+function validateRecords(records: readonly MetadataRecord[]): void {
   for (const record of records) {
     const problem = recordProblem(record);
     if (problem === undefined) continue;
-    throw new ClusterError("UNKNOWN_SERVER_ERROR", `the controller decided what cannot be written, a ${record.kind} record: ${problem}`);
+    throw new ClusterError("UNKNOWN_SERVER_ERROR", `the controller produced an invalid ${record.kind} record: ${problem}`);
   }
 }

@@ -1,4 +1,4 @@
-// What a leader may ask for: one test for each check, in the order in which they are made.
+// ISR change requests: one test per check, in the order of the checks.
 
 import type { InSyncChange } from "@varve/api";
 import { replayAll } from "@varve/metadata";
@@ -23,27 +23,27 @@ const change = (rest: Partial<InSyncChange> = {}): InSyncChange => ({
 });
 const ask = (...changes: readonly InSyncChange[]) => alterInSync(cluster, 1, 1, changes);
 
-test("a follower that has caught up joins the set, and the answer names the partition epoch that it is in force with", () => {
+test("a caught-up follower joins the ISR, and the response has the new partition epoch", () => {
   const { records, response } = ask(change());
   expect(values(response)).toEqual([{ partitionEpoch: 2 }]);
   expect(lines(replayAll(cluster, records))[0]).toBe("1* 2+ 3+ @1");
 });
 
-test("a follower that lags leaves the set", () => {
+test("a lagging follower leaves the ISR", () => {
   expect(lines(replayAll(cluster, ask(change({ inSyncReplicas: members(1) })).records))[0]).toBe("1* 2~ 3 @1");
 });
 
-test("to ask for the set in force makes earlier requests come too late, and changes nothing else", () => {
+test("requesting the current ISR only fences earlier requests", () => {
   const { records, response } = ask(change({ inSyncReplicas: members(2, 1) }));
   const after = replayAll(cluster, records);
   expect([values(response), lines(after)[0]]).toEqual([[{ partitionEpoch: 2 }], lines(cluster)[0]]);
   expect(values(alterInSync(after, 1, 1, [change()]).response)).toEqual(["INVALID_UPDATE_VERSION"]);
 });
 
-test("a broker that has registered again since, or is forgotten, is refused as a whole", () => {
+test("a stale or unregistered broker's whole request is rejected", () => {
   expect(refusal(() => alterInSync(cluster, 1, 2, [change()]))).toEqual([
     "STALE_BROKER_EPOCH",
-    "broker 1 asks with epoch 2 and is registered with epoch 1",
+    "broker 1 sent epoch 2 but is registered with epoch 1",
   ]);
   expect(refusal(() => alterInSync(cluster, 9, 1, [change()]))).toEqual(["STALE_BROKER_EPOCH", expect.stringContaining("not registered")]);
 });
@@ -71,9 +71,9 @@ test.each([
   expect([records, values(response)]).toEqual([[], [code]]);
 });
 
-test("who does not lead is refused before its partition epoch is looked at", () => {
+test("a non-leader is rejected before its partition epoch is checked", () => {
   const { response } = alterInSync(cluster, 2, 2, [change({ partitionEpoch: 0 })]);
-  expect(response).toMatchObject([{ failure: { code: "INVALID_REQUEST", message: "orders-0: 1 leads, not 2" } }]);
+  expect(response).toMatchObject([{ failure: { code: "INVALID_REQUEST", message: "orders-0: the leader is 1, not 2" } }]);
 });
 
 test("a fenced follower may not join, a draining one may", () => {
@@ -95,7 +95,7 @@ test("a request about too many partitions fails as a whole", () => {
   expect(refusal(() => ask(...changes))).toEqual(["INVALID_REQUEST", "10001 partitions in one request, the limit is 10000"]);
 });
 
-test("the last of the wanted replicas to join ends a reassignment, and takes the leadership from one that goes", () => {
+test("the last target replica to join completes a reassignment and replaces a departing leader", () => {
   const moving = withPartition(cluster, 0, { replicas: [1, 2, 3], targetReplicas: [2, 3], inSyncReplicas: [1, 2] });
   const { records, response } = alterInSync(moving, 1, 1, [change({ leaderEpoch: 2, partitionEpoch: 2 })]);
   expect([values(response), lines(replayAll(moving, records))[0]]).toEqual([[{ partitionEpoch: 3 }], "2* 3+ @3"]);

@@ -1,5 +1,5 @@
-// Brokers with logs, as simple as they can be: a log is a list of numbers, a copy takes an instant, and everybody knows the metadata at once. What
-// it is for: to see whether the decisions of a controller ever give a partition to a broker that lacks what was acknowledged.
+// A minimal broker model with instant replication, to check that no elected leader lacks
+// acknowledged records.
 
 import type { InSyncChange } from "@varve/api";
 import { effectiveMinInSync, type MetadataImage, type PartitionState, type TopicImage } from "@varve/metadata";

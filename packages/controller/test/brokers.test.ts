@@ -1,5 +1,5 @@
-// Brokers that come, go, want to stop and are forgotten: what each of it does to their partitions. The rules behind are those of
-// partition-change.test.ts. Lines are written as images.ts says.
+// How registration, fencing, draining and removal of brokers change partitions. Notation:
+// images.ts.
 
 import type { BrokerRegistration } from "@varve/api";
 import { type MetadataImage, replay, replayAll } from "@varve/metadata";
@@ -36,7 +36,7 @@ const register = (image: MetadataImage, request: BrokerRegistration) =>
 const fence = (image: MetadataImage, brokerId: number) =>
   replayAll(image, fenceBroker(image, brokerId, image.brokers.get(brokerId)!.epoch).records);
 
-test("a broker that registers anew gives its leaderships to others in sync, and catches up with them", () => {
+test("a restarted broker loses its leaderships and leaves the ISR", () => {
   const { records, response } = registerBroker(cluster, registration(2, uuidOf(7)), ({ id }) => id === 3);
   expect(response).toEqual({ epoch: 4 });
   const after = replayAll(cluster, records);
@@ -47,7 +47,7 @@ test("a broker that registers anew gives its leaderships to others in sync, and 
   ]);
 });
 
-test("a broker that is alone leads on, in a new epoch each time it registers", () => {
+test("a sole broker keeps leading, in a new epoch per registration", () => {
   const alone = withTopics(clusterOf(0), 1, newTopic("orders", { partitionCount: 2 }));
   const once = register(alone, registration(0, uuidOf(7), { startedClean: false }));
   const twice = register(once, registration(0, uuidOf(8)));
@@ -58,7 +58,7 @@ test("a broker that is alone leads on, in a new epoch each time it registers", (
   ]);
 });
 
-test("after a power cut of all brokers a partition is led again as soon as one is back that was in sync at the end", () => {
+test("after a full outage, the first eligible replica to return leads", () => {
   const down = [1, 2, 3].reduce(fence, cluster);
   const back = (...ids: readonly number[]) =>
     lines(ids.reduce((image, id) => register(image, registration(id, uuidOf(10 + id), { startedClean: false })), down));
@@ -113,7 +113,7 @@ test("a broker that has lost some of its partitions is neither in sync nor eligi
   ]);
 });
 
-test("what counts is the durability that a topic had while the broker's life before began", () => {
+test("an unclean restart is judged by the durability during the previous incarnation", () => {
   const tightened = replay(replicated, { kind: "topic-config", topicId: topicIdOf(1), key: "durability", value: "fsync" });
   const unclean = (incarnation: number) => registration(1, uuidOf(incarnation), { startedClean: false });
   const once = register(tightened, unclean(7));
@@ -122,24 +122,24 @@ test("what counts is the durability that a topic had while the broker's life bef
   expect(lines(register(inSync, unclean(8)))).toEqual(["1~ 2* @2"]);
 });
 
-test("where disks were promised an unclean stop loses nothing", () => {
+test("with fsync durability an unclean shutdown loses nothing", () => {
   const two = withTopics(clusterOf(1, 2), 1, newTopic("orders"));
   expect(lines(register(two, registration(1, uuidOf(7), { startedClean: false })))).toEqual(["1~ 2* @1"]);
 });
 
-test("when all that knew of the last records have stopped unclean, the last of them leads with what is left", () => {
+test("if all complete replicas shut down uncleanly, the last one leads", () => {
   const down = [1, 2].reduce(fence, replicated);
   const unclean = (id: number) => registration(id, uuidOf(10 + id), { startedClean: false });
   const first = register(down, unclean(1));
   expect([lines(down), lines(first), lines(register(first, unclean(2)))]).toEqual([["1~ 2~ @2"], ["1 2~ @2"], ["1 2* @3"]]);
 });
 
-test("a partition whose only log is gone waits for somebody to give it up", () => {
+test("a partition whose only log is lost waits for an unclean election", () => {
   const alone = withTopics(clusterOf(1, 2), 1, newTopic("orders", { replicationFactor: 1 }));
   expect(lines(register(alone, registration(1, uuidOf(7), { directoryId: uuidOf(77) })))).toEqual(["1 @1"]);
 });
 
-test("the same registration again is answered with the same epoch, and writes nothing; one that differs is another one", () => {
+test("an identical registration is idempotent, and a different one gets a new epoch", () => {
   const once = register(cluster, registration(1, uuidOf(7)));
   expect(registerBroker(once, registration(1, uuidOf(7)), everybody)).toEqual({ records: [], response: { epoch: 4 } });
   for (const rest of [{ addresses: ["a:1"] }, { clusterAddress: "a:2" }, { rack: "b" }, { host: "m" }, { directoryId: uuidOf(5) }]) {
@@ -147,10 +147,10 @@ test("the same registration again is answered with the same epoch, and writes no
   }
 });
 
-test("a broker id belongs to the process that runs, and to the next one when it has ended", () => {
+test("a broker id can be taken over only after its process exits", () => {
   expect(refusal(() => registerBroker(cluster, registration(1, uuidOf(7)), everybody))).toEqual([
     "DUPLICATE_BROKER_REGISTRATION",
-    `broker 1 runs already, at 127.0.0.1:9001, incarnation ${incarnationOf(1)}`,
+    `broker 1 is already running at 127.0.0.1:9001, incarnation ${incarnationOf(1)}; is a second process using node.id=1?`,
   ]);
   expect(registerBroker(cluster, registration(1, uuidOf(7)), nobody).response).toEqual({ epoch: 4 });
   expect(registerBroker(cluster, registration(4, uuidOf(7)), everybody).response).toEqual({ epoch: 4 });
@@ -166,8 +166,8 @@ test.each([
   ["an empty address", { ...good, addresses: [""] }, "its address has 0 characters"],
   ["an address of 262 characters", { ...good, addresses: ["a".repeat(262)] }, "its address has 262 characters"],
   ["a cluster address of 262 characters", { ...good, clusterAddress: "a".repeat(262) }, "its cluster address has 262"],
-  ["an address with a line break", { ...good, addresses: ["a:1\n"] }, 'its address is host:port, not "a:1\\n"'],
-  ["a cluster address without a port", { ...good, clusterAddress: "a" }, "its cluster address is host:port"],
+  ["an address with a line break", { ...good, addresses: ["a:1\n"] }, 'its address must be host:port, not "a:1\\n"'],
+  ["a cluster address without a port", { ...good, clusterAddress: "a" }, "its cluster address must be host:port"],
   ["a rack of 256 characters", { ...good, rack: "r".repeat(256) }, "its rack has 256"],
   ["a host of 256 characters", { ...good, host: "h".repeat(256) }, "its host has 256"],
   ["an incarnation that is no UUID", { ...good, incarnation: "seven" }, "its incarnation: a UUID has 22 characters"],
@@ -176,7 +176,7 @@ test.each([
   expect(refusal(() => registerBroker(cluster, request, nobody))).toEqual(["INVALID_REQUEST", expect.stringContaining(words)]);
 });
 
-test("refuses a broker of another cluster, and one more than a cluster may have", () => {
+test("rejects a broker of another cluster, and one more than a cluster may have", () => {
   const [code, message] = refusal(() => registerBroker(cluster, registration(1, uuidOf(7), { clusterId: uuidOf(9) }), nobody));
   expect([code, message]).toEqual(["INCONSISTENT_CLUSTER_ID", expect.stringContaining(uuidOf(9))]);
   const full = clusterOf(...Array(brokersMax).keys());
@@ -184,7 +184,7 @@ test("refuses a broker of another cluster, and one more than a cluster may have"
   expect(registerBroker(full, registration(1, uuidOf(7)), nobody).response).toEqual({ epoch: brokersMax + 1 });
 });
 
-test("a fenced broker is in no set and leads nothing; who comes after it under its id is not concerned", () => {
+test("fencing removes a broker from all ISRs and does not affect a later registration", () => {
   const { records, response } = fenceBroker(cluster, 1, 1);
   expect(response).toBe(3);
   const after = replayAll(cluster, records);
@@ -219,13 +219,13 @@ test.each([
   expect(replayAll(drained, heartbeat(drained, beat, true).records).brokers.get(1)?.isDraining).toBe(false);
 });
 
-test("a heartbeat of an earlier registration, or of none, is refused", () => {
+test("a heartbeat of an earlier registration, or of none, is rejected", () => {
   const next = register(cluster, registration(1, uuidOf(7)));
   expect(refusal(() => heartbeat(next, beat, true))).toEqual(["STALE_BROKER_EPOCH", "broker 1 is registered with epoch 4, not 1"]);
   expect(refusal(() => heartbeat(cluster, { ...beat, brokerId: 9 }, true))[0]).toBe("BROKER_ID_NOT_REGISTERED");
 });
 
-test("a broker is forgotten once it is down and holds nothing, with what it had to say about removed topics", () => {
+test("a fenced broker without replicas is removed, along with its pending deletions", () => {
   expect(refusal(() => removeBroker(cluster, 1))).toEqual(["INVALID_REQUEST", "broker 1 is up; stop it first"]);
   const down = fence(cluster, 1);
   expect(refusal(() => removeBroker(down, 1))).toEqual([
@@ -242,7 +242,7 @@ test("a broker is forgotten once it is down and holds nothing, with what it had 
   expect(registerBroker(after, registration(1, uuidOf(7)), nobody).response).toEqual({ epoch: 4 });
 });
 
-test("a replica that is only wanted keeps its broker as well", () => {
+test("an adding replica also blocks its broker's removal", () => {
   const single = withTopics(clusterOf(1, 2), 1, newTopic("orders", { replicationFactor: 1 }));
   const moving = withPartition(single, 0, { replicas: [1, 2], targetReplicas: [2], addingReplicas: [2] });
   expect(refusal(() => removeBroker(withBroker(moving, 2, { isFenced: true }), 2))[1]).toContain("orders-0");

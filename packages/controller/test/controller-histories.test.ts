@@ -1,5 +1,5 @@
-// Random operations on a controller that dies again and again: after each restart it says what its answers said, and what was not answered
-// took effect whole or not at all. And: the state that decisions see is the state that the committed bytes make.
+// Random operations with crashes: acknowledged ones survive, the rest are atomic, and the leader's
+// image matches the committed log.
 
 import { decodeRecords, emptyImage, type MetadataImage, replayAll, snapshotRecords } from "@varve/metadata";
 import type { Random } from "@varve/sim";
@@ -138,7 +138,7 @@ function seen(image: MetadataImage, told: Model): Model {
 
 const sorted = (model: Model): Model => ({ ...model, topics: new Map([...model.topics].sort(([one], [other]) => (one < other ? -1 : 1))) });
 
-test("over hundreds of histories with deaths at any operation, the state after a restart is that of the answers", async () => {
+test("acknowledged operations survive a crash at any point", async () => {
   let deaths = 0;
   let unanswered = 0;
   for (let seed = 1; seed <= 150; seed += 1) {
@@ -191,7 +191,7 @@ function same(one: Model, other: Model): boolean {
   return text(one) === text(other);
 }
 
-test("the image of the leader is what the committed bytes make of nothing, and what another node sees", () =>
+test("the leader's image equals a replay of the committed log", () =>
   inProcess(async (ports) => {
     for (let seed = 1; seed <= 40; seed += 1) {
       const random = machineOf(seed).machine.random;

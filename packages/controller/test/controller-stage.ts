@@ -1,4 +1,4 @@
-// A controller over a log whose quorum is the test, and what a test wants to know of it.
+// Test fixture: a controller over a scripted log.
 
 import { type Controller, type ControllerOptions, startController } from "../src/index.ts";
 import { clusterId, newTopic, onePartition, registration, uuidOf } from "./images.ts";

@@ -1,4 +1,4 @@
-// What a controller knows when it starts, and how it writes the state out whole and takes it back: over a log whose quorum is the test.
+// Controller startup and snapshots, over a scripted log.
 
 import { encodeRecords, type MetadataImage, snapshotRecords } from "@varve/metadata";
 import { expect, test } from "vitest";
@@ -20,18 +20,18 @@ test("a new cluster has an id when the controller is ready, and the first record
     expect(log.entries).toHaveLength(2);
   }));
 
-test("a cluster has the id that its nodes are configured with, and a node of another one is not ready ever", () =>
+test("a cluster takes the configured id, and a node with another id never becomes ready", () =>
   inProcess(async (ports) => {
     const log = new ScriptedLog();
     expect((await started(log, ports)).image.clusterId).toBe(clusterId);
     const stranger = startController(followerOf(log), ports, { ...options, clusterId: uuidOf(6) });
     await expect(stranger.whenReady(patient)).rejects.toMatchObject({
       code: "INCONSISTENT_CLUSTER_ID",
-      message: expect.stringContaining(`configured for cluster ${uuidOf(6)}, its metadata is that of ${clusterId}`),
+      message: expect.stringContaining(`configured for cluster ${uuidOf(6)}, but its metadata belongs to cluster ${clusterId}`),
     });
   }));
 
-test("a node that does not lead is ready when it hears of the cluster's id, and answers nothing", () =>
+test("a standby becomes ready once it has the cluster id, and rejects requests", () =>
   inProcess(async (ports) => {
     const log = followerOf(new ScriptedLog());
     const controller = startController(log, ports, options);
@@ -45,11 +45,11 @@ test("a node that does not lead is ready when it hears of the cluster's id, and 
     await new Promise<void>((resolve) => ports.clock.setTimer(50, resolve));
     expect(ready.outcome).toBe("answered");
     for (const asked of [controller.api.allocateProducerIds(patient), controller.api.committedIndex(patient)]) {
-      await expect(asked).rejects.toMatchObject({ code: "NOT_CONTROLLER", message: expect.stringContaining("nobody leads") });
+      await expect(asked).rejects.toMatchObject({ code: "NOT_CONTROLLER", message: expect.stringContaining("no leader is elected") });
     }
   }));
 
-test("after so many records the state is written out, at the index that it stands for", () =>
+test("a snapshot is taken at the record threshold, with the right index", () =>
   onStage(
     async ({ log, controller, ports, rest }) => {
       log.isPrompt = true;
@@ -73,7 +73,7 @@ test("after so many records the state is written out, at the index that it stand
     { snapshotRecordsMin: 10 },
   ));
 
-test("a node that does not lead writes the state out as well, once it has all that its log held at the start", () =>
+test("a standby also takes snapshots, after its initial replay", () =>
   inProcess(async (ports) => {
     const log = followerOf(new ScriptedLog());
     const next = (nextProducerId: number) => ({ index: 0, term: 1, payload: encodeRecords([{ kind: "producer-ids", nextProducerId }]) });
@@ -90,7 +90,7 @@ test("a node that does not lead writes the state out as well, once it has all th
     expect(log.snapshots.map(({ index }) => index)).toEqual([7, 12]);
   }));
 
-test("a snapshot that replaces the state reaches followers as the image that it is", () =>
+test("an installed snapshot reaches listeners as an image", () =>
   onStage(async ({ log, controller }) => {
     log.isPrompt = true;
     await create(controller, "gone");
@@ -106,7 +106,7 @@ test("a snapshot that replaces the state reaches followers as the image that it 
     expect(controller.image).toBe(seen[1]![0]);
   }));
 
-test("a controller that is closed before it knew its cluster is not ready ever, and closes the log", () =>
+test("closing before the cluster id is known fails readiness and closes the log", () =>
   inProcess(async (ports) => {
     const log = followerOf(new ScriptedLog());
     const controller = startController(log, ports, options);

@@ -1,4 +1,4 @@
-// The controller over a log whose quorum is the test: batching, when answers leave, what a lost lead costs, and what followers see.
+// The controller over a scripted log: batching, response timing, lost leadership and listeners.
 
 import { encodeRecords } from "@varve/metadata";
 import { expect, test } from "vitest";
@@ -8,7 +8,7 @@ import { newTopic, registration, topicIdOf, uuidOf } from "./images.ts";
 import { inProcess, patient } from "./platform.ts";
 import { ScriptedLog } from "./scripted-log.ts";
 
-test("requests that wait together are decided one after the other and appended side by side", () =>
+test("queued requests are decided in order and appended as one batch", () =>
   onStage(async ({ log, controller, rest }) => {
     const before = log.entries.length;
     const answers = Promise.all([
@@ -29,7 +29,7 @@ test("requests that wait together are decided one after the other and appended s
     expect(controller.image.topics.get(controller.image.topicIds.get("a")!)).toMatchObject({ config: { "retention.ms": 1 } });
   }));
 
-test("no answer leaves before the commit, not even one that refuses because of what is on its way", () =>
+test("responses wait for the commit, including errors based on uncommitted state", () =>
   onStage(async ({ log, controller, rest }) => {
     const asked = [watch(create(controller, "a")), watch(controller.api.createPartitions("a", 1, false, patient))];
     await rest();
@@ -41,7 +41,7 @@ test("no answer leaves before the commit, not even one that refuses because of w
     expect(names(controller)).toEqual(["a"]);
   }));
 
-test("what comes while a batch is on its way waits for the next one", () =>
+test("requests that arrive during a batch wait for the next one", () =>
   onStage(async ({ log, controller, rest }) => {
     const first = watch(create(controller, "a"));
     await rest();
@@ -56,7 +56,7 @@ test("what comes while a batch is on its way waits for the next one", () =>
     expect(second.outcome).toBe("answered");
   }));
 
-test("a leader that reaches no majority says nothing definite, not even that there is nothing to do", () =>
+test("a leader without a majority gives no definite response, even to a no-op", () =>
   onStage(async ({ log, controller, rest }) => {
     log.isReached = false;
     // Another leader may have created it.
@@ -81,34 +81,32 @@ test("requests that write nothing are answered without an entry", () =>
 
 test.each([
   ["is committed by the next leader", true],
-  ["is not", false],
-])(
-  "whoever loses the lead does not know what becomes of a batch on its way, and says of all else that it was not written; one that %s shows in the image",
-  (_, isCommitted) =>
-    onStage(async ({ log, controller, rest }) => {
-      const onItsWay = watch(create(controller, "a"));
-      const refused = watch(controller.api.createPartitions("a", 1, false, patient));
-      await rest();
-      const behind = watch(create(controller, "b"));
-      await rest();
-      log.lose(2, isCommitted);
-      await rest();
-      const outcomes = [onItsWay, refused, behind].map(({ outcome }) => outcome);
-      expect(outcomes).toEqual([{ code: "REQUEST_TIMED_OUT" }, { code: "NOT_CONTROLLER" }, { code: "NOT_CONTROLLER" }]);
-      await expect(create(controller, "c")).rejects.toMatchObject({
-        code: "NOT_CONTROLLER",
-        message: expect.stringContaining("node 2 leads"),
-      });
-      expect(names(controller)).toEqual(isCommitted ? ["a"] : []);
+  ["is not committed", false],
+])("on losing leadership only the in-flight batch has an unknown outcome; the image reflects that it %s", (_, isCommitted) =>
+  onStage(async ({ log, controller, rest }) => {
+    const onItsWay = watch(create(controller, "a"));
+    const refused = watch(controller.api.createPartitions("a", 1, false, patient));
+    await rest();
+    const behind = watch(create(controller, "b"));
+    await rest();
+    log.lose(2, isCommitted);
+    await rest();
+    const outcomes = [onItsWay, refused, behind].map(({ outcome }) => outcome);
+    expect(outcomes).toEqual([{ code: "REQUEST_TIMED_OUT" }, { code: "NOT_CONTROLLER" }, { code: "NOT_CONTROLLER" }]);
+    await expect(create(controller, "c")).rejects.toMatchObject({
+      code: "NOT_CONTROLLER",
+      message: expect.stringContaining("node 2 is the leader"),
+    });
+    expect(names(controller)).toEqual(isCommitted ? ["a"] : []);
 
-      log.isPrompt = true;
-      log.lead(3);
-      expect(await create(controller, "a")).toMatchObject([{ kind: isCommitted ? "failed" : "ok" }]);
-      expect(names(controller)).toEqual(["a"]);
-    }),
+    log.isPrompt = true;
+    log.lead(3);
+    expect(await create(controller, "a")).toMatchObject([{ kind: isCommitted ? "failed" : "ok" }]);
+    expect(names(controller)).toEqual(["a"]);
+  }),
 );
 
-test("what comes while the lead is handed over was certainly not written, and the next one may be asked", () =>
+test("a request during a leadership transfer fails as not written", () =>
   onStage(async ({ log, controller, rest }) => {
     log.isHandingOver = true;
     const asked = [watch(create(controller, "a")), watch(create(controller, "b"))];
@@ -121,7 +119,7 @@ test("what comes while the lead is handed over was certainly not written, and th
     expect(names(controller)).toEqual(["a"]);
   }));
 
-test("what the log did not have yet when the lead was lost was certainly not written", () =>
+test("a request not yet proposed when leadership is lost fails as not written", () =>
   onStage(async ({ log, controller, rest }) => {
     // The lead is lost one step later each time: while it waits, is decided, is encoded, and when it is proposed.
     for (let steps = 0, isProposed = false; !isProposed; steps += 1) {
@@ -135,7 +133,7 @@ test("what the log did not have yet when the lead was lost was certainly not wri
     }
   }));
 
-test("what another leader commits reaches the image, and a request on its way when the lead goes round never mixes with it", () =>
+test("another leader's commits never mix with an in-flight request", () =>
   onStage(async ({ log, controller, rest }) => {
     const lost = watch(create(controller, "mine"));
     await rest();
@@ -149,7 +147,7 @@ test("what another leader commits reaches the image, and a request on its way wh
     expect(lost.outcome).toEqual({ code: "REQUEST_TIMED_OUT" });
   }));
 
-test("one request more than may wait is refused, and the others are answered", () =>
+test("only requests beyond the queue limit are rejected", () =>
   onStage(async ({ log, controller, rest }) => {
     const onItsWay = create(controller, "a");
     await rest();
@@ -173,7 +171,7 @@ test("a batch that has its fill of records leaves the rest to the next one", () 
     expect([asked.map(({ outcome }) => outcome), log.waiting]).toEqual([["answered", "waits"], 1]);
   }));
 
-test("who stops waiting before the decision leaves nothing behind, who stops after it may", () =>
+test("an aborted request has no effect unless it was already decided", () =>
   onStage(async ({ log, controller, rest }) => {
     const [early, late] = [new AbortController(), new AbortController()];
     const decided = watch(controller.api.createTopics([newTopic("decided")], false, late.signal));
@@ -190,7 +188,7 @@ test("who stops waiting before the decision leaves nothing behind, who stops aft
     await expect(controller.api.allocateProducerIds(early.signal)).rejects.toBe("gone");
   }));
 
-test("a failed storage is reported once; the outcome of what was on its way is unknown, and what comes later is refused", () =>
+test("a storage failure is reported once, leaves in-flight outcomes unknown and rejects later requests", () =>
   onStage(async ({ log, controller, rest }) => {
     failed.length = 0;
     const asked = watch(create(controller, "a"));
@@ -233,7 +231,7 @@ test("a follower sees the present image, then each committed one with its index,
     expect(await controller.api.committedIndex(patient)).toBe(index + 3);
   }));
 
-test("closing refuses what waits, finishes what is being written, and closes the log", () =>
+test("closing rejects queued requests, finishes pending writes and closes the log", () =>
   onStage(async ({ log, controller, rest }) => {
     const onItsWay = watch(create(controller, "a"));
     await rest();
@@ -249,7 +247,7 @@ test("closing refuses what waits, finishes what is being written, and closes the
     await controller.close();
   }));
 
-test("a metric counts what waits, what the cluster holds, and how long commits take", () =>
+test("metrics report queue length, cluster size and commit time", () =>
   inProcess(async (ports) => {
     const gauges = new Map<string, () => number>();
     const observed: number[] = [];

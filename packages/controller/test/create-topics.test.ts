@@ -1,4 +1,4 @@
-// Create topics: what is written, what is refused and with which words, and that one topic's fault is not another's.
+// Topic creation: records, errors and per-topic outcomes.
 
 import { readFileSync } from "node:fs";
 import type { NewTopic } from "@varve/api";
@@ -79,7 +79,7 @@ test("each topic has its own outcome, in the order of the request", () => {
   expect(records.flatMap((record) => (record.kind === "topic" ? [record.name] : []))).toEqual(["a", "b"]);
 });
 
-test("a name that stands twice in a request is refused wherever it stands", () => {
+test("every occurrence of a duplicate name is rejected", () => {
   const { records, response } = create(alone, [newTopic("a"), newTopic("b"), newTopic("a")]);
   expect(response.map((outcome) => (outcome.kind === "ok" ? "ok" : outcome.failure.code))).toEqual([
     "INVALID_REQUEST",
@@ -89,7 +89,7 @@ test("a name that stands twice in a request is refused wherever it stands", () =
   expect(records.filter(({ kind }) => kind === "topic")).toHaveLength(1);
 });
 
-test("validating only answers as if, without an id and without a record", () => {
+test("validateOnly assigns no id and writes no record", () => {
   const { records, response } = create(alone, [newTopic("orders", { partitionCount: 3 }), newTopic("a/b")], true);
   expect(records).toEqual([]);
   expect(response[0]).toEqual({ kind: "ok", value: { name: "orders", topicId: noTopicId, partitionCount: 3, replicationFactor: 1 } });
@@ -116,14 +116,14 @@ test.each([
   expect(refusal(image, topic)).toEqual([code, expect.stringContaining(words)]);
 });
 
-test("all problems of a configuration come in one answer, and a hundred of them in a bounded one", () => {
+test("config problems are reported in one error of bounded size", () => {
   const two = new Map([
     ["retention", "1"],
     ["segment.ms", "soon"],
   ]);
   const [, message] = refusal(alone, newTopic("a", { config: two })) as [string, string];
   expect(message).toContain('"retention" is not a topic configuration');
-  expect(message).toContain('segment.ms is a whole number of milliseconds or a duration such as 30s, 1h30m or 7d, not "soon"');
+  expect(message).toContain('segment.ms must be a whole number of milliseconds or a duration such as 30s, 1h30m or 7d, not "soon"');
 
   const hundred = new Map(Array.from({ length: 100 }, (_, at) => [`segment.ms.${at}`, "1"]));
   const [, long] = refusal(alone, newTopic("a", { config: hundred })) as [string, string];
@@ -149,14 +149,14 @@ test("no topic is created while no broker is up", () => {
   const down = withBroker(alone, 0, { isFenced: true });
   expect(refusal(down, newTopic("a", { replicationFactor: 1 }))).toEqual([
     "INVALID_REPLICATION_FACTOR",
-    "a: 1 replicas, and 1 brokers are registered, 0 of them up",
+    "a: cannot place 1 replicas: 1 brokers are registered, 0 of them up",
   ]);
 });
 
 test("no topic is created while no broker is registered", () => {
   expect(refusal(clusterOf(), newTopic("a"))).toEqual([
     "INVALID_REPLICATION_FACTOR",
-    "a: 0 replicas, and 0 brokers are registered, 0 of them up",
+    "a: cannot place 0 replicas: 0 brokers are registered, 0 of them up",
   ]);
 });
 
@@ -248,7 +248,7 @@ test("a cluster takes its last topic and its last partition, and not one more", 
   ]);
 });
 
-test("while a broker that is down has too many removed topics to delete, none is created; without that broker it is", () => {
+test("too many pending deletions block topic creation until the fenced broker is removed", () => {
   const waiting = (count: number) => SortedMap.of(topicIds(20_000, count).map((topicId) => [topicId, [3]] as const));
   const cluster = clusterOf(1, 2, 3);
   const down = replayAll(cluster, fenceBroker(cluster, 3, cluster.brokers.get(3)!.epoch).records);
@@ -256,14 +256,14 @@ test("while a broker that is down has too many removed topics to delete, none is
   expect(refusal({ ...down, removedTopics: waiting(removedTopicsMax - 1) }, newTopic("more"))).toBe("ok");
   expect(refusal(full, newTopic("more"))).toEqual([
     "POLICY_VIOLATION",
-    "more: brokers that are down have logs to delete of 100000 removed topics, the limit is 100000; start them, or remove them with `varve cluster remove`",
+    "more: 100000 deleted topics await cleanup on brokers that are down, the limit is 100000; start them, or remove them with `varve cluster remove`",
   ]);
   const { records } = removeBroker(full, 3);
   expect(records).toHaveLength(1);
   expect(refusal(replayAll(full, records), newTopic("more"))).toBe("ok");
 });
 
-test("partitions go round the brokers, from topic to topic too, and every leader's followers differ", () => {
+test("placement rotates leaders across topics and varies their followers", () => {
   let image = clusterOf(3, 5, 9);
   image = withTopics(image, 1, newTopic("a"), newTopic("b"), newTopic("c", { partitionCount: 6 }));
   const replicas = (topic: number) =>

@@ -1,6 +1,5 @@
-// Random histories of everything that happens to brokers and partitions. After every record and every decision the metadata is legal
-// (correctness.md 2.2: P1, P2, P9, P10; 2.4: legal states), and whoever may lead holds everything that was acknowledged. Each record goes through
-// its bytes, as it does on every node but the one that decided it.
+// Random broker and partition histories, with every record passed through the codec. The metadata
+// must stay valid, and every electable replica must hold all acknowledged records.
 
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -24,7 +23,7 @@ import type { Decision } from "../src/decide/decision.ts";
 import { electLeaders } from "../src/decide/elect-leaders.ts";
 import { fenceBroker } from "../src/decide/fence-broker.ts";
 import { heartbeat } from "../src/decide/heartbeat.ts";
-import { changedPartition, rulesFor, standingIn } from "../src/decide/partition-change.ts";
+import { brokerStateIn, changedPartition, rulesFor } from "../src/decide/partition-change.ts";
 import { reassignPartitions } from "../src/decide/reassign-partitions.ts";
 import { registerBroker } from "../src/decide/register-broker.ts";
 import { reportDamage } from "../src/decide/report-damage.ts";
@@ -293,7 +292,7 @@ class History {
       const where = `${topic.name}-${partition.id.partition}: ${line(state)}`;
       const isEnough = inSyncReplicas.length >= effectiveMinInSync(topic.config["min.insync.replicas"], state);
       if (isEnough && eligibleReplicas.length > 0) throw new Error(`${where}: enough are in sync, and others eligible`);
-      const isWaiting = leader === undefined && eligibleReplicas.some((node) => standingIn(this.image)(node) !== "down");
+      const isWaiting = leader === undefined && eligibleReplicas.some((node) => brokerStateIn(this.image)(node) !== "down");
       if (isWaiting) throw new Error(`${where}: somebody could lead`);
       if (leader === undefined) this.counts.waited += 1;
       if (changedPartition(state, {}, rulesFor(this.image, topic)) !== undefined) throw new Error(`${where}: the rules are not through`);
@@ -315,7 +314,7 @@ class History {
   }
 }
 
-test("whatever happens to brokers, the metadata stays legal, and nobody may lead who lacks what was acknowledged", () => {
+test("metadata stays valid, and no electable replica lacks acknowledged records", () => {
   const total: Record<string, number> = {};
   for (let seed = 1; seed <= 150; seed += 1) {
     const history = new History(seed);

@@ -1,4 +1,4 @@
-// How long decisions hold the loop of the process: with a clock that goes on while they are made.
+// How long decisions block the event loop, on a clock that advances as they run.
 
 import type { Clock } from "@varve/runtime";
 import { stepBudgetMs } from "@varve/runtime";
@@ -8,7 +8,7 @@ import { StateMachine } from "../src/state-machine.ts";
 import { inProcess, patient } from "./platform.ts";
 import { ScriptedLog } from "./scripted-log.ts";
 
-test("requests that write nothing are decided for a step's time at once, one at least, and other work has its turn between them", () =>
+test("read-only requests are decided in time slices, yielding in between", () =>
   inProcess(async ({ clock }) => {
     let spentMs = 0;
     const busyClock: Clock = {

@@ -1,4 +1,4 @@
-// Elections that somebody asks for, and partitions that are moved to other brokers. Lines are written as images.ts says.
+// Requested elections and reassignments. Notation: images.ts.
 
 import { type MetadataImage, replayAll } from "@varve/metadata";
 import { expect, test } from "vitest";
@@ -30,7 +30,7 @@ test("preferred replicas take back what they can, each partition with its own ou
   expect(lines(replayAll(cluster, records))).toEqual(["1* 2+ 3+ @2", "2* 3+ 1+ @0", "3 1* 2+ @1"]);
 });
 
-test("an election of all answers for those that it changes, and for so many at most", () => {
+test("electing all partitions reports only changed ones, up to the limit", () => {
   const all = withPartition(cluster, 1, { leader: 3 });
   expect(values(electLeaders(all, [], "preferred").response)).toEqual([
     { id: id(0), leader: 1 },
@@ -47,7 +47,7 @@ test("a draining broker does not get its leaderships back", () => {
   expect(electLeaders(draining, [], "preferred").response).toEqual([]);
 });
 
-test("an unclean election gives a partition that nobody leads to whoever is up, and leaves the others alone", () => {
+test("an unclean election affects only leaderless partitions", () => {
   const offline = withPartition(cluster, 0, { leader: undefined, inSyncReplicas: [], eligibleReplicas: [1] });
   const down = withBroker(offline, 1, { isFenced: true });
   const { records, response } = electLeaders(down, [id(0), id(1)], "unclean");
@@ -67,14 +67,14 @@ function reassign(image: MetadataImage, ...replicas: readonly number[]): Metadat
   return replayAll(image, records);
 }
 
-test("a reassignment adds the wanted replicas to those that are there, and leaves them when it is taken back", () => {
+test("a reassignment adds the target replicas, and cancelling removes them", () => {
   const moving = reassign(wide, 4, 3, 5);
   expect(lines(moving)).toEqual(["1* 2+ 3+ 4 5 @1 > 4 3 5"]);
   const joined = withPartition(moving, 0, { inSyncReplicas: [1, 2, 3, 4], leader: 4 });
   expect(lines(reassign(joined))).toEqual(["1* 2+ 3+ @3"]);
 });
 
-test("what a leader knows of a broker that had a replica before counts no more when it gets one again", () => {
+test("re-adding a replica bumps the leader epoch", () => {
   const moved = withPartition(reassign(wide, 1, 2, 4), 0, {
     inSyncReplicas: [1, 2, 4],
     replicas: [1, 2, 4],
@@ -84,19 +84,19 @@ test("what a leader knows of a broker that had a replica before counts no more w
   expect(lines(reassign(moved, 1, 2, 3))).toEqual(["1* 2+ 4+ 3 @3 > 1 2 3"]);
 });
 
-test("another reassignment takes the place of the one under way, and that to the present replicas takes it back", () => {
+test("a new reassignment replaces the current one, and targeting the original replicas cancels it", () => {
   const moving = reassign(wide, 4, 5);
   expect(lines(reassign(moving, 2, 5))).toEqual(["1* 2+ 3+ 5 @1 > 2 5"]);
   expect(lines(reassign(moving, 1, 2, 3))).toEqual(["1* 2+ 3+ @1"]);
 });
 
-test("what needs no copy is done at once: fewer replicas, or another order", () => {
+test("shrinking or reordering replicas completes at once", () => {
   expect(lines(reassign(wide, 2, 3))).toEqual(["2* 3+ @1"]);
   expect(lines(reassign(wide, 3, 2, 1))).toEqual(["3+ 2+ 1* @0"]);
   expect(reassignPartitions(wide, [{ id: id(0), replicas: [1, 2, 3] }]).records).toEqual([]);
 });
 
-test("refuses what is no set of brokers, and to take back what does not move", () => {
+test("rejects invalid replica lists, and cancelling when nothing is moving", () => {
   const refused = (...replicas: readonly number[]) => reassignPartitions(wide, [{ id: id(0), replicas }]).response;
   expect([refused(1, 9), refused(1, 1), refused()].flatMap(values)).toEqual([
     "INVALID_REPLICA_ASSIGNMENT",
@@ -105,17 +105,17 @@ test("refuses what is no set of brokers, and to take back what does not move", (
   ]);
 });
 
-test("no reassignment gives a cluster more replicas than it may have, while they move either", () => {
+test("the replica limit also holds during a reassignment", () => {
   const full = { ...wide, replicaCount: replicasMax - 1 };
   const outcome = (...replicas: readonly number[]) => values(reassignPartitions(full, [{ id: id(0), replicas }]).response)[0];
   expect([outcome(4, 5), outcome(2, 4), outcome(3, 2, 1)]).toEqual(["POLICY_VIOLATION", undefined, undefined]);
 });
 
-test("a reassignment is not taken back while only those hold everything that would go", () => {
+test("a cancellation may not drop the only complete replicas", () => {
   const moving = reassign(wide, 4, 5);
   const copied = withPartition(moving, 0, { inSyncReplicas: [4], leader: 4 });
   expect(reassignPartitions(copied, [{ id: id(0), replicas: [] }]).response).toMatchObject([
-    { failure: { code: "INVALID_REPLICA_ASSIGNMENT", message: expect.stringContaining("only 4 hold everything") } },
+    { failure: { code: "INVALID_REPLICA_ASSIGNMENT", message: expect.stringContaining("only 4 hold all committed records") } },
   ]);
   const eligible = withPartition(copied, 0, { inSyncReplicas: [4], leader: 4, eligibleReplicas: [2] });
   expect(lines(reassign(eligible))).toEqual(["1 2* 3 @4"]);

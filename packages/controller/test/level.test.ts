@@ -1,4 +1,4 @@
-// The controller on a real disk and LevelDB: what was answered is there when it is opened again, snapshots included.
+// The controller on a real disk and LevelDB: acknowledged changes and snapshots survive a restart.
 
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -54,7 +54,7 @@ test.each([1_000_000, 20])(
   },
 );
 
-test("a second controller on the same folder is refused, and the first one is none the worse", async () => {
+test("a second controller on the same directory is rejected without harming the first", async () => {
   const first = await open(1000);
   await expect(open(1000)).rejects.toMatchObject({ name: "DiskError", kind: "locked" });
   expect(await first.api.allocateProducerIds(patient)).toEqual({ first: 0, count: 1000 });

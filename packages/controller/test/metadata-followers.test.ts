@@ -113,7 +113,7 @@ test("a node that follows has the same image as the controller, from the last pa
     expect(records(node.image)).toEqual(records(controller.image));
   }));
 
-test("a node that does not take what it is sent gets one message, and the rest when it has room", () =>
+test("a backpressured follower gets the remaining messages once it drains", () =>
   onStage(async ({ controller, clock, rest }) => {
     const node = new Node(controller, clock);
     await rest();
@@ -127,7 +127,7 @@ test("a node that does not take what it is sent gets one message, and the rest w
     expect(records(node.image)).toEqual(records(controller.image));
   }));
 
-test("over random histories of nodes that come, go and take their time, each has an image that was committed, and in the end the last one", () =>
+test("followers see only committed images and converge on the last", () =>
   onStage(async ({ controller, clock, rest }) => {
     const random = new Random(1);
     const committed: MetadataImage[] = [];
@@ -159,7 +159,7 @@ test("over random histories of nodes that come, go and take their time, each has
     for (const { image } of nodes) expect(records(image)).toEqual(records(controller.image));
   }));
 
-test("a node that takes nothing loses its stream when too much waits for it, and may begin again", () =>
+test("a follower whose backlog overflows is disconnected and may reconnect", () =>
   onStage(async ({ log, controller, clock, rest }) => {
     const node = new Node(controller, clock);
     await rest();
@@ -183,7 +183,7 @@ test("a node that takes nothing loses its stream when too much waits for it, and
     expect(records(again.image)).toEqual(records(controller.image));
   }));
 
-test("a controller that skips entries itself ends the streams, since no entry says what has changed", () =>
+test("installing a snapshot closes the metadata streams", () =>
   onStage(async ({ log, controller, clock, rest }) => {
     const node = new Node(controller, clock);
     await rest();
@@ -192,7 +192,7 @@ test("a controller that skips entries itself ends the streams, since no entry sa
     expect(node.ended?.error?.code).toBe("FETCH_SESSION_ID_NOT_FOUND");
   }));
 
-test("a node of another cluster is refused, and so is one more than may follow, until others are gone", () =>
+test("rejects nodes of another cluster and followers beyond the limit", () =>
   onStage(async ({ controller, clock, rest }) => {
     expect(() => new Node(controller, clock, uuidOf(6))).toThrow(expect.objectContaining({ code: "INCONSISTENT_CLUSTER_ID" }));
     const nodes = Array.from({ length: metadataFollowersMax }, () => new Node(controller, clock));

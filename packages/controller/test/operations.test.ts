@@ -1,4 +1,4 @@
-// The operations on topics but their creation, and the small ones: delete topics, add partitions, change configurations, hand out producer ids.
+// Deleting topics, adding partitions, altering configs and allocating producer ids.
 
 import { decodeRecords, encodeRecords, replayAll, topicConfigOf } from "@varve/metadata";
 import { expect, test } from "vitest";
@@ -49,7 +49,7 @@ test("a request to delete more topics than allowed fails as a whole", () => {
 
 const more = (partitionCount: number, validateOnly = false) => ({ topicName: "orders", partitionCount, validateOnly });
 
-test("partitions are added behind those that are there, on as many replicas", () => {
+test("added partitions follow the existing ones, with the same replication factor", () => {
   const three = withTopics(clusterOf(1, 2, 3), 1, newTopic("orders", { partitionCount: 2, replicationFactor: 2 }));
   const { records } = createPartitions(three, more(4));
   expect(records.map((record) => record.kind === "partition" && [record.partition, record.replicas.join()])).toEqual([
@@ -82,8 +82,8 @@ test("validating only adds nothing", () => {
 });
 
 test.each([
-  ["as many as there are", more(3), "INVALID_PARTITIONS", "orders has 3 partitions; 3 would not be more"],
-  ["fewer than there are", more(2), "INVALID_PARTITIONS", "2 would not be more"],
+  ["as many as there are", more(3), "INVALID_PARTITIONS", "orders has 3 partitions; 3 is not an increase"],
+  ["fewer than there are", more(2), "INVALID_PARTITIONS", "2 is not an increase"],
   ["none", more(0), "INVALID_PARTITIONS", "1 to 10000 partitions, not 0"],
   ["more than a topic may have", more(topicPartitionsMax + 1), "INVALID_PARTITIONS", "not 10001"],
   ["more for no topic", { ...more(4), topicName: "none" }, "UNKNOWN_TOPIC_OR_PARTITION", 'no topic "none"'],
@@ -117,13 +117,13 @@ test("a configuration changes key by key, and the rest of it stays", () => {
   expect(topicConfigOf(replayAll(image, records), orders)).toMatchObject({ "retention.ms": 7000, "segment.ms": 604_800_000 });
 });
 
-test("what is in force already is not written again", () => {
+test("an unchanged config writes no record", () => {
   const image = withTopics(clusterOf(0), 1, newTopic("orders", { config: entries({ "retention.ms": "5000" }) }));
   const change = configChange("orders", { set: entries({ "retention.ms": "5s" }), unset: ["segment.ms", "segment.ms"] });
   expect(alterConfigs(image, change).records).toEqual([]);
 });
 
-test("with fewer that must be in sync nobody is eligible any more, from the very entry on that says so", () => {
+test("lowering min ISR clears the ELR in the same entry", () => {
   const two = withTopics(clusterOf(1, 2), 1, newTopic("orders"));
   const one = withPartition(two, 0, { inSyncReplicas: [1], eligibleReplicas: [2] });
   const { records } = alterConfigs(one, configChange("orders", { set: entries({ "min.insync.replicas": "1" }) }));
@@ -131,14 +131,14 @@ test("with fewer that must be in sync nobody is eligible any more, from the very
   expect(lines(replayAll(one, records))).toEqual(["1* 2 @1"]);
 });
 
-test("a partition that nobody leads is led by whoever is up as soon as records may be lost", () => {
+test("enabling unclean election elects a leader for an offline partition", () => {
   const two = withBroker(withTopics(clusterOf(1, 2), 1, newTopic("orders")), 1, { isFenced: true });
   const offline = withPartition(two, 0, { inSyncReplicas: [], eligibleReplicas: [1], leader: undefined });
   const { records } = alterConfigs(offline, configChange("orders", { set: entries({ "unclean.leader.election.enable": "true" }) }));
   expect(lines(replayAll(offline, records))).toEqual(["1~ 2* @2"]);
 });
 
-test("a change says all its problems at once, and then changes nothing", () => {
+test("an invalid change reports all problems and changes nothing", () => {
   const change = configChange("orders", {
     set: entries({ "segment.ms": "0", "retention.ms": "1", retention: "1" }),
     unset: ["retention.ms", "seconds", "__proto__"],
@@ -146,11 +146,11 @@ test("a change says all its problems at once, and then changes nothing", () => {
   const [code, message] = refusal(() => alterConfigs(cluster, change));
   expect(code).toBe("INVALID_CONFIG");
   expect(message).toContain('"retention.ms" is both set and unset; "seconds" is not a topic configuration; "__proto__" is not');
-  expect(message).toContain("segment.ms lies between 1 and 9007199254740991, not at 0");
-  expect(message).toContain('"retention" is not a topic configuration; they are');
+  expect(message).toContain("segment.ms must be between 1 and 9007199254740991, not 0");
+  expect(message).toContain('"retention" is not a topic configuration; valid keys are');
 });
 
-test("a change of no topic, and one that is only validated", () => {
+test("altering an unknown topic fails, and validateOnly writes nothing", () => {
   expect(refusal(() => alterConfigs(cluster, configChange("none")))[0]).toBe("UNKNOWN_TOPIC_OR_PARTITION");
   const change = configChange("orders", { set: entries({ "retention.ms": "1" }), validateOnly: true });
   expect(alterConfigs(cluster, change).records).toEqual([]);
@@ -167,7 +167,7 @@ test("blocks of producer ids follow one another without a gap or an overlap", ()
   expect(blocks).toEqual([0, 1, 2].map((block) => ({ first: block * producerIdBlockLength, count: producerIdBlockLength })));
 });
 
-test("producer ids that are used up are refused, not begun again", () => {
+test("producer ids do not wrap around", () => {
   const last = replayAll(cluster, [{ kind: "producer-ids", nextProducerId: Number.MAX_SAFE_INTEGER - 5 }]);
   expect(refusal(() => allocateProducerIds(last))[0]).toBe("POLICY_VIOLATION");
 });

@@ -1,5 +1,5 @@
-// Who is in sync, who is eligible and who leads, situation by situation. A partition is a line as images.ts writes it: `1* 2+ 3~ 4 @7` is led by
-// 1 in epoch 7, 2 is in sync, 3 eligible, 4 neither.
+// ISR, ELR and leader transitions. In images.ts notation, `1* 2+ 3~ 4 @7` has leader 1 in epoch 7,
+// 2 in the ISR, 3 in the ELR and 4 in neither.
 
 import type { PartitionState } from "@varve/metadata";
 import { expect, test } from "vitest";
@@ -33,8 +33,8 @@ interface Situation {
 }
 
 function after(before: PartitionState, { down = [], draining = [], min = 2, allowsUnclean = false, change = {} }: Situation) {
-  const standing = (node: number) => (down.includes(node) ? "down" : draining.includes(node) ? "draining" : "up");
-  const rules: PartitionRules = { standing, minInSyncReplicas: min, allowsUnclean };
+  const brokerState = (node: number) => (down.includes(node) ? "down" : draining.includes(node) ? "draining" : "up");
+  const rules: PartitionRules = { brokerState, minInSyncReplicas: min, allowsUnclean };
   return changedPartition(before, change, rules);
 }
 
@@ -76,9 +76,9 @@ const situations: readonly (readonly [what: string, before: string, situation: S
 
   ["a follower that has restarted catches up first", "1* 2+ 3+ @7", { change: { restarted: 3 } }, "1* 2+ 3 @7"],
   ["a leader that has restarted as well", "1* 2+ 3+ @7", { change: { restarted: 1 } }, "1 2* 3+ @8"],
-  ["or it stays, where none of the others is known to run", "1* 2+ 3+ @7", { min: 1, change: { restarted: 3, keepsPlace: true } }, "="],
-  ["and leads on in a new epoch", "1* 2+ 3+ @7", { min: 1, change: { restarted: 1, keepsPlace: true } }, "1* 2+ 3+ @8"],
-  ["unless it has lost records", "1* 2+ 3+ @7", { change: { restarted: 1, keepsPlace: true, lossy: 1 } }, "1 2* 3+ @8"],
+  ["or it stays, where none of the others is known to run", "1* 2+ 3+ @7", { min: 1, change: { restarted: 3, staysInSync: true } }, "="],
+  ["and leads on in a new epoch", "1* 2+ 3+ @7", { min: 1, change: { restarted: 1, staysInSync: true } }, "1* 2+ 3+ @8"],
+  ["unless it has lost records", "1* 2+ 3+ @7", { change: { restarted: 1, staysInSync: true, lossy: 1 } }, "1 2* 3+ @8"],
   ["it stays eligible where too few are left", "1* 2+ 3 @7", { change: { restarted: 1 } }, "1~ 2* 3 @8"],
   ["the last in sync goes on, in a new epoch", "1* 2~ 3 @7", { change: { restarted: 1 } }, "1* 2~ 3 @8"],
   ["so does the only replica", "1* @7", { change: { restarted: 1 } }, "1* @8"],
@@ -121,7 +121,7 @@ test("new replicas come beside the old ones, and take their place when all of th
   expect(done).not.toHaveProperty("addingReplicas");
 });
 
-test("who has lost its log leads after all who have something left, until it is in sync again", () => {
+test("a replica with a lost log is elected last until it rejoins the ISR", () => {
   const lost = after(parsed("1* 2 3 @7"), { min: 1, change: { restarted: 1, lossy: 1, isLogLost: true } })!;
   expect([line(lost), lost.lostReplicas]).toEqual(["1 2 3 @8", [1]]);
   expect(line(after(lost, { min: 1, change: { election: "unclean" } })!)).toBe("1 2* 3 @9");

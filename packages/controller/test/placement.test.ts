@@ -3,10 +3,11 @@
 import type { BrokerImage } from "@varve/metadata";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { type Place, place, placesFor } from "../src/decide/placement.ts";
+import { type BrokerLocation, place, placementOrder } from "../src/decide/placement.ts";
 import { clusterOf, withBroker } from "./images.ts";
 
-const unnamed = (count: number): readonly Place[] => Array.from({ length: count }, (_, at) => ({ id: at * 3 + 1, rack: "", host: "" }));
+const unnamed = (count: number): readonly BrokerLocation[] =>
+  Array.from({ length: count }, (_, at) => ({ id: at * 3 + 1, rack: "", host: "" }));
 
 test("replicas of a partition are different brokers, and leaders and replicas are spread evenly", () => {
   fc.assert(
@@ -38,7 +39,7 @@ function brokersWith(key: "rack" | "host", domains: readonly string[]) {
 }
 
 test("partitions go round the racks, and round the brokers by id where none is named", () => {
-  const order = (image: ReturnType<typeof clusterOf>) => placesFor(image, 1).map(({ id }) => id);
+  const order = (image: ReturnType<typeof clusterOf>) => placementOrder(image, 1).map(({ id }) => id);
   expect(order(clusterOf(1, 2, 3, 4))).toEqual([1, 2, 3, 4]);
   expect(order(brokersWith("rack", ["a", "a", "b", "b"]))).toEqual([1, 3, 2, 4]);
   expect(order(brokersWith("host", ["m", "m", "m", "n"]))).toEqual([1, 4, 2, 3]);
@@ -62,7 +63,7 @@ test("no two replicas share a rack or a machine while there is another, and what
         );
         const partitions = 12 * count * Math.max(count - 1, 1);
         const held = new Map<number, number>();
-        for (const replicas of place(placesFor(image, replicationFactor), 0, 0, partitions, replicationFactor)) {
+        for (const replicas of place(placementOrder(image, replicationFactor), 0, 0, partitions, replicationFactor)) {
           const shares = replicas.map((id) => replicas.filter((other) => domainOf(other) === domainOf(id)).length);
           expect(Math.max(...shares)).toBe(Math.ceil(replicationFactor / domains));
           for (const id of replicas) held.set(id, (held.get(id) ?? 0) + 1);
@@ -87,6 +88,6 @@ test("two replicas rather share a rack than a machine", () => {
   image = withBroker(image, 1, { rack: "a", host: "m" });
   image = withBroker(image, 2, { rack: "b", host: "m" });
   image = withBroker(image, 3, { rack: "a", host: "n" });
-  const [first] = place(placesFor(image, 2), 0, 0, 1, 2);
+  const [first] = place(placementOrder(image, 2), 0, 0, 1, 2);
   expect(first).toEqual([1, 3]);
 });

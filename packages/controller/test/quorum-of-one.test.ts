@@ -1,5 +1,5 @@
-// The log of a quorum of one: what is committed is there after a restart, what was lost or damaged is found, and a failed write is the end. In
-// each life an entry without a payload comes before the first that is proposed.
+// A single-voter log: durability, corruption detection and write failures. Each run writes an entry
+// without payload before its first proposal.
 
 import { CorruptionError } from "@varve/model";
 import type { DiskOnly } from "@varve/sim";
@@ -96,7 +96,7 @@ test("a log that was closed is opened again, also one that never held anything",
   expect(await withLog(machine, async (_, heard) => heard.texts)).toEqual(["a"]);
 });
 
-test("a proposal for another term, before the start or after the end is refused and leaves nothing", async () => {
+test("a proposal for another term, before the start or after the end is rejected and leaves nothing", async () => {
   const machine = machineOf(1);
   await machine.run(async (ports) => {
     const log = await openQuorum(portsOf(ports), options);
@@ -182,7 +182,7 @@ async function openingFails(machine: DiskOnly, words: string): Promise<void> {
   // It fails again, in the same words, and does not repair itself into something else.
   const again = machine.run((ports) => openQuorum(portsOf(ports), options));
   await expect(again).rejects.toThrow(words);
-  await expect(again).rejects.toThrow("Restore the whole data directory from a copy of one moment");
+  await expect(again).rejects.toThrow("Restore the whole data directory from a point-in-time backup");
 }
 
 test.each([
@@ -209,19 +209,19 @@ test("a lost snapshot is found, also once the entries before it are deleted", as
   }
 });
 
-test("a store that is gone is no new store", async () => {
+test("a missing store is not mistaken for a new one", async () => {
   const machine = await fourBatches();
   await machine.run(async ({ disk }) => disk.rename("controller/store", "elsewhere"));
   await openingFails(machine, "batch 4 was synced, and the store is empty");
 });
 
-test("a store without its slots is not believed", async () => {
+test("a store without its slots is rejected", async () => {
   const machine = await fourBatches();
   await machine.run(async ({ disk }) => {
     await disk.unlink("controller/slot-0");
     await disk.unlink("controller/slot-1");
   });
-  await openingFails(machine, "neither controller/slot-0 nor controller/slot-1 is whole");
+  await openingFails(machine, "neither controller/slot-0 nor controller/slot-1 is valid");
 });
 
 test("slots from an older copy are found", async () => {
@@ -233,7 +233,7 @@ test("slots from an older copy are found", async () => {
   await openingFails(machine, "it ends at batch 3, and the slots at 1: the slots are older than the store");
 });
 
-test("one slot that is damaged is made whole; with both damaged the log does not open", async () => {
+test("one corrupt slot is repaired, and two prevent opening", async () => {
   const machine = await fourBatches();
   machine.disk.flipBit("controller/slot-0", 30);
   await withLog(machine, async (log, heard) => {
@@ -244,7 +244,7 @@ test("one slot that is damaged is made whole; with both damaged the log does not
   await withLog(machine, (log, heard) => commit(log, heard, ["e"], ["f"]));
   machine.disk.flipBit("controller/slot-0", 63);
   machine.disk.flipBit("controller/slot-1", 63);
-  await openingFails(machine, "neither controller/slot-0 nor controller/slot-1 is whole");
+  await openingFails(machine, "neither controller/slot-0 nor controller/slot-1 is valid");
 });
 
 /** Changes one value of the store in `machine` behind the log's back. */
@@ -257,7 +257,7 @@ async function change(machine: DiskOnly, key: string, alter: (value: Uint8Array)
   });
 }
 
-test("a bit that turned in any value is found, and the value named", async () => {
+test("a bit flip in any value is detected and its key reported", async () => {
   for (const key of ["entry/0000000000000002", stateKey]) {
     const machine = await fourBatches();
     await change(machine, key, (value) => value.with(value.length - 1, value.at(-1)! ^ 4));
@@ -265,7 +265,7 @@ test("a bit that turned in any value is found, and the value named", async () =>
   }
 });
 
-test("a value in another's place, a missing state and a key that nothing writes are found", async () => {
+test("misplaced values, missing state and unknown keys are detected", async () => {
   const swapped = await fourBatches();
   let second: Uint8Array | undefined;
   await change(swapped, "entry/0000000000000002", (value) => {
@@ -281,7 +281,7 @@ test("a value in another's place, a missing state and a key that nothing writes 
 
   const strange = await fourBatches();
   await change(strange, "extra", () => encodeValue("extra", 1, new Uint8Array(), compression));
-  await openingFails(strange, "nothing writes the key extra");
+  await openingFails(strange, "unexpected key extra");
 });
 
 test("a store that a newer version wrote is left alone", async () => {

@@ -1,4 +1,4 @@
-// What a decision that refuses says.
+// Captures the error that a decision throws.
 
 import type { Outcome } from "@varve/api";
 import { ClusterError } from "@varve/model";

@@ -1,4 +1,4 @@
-// What becomes of a partition when the disk of one of its replicas turns out to be damaged.
+// Partition changes after a replica reports corruption.
 
 import { replayAll } from "@varve/metadata";
 import { expect, test } from "vitest";
@@ -18,25 +18,25 @@ test.each([
   expect([values(response), lines(replayAll(cluster, records))]).toEqual([[{ leaderEpoch: 1 }], [expected]]);
 });
 
-test("one that is out of the set already gets a new epoch, too", () => {
+test("a report from outside the ISR also bumps the leader epoch", () => {
   const behind = withPartition(cluster, 0, { inSyncReplicas: [1, 3], eligibleReplicas: [] });
   const { records } = reportDamage(behind, 2, 2, [{ id, leaderEpoch: 1 }]);
   expect(lines(replayAll(behind, records))).toEqual(["1* 2 3+ @2"]);
 });
 
-test("another that is only eligible takes over: nothing was committed without it", () => {
+test("an ELR member takes over from a corrupt leader", () => {
   const waiting = withPartition(cluster, 0, { inSyncReplicas: [1], eligibleReplicas: [3] });
   const { records } = reportDamage(waiting, 1, 1, [{ id, leaderEpoch: 1 }]);
   expect(lines(replayAll(waiting, records))).toEqual(["1 2 3* @2"]);
 });
 
-test("the last that has what is committed stays what it is", () => {
+test("the last complete replica is kept", () => {
   const last = withPartition(cluster, 0, { inSyncReplicas: [1], eligibleReplicas: [] });
   const { records, response } = reportDamage(last, 1, 1, [{ id, leaderEpoch: 1 }]);
   expect([records, values(response)]).toEqual([[], ["ELIGIBLE_LEADERS_NOT_AVAILABLE"]]);
 });
 
-test("a report of another epoch, or from another life of the broker, changes nothing", () => {
+test("a report with the wrong leader or broker epoch changes nothing", () => {
   const later = withPartition(cluster, 0, {});
   const asked = (leaderEpoch: number) => values(reportDamage(later, 2, 2, [{ id, leaderEpoch }]).response);
   expect([asked(0), asked(2)]).toEqual([["FENCED_LEADER_EPOCH"], ["NOT_CONTROLLER"]]);

@@ -1,4 +1,4 @@
-// A metadata log whose quorum is the test: it keeps what is proposed until the test says what became of it.
+// A metadata log that holds each proposal until the test decides its outcome.
 
 import { ClusterError } from "@varve/model";
 import type { ControllerLog } from "../src/index.ts";
@@ -93,7 +93,7 @@ export class ScriptedLog implements ControllerLog {
     const proposal = this.pending;
     this.term = newTerm;
     this.listener?.leadership({ kind: "follower", term: newTerm, leader: 2 });
-    this.unconfirmed?.reject(new ClusterError("NOT_CONTROLLER", "this node does not lead the controllers"));
+    this.unconfirmed?.reject(new ClusterError("NOT_CONTROLLER", "this node is not the active controller"));
     this.unconfirmed = undefined;
     if (proposal === undefined) return;
     this.take().settle.resolve("lost");

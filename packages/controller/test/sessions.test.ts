@@ -1,4 +1,4 @@
-// Which brokers count as there: heartbeats, processes that end, connections that break, loops that stand still. Under a virtual clock.
+// Broker sessions under heartbeats, exits, disconnects and stalls, on a virtual clock.
 
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
 import { replay } from "@varve/metadata";
@@ -35,24 +35,24 @@ async function onStage(script: (stage: Stage) => Promise<void>, image = clusterO
     const gone: Stage["gone"] = [];
     const beganMs = clock.monotonicMs();
     const reported = (broker: BrokerImage) => {
-      if (gone.at(-1)?.[0] !== broker.id) gone.push([broker.id, Math.round(clock.monotonicMs() - beganMs), sessions.whyGone(broker)!]);
+      if (gone.at(-1)?.[0] !== broker.id) gone.push([broker.id, Math.round(clock.monotonicMs() - beganMs), sessions.expiryReason(broker)!]);
     };
     const sessions: Sessions = new Sessions(clock, { nodeId: 1, connect: peers.connect, sessionTimeoutMs }, reported);
-    sessions.begin(image.brokers);
+    sessions.start(image.brokers);
     const wait = (ms: number) => sleep(clock, ms);
     const beat = async (ms: number, ...brokers: readonly number[]) => {
       for (let passed = 0; passed < ms; passed += 1000) {
-        for (const broker of brokers) sessions.heard(broker, image.brokers.get(broker)!.epoch);
+        for (const broker of brokers) sessions.recordHeartbeat(broker, image.brokers.get(broker)!.epoch);
         await wait(Math.min(ms - passed, 1000));
       }
     };
     await script({ sessions, peers, image, gone, wait, beat, stall: (ms) => machine.machine.pause(ms) });
-    sessions.end();
+    sessions.stop();
   });
   expect(outcome.kind).toBe("finished");
 }
 
-test("brokers that send heartbeats are there; one that is silent for the whole time-out is not, though its process stands", () =>
+test("a session expires without heartbeats, even if the process is running", () =>
   onStage(async ({ beat, gone }) => {
     await beat(5000, 1, 2, 3);
     await beat(5000, 1, 2);
@@ -63,7 +63,7 @@ test("brokers that send heartbeats are there; one that is silent for the whole t
     expect(gone[0]![1]).toBeLessThan(11_500);
   }));
 
-test("a process that has ended is missed 300 ms later", () =>
+test("an exit is detected after 300 ms", () =>
   onStage(async ({ beat, peers, gone, wait }) => {
     await beat(2000, 1, 2, 3);
     peers.end(addressOf(2));
@@ -73,7 +73,7 @@ test("a process that has ended is missed 300 ms later", () =>
     expect(gone).toEqual([[2, expect.any(Number), "its process has ended, or cannot be reached"]]);
   }));
 
-test("a connection that breaks is nobody's end", () =>
+test("a broken connection does not expire a session", () =>
   onStage(async ({ beat, peers, gone }) => {
     for (let round = 0; round < 5; round += 1) {
       await beat(1000, 1, 2, 3);
@@ -83,7 +83,7 @@ test("a connection that breaks is nobody's end", () =>
     expect([gone, peers.streamCount(addressOf(2))]).toEqual([[], 1]);
   }));
 
-test("a process that comes and goes is missed too, when no connection lasts", () =>
+test("a crash-looping broker's session expires", () =>
   onStage(async ({ peers, gone, wait }) => {
     for (let round = 0; round < 10; round += 1) {
       peers.breakStreams(addressOf(2));
@@ -92,22 +92,22 @@ test("a process that comes and goes is missed too, when no connection lasts", ()
     expect(gone).toEqual([[2, expect.any(Number), "its process has ended, or cannot be reached"]]);
   }));
 
-test("a broker that says that it stops is gone at once, also for a controller that asks only then", () =>
+test("a clean shutdown expires the session at once, even on a new controller", () =>
   onStage(async ({ sessions, image, beat, peers, gone, wait }) => {
     await beat(1000, 1, 2, 3);
     peers.endPresence(addressOf(2));
     await wait(10);
     expect(gone).toEqual([[2, expect.any(Number), "it has stopped"]]);
     gone.length = 0;
-    sessions.begin(image.brokers);
+    sessions.start(image.brokers);
     await wait(10);
     expect(gone).toEqual([[2, expect.any(Number), "it has stopped"]]);
     // It still sends heartbeats while it waits to be fenced.
     await beat(1000, 2);
-    expect(sessions.whyGone(image.brokers.get(2)!)).toBe("it has stopped");
+    expect(sessions.expiryReason(image.brokers.get(2)!)).toBe("it has stopped");
   }));
 
-test("a broker that is drained, and may be so for hours, is not gone when a connection breaks", () =>
+test("a draining broker's session survives a broken connection", () =>
   onStage(
     async ({ beat, peers, gone, wait }) => {
       await beat(1000, 1, 2, 3);
@@ -121,7 +121,7 @@ test("a broker that is drained, and may be so for hours, is not gone when a conn
     withBroker(clusterOf(1, 2, 3), 2, { isDraining: true }),
   ));
 
-test("a controller that reaches none of the others may be cut off itself, also where one of them is drained; not where one has stopped", () =>
+test("unreachable brokers suggest controller isolation, unless they shut down cleanly", () =>
   onStage(
     async ({ sessions, beat, peers, wait }) => {
       const isCutOffWithout = async (leave: (address: string) => void) => {
@@ -129,7 +129,7 @@ test("a controller that reaches none of the others may be cut off itself, also w
         leave(addressOf(2));
         peers.end(addressOf(3));
         await wait(5);
-        return sessions.isCutOff;
+        return sessions.mayBeIsolated;
       };
       expect(await isCutOffWithout((address) => peers.end(address))).toBe(true);
       for (const broker of [2, 3]) peers.start(addressOf(broker));
@@ -138,7 +138,7 @@ test("a controller that reaches none of the others may be cut off itself, also w
     withBroker(clusterOf(1, 2, 3), 2, { isDraining: true }),
   ));
 
-test("a loop that stood still itself misses nobody, and goes on counting from there", () =>
+test("a controller stall expires no session", () =>
   onStage(async ({ beat, gone, wait, stall }) => {
     await beat(3000, 1, 2, 3);
     stall(60_000);
@@ -148,11 +148,11 @@ test("a loop that stood still itself misses nobody, and goes on counting from th
     expect(gone.map(([broker]) => broker)).toEqual([3]);
   }));
 
-test("a new active controller gives everybody a whole time-out, but learns at once of processes that have ended", () =>
+test("a new active controller grants a full timeout but still detects exits", () =>
   onStage(async ({ sessions, image, beat, peers, gone, wait }) => {
     await beat(5500, 1);
     peers.end(addressOf(3));
-    sessions.begin(image.brokers);
+    sessions.start(image.brokers);
     await wait(400);
     expect(gone.map(([broker]) => broker)).toEqual([3]);
     await wait(5500);
@@ -161,19 +161,19 @@ test("a new active controller gives everybody a whole time-out, but learns at on
     expect(gone.map(([broker]) => broker)).toContain(2);
   }));
 
-test("the broker of the same process is there from its first word on, without a stream, and not before", () =>
+test("the local broker is alive from its first contact, without a stream", () =>
   onStage(async ({ sessions, image, wait, beat, gone, peers }) => {
     expect(peers.streamCount(addressOf(1))).toBe(0);
-    sessions.heard(1, 1);
+    sessions.recordHeartbeat(1, 1);
     await beat(20_000, 2, 3);
     expect(gone).toEqual([]);
-    sessions.begin(image.brokers);
+    sessions.start(image.brokers);
     await beat(7500, 2, 3);
     expect(gone.map(([broker]) => broker)).toEqual([1]);
     await wait(0);
   }));
 
-test("a process is known to run while the stream lasts over which it was heard of", () =>
+test("a heartbeat confirms liveness only while the stream stays open", () =>
   onStage(async ({ sessions, image, peers, beat, wait }) => {
     const isAlive = (brokerId: number) => sessions.isAlive(image.brokers.get(brokerId)!);
     expect([isAlive(1), isAlive(2)]).toEqual([false, false]);
@@ -187,9 +187,9 @@ test("a process is known to run while the stream lasts over which it was heard o
     expect(isAlive(2)).toBe(true);
   }));
 
-test("a broker is in doubt from its first missed heartbeat on, and as soon as its stream ends", () =>
+test("a broker is suspect after a missed heartbeat or a disconnect", () =>
   onStage(async ({ sessions, image, peers, beat, wait }) => {
-    const doubtful = () => [...image.brokers.values()].filter((broker) => sessions.isInDoubt(broker)).map(({ id }) => id);
+    const doubtful = () => [...image.brokers.values()].filter((broker) => sessions.isSuspect(broker)).map(({ id }) => id);
     await beat(2000, 1, 2, 3);
     expect(doubtful()).toEqual([]);
     await beat(2500, 1, 2);
@@ -199,7 +199,7 @@ test("a broker is in doubt from its first missed heartbeat on, and as soon as it
     expect(doubtful()).toEqual([2, 3]);
   }));
 
-test("a registration is a word of its process, and ends the session of the one before it", () =>
+test("a registration confirms liveness and replaces the previous session", () =>
   onStage(async ({ sessions, image, peers, wait, beat, gone }) => {
     const before = image.brokers.get(2)!;
     const next = replay(image, { kind: "broker", brokerId: 2, ...before, epoch: 4, incarnation: uuidOf(7) });
@@ -224,13 +224,13 @@ test("a fenced broker that sends heartbeats is reachable when a stream to it has
     await wait(5000);
     expect(peers.opened).toBe(opened);
     peers.start(addressOf(2));
-    sessions.heard(2, 2);
+    sessions.recordHeartbeat(2, 2);
     expect([sessions.isReachable(2), peers.streamCount(addressOf(2))]).toEqual([false, 1]);
     await wait(310);
     expect(sessions.isReachable(2)).toBe(true);
   }));
 
-test("who is not fenced yet is reported again and again, and who leads no longer holds no stream", () =>
+test("expiry is reported until fencing, and a deposed controller closes its streams", () =>
   onStage(async ({ sessions, image, peers, gone, wait }) => {
     peers.end(addressOf(2));
     await wait(400);
@@ -241,7 +241,7 @@ test("who is not fenced yet is reported again and again, and who leads no longer
     gone.length = 0;
     await wait(2000);
     expect(gone).toEqual([]);
-    sessions.end();
+    sessions.stop();
     await wait(10_000);
     expect([gone, peers.streamCount(addressOf(3))]).toEqual([[], 0]);
   }));

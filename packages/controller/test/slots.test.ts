@@ -1,4 +1,4 @@
-// The slot files and the stored values: their bytes as the drawings say, and what is not believed.
+// Byte layouts and corruption checks of slots and stored values.
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -40,7 +40,7 @@ const slots = fc.record({
   end: fc.record({ index: fc.maxSafeNat(), term: fc.maxSafeNat() }),
 });
 
-test("a slot comes back as it was, and with any bit turned or any byte missing not at all", () => {
+test("a slot round-trips, and any bit flip or truncation is detected", () => {
   fc.assert(
     fc.property(slots, fc.nat(511), (state, bit) => {
       const bytes = encodeSlot(state, compression);
@@ -54,7 +54,7 @@ test("a slot comes back as it was, and with any bit turned or any byte missing n
   );
 });
 
-test("a whole slot of another version is no damaged one: the log is left alone", async () => {
+test("a slot of an unknown version is not treated as corrupt", async () => {
   const other = encodeSlot(slot, compression);
   new DataView(other.buffer).setUint32(8, 3);
   new DataView(other.buffer).setUint32(4, compression.crc32c(other.subarray(8)));
@@ -72,7 +72,7 @@ test("a whole slot of another version is no damaged one: the log is left alone",
   });
 });
 
-test("slots take turns, and the newest whole one counts", () =>
+test("slots alternate, and the newest valid one wins", () =>
   inProcess(async (ports) => {
     const { disk } = ports;
     const open = () => SlotPair.open(ports, "c");
@@ -124,7 +124,7 @@ test("a stored value names its key and its batch under its checksum, as drawn", 
   expect(decodeValue("state", value, compression)).toEqual({ batch: 9, payload: Uint8Array.of(1, 2, 3) });
 });
 
-test("a value under another key, with a turned bit or a byte short is not believed", () => {
+test("a misplaced, corrupt or truncated value is rejected", () => {
   const key = entryKey(12);
   const value = encodeValue(key, 9, Uint8Array.of(1, 2, 3), compression);
   expect(decodeValue(entryKey(13), value, compression)).toBeUndefined();
@@ -158,7 +158,7 @@ test("the state lies in 72 bytes and its members as drawn, with and without a sn
   expect(decodeState(encodeState(without))).toEqual(without);
   expect(decodeState(fields([1, 4], [0, 80]))).toEqual({ unknownVersion: 1 });
   expect(decodeState(bytes.subarray(0, 71))).toBeUndefined();
-  expect(() => decodeState(bytes.subarray(0, 80))).toThrow("bytes are wanted");
+  expect(() => decodeState(bytes.subarray(0, 80))).toThrow("truncated Raft message");
   expect(decodeState(Uint8Array.of(0, 0))).toBeUndefined();
 });
 

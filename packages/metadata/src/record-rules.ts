@@ -31,10 +31,10 @@ export function recordProblem(record: MetadataRecord): string | undefined {
       return positive("last_broker_epoch", record.lastBrokerEpoch);
     case "controllers":
       return (
-        nodes(
+        nodeListProblem(
           "controllers",
           record.controllers.map(({ nodeId }) => nodeId),
-        ) ?? longAddress(record)
+        ) ?? addressProblem(record)
       );
     case "topic":
       return (
@@ -47,7 +47,7 @@ export function recordProblem(record: MetadataRecord): string | undefined {
     case "remove-topic":
       return undefined;
     case "removed-topic":
-      return nodes("holders", record.holders);
+      return nodeListProblem("holders", record.holders);
     case "topic-config":
       return text("key", record.key, configTextLengthMax) ?? text("value", record.value ?? "", configTextLengthMax);
     case "producer-ids":
@@ -56,24 +56,24 @@ export function recordProblem(record: MetadataRecord): string | undefined {
 }
 
 /** Why a partition's replica sets are inconsistent, or undefined. */
-export function setsProblem(state: PartitionState): string | undefined {
+export function replicaSetsProblem(state: PartitionState): string | undefined {
   const { replicas, inSyncReplicas, eligibleReplicas, targetReplicas, addingReplicas = noNodes, lostReplicas = noNodes, leader } = state;
   if (replicas.length === 0) return "replicas are empty";
   const problem =
-    strangers("in_sync_replicas", inSyncReplicas, "replicas", replicas) ??
-    strangers("eligible_replicas", eligibleReplicas, "replicas", replicas) ??
-    strangers("target_replicas", targetReplicas, "replicas", replicas) ??
-    strangers("adding_replicas", addingReplicas, "target_replicas", targetReplicas) ??
-    strangers("lost_replicas", lostReplicas, "replicas", replicas);
+    subsetProblem("in_sync_replicas", inSyncReplicas, "replicas", replicas) ??
+    subsetProblem("eligible_replicas", eligibleReplicas, "replicas", replicas) ??
+    subsetProblem("target_replicas", targetReplicas, "replicas", replicas) ??
+    subsetProblem("adding_replicas", addingReplicas, "target_replicas", targetReplicas) ??
+    subsetProblem("lost_replicas", lostReplicas, "replicas", replicas);
   if (problem !== undefined) return problem;
   for (const node of eligibleReplicas) if (inSyncReplicas.includes(node)) return `eligible_replicas ${node} is in sync`;
   for (const node of lostReplicas) if (inSyncReplicas.includes(node)) return `lost_replicas ${node} is in sync`;
-  return leader === undefined ? undefined : strangers("leader_id", [leader], "in_sync_replicas", inSyncReplicas);
+  return leader === undefined ? undefined : subsetProblem("leader_id", [leader], "in_sync_replicas", inSyncReplicas);
 }
 
 function brokerProblem({ brokerId, epoch, addresses, clusterAddress, rack, host }: BrokerRecord): string | undefined {
   if (addresses.length < 1 || addresses.length > brokerAddressesMax) {
-    return `addresses are 1 to ${brokerAddressesMax}, not ${addresses.length}`;
+    return `addresses must have 1 to ${brokerAddressesMax} entries, not ${addresses.length}`;
   }
   for (const address of addresses) {
     const problem = text("addresses", address, addressLengthMax);
@@ -88,7 +88,7 @@ function brokerProblem({ brokerId, epoch, addresses, clusterAddress, rack, host 
   );
 }
 
-function longAddress({ controllers }: ControllersRecord): string | undefined {
+function addressProblem({ controllers }: ControllersRecord): string | undefined {
   for (const { address } of controllers) {
     const problem = text("address", address, addressLengthMax);
     if (problem !== undefined) return problem;
@@ -98,25 +98,25 @@ function longAddress({ controllers }: ControllersRecord): string | undefined {
 
 function partitionProblem(record: PartitionRecord | PartitionChangeRecord): string | undefined {
   return (
-    nodes("replicas", record.replicas) ??
-    nodes("in_sync_replicas", record.inSyncReplicas) ??
-    nodes("eligible_replicas", record.eligibleReplicas) ??
-    nodes("target_replicas", record.targetReplicas) ??
-    nodes("adding_replicas", record.addingReplicas ?? noNodes) ??
-    nodes("lost_replicas", record.lostReplicas ?? noNodes) ??
-    setsProblem(record) ??
+    nodeListProblem("replicas", record.replicas) ??
+    nodeListProblem("in_sync_replicas", record.inSyncReplicas) ??
+    nodeListProblem("eligible_replicas", record.eligibleReplicas) ??
+    nodeListProblem("target_replicas", record.targetReplicas) ??
+    nodeListProblem("adding_replicas", record.addingReplicas ?? noNodes) ??
+    nodeListProblem("lost_replicas", record.lostReplicas ?? noNodes) ??
+    replicaSetsProblem(record) ??
     int32("partition", record.partition) ??
     int32("leader_epoch", record.leaderEpoch) ??
     int32("partition_epoch", record.partitionEpoch)
   );
 }
 
-function strangers(field: string, some: readonly NodeId[], whole: string, all: readonly NodeId[]): string | undefined {
+function subsetProblem(field: string, some: readonly NodeId[], whole: string, all: readonly NodeId[]): string | undefined {
   for (const node of some) if (!all.includes(node)) return `${field} ${node} is not among ${whole} ${all}`;
   return undefined;
 }
 
-function nodes(field: string, ids: readonly NodeId[]): string | undefined {
+function nodeListProblem(field: string, ids: readonly NodeId[]): string | undefined {
   for (let at = 0; at < ids.length; at += 1) {
     const id = ids[at]!;
     // These lists are short and numerous, so a Set would be slower.
@@ -129,12 +129,12 @@ function nodes(field: string, ids: readonly NodeId[]): string | undefined {
 
 function positive(field: string, value: number): string | undefined {
   if (Number.isSafeInteger(value) && value >= 1) return undefined;
-  return `${field} is a whole number from 1 to 2^53 - 1, not ${value}`;
+  return `${field} must be a whole number from 1 to 2^53 - 1, not ${value}`;
 }
 
 function int32(field: string, value: number): string | undefined {
   if (Number.isInteger(value) && value >= 0 && value <= int32Max) return undefined;
-  return `${field} is a whole number from 0 to 2^31 - 1, not ${value}`;
+  return `${field} must be a whole number from 0 to 2^31 - 1, not ${value}`;
 }
 
 function text(field: string, value: string, lengthMax: number): string | undefined {

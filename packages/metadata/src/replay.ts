@@ -19,7 +19,7 @@ import type {
   TopicConfigRecord,
   TopicRecord,
 } from "./record.ts";
-import { setsProblem } from "./record-rules.ts";
+import { replicaSetsProblem } from "./record-rules.ts";
 import { SortedMap } from "./sorted-map.ts";
 
 const noNodes: readonly NodeId[] = [];
@@ -85,7 +85,7 @@ function replayBroker(image: MetadataImage, { kind: _, brokerId, ...state }: Bro
 }
 
 function replayRemoveBroker(image: MetadataImage, { brokerId }: RemoveBrokerRecord): MetadataImage {
-  invariant(image.brokers.has(brokerId), `broker ${brokerId} is removed and does not exist`);
+  invariant(image.brokers.has(brokerId), `broker ${brokerId} cannot be removed: it does not exist`);
   // A removed broker will never confirm its pending deletions.
   const removedTopics = image.removedTopics.withValues((holders) => {
     if (!holders.includes(brokerId)) return holders;
@@ -97,7 +97,7 @@ function replayRemoveBroker(image: MetadataImage, { brokerId }: RemoveBrokerReco
 function replayBrokerEpochs(image: MetadataImage, { lastBrokerEpoch }: BrokerEpochsRecord): MetadataImage {
   invariant(
     lastBrokerEpoch > image.lastBrokerEpoch,
-    `broker epochs are taken up to ${image.lastBrokerEpoch}, not only to ${lastBrokerEpoch}`,
+    `the last broker epoch must increase, but goes from ${image.lastBrokerEpoch} to ${lastBrokerEpoch}`,
   );
   return { ...image, lastBrokerEpoch };
 }
@@ -123,7 +123,7 @@ function replayTopic(image: MetadataImage, { topicId, name, relaxedUntilEpoch = 
 }
 
 function replayPartition(image: MetadataImage, record: PartitionRecord): MetadataImage {
-  const topic = existing(image, record.topicId, record.kind);
+  const topic = requireTopic(image, record.topicId, record.kind);
   if (record.partition !== topic.partitions.size) {
     throw new InvariantError(`${topic.name}: partition ${record.partition} follows ${topic.partitions.size}`);
   }
@@ -133,7 +133,7 @@ function replayPartition(image: MetadataImage, record: PartitionRecord): Metadat
 }
 
 function replayPartitionChange(image: MetadataImage, record: PartitionChangeRecord): MetadataImage {
-  const topic = existing(image, record.topicId, record.kind);
+  const topic = requireTopic(image, record.topicId, record.kind);
   const before = topic.partitions.get(record.partition);
   if (before === undefined) throw new InvariantError(`${topic.name}-${record.partition} changes: it does not exist`);
   const problem = changeProblem(before, record);
@@ -151,7 +151,7 @@ function formerReplicasAfter(
 ): TopicImage["formerReplicas"] {
   if (sameNodes(before.replicas, replicas)) return formerReplicas;
   const former = [...(formerReplicas.get(partition) ?? noNodes), ...before.replicas].filter((node) => !replicas.includes(node));
-  return former.length === 0 ? formerReplicas.delete(partition) : formerReplicas.set(partition, former.sort(rising));
+  return former.length === 0 ? formerReplicas.delete(partition) : formerReplicas.set(partition, former.sort(ascending));
 }
 
 function changeProblem(before: PartitionImage, { leader, leaderEpoch, partitionEpoch }: PartitionChangeRecord): string | undefined {
@@ -167,7 +167,7 @@ function changeProblem(before: PartitionImage, { leader, leaderEpoch, partitionE
  */
 function stateOf(record: PartitionRecord | PartitionChangeRecord): PartitionImage {
   const { kind: _, topicId, partition, ...state } = record;
-  const problem = setsProblem(state);
+  const problem = replicaSetsProblem(state);
   if (problem !== undefined) throw new InvariantError(`${topicId}-${partition}: ${problem}`);
   const { replicas, inSyncReplicas, eligibleReplicas, targetReplicas } = state;
   return {
@@ -179,7 +179,7 @@ function stateOf(record: PartitionRecord | PartitionChangeRecord): PartitionImag
 }
 
 function replayRemoveTopic(image: MetadataImage, { topicId, kind }: RemoveTopicRecord): MetadataImage {
-  const topic = existing(image, topicId, kind);
+  const topic = requireTopic(image, topicId, kind);
   const { name, partitions } = topic;
   let replicaCount = image.replicaCount;
   for (const { replicas } of partitions.values()) replicaCount -= replicas.length;
@@ -199,11 +199,11 @@ function holdersOf({ brokers }: MetadataImage, { partitions, formerReplicas }: T
   const holders = new Set<NodeId>();
   for (const { replicas } of partitions.values()) for (const node of replicas) holders.add(node);
   for (const former of formerReplicas.values()) for (const node of former) if (brokers.has(node)) holders.add(node);
-  return [...holders].sort(rising);
+  return [...holders].sort(ascending);
 }
 
 function replayRemovedTopic(image: MetadataImage, { topicId, holders }: RemovedTopicRecord): MetadataImage {
-  invariant(!image.topics.has(topicId), `topic ${topicId} exists and is called removed`);
+  invariant(!image.topics.has(topicId), `topic ${topicId} is listed as removed but still exists`);
   return { ...image, removedTopics: withHolders(image, topicId, holders) };
 }
 
@@ -212,7 +212,7 @@ function withHolders({ removedTopics }: MetadataImage, topicId: TopicId, holders
 }
 
 function replayTopicConfig(image: MetadataImage, { topicId, key, value, kind }: TopicConfigRecord): MetadataImage {
-  const topic = existing(image, topicId, kind);
+  const topic = requireTopic(image, topicId, kind);
   invariant(Object.hasOwn(topicConfigTable, key), `${topic.name}: ${key} is not a topic configuration of this version`);
   const known = key as TopicConfigKey;
   const configTexts = value === undefined ? topic.configTexts.delete(known) : topic.configTexts.set(known, value);
@@ -226,11 +226,14 @@ function replayTopicConfig(image: MetadataImage, { topicId, key, value, kind }: 
 }
 
 function replayProducerIds(image: MetadataImage, { nextProducerId }: ProducerIdsRecord): MetadataImage {
-  invariant(nextProducerId > image.nextProducerId, `the next producer id rises from ${image.nextProducerId} to ${nextProducerId}`);
+  invariant(
+    nextProducerId > image.nextProducerId,
+    `the next producer id must increase, but goes from ${image.nextProducerId} to ${nextProducerId}`,
+  );
   return { ...image, nextProducerId };
 }
 
-function existing(image: MetadataImage, topicId: TopicId, kind: MetadataRecord["kind"]): TopicImage {
+function requireTopic(image: MetadataImage, topicId: TopicId, kind: MetadataRecord["kind"]): TopicImage {
   const topic = image.topics.get(topicId);
   if (topic === undefined) throw new InvariantError(`${kind} record: no topic has the id ${topicId}`);
   return topic;
@@ -240,7 +243,7 @@ function withTopic(image: MetadataImage, topic: TopicImage): MetadataImage {
   return { ...image, topics: image.topics.set(topic.topicId, topic) };
 }
 
-function rising(some: NodeId, other: NodeId): number {
+function ascending(some: NodeId, other: NodeId): number {
   return some - other;
 }
 

@@ -26,10 +26,10 @@ export class SortedMap<K extends string | number, V> {
     this.runs = runs;
   }
 
-  private static readonly nothing: SortedMap<string, never> = new SortedMap<string, never>(0, []);
+  private static readonly emptyMap: SortedMap<string, never> = new SortedMap<string, never>(0, []);
 
   static empty<K extends string | number, V>(): SortedMap<K, V> {
-    return SortedMap.nothing as unknown as SortedMap<K, V>;
+    return SortedMap.emptyMap as unknown as SortedMap<K, V>;
   }
 
   static of<K extends string | number, V>(entries: Iterable<readonly [K, V]>): SortedMap<K, V> {
@@ -67,9 +67,9 @@ export class SortedMap<K extends string | number, V> {
     const values = run.values.toSpliced(at, 0, value);
     if (keys.length <= runLengthMax) return new SortedMap(this.size + 1, this.runs.with(index, { keys, values }));
     // Ascending inserts leave full runs; other inserts split in half.
-    const cut = at === run.keys.length && index === this.runs.length - 1 ? runLengthMax : keys.length >> 1;
-    const left = { keys: keys.slice(0, cut), values: values.slice(0, cut) };
-    const right = { keys: keys.slice(cut), values: values.slice(cut) };
+    const splitAt = at === run.keys.length && index === this.runs.length - 1 ? runLengthMax : keys.length >> 1;
+    const left = { keys: keys.slice(0, splitAt), values: values.slice(0, splitAt) };
+    const right = { keys: keys.slice(splitAt), values: values.slice(splitAt) };
     return new SortedMap(this.size + 1, this.runs.toSpliced(index, 1, left, right));
   }
 

@@ -1,4 +1,4 @@
-// Records as bytes: what goes in comes out, and what cannot be a record does not come out.
+// Record encoding: round trips and rejection of invalid input.
 
 import { ClusterError, InvariantError } from "@varve/model";
 import { encodeMetadataRecord } from "@varve/proto";
@@ -46,7 +46,7 @@ test("every kind of record comes back as it was, with ids as text", () => {
   expect([...decodeRecords(encodeRecords(records))]).toEqual(records);
 });
 
-test("lists of records join by concatenation, and a writer begins anew after each take", () => {
+test("record lists concatenate, and take resets the writer", () => {
   fc.assert(
     fc.property(histories, histories, (some, others) => {
       const writer = new RecordListWriter();
@@ -73,8 +73,8 @@ test.each([
   ["a negative broker id", { broker: { ...broker, brokerId: -1 } }, "broker_id"],
   ["broker epoch 0", { broker: { ...broker, epoch: 0 } }, "epoch"],
   ["an epoch over 2^53", { broker: { ...broker, epoch: 2 ** 60 } }, "epoch"],
-  ["a broker that nobody can reach", { broker: { ...broker, addresses: [] } }, "addresses are 1 to 8, not 0"],
-  ["nine listeners", { broker: { ...broker, addresses: Array(9).fill("a:1") } }, "addresses are 1 to 8, not 9"],
+  ["a broker that nobody can reach", { broker: { ...broker, addresses: [] } }, "addresses must have 1 to 8 entries, not 0"],
+  ["nine listeners", { broker: { ...broker, addresses: Array(9).fill("a:1") } }, "addresses must have 1 to 8 entries, not 9"],
   ["an address of 300 characters", { broker: { ...broker, addresses: ["a".repeat(300)] } }, "addresses has 300"],
   ["an address for nodes of 300 characters", { broker: { ...broker, clusterAddress: "a".repeat(300) } }, "cluster_address"],
   ["a rack of 256 characters", { broker: { ...broker, rack: "r".repeat(256) } }, "rack"],
@@ -124,13 +124,13 @@ test.each<[string, MetadataRecord, string]>([
   expect(() => encodeRecord(record)).toThrow(named);
 });
 
-test("a kind of record that a newer version added is named as that, not as damage", () => {
+test("an unknown record kind is reported as unsupported, not corrupt", () => {
   const fieldNumber99 = Uint8Array.from([0x9a, 0x06, 0x02, 0x08, 0x01]);
   expect(() => decodeRecord(fieldNumber99)).toThrow(expect.objectContaining({ code: "UNSUPPORTED_VERSION" }));
   expect(() => decodeRecord(fieldNumber99)).toThrow(ClusterError);
 });
 
-test("bytes that are cut or changed give records or an error, never anything else", () => {
+test("truncated or mutated bytes yield records or an error", () => {
   fc.assert(
     fc.property(histories, fc.nat(), fc.nat(255), fc.boolean(), (records, at, value, isCut) => {
       const list = encodeRecords(records);

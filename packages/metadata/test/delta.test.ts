@@ -1,4 +1,4 @@
-// Deltas: what appliers are told, for a batch of records and for a snapshot alike.
+// Deltas between images, from records and from snapshots.
 
 import type { TopicId } from "@varve/model";
 import fc from "fast-check";
@@ -19,7 +19,7 @@ const before = replayAll(emptyImage, [
   partition(3, 0),
 ]);
 
-test("a topic deleted and created again under one name is one topic less and another one more", () => {
+test("a recreated topic is both removed and added", () => {
   const after = replayAll(before, [
     { kind: "remove-topic", topicId: topicIdOf(1) },
     { kind: "topic", topicId: topicIdOf(4), name: "orders" },
@@ -68,7 +68,7 @@ test("a changed topic names its new and changed partitions, and whether its conf
   ]);
 });
 
-test("a broker that registered again, was fenced or is to lead nothing is a changed broker, and a removed one is gone", () => {
+test("reports re-registered, fenced, draining and removed brokers", () => {
   const changes = (...records: Parameters<typeof replayAll>[1][]) =>
     deltaBetween(
       before,
@@ -101,7 +101,7 @@ class Follower {
 
 const plain = (image: MetadataImage) => new Map([...image.topics].map(([topicId, { partitions }]) => [topicId, new Map(partitions)]));
 
-test("who applies the deltas of a history cut anywhere holds the partitions of the image", () => {
+test("applying the deltas of any split of a history yields the image's partitions", () => {
   fc.assert(
     fc.property(histories, fc.array(fc.nat(120), { maxLength: 5 }), (records, cuts) => {
       const follower = new Follower();

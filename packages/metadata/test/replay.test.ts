@@ -65,7 +65,7 @@ test("the epoch of a removed broker stays taken, in a snapshot too", () => {
   expect(() => replay(rebuilt, brokerRecord(2, 7))).toThrow("epoch 7 follows 7");
 });
 
-test("as many replicas must be in sync as the topic says, or as there are; those that are being added do not count yet", () => {
+test("min ISR is capped at the replica count, excluding adding replicas", () => {
   const of = (replicas: readonly number[], rest = {}) => effectiveMinInSync(2, partitionState(replicas, rest));
   expect([of([1]), of([1, 2]), of([1, 2, 3])]).toEqual([1, 2, 2]);
   expect(of([1, 2, 3], { targetReplicas: [1, 2, 3], addingReplicas: [2, 3] })).toBe(1);
@@ -172,7 +172,7 @@ test("a removed topic is remembered until every broker that held it has said tha
   expect(gone.removedTopics.size).toBe(0);
 });
 
-test("brokers that a partition was moved off are waited for as well, but for those that were removed, after a snapshot too", () => {
+test("deletion also waits for registered former replicas, even after a snapshot", () => {
   const move = (replicas: readonly number[], epoch: number) =>
     ({ ...change, ...partitionState(replicas, { leaderEpoch: epoch, partitionEpoch: epoch }) }) as const;
   const others = [brokerRecord(2, 8), brokerRecord(3, 9), brokerRecord(4, 10)];
@@ -187,7 +187,7 @@ test("brokers that a partition was moved off are waited for as well, but for tho
   expect([...back.formerReplicas]).toEqual([[0, [1, 4]]]);
 });
 
-test("a broker that is removed is not waited for any more, and the last one leaves nothing behind", () => {
+test("removing a broker drops its pending deletions", () => {
   const removed = replayAll(image, [brokerRecord(2, 8), { kind: "remove-topic", topicId: orders }]);
   const one = replay(removed, { kind: "remove-broker", brokerId: 2 });
   expect([...one.removedTopics]).toEqual([[orders, [1]]]);

@@ -2,10 +2,10 @@
 // partition does not depose the leader. Sources: Raft 5.2, 5.4.1; Raft thesis 4.2.3, 9.6.
 
 import type { NodeId } from "@varve/model";
-import { isAsFar } from "./entry.ts";
+import { isAtLeastAsUpToDate } from "./entry.ts";
 import { becomeLeader } from "./leader.ts";
 import type { MessageOf } from "./message.ts";
-import { outcomeOf } from "./quorum.ts";
+import { voteResult } from "./quorum.ts";
 import type { CandidateRole, RaftState } from "./state.ts";
 
 /**
@@ -41,8 +41,8 @@ export function forgetLeader(state: RaftState, leader: NodeId): void {
 /** Starts a pre-vote. The term is unchanged, so a node that cannot win disrupts no other. */
 export function preCampaign(state: RaftState): void {
   const role = become(state, "pre-candidate");
-  ask(state, (to, lastIndex, lastTerm) => state.send(to, { kind: "pre-vote-request", lastIndex, lastTerm }, state.term + 1));
-  count(state, role);
+  requestVotes(state, (to, lastIndex, lastTerm) => state.send(to, { kind: "pre-vote-request", lastIndex, lastTerm }, state.term + 1));
+  tallyVotes(state, role);
 }
 
 /** @param isTransfer whether the leader requested this election with TimeoutNow. */
@@ -50,8 +50,8 @@ export function campaign(state: RaftState, isTransfer: boolean): void {
   state.enterTerm(state.term + 1);
   state.vote = state.id;
   const role = become(state, "candidate");
-  ask(state, (to, lastIndex, lastTerm) => state.send(to, { kind: "vote-request", lastIndex, lastTerm, isTransfer }));
-  count(state, role);
+  requestVotes(state, (to, lastIndex, lastTerm) => state.send(to, { kind: "vote-request", lastIndex, lastTerm, isTransfer }));
+  tallyVotes(state, role);
 }
 
 /**
@@ -64,11 +64,11 @@ export function hasLease(state: RaftState): boolean {
 
 /** Learners vote too: they may be voters in a configuration they have not received yet. */
 export function onVoteRequest(state: RaftState, message: MessageOf<"vote-request">): void {
-  const isFree = state.vote === message.from || (state.vote === undefined && state.leader === undefined);
-  const granted = isFree && isUpToDate(state, message);
+  const canVote = state.vote === message.from || (state.vote === undefined && state.leader === undefined);
+  const granted = canVote && isUpToDate(state, message);
   if (granted) {
     state.vote = message.from;
-    state.restartElectionClock();
+    state.resetElectionTimer();
   }
   state.send(message.from, { kind: "vote-response", granted });
 }
@@ -85,11 +85,11 @@ export function onPreVoteResponse(state: RaftState, { from, term, granted }: Mes
   if (role.kind !== "pre-candidate") return;
   // A stale grant from an earlier term.
   if (granted && term !== state.term + 1) return;
-  note(state, role, from, granted);
+  recordVote(state, role, from, granted);
 }
 
 export function onVoteResponse(state: RaftState, { from, granted }: MessageOf<"vote-response">): void {
-  if (state.role.kind === "candidate") note(state, state.role, from, granted);
+  if (state.role.kind === "candidate") recordVote(state, state.role, from, granted);
 }
 
 /** Leadership transfer: campaigns at once, without a pre-vote. Source: Raft thesis, 3.10. */
@@ -100,24 +100,24 @@ export function onTimeoutNow(state: RaftState, { from }: MessageOf<"timeout-now"
 function become(state: RaftState, kind: CandidateRole["kind"]): CandidateRole {
   const role: CandidateRole = { kind, votes: new Map([[state.id, true]]) };
   state.role = role;
-  state.restartElectionClock();
+  state.resetElectionTimer();
   return role;
 }
 
-function ask(state: RaftState, send: (to: NodeId, lastIndex: number, lastTerm: number) => void): void {
+function requestVotes(state: RaftState, send: (to: NodeId, lastIndex: number, lastTerm: number) => void): void {
   const { lastIndex, lastTerm, configuration } = state.log;
   for (const voter of configuration.voters) if (voter !== state.id) send(voter, lastIndex, lastTerm);
 }
 
 /** Only a node's first response counts. */
-function note(state: RaftState, role: CandidateRole, from: NodeId, granted: boolean): void {
+function recordVote(state: RaftState, role: CandidateRole, from: NodeId, granted: boolean): void {
   if (role.votes.has(from)) return;
   role.votes.set(from, granted);
-  count(state, role);
+  tallyVotes(state, role);
 }
 
-function count(state: RaftState, role: CandidateRole): void {
-  const outcome = outcomeOf(state.log.configuration.voters, role.votes);
+function tallyVotes(state: RaftState, role: CandidateRole): void {
+  const outcome = voteResult(state.log.configuration.voters, role.votes);
   if (outcome === "lost") return state.becomeFollower(state.term, undefined);
   if (outcome === "open") return;
   if (role.kind === "pre-candidate") campaign(state, false);
@@ -127,5 +127,5 @@ function count(state: RaftState, role: CandidateRole): void {
 /** The election restriction (Raft 5.4.1), extended to entries this node acknowledged and then lost. */
 export function isUpToDate({ log, lostEnd }: RaftState, candidate: { readonly lastIndex: number; readonly lastTerm: number }): boolean {
   const end = lostEnd ?? { index: log.lastIndex, term: log.lastTerm };
-  return isAsFar({ index: candidate.lastIndex, term: candidate.lastTerm }, end);
+  return isAtLeastAsUpToDate({ index: candidate.lastIndex, term: candidate.lastTerm }, end);
 }

@@ -41,7 +41,7 @@ export function encodeMessage(message: Message): Uint8Array {
   writer.u32(message.from);
   writer.u32(message.to);
   writer.u64(message.term);
-  putBody(writer, message);
+  writeBody(writer, message);
   return writer.finish();
 }
 
@@ -50,11 +50,11 @@ export function decodeMessage(bytes: Uint8Array): Message {
   const reader = new ByteReader(bytes);
   const version = reader.u8();
   if (version !== formatVersion)
-    throw new ClusterError("UNSUPPORTED_VERSION", `a quorum message of version ${version}, this node knows ${formatVersion}`);
+    throw new ClusterError("UNSUPPORTED_VERSION", `unsupported Raft message version ${version}; this node supports ${formatVersion}`);
   const kind = messageKinds[reader.u8()];
-  if (kind === undefined) throw new ClusterError("INVALID_REQUEST", "a quorum message of an unknown kind");
+  if (kind === undefined) throw new ClusterError("INVALID_REQUEST", "unknown kind of Raft message");
   const envelope = { from: reader.u32(), to: reader.u32(), term: reader.u64() };
-  const message = { ...envelope, ...takeBody(reader, kind) };
+  const message = { ...envelope, ...readBody(reader, kind) };
   reader.end();
   return message;
 }
@@ -64,7 +64,7 @@ export function encodeContent(content: EntryContent): Uint8Array {
   const writer = new ByteWriter();
   writer.u8(contentKinds.indexOf(content.kind));
   if (content.kind === "payload") writer.raw(content.bytes);
-  if (content.kind === "configuration") putConfiguration(writer, content.configuration);
+  if (content.kind === "configuration") writeConfiguration(writer, content.configuration);
   return writer.finish();
 }
 
@@ -72,15 +72,15 @@ export function encodeContent(content: EntryContent): Uint8Array {
 export function decodeContent(bytes: Uint8Array): EntryContent {
   const reader = new ByteReader(bytes);
   const kind = contentKinds[reader.u8()];
-  if (kind === undefined) throw new ClusterError("INVALID_REQUEST", "an entry of an unknown kind");
+  if (kind === undefined) throw new ClusterError("INVALID_REQUEST", "unknown kind of Raft entry");
   if (kind === "payload") return { kind, bytes: reader.rest() };
   const content: EntryContent =
-    kind === "empty" ? { kind } : { kind, configuration: takeConfiguration(reader, "perhaps without addresses") };
+    kind === "empty" ? { kind } : { kind, configuration: readConfiguration(reader, "perhaps without addresses") };
   reader.end();
   return content;
 }
 
-function putBody(writer: ByteWriter, body: MessageBody): void {
+function writeBody(writer: ByteWriter, body: MessageBody): void {
   switch (body.kind) {
     case "pre-vote-request":
       writer.u64(body.lastIndex);
@@ -97,7 +97,7 @@ function putBody(writer: ByteWriter, body: MessageBody): void {
       writer.u64(body.prevTerm);
       writer.u64(body.commitIndex);
       writer.u32(body.entries.length);
-      for (const entry of body.entries) putEntry(writer, entry);
+      for (const entry of body.entries) writeEntry(writer, entry);
       return;
     case "append-accepted":
       return writer.u64(body.matchIndex);
@@ -111,7 +111,7 @@ function putBody(writer: ByteWriter, body: MessageBody): void {
     case "heartbeat-response":
       return writer.u64(body.round);
     case "snapshot":
-      return putSnapshot(writer, body.snapshot);
+      return writeSnapshot(writer, body.snapshot);
     case "read-request":
       return writer.u64(body.context);
     case "read-response":
@@ -129,12 +129,12 @@ function putBody(writer: ByteWriter, body: MessageBody): void {
       writer.flag(body.isLeader);
       writer.flag(body.hasLost);
       writer.u8(body.configurations.length);
-      for (const configuration of body.configurations) putConfiguration(writer, configuration);
+      for (const configuration of body.configurations) writeConfiguration(writer, configuration);
       return;
   }
 }
 
-function takeBody(reader: ByteReader, kind: MessageBody["kind"]): MessageBody {
+function readBody(reader: ByteReader, kind: MessageBody["kind"]): MessageBody {
   switch (kind) {
     case "pre-vote-request":
       return { kind, lastIndex: reader.u64(), lastTerm: reader.u64() };
@@ -145,7 +145,7 @@ function takeBody(reader: ByteReader, kind: MessageBody["kind"]): MessageBody {
       return { kind, granted: reader.flag() };
     case "append": {
       const [prevIndex, prevTerm, commitIndex] = [reader.u64(), reader.u64(), reader.u64()];
-      return { kind, prevIndex, prevTerm, commitIndex, entries: takeEntries(reader, prevIndex) };
+      return { kind, prevIndex, prevTerm, commitIndex, entries: readEntries(reader, prevIndex) };
     }
     case "append-accepted":
       return { kind, matchIndex: reader.u64() };
@@ -156,7 +156,7 @@ function takeBody(reader: ByteReader, kind: MessageBody["kind"]): MessageBody {
     case "heartbeat-response":
       return { kind, round: reader.u64() };
     case "snapshot":
-      return { kind, snapshot: takeSnapshot(reader) };
+      return { kind, snapshot: readSnapshot(reader) };
     case "read-request":
       return { kind, context: reader.u64() };
     case "read-response":
@@ -169,14 +169,14 @@ function takeBody(reader: ByteReader, kind: MessageBody["kind"]): MessageBody {
     case "state-response": {
       const [context, lastIndex, lastTerm] = [reader.u64(), reader.u64(), reader.u64()];
       const [isLeader, hasLost] = [reader.flag(), reader.flag()];
-      const configurations = Array.from({ length: reader.u8() }, () => takeConfiguration(reader));
+      const configurations = Array.from({ length: reader.u8() }, () => readConfiguration(reader));
       return { kind, context, lastIndex, lastTerm, isLeader, hasLost, configurations };
     }
   }
 }
 
 /** Layout: term u64, length u32, content. The index is implied by the position. */
-function putEntry(writer: ByteWriter, { term, content }: Entry): void {
+function writeEntry(writer: ByteWriter, { term, content }: Entry): void {
   writer.u64(term);
   writer.bytes(encodeContent(content));
 }
@@ -185,9 +185,10 @@ function putEntry(writer: ByteWriter, { term, content }: Entry): void {
  * Terms are validated later, in message-checks.ts.
  * @throws {ClusterError} INVALID_REQUEST.
  */
-function takeEntries(reader: ByteReader, prevIndex: number): readonly Entry[] {
+function readEntries(reader: ByteReader, prevIndex: number): readonly Entry[] {
   const count = reader.u32();
-  if (!Number.isSafeInteger(prevIndex + count)) throw new ClusterError("INVALID_REQUEST", `${count} entries behind entry ${prevIndex}`);
+  if (!Number.isSafeInteger(prevIndex + count))
+    throw new ClusterError("INVALID_REQUEST", `${count} entries after index ${prevIndex} overflow the index range`);
   const entries: Entry[] = [];
   for (let at = 0; at < count; at++)
     entries.push({ index: prevIndex + 1 + at, term: reader.u64(), content: decodeContent(reader.bytes()) });
@@ -195,17 +196,17 @@ function takeEntries(reader: ByteReader, prevIndex: number): readonly Entry[] {
 }
 
 /** index u64, term u64, configuration, count u32, then length u32 and bytes of each part. */
-function putSnapshot(writer: ByteWriter, { index, term, configuration, parts }: Snapshot): void {
+function writeSnapshot(writer: ByteWriter, { index, term, configuration, parts }: Snapshot): void {
   writer.u64(index);
   writer.u64(term);
-  putConfiguration(writer, configuration);
+  writeConfiguration(writer, configuration);
   writer.u32(parts.length);
   for (const part of parts) writer.bytes(part);
 }
 
-function takeSnapshot(reader: ByteReader): Snapshot {
+function readSnapshot(reader: ByteReader): Snapshot {
   const [index, term] = [reader.u64(), reader.u64()];
-  const configuration = takeConfiguration(reader);
+  const configuration = readConfiguration(reader);
   const count = reader.u32();
   const parts: Uint8Array[] = [];
   for (let at = 0; at < count; at++) parts.push(reader.bytes());
@@ -213,7 +214,7 @@ function takeSnapshot(reader: ByteReader): Snapshot {
 }
 
 /** Voters and learners, each: count u32, then u32 for each; addresses: count u32, then u32 and UTF-8 with its length u32 for each. */
-function putConfiguration(writer: ByteWriter, { voters, learners, addresses = new Map() }: Configuration): void {
+function writeConfiguration(writer: ByteWriter, { voters, learners, addresses = new Map() }: Configuration): void {
   for (const nodes of [voters, learners]) {
     writer.u32(nodes.length);
     for (const node of nodes) writer.u32(node);
@@ -226,17 +227,17 @@ function putConfiguration(writer: ByteWriter, { voters, learners, addresses = ne
 }
 
 /** @throws {ClusterError} INVALID_REQUEST if malformed or a node is listed twice. */
-function takeConfiguration(reader: ByteReader, how: "whole" | "perhaps without addresses" = "whole"): Configuration {
-  const take = <Item>(takeOne: () => Item): readonly Item[] => {
+function readConfiguration(reader: ByteReader, how: "whole" | "perhaps without addresses" = "whole"): Configuration {
+  const readList = <Item>(readItem: () => Item): readonly Item[] => {
     const count = reader.u32();
-    if (count > membersMax) throw new ClusterError("INVALID_REQUEST", `${count} members of a quorum`);
-    return Array.from({ length: count }, takeOne);
+    if (count > membersMax) throw new ClusterError("INVALID_REQUEST", `too many quorum members: ${count}`);
+    return Array.from({ length: count }, readItem);
   };
   const node = (): NodeId => reader.u32();
-  const [voters, learners] = [take(node), take(node)];
+  const [voters, learners] = [readList(node), readList(node)];
   const all = [...voters, ...learners];
-  if (new Set(all).size < all.length) throw new ClusterError("INVALID_REQUEST", `members ${all.join(", ")}: one is there twice`);
+  if (new Set(all).size < all.length) throw new ClusterError("INVALID_REQUEST", `members ${all.join(", ")}: a node is listed twice`);
   // Entries written before membership changes were supported have no addresses.
-  const addresses = how !== "whole" && reader.isAtEnd ? [] : take(() => [node(), new TextDecoder().decode(reader.bytes())] as const);
+  const addresses = how !== "whole" && reader.isAtEnd ? [] : readList(() => [node(), new TextDecoder().decode(reader.bytes())] as const);
   return addresses.length === 0 ? { voters, learners } : { voters, learners, addresses: new Map(addresses) };
 }

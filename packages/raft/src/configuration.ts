@@ -22,21 +22,21 @@ export type ConfigurationChange =
   | { readonly kind: "remove"; readonly node: NodeId };
 
 /** @returns why the change is invalid for this configuration, or undefined. */
-export function problemOf({ voters, learners }: Configuration, { kind, node }: ConfigurationChange): string | undefined {
+export function changeProblem({ voters, learners }: Configuration, { kind, node }: ConfigurationChange): string | undefined {
   switch (kind) {
     case "add-learner":
-      return voters.includes(node) || learners.includes(node) ? `node ${node} is a member already` : undefined;
+      return voters.includes(node) || learners.includes(node) ? `node ${node} is already a member` : undefined;
     case "promote":
-      return learners.includes(node) ? undefined : `node ${node} is no learner`;
+      return learners.includes(node) ? undefined : `node ${node} is not a learner`;
     case "remove":
       if (voters.length === 1 && voters[0] === node) return `node ${node} is the only voter`;
-      return voters.includes(node) || learners.includes(node) ? undefined : `node ${node} is no member`;
+      return voters.includes(node) || learners.includes(node) ? undefined : `node ${node} is not a member`;
   }
 }
 
 /** @throws {InvariantError} if the change is invalid. */
-export function changed(configuration: Configuration, change: ConfigurationChange): Configuration {
-  const problem = problemOf(configuration, change);
+export function applyChange(configuration: Configuration, change: ConfigurationChange): Configuration {
+  const problem = changeProblem(configuration, change);
   if (problem !== undefined) throw new InvariantError(problem);
   const voters = configuration.voters.filter((voter) => voter !== change.node);
   const learners = configuration.learners.filter((learner) => learner !== change.node);

@@ -23,7 +23,7 @@ export interface LogEnd {
   readonly term: number;
 }
 
-export function isAsFar(one: LogEnd, other: LogEnd): boolean {
+export function isAtLeastAsUpToDate(one: LogEnd, other: LogEnd): boolean {
   return one.term === other.term ? one.index >= other.index : one.term > other.term;
 }
 

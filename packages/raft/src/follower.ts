@@ -7,7 +7,7 @@ import type { RaftState } from "./state.ts";
 
 /** Accepts the sender as this term's leader. Call before handling its append, heartbeat or snapshot. */
 export function followLeader(state: RaftState, { from, term }: Envelope): void {
-  invariant(state.role.kind !== "leader", `nodes ${state.id} and ${from} lead in term ${term}`);
+  invariant(state.role.kind !== "leader", `nodes ${state.id} and ${from} are both leaders in term ${term}`);
   if (state.role.kind === "follower" && state.role.leader === from) state.electionElapsed = 0;
   else state.becomeFollower(term, from);
 }
@@ -19,7 +19,7 @@ export function onAppend(state: RaftState, { from, prevIndex, prevTerm, entries,
     state.send(from, { kind: "append-rejected", prevIndex, hintIndex, hintTerm });
     return;
   }
-  state.noteLogEnd();
+  state.clearLostEndIfCaughtUp();
   // Local entries past this message may still come from an earlier leader.
   state.log.commitTo(Math.min(commitIndex, result.matchIndex));
   state.send(from, { kind: "append-accepted", matchIndex: result.matchIndex });
@@ -38,7 +38,7 @@ export function onSnapshot(state: RaftState, { from, snapshot }: MessageOf<"snap
     // If the log already holds the snapshot's last entry, keep the entries after it.
     if (log.termAt(snapshot.index) === snapshot.term) log.commitTo(snapshot.index);
     else log.restore(snapshot);
-    state.noteLogEnd();
+    state.clearLostEndIfCaughtUp();
   }
   state.send(from, { kind: "append-accepted", matchIndex: log.commitIndex });
 }

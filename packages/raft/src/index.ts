@@ -5,6 +5,6 @@ export { decodeContent, decodeMessage, encodeContent, encodeMessage } from "./co
 export { type Configuration, type ConfigurationChange, membersOf } from "./configuration.ts";
 export type { Entry, EntryContent, LogEnd, Snapshot } from "./entry.ts";
 export type { Message, MessageBody, MessageOf } from "./message.ts";
-export { type Proposed, Raft, type Standing } from "./raft.ts";
+export { type Proposed, Raft, type RaftStatus } from "./raft.ts";
 export type { HardState, Persisted, ReadState, Ready } from "./ready.ts";
 export type { RaftOptions } from "./state.ts";

@@ -5,8 +5,8 @@ import type { Configuration } from "./configuration.ts";
 import type { EntryContent } from "./entry.ts";
 import type { MessageOf } from "./message.ts";
 import { majority } from "./quorum.ts";
-import { answerReads, noteRound, sendHeartbeats } from "./reads.ts";
-import { commit, followConfiguration, sendAppend, sendAppends } from "./replication.ts";
+import { completeReads, recordHeartbeatAck, sendHeartbeats } from "./reads.ts";
+import { commit, sendAppend, sendAppends, syncProgress } from "./replication.ts";
 import type { LeaderRole, RaftState } from "./state.ts";
 import { continueTransfer, tickTransfer } from "./transfer.ts";
 
@@ -17,32 +17,32 @@ export function becomeLeader(state: RaftState): void {
     firstIndex: state.log.lastIndex + 1,
     heartbeatElapsed: 0,
     round: 0,
-    answered: new Map(),
+    ackedRounds: new Map(),
     reads: [],
     earlyReads: [],
     transfer: undefined,
   };
-  followConfiguration(state, role);
+  syncProgress(state, role);
   state.role = role;
-  state.restartElectionClock();
+  state.resetElectionTimer();
   // The log's first entry lists the members, so the log alone determines them.
   const { lastIndex, configuration } = state.log;
-  appendOwn(state, role, [lastIndex === 0 ? { kind: "configuration", configuration } : { kind: "empty" }]);
+  appendAsLeader(state, role, [lastIndex === 0 ? { kind: "configuration", configuration } : { kind: "empty" }]);
 }
 
 /** Appends entries in the current term and starts replicating them. */
-export function appendOwn(state: RaftState, role: LeaderRole, contents: readonly EntryContent[]): void {
+export function appendAsLeader(state: RaftState, role: LeaderRole, contents: readonly EntryContent[]): void {
   const { log, term } = state;
   for (const content of contents) log.append({ index: log.lastIndex + 1, term, content });
-  followConfiguration(state, role);
+  syncProgress(state, role);
   sendAppends(state, role);
 }
 
 /** The configuration applies at once, so a smaller majority may now commit entries or confirm reads. */
 export function appendConfiguration(state: RaftState, role: LeaderRole, configuration: Configuration): void {
-  appendOwn(state, role, [{ kind: "configuration", configuration }]);
-  commitOwn(state, role);
-  answerReads(state, role);
+  appendAsLeader(state, role, [{ kind: "configuration", configuration }]);
+  maybeCommit(state, role);
+  completeReads(state, role);
 }
 
 export function tickLeader(state: RaftState, role: LeaderRole): void {
@@ -51,7 +51,7 @@ export function tickLeader(state: RaftState, role: LeaderRole): void {
   state.electionElapsed += 1;
   if (state.electionElapsed >= state.options.electionTicks) {
     state.electionElapsed = 0;
-    if (!hearsFromMajority(state, role)) return state.becomeFollower(state.term, undefined);
+    if (!checkQuorum(state, role)) return state.becomeFollower(state.term, undefined);
   }
   role.heartbeatElapsed += 1;
   if (role.heartbeatElapsed >= state.options.heartbeatTicks) sendHeartbeats(state, role);
@@ -60,29 +60,29 @@ export function tickLeader(state: RaftState, role: LeaderRole): void {
 export function onHeartbeatResponse(state: RaftState, role: LeaderRole, message: MessageOf<"heartbeat-response">): void {
   const progress = role.progress.get(message.from);
   if (progress === undefined) return;
-  progress.heard();
-  noteRound(state, role, message);
+  progress.onHeartbeatResponse();
+  recordHeartbeatAck(state, role, message);
   if (progress.matchIndex < state.log.lastIndex) sendAppend(state, role, message.from, "also empty");
   // An earlier TimeoutNow may have been lost.
   continueTransfer(state, role, message.from);
 }
 
 /** Rechecks the commit index after a local write or a configuration change. */
-export function commitOwn(state: RaftState, role: LeaderRole): void {
+export function maybeCommit(state: RaftState, role: LeaderRole): void {
   if (commit(state, role)) sendAppends(state, role);
-  leaveWhenRemoved(state, role);
+  stepDownIfRemoved(state, role);
 }
 
 /** A removed leader keeps leading until it has committed its removal. Source: Raft thesis, 4.2.2. */
-export function leaveWhenRemoved(state: RaftState, role: LeaderRole): void {
+export function stepDownIfRemoved(state: RaftState, role: LeaderRole): void {
   if (state.role !== role || state.isVoter) return;
   if (state.log.configurationIndex <= state.log.commitIndex) state.becomeFollower(state.term, undefined);
 }
 
 /** Whether a majority responded since the last check. Resets the activity flags. */
-function hearsFromMajority(state: RaftState, role: LeaderRole): boolean {
+function checkQuorum(state: RaftState, role: LeaderRole): boolean {
   const { voters } = state.log.configuration;
-  const present = voters.filter((voter) => voter === state.id || role.progress.get(voter)?.isActive === true).length;
-  for (const progress of role.progress.values()) progress.listenAnew();
-  return present >= majority(voters.length);
+  const activeCount = voters.filter((voter) => voter === state.id || role.progress.get(voter)?.isActive === true).length;
+  for (const progress of role.progress.values()) progress.resetActivity();
+  return activeCount >= majority(voters.length);
 }

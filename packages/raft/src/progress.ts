@@ -67,8 +67,8 @@ export class Progress {
    * @returns whether `matchIndex` advanced.
    */
   accepted(matchIndex: number, firstIndex: number): boolean {
-    const isNews = matchIndex > this.matchIndex;
-    if (isNews) this.matchIndex = matchIndex;
+    const hasAdvanced = matchIndex > this.matchIndex;
+    if (hasAdvanced) this.matchIndex = matchIndex;
     const mode = this.#mode;
     if (mode.kind === "replicate") {
       while (mode.inFlight.length > 0 && mode.inFlight[0]!.lastIndex <= matchIndex) mode.inFlightBytes -= mode.inFlight.shift()!.bytes;
@@ -79,7 +79,7 @@ export class Progress {
       this.nextIndex = this.matchIndex + 1;
     }
     this.nextIndex = Math.max(this.nextIndex, this.matchIndex + 1);
-    return isNews;
+    return hasAdvanced;
   }
 
   /**
@@ -99,7 +99,7 @@ export class Progress {
   }
 
   /** Allows one more append, since the unacknowledged ones may have been lost. */
-  heard(): void {
+  onHeartbeatResponse(): void {
     this.isActive = true;
     const mode = this.#mode;
     if (mode.kind === "probe") mode.isWaiting = false;
@@ -107,13 +107,13 @@ export class Progress {
   }
 
   /** Starts a new quorum check interval. */
-  listenAnew(): void {
+  resetActivity(): void {
     this.wasActive = this.isActive;
     this.isActive = false;
   }
 
   /** Falls back to probing after messages were dropped. */
-  lost(): void {
+  onUnreachable(): void {
     if (this.#mode.kind === "replicate") this.#probe();
   }
 

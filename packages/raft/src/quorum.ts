@@ -11,14 +11,14 @@ export function majority(voters: number): number {
  * The highest index that a majority of voters has reached; 0 without voters. O(v log v).
  * @param reached a voter's index, or 0 if unknown.
  */
-export function agreedIndex(voters: readonly NodeId[], reached: (voter: NodeId) => number): number {
+export function quorumIndex(voters: readonly NodeId[], reached: (voter: NodeId) => number): number {
   if (voters.length === 0) return 0;
-  const falling = voters.map(reached).sort((one, other) => other - one);
-  return falling[majority(voters.length) - 1]!;
+  const descending = voters.map(reached).sort((one, other) => other - one);
+  return descending[majority(voters.length) - 1]!;
 }
 
 /** @param votes responses so far. Those of non-voters are ignored. */
-export function outcomeOf(voters: readonly NodeId[], votes: ReadonlyMap<NodeId, boolean>): "won" | "lost" | "open" {
+export function voteResult(voters: readonly NodeId[], votes: ReadonlyMap<NodeId, boolean>): "won" | "lost" | "open" {
   const needed = majority(voters.length);
   const granted = voters.filter((voter) => votes.get(voter) === true).length;
   const open = voters.filter((voter) => !votes.has(voter)).length;

@@ -39,11 +39,11 @@ export class RaftLog {
     this.#configurations = [{ index: snapshot.index, configuration: snapshot.configuration }];
     for (const [at, entry] of entries.entries()) {
       invariant(entry.index === snapshot.index + 1 + at, `entry ${entry.index} follows ${snapshot.index + at}: the log has a gap`);
-      this.#noteConfiguration(entry);
+      this.#trackConfiguration(entry);
     }
     invariant(
       commitIndex >= snapshot.index && commitIndex <= this.lastIndex,
-      `committed is ${commitIndex}, the log holds ${snapshot.index} to ${this.lastIndex}`,
+      `the commit index is ${commitIndex}, the log holds ${snapshot.index} to ${this.lastIndex}`,
     );
     this.#commitIndex = commitIndex;
     this.#persistedIndex = this.lastIndex;
@@ -108,7 +108,7 @@ export class RaftLog {
   /** Entries `from` to `to`, inclusive, within `bytesMax`. The first is returned whatever its size. */
   slice(from: number, to: number, bytesMax: number): readonly Entry[] {
     const first = from - this.firstIndex;
-    invariant(first >= 0, `entry ${from} is gone, the log begins at ${this.firstIndex}`);
+    invariant(first >= 0, `entry ${from} is compacted; the log starts at ${this.firstIndex}`);
     const past = Math.min(to, this.lastIndex) + 1 - this.firstIndex;
     let bytes = 0;
     let at = first;
@@ -128,9 +128,9 @@ export class RaftLog {
 
   append(entry: Entry): void {
     invariant(entry.index === this.lastIndex + 1, `entry ${entry.index} was appended at ${this.lastIndex + 1}`);
-    invariant(entry.term >= this.lastTerm, `term ${entry.term} was appended behind term ${this.lastTerm}`);
+    invariant(entry.term >= this.lastTerm, `term ${entry.term} was appended after term ${this.lastTerm}`);
     this.#entries.push(entry);
-    this.#noteConfiguration(entry);
+    this.#trackConfiguration(entry);
   }
 
   /**
@@ -149,7 +149,7 @@ export class RaftLog {
       invariant(this.termAt(index) === term, `entry ${index} is committed in term ${this.termAt(index)}, a leader has term ${term} there`);
     }
     if (fresh >= 0) {
-      this.#cutFrom(entries[fresh]!.index);
+      this.#truncateFrom(entries[fresh]!.index);
       for (const entry of entries.slice(fresh)) this.append(entry);
     }
     return { kind: "accepted", matchIndex };
@@ -159,7 +159,7 @@ export class RaftLog {
    * The last entry that could match a log with `term` at `index`: neither its index nor its term is
    * higher.
    */
-  lastAtMost(index: number, term: number): { readonly index: number; readonly term: number } {
+  findConflictByTerm(index: number, term: number): { readonly index: number; readonly term: number } {
     let at = Math.min(index, this.lastIndex);
     while (at > this.#base.index && this.termAt(at)! > term) at--;
     return { index: at, term: this.termAt(at) ?? 0 };
@@ -189,7 +189,7 @@ export class RaftLog {
 
   delivered(index: number): void {
     if (index <= this.#deliveredIndex) return;
-    invariant(index <= this.#commitIndex, `entry ${index} was delivered, committed is ${this.#commitIndex}`);
+    invariant(index <= this.#commitIndex, `entry ${index} was delivered, the commit index is ${this.#commitIndex}`);
     this.#deliveredIndex = index;
   }
 
@@ -214,7 +214,7 @@ export class RaftLog {
     const { index, term } = snapshot;
     invariant(
       index > this.#snapshot.index && index <= this.#deliveredIndex,
-      `a snapshot at ${index}, the last one is at ${this.#snapshot.index}, delivered is ${this.#deliveredIndex}`,
+      `a snapshot at ${index}, the last one is at ${this.#snapshot.index}, the delivered index is ${this.#deliveredIndex}`,
     );
     invariant(this.termAt(index) === term, `a snapshot of entry ${index} in term ${term}, its term is ${this.termAt(index)}`);
     const base = Math.max(this.#base.index, index - kept);
@@ -227,18 +227,18 @@ export class RaftLog {
   }
 
   #hint(prevIndex: number, prevTerm: number): MatchResult {
-    const { index, term } = this.lastAtMost(prevIndex, prevTerm);
+    const { index, term } = this.findConflictByTerm(prevIndex, prevTerm);
     return { kind: "rejected", hintIndex: index, hintTerm: term };
   }
 
-  #cutFrom(index: number): void {
-    invariant(index > this.#commitIndex, `entry ${index} is committed and would be cut off`);
+  #truncateFrom(index: number): void {
+    invariant(index > this.#commitIndex, `entry ${index} is committed and cannot be truncated`);
     this.#entries.length = Math.min(this.#entries.length, Math.max(0, index - this.firstIndex));
     this.#persistedIndex = Math.min(this.#persistedIndex, index - 1);
     while (this.#configurations.at(-1)!.index >= index) this.#configurations.pop();
   }
 
-  #noteConfiguration({ index, content }: Entry): void {
+  #trackConfiguration({ index, content }: Entry): void {
     if (content.kind === "configuration") this.#configurations.push({ index, configuration: content.configuration });
   }
 }

@@ -22,23 +22,23 @@ import {
 import type { Configuration, ConfigurationChange } from "./configuration.ts";
 import type { Snapshot } from "./entry.ts";
 import { followLeader, onAppend, onHeartbeat, onReadResponse, onSnapshot } from "./follower.ts";
-import { askAnew, knowsOfLoss, newInquiry, noteSpeaker, onStateRequest, onStateResponse, tickInquiry } from "./inquiry.ts";
-import { appendOwn, commitOwn, leaveWhenRemoved, onHeartbeatResponse, tickLeader } from "./leader.ts";
+import { knowsOfLoss, newInquiry, onStateRequest, onStateResponse, recordActiveSender, restartInquiry, tickInquiry } from "./inquiry.ts";
+import { appendAsLeader, maybeCommit, onHeartbeatResponse, stepDownIfRemoved, tickLeader } from "./leader.ts";
 import { proposeChange } from "./membership.ts";
 import type { Message } from "./message.ts";
 import { messageProblem } from "./message-checks.ts";
 import { Progress } from "./progress.ts";
 import { RaftLog } from "./raft-log.ts";
-import { knownFrom, read } from "./reads.ts";
+import { leaderReadyIndex, read } from "./reads.ts";
 import { type HardState, isSameVote, type Persisted, type Ready } from "./ready.ts";
 import { onAppendAccepted, onAppendRejected } from "./replication.ts";
 import { type LeaderRole, type RaftOptions, RaftState } from "./state.ts";
-import { beginTransfer, successorOf } from "./transfer.ts";
+import { startTransfer, successorOf } from "./transfer.ts";
 import { takeUrgent } from "./urgent.ts";
 
 export type Proposed = { readonly kind: "appended"; readonly firstIndex: number } | { readonly kind: "refused"; readonly why: string };
 
-export type Standing =
+export type RaftStatus =
   /** Reported only once all entries committed by earlier leaders are delivered. */
   | { readonly kind: "leader"; readonly term: number }
   | { readonly kind: "follower"; readonly term: number; readonly leader: NodeId | undefined }
@@ -53,13 +53,13 @@ export class Raft {
   #writingTicks = 0;
   #hasFailed = false;
 
-  constructor(options: RaftOptions, { hardState, snapshot, entries, isBlank, hasLost: wasThere }: Persisted) {
+  constructor(options: RaftOptions, { hardState, snapshot, entries, isBlank, hasLost: hadState }: Persisted) {
     const log = new RaftLog(snapshot, entries, Math.max(hardState.commitIndex, snapshot.index));
-    invariant(hardState.term >= log.lastTerm, `term ${hardState.term} on the disk, its log ends in term ${log.lastTerm}`);
+    invariant(hardState.term >= log.lastTerm, `stored term ${hardState.term} is below the last entry's term ${log.lastTerm}`);
     this.#state = new RaftState(options, log, hardState);
     // A sole voter is a majority, so all its durable entries are committed.
     if (this.#state.isOnlyVoter) log.commitTo(log.lastIndex);
-    else if (isBlank === true) this.#state.inquiry = newInquiry(options.random, wasThere === true);
+    else if (isBlank === true) this.#state.inquiry = newInquiry(options.random, hadState === true);
     this.#hardState = hardState;
   }
 
@@ -87,14 +87,14 @@ export class Raft {
   }
 
   /** Whether this node started blank and is still querying its peers. See inquiry.ts. */
-  get isAsking(): boolean {
+  get isInquiring(): boolean {
     return this.#state.inquiry !== undefined;
   }
 
   /** Configurations whose members this node must reach: its own, and those reported to its inquiry. */
   get configurations(): readonly Configuration[] {
     const { log, inquiry } = this.#state;
-    return [log.configuration, ...[...(inquiry?.answers.values() ?? [])].flatMap(({ configurations }) => configurations)];
+    return [log.configuration, ...[...(inquiry?.responses.values() ?? [])].flatMap(({ configurations }) => configurations)];
   }
 
   /** Whether this node or a peer that responded to its inquiry has unrecovered state. */
@@ -103,11 +103,13 @@ export class Raft {
   }
 
   /** The leadership as exposed to the application. */
-  get standing(): Standing {
+  get status(): RaftStatus {
     const { role, term, leader, log } = this.#state;
     if (this.#hasFailed) return { kind: "failed", term };
     if (role.kind !== "leader") return { kind: "follower", term, leader };
-    return log.deliveredIndex >= knownFrom(this.#state, role) ? { kind: "leader", term } : { kind: "follower", term, leader: undefined };
+    return log.deliveredIndex >= leaderReadyIndex(this.#state, role)
+      ? { kind: "leader", term }
+      : { kind: "follower", term, leader: undefined };
   }
 
   /** Advances the logical clock. */
@@ -129,13 +131,13 @@ export class Raft {
     const problem = message.to === this.id ? messageProblem(message, this.term) : `it is for node ${message.to}`;
     if (problem !== undefined) return problem;
     if (message.kind === "state-request") onStateRequest(this.#state, message);
-    else if (this.#state.inquiry === undefined) this.#stepKnowing(message);
+    else if (this.#state.inquiry === undefined) this.#stepMember(message);
     else if (message.kind === "state-response") onStateResponse(this.#state, this.#state.inquiry, message);
-    else noteSpeaker(this.#state.inquiry, message);
+    else recordActiveSender(this.#state.inquiry, message);
     return undefined;
   }
 
-  #stepKnowing(message: Message): void {
+  #stepMember(message: Message): void {
     if (message.term > this.#state.term && !this.#newerTerm(message)) return;
     if (message.term < this.#state.term && !this.#olderTerm(message)) return;
     this.#dispatch(message);
@@ -162,12 +164,13 @@ export class Raft {
   propose(payloads: readonly Uint8Array[], expectedTerm: number): Proposed {
     const { role, term, log, options } = this.#state;
     if (this.#hasFailed) return { kind: "refused", why: "the storage failed" };
-    if (role.kind !== "leader" || term !== expectedTerm) return { kind: "refused", why: `this node does not lead in term ${expectedTerm}` };
-    if (role.transfer !== undefined) return { kind: "refused", why: "the leadership is being handed over" };
+    if (role.kind !== "leader" || term !== expectedTerm)
+      return { kind: "refused", why: `this node is not the leader in term ${expectedTerm}` };
+    if (role.transfer !== undefined) return { kind: "refused", why: "a leadership transfer is in progress" };
     if (payloads.length === 0) return { kind: "refused", why: "nothing was proposed" };
-    if (log.uncommittedBytes > options.uncommittedBytesMax) return { kind: "refused", why: "too much waits to be committed" };
+    if (log.uncommittedBytes > options.uncommittedBytesMax) return { kind: "refused", why: "too many uncommitted bytes" };
     const firstIndex = log.lastIndex + 1;
-    appendOwn(
+    appendAsLeader(
       this.#state,
       role,
       payloads.map((bytes) => ({ kind: "payload", bytes })),
@@ -178,7 +181,7 @@ export class Raft {
   /** @returns the reason for rejection, or undefined once the change is appended. */
   proposeChange(change: ConfigurationChange): string | undefined {
     const leader = this.#leader();
-    return leader === undefined ? "this node does not lead" : proposeChange(this.#state, leader, change);
+    return leader === undefined ? "this node is not the leader" : proposeChange(this.#state, leader, change);
   }
 
   /** Whether a candidate's log is up to date enough for this node's vote. */
@@ -198,7 +201,7 @@ export class Raft {
    */
   transfer(target: NodeId): string | undefined {
     const leader = this.#leader();
-    return leader === undefined ? "this node does not lead" : beginTransfer(this.#state, leader, target);
+    return leader === undefined ? "this node is not the leader" : startTransfer(this.#state, leader, target);
   }
 
   /**
@@ -214,12 +217,12 @@ export class Raft {
 
   /** Reports that messages to a member were dropped. */
   unreachable(member: NodeId): void {
-    this.#leader()?.progress.get(member)?.lost();
+    this.#leader()?.progress.get(member)?.onUnreachable();
   }
 
   /** Reports that a member restarted. It may have lost its log, so its progress is reset. */
   restarted(member: NodeId): void {
-    if (this.#state.inquiry !== undefined) askAnew(this.#state, this.#state.inquiry);
+    if (this.#state.inquiry !== undefined) restartInquiry(this.#state, this.#state.inquiry);
     const leader = this.#leader();
     if (leader?.progress.has(member) !== true) return;
     leader.progress.set(member, new Progress(this.#state.log.lastIndex + 1, this.#state.options));
@@ -239,7 +242,7 @@ export class Raft {
     const { log } = this.#state;
     if (index <= log.snapshot.index) return undefined;
     const term = log.termAt(index);
-    invariant(term !== undefined && index <= log.deliveredIndex, `a snapshot at ${index}, delivered is ${log.deliveredIndex}`);
+    invariant(term !== undefined && index <= log.deliveredIndex, `a snapshot at ${index}, the delivered index is ${log.deliveredIndex}`);
     // Not the latest configuration: an uncommitted change may still be truncated.
     const configuration = log.configurationAt(index);
     return configuration.voters.length === 0 ? undefined : { index, term, configuration, parts };
@@ -260,15 +263,15 @@ export class Raft {
       log.persistedIndex < log.lastIndex ||
       log.deliveredIndex < log.commitIndex ||
       log.unwrittenSnapshot !== undefined ||
-      !isSameVote(this.#hardState, this.#presentHardState())
+      !isSameVote(this.#hardState, this.#currentHardState())
     );
   }
 
   /** Takes the pending work, to be done in field order. Call `advance` before the next `ready`. */
   ready(): Ready {
-    invariant(this.hasReady, "there is nothing to do");
+    invariant(this.hasReady, "ready() called without pending work");
     const { log } = this.#state;
-    const hardState = this.#presentHardState();
+    const hardState = this.#currentHardState();
     const snapshot = log.unwrittenSnapshot;
     const entries = log.slice(log.persistedIndex + 1, log.lastIndex, Number.POSITIVE_INFINITY);
     const ready: Ready = {
@@ -297,7 +300,7 @@ export class Raft {
   /** Reports that the last `Ready` is fully processed. */
   advance(): void {
     const done = this.#writing;
-    invariant(done !== undefined, "nothing was under way");
+    invariant(done !== undefined, "advance() called without ready()");
     this.#writing = undefined;
     if (this.#hasFailed) return;
     const { log } = this.#state;
@@ -306,7 +309,7 @@ export class Raft {
     const last = done.committed.at(-1);
     if (last !== undefined) log.delivered(last.index);
     const leader = this.#leader();
-    if (leader !== undefined) commitOwn(this.#state, leader);
+    if (leader !== undefined) maybeCommit(this.#state, leader);
   }
 
   /** Silences the node after a disk failure: its durable state is unknown, so no message is safe. */
@@ -320,8 +323,8 @@ export class Raft {
   #newerTerm(message: Message): boolean {
     const { kind, term, from } = message;
     const state = this.#state;
-    const isWanted = kind === "vote-request" && message.isTransfer;
-    if ((kind === "vote-request" || kind === "pre-vote-request") && !isWanted && hasLease(state)) return false;
+    const isTransfer = kind === "vote-request" && message.isTransfer;
+    if ((kind === "vote-request" || kind === "pre-vote-request") && !isTransfer && hasLease(state)) return false;
     if (kind === "pre-vote-request" || (kind === "pre-vote-response" && message.granted)) return true;
     const isLeader = kind === "append" || kind === "heartbeat" || kind === "snapshot";
     state.becomeFollower(term, isLeader ? from : undefined);
@@ -385,7 +388,7 @@ export class Raft {
     switch (message.kind) {
       case "append-accepted":
         onAppendAccepted(state, role, message);
-        return leaveWhenRemoved(state, role);
+        return stepDownIfRemoved(state, role);
       case "append-rejected":
         return onAppendRejected(state, role, message);
       case "heartbeat-response":
@@ -400,7 +403,7 @@ export class Raft {
     return role.kind === "leader" && !this.#hasFailed ? role : undefined;
   }
 
-  #presentHardState(): HardState {
+  #currentHardState(): HardState {
     const { term, vote, log, lostEnd } = this.#state;
     return { term, vote, commitIndex: log.commitIndex, lostEnd };
   }

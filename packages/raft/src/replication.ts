@@ -6,18 +6,18 @@ import { membersOf } from "./configuration.ts";
 import { entryBytes } from "./entry.ts";
 import type { MessageOf } from "./message.ts";
 import { Progress } from "./progress.ts";
-import { agreedIndex } from "./quorum.ts";
-import { answerEarlyReads } from "./reads.ts";
+import { quorumIndex } from "./quorum.ts";
+import { startEarlyReads } from "./reads.ts";
 import type { LeaderRole, RaftState } from "./state.ts";
 import { continueTransfer } from "./transfer.ts";
 
 /** Tracks new members, probing from the log end, and forgets removed ones. */
-export function followConfiguration(state: RaftState, role: LeaderRole): void {
+export function syncProgress(state: RaftState, role: LeaderRole): void {
   const members = membersOf(state.log.configuration).filter((member) => member !== state.id);
   for (const known of [...role.progress.keys()]) {
     if (members.includes(known)) continue;
     role.progress.delete(known);
-    role.answered.delete(known);
+    role.ackedRounds.delete(known);
   }
   for (const member of members) {
     if (!role.progress.has(member)) role.progress.set(member, new Progress(state.log.lastIndex + 1, state.options));
@@ -81,7 +81,7 @@ export function onAppendRejected(
   if (progress === undefined) return;
   progress.isActive = true;
   // Backs up by a term at a time rather than an entry.
-  const likely = state.log.lastAtMost(hintIndex, hintTerm).index;
+  const likely = state.log.findConflictByTerm(hintIndex, hintTerm).index;
   if (progress.rejected(prevIndex, likely + 1)) sendAppend(state, role, from, "also empty");
 }
 
@@ -93,11 +93,11 @@ export function onAppendRejected(
 export function commit(state: RaftState, role: LeaderRole): boolean {
   const { log } = state;
   // The leader counts only its durable entries, and only if it is a voter.
-  const agreed = agreedIndex(log.configuration.voters, (voter) =>
+  const agreed = quorumIndex(log.configuration.voters, (voter) =>
     voter === state.id ? log.persistedIndex : (role.progress.get(voter)?.matchIndex ?? 0),
   );
   if (agreed <= log.commitIndex || log.termAt(agreed) !== state.term) return false;
   log.commitTo(agreed);
-  answerEarlyReads(state, role);
+  startEarlyReads(state, role);
   return true;
 }

@@ -1,7 +1,7 @@
 // A Raft node's mutable state and the transitions that all roles share.
 
 import { invariant, type NodeId } from "@varve/model";
-import { isAsFar, type LogEnd } from "./entry.ts";
+import { isAtLeastAsUpToDate, type LogEnd } from "./entry.ts";
 import type { Message, MessageBody, MessageOf } from "./message.ts";
 import type { FlowLimits, Progress } from "./progress.ts";
 import type { RaftLog } from "./raft-log.ts";
@@ -49,7 +49,7 @@ export interface LeaderRole {
   heartbeatElapsed: number;
   round: number;
   /** The latest heartbeat round that each follower acknowledged. */
-  readonly answered: Map<NodeId, number>;
+  readonly ackedRounds: Map<NodeId, number>;
   reads: PendingRead[];
   /** Reads that came before the term's first entry was committed. */
   earlyReads: { readonly context: number; readonly from: NodeId }[];
@@ -73,12 +73,12 @@ export type Role = FollowerRole | CandidateRole | LeaderRole;
 export interface Inquiry {
   /** Id of the current request. Responses with another id are ignored. */
   context: number;
-  readonly answers: Map<NodeId, MessageOf<"state-response">>;
+  readonly responses: Map<NodeId, MessageOf<"state-response">>;
   /**
    * Senders from an established quorum. Members added after bootstrap know this node, but are
    * missing from its settings.
    */
-  readonly speakers: Set<NodeId>;
+  readonly activeSenders: Set<NodeId>;
   elapsedTicks: number;
   /** Ticks since all peers were last queried. */
   roundTicks: number;
@@ -107,14 +107,14 @@ export class RaftState {
   readStates: ReadState[] = [];
 
   constructor(options: RaftOptions, log: RaftLog, { term, vote, lostEnd }: HardState) {
-    invariant(options.heartbeatTicks < options.electionTicks, "heartbeats come less often than elections");
+    invariant(options.heartbeatTicks < options.electionTicks, "heartbeatTicks must be below electionTicks");
     this.options = options;
     this.log = log;
     this.term = term;
     this.vote = vote;
     this.lostEnd = lostEnd;
-    this.noteLogEnd();
-    this.electionTimeout = this.#drawTimeout();
+    this.clearLostEndIfCaughtUp();
+    this.electionTimeout = this.#randomTimeout();
   }
 
   get id(): NodeId {
@@ -138,7 +138,7 @@ export class RaftState {
 
   /** Queues a message for another node. */
   send(to: NodeId, body: MessageBody, term: number = this.term): void {
-    invariant(to !== this.id, `a ${body.kind} to itself`);
+    invariant(to !== this.id, `node sent ${body.kind} to itself`);
     this.outbox.push({ from: this.id, to, term, ...body });
   }
 
@@ -146,16 +146,16 @@ export class RaftState {
    * Clears `lostEnd` once the log is as up to date as the lost one. Both are prefixes of leaders'
    * logs, so by Leader Completeness every committed entry is back.
    */
-  noteLogEnd(): void {
+  clearLostEndIfCaughtUp(): void {
     const { lostEnd, log } = this;
-    if (lostEnd !== undefined && isAsFar({ index: log.lastIndex, term: log.lastTerm }, lostEnd)) this.lostEnd = undefined;
+    if (lostEnd !== undefined && isAtLeastAsUpToDate({ index: log.lastIndex, term: log.lastTerm }, lostEnd)) this.lostEnd = undefined;
   }
 
   /** @param term at least the current term. A later one clears the vote. */
   becomeFollower(term: number, leader: NodeId | undefined): void {
     this.enterTerm(term);
     this.role = { kind: "follower", leader };
-    this.restartElectionClock();
+    this.resetElectionTimer();
   }
 
   enterTerm(term: number): void {
@@ -167,12 +167,12 @@ export class RaftState {
     this.outbox = this.outbox.filter(({ kind }) => kind !== "append-accepted");
   }
 
-  restartElectionClock(): void {
+  resetElectionTimer(): void {
     this.electionElapsed = 0;
-    this.electionTimeout = this.#drawTimeout();
+    this.electionTimeout = this.#randomTimeout();
   }
 
-  #drawTimeout(): number {
+  #randomTimeout(): number {
     const { electionTicks, random } = this.options;
     return electionTicks + random(electionTicks);
   }

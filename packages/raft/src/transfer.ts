@@ -7,15 +7,15 @@ import type { LeaderRole, RaftState } from "./state.ts";
 /** @returns the recently active voter with the highest match index, if any. */
 export function successorOf({ log }: RaftState, { progress }: LeaderRole): NodeId | undefined {
   // A quorum check clears `isActive`, so the previous interval counts too.
-  const present = [...progress].filter(([id, known]) => log.configuration.voters.includes(id) && (known.isActive || known.wasActive));
-  const [first] = present.sort(([, one], [, other]) => other.matchIndex - one.matchIndex || Number(other.isActive) - Number(one.isActive));
+  const active = [...progress].filter(([id, known]) => log.configuration.voters.includes(id) && (known.isActive || known.wasActive));
+  const [first] = active.sort(([, one], [, other]) => other.matchIndex - one.matchIndex || Number(other.isActive) - Number(one.isActive));
   return first?.[0];
 }
 
 /** @returns the reason for rejection, or undefined once the transfer has started. */
-export function beginTransfer(state: RaftState, role: LeaderRole, target: NodeId): string | undefined {
-  if (target === state.id) return `node ${target} leads already`;
-  if (!state.log.configuration.voters.includes(target)) return `node ${target} is no voter`;
+export function startTransfer(state: RaftState, role: LeaderRole, target: NodeId): string | undefined {
+  if (target === state.id) return `node ${target} is already the leader`;
+  if (!state.log.configuration.voters.includes(target)) return `node ${target} is not a voter`;
   role.transfer = { target, elapsedTicks: 0 };
   continueTransfer(state, role, target);
   return undefined;

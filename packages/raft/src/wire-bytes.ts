@@ -12,7 +12,7 @@ export class ByteWriter {
 
   u8(value: number): void {
     // Reserve first: growing replaces `#view`.
-    const at = this.#room(1);
+    const at = this.#reserve(1);
     this.#view.setUint8(at, value);
   }
 
@@ -21,14 +21,14 @@ export class ByteWriter {
   }
 
   u32(value: number): void {
-    const at = this.#room(4);
+    const at = this.#reserve(4);
     this.#view.setUint32(at, value);
   }
 
   /** @param value up to 2^53 - 1. */
   u64(value: number): void {
-    if (!Number.isSafeInteger(value) || value < 0) throw new InvariantError(`${value} is no number that fits`);
-    const at = this.#room(8);
+    if (!Number.isSafeInteger(value) || value < 0) throw new InvariantError(`${value} is not an unsigned safe integer`);
+    const at = this.#reserve(8);
     this.#view.setUint32(at, Math.floor(value / (u32Max + 1)));
     this.#view.setUint32(at + 4, value % (u32Max + 1));
   }
@@ -40,7 +40,7 @@ export class ByteWriter {
   }
 
   raw(value: Uint8Array): void {
-    const at = this.#room(value.length);
+    const at = this.#reserve(value.length);
     this.#bytes.set(value, at);
   }
 
@@ -52,7 +52,7 @@ export class ByteWriter {
    * Grows the buffer if needed.
    * @returns the position of the reserved bytes.
    */
-  #room(length: number): number {
+  #reserve(length: number): number {
     const at = this.#length;
     this.#length += length;
     if (this.#length > this.#bytes.length) {
@@ -115,13 +115,13 @@ export class ByteReader {
   /** @throws {ClusterError} INVALID_REQUEST if bytes remain. */
   end(): void {
     const left = this.#bytes.length - this.#at;
-    if (left > 0) throw new ClusterError("INVALID_REQUEST", `${left} bytes behind the end of a quorum message`);
+    if (left > 0) throw new ClusterError("INVALID_REQUEST", `${left} trailing bytes after a Raft message`);
   }
 
   #take(length: number): number {
     const at = this.#at;
     if (length > this.#bytes.length - at) {
-      throw new ClusterError("INVALID_REQUEST", `${length} bytes are wanted at ${at}, there are ${this.#bytes.length - at}`);
+      throw new ClusterError("INVALID_REQUEST", `truncated Raft message: need ${length} bytes at ${at}, have ${this.#bytes.length - at}`);
     }
     this.#at += length;
     return at;

@@ -1,5 +1,4 @@
-// What this Raft does besides the paper: who writes for long is there all the same, a leader whose process has ended is not waited for, the only voter knows what is committed, and a
-// node that has lost its log keeps its promises without it.
+// Extensions to the paper: heartbeats during writes, early elections, sole voters and lost logs.
 
 import { expect, test } from "vitest";
 import { Raft } from "../src/index.ts";
@@ -22,7 +21,7 @@ test("when a leader's process has ended the others elect one of them without a t
   expect(quorum.leaders.map(({ id }) => id)).toEqual([2]);
 });
 
-test("beside a write a member says that it is there, and nothing that needs the write; and not for ever", () => {
+test("only urgent messages bypass a pending write, and only for a limited time", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   const { raft } = quorum.member(2);
@@ -45,21 +44,21 @@ test("beside a write a member says that it is there, and nothing that needs the 
   expect(beat(3, from.term + 1)).toEqual([]);
 });
 
-test("who takes a living leader for lost deposes nobody, and follows it again", () => {
+test("a follower's false suspicion does not depose the leader", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   const { term } = leader.raft;
   const { raft } = quorum.member(3);
   raft.leaderLost(1);
-  expect(raft.standing).toEqual({ kind: "follower", term, leader: undefined });
+  expect(raft.status).toEqual({ kind: "follower", term, leader: undefined });
   raft.campaign();
   quorum.tick(3);
-  expect([leader.raft.isLeader, raft.standing]).toEqual([true, { kind: "follower", term, leader: 1 }]);
+  expect([leader.raft.isLeader, raft.status]).toEqual([true, { kind: "follower", term, leader: 1 }]);
   raft.leaderLost(2);
-  expect(raft.standing).toMatchObject({ leader: 1 });
+  expect(raft.status).toMatchObject({ leader: 1 });
 });
 
-test("who is being elected is not made to ask again", () => {
+test("campaign does not restart a candidate's election", () => {
   const quorum = three();
   const { raft } = quorum.member(1);
   raft.campaign();
@@ -72,7 +71,7 @@ test("who is being elected is not made to ask again", () => {
   expect(quorum.leaders.map(({ id }) => id)).toEqual([1]);
 });
 
-test("the only voter leads, and answers reads, before its first entry is written: nobody else could have committed anything", () => {
+test("a sole voter serves reads before its first entry is written", () => {
   const raft = new Raft(optionsOf(1, never), {
     hardState: { term: 4, vote: 1, commitIndex: 1 },
     snapshot: { index: 0, term: 0, configuration: { voters: [1], learners: [] }, parts: [] },
@@ -82,13 +81,13 @@ test("the only voter leads, and answers reads, before its first entry is written
   raft.advance();
   expect(raft.hasReady).toBe(false);
   raft.campaign();
-  expect(raft.standing).toEqual({ kind: "leader", term: 5 });
+  expect(raft.status).toEqual({ kind: "leader", term: 5 });
   raft.read(7);
   raft.propose([payload("4")], 5);
   expect(raft.ready()).toMatchObject({ mustWrite: true, entries: [{ index: 4 }, { index: 5 }], reads: [{ context: 7, index: 3 }] });
 });
 
-test("the successor is the voter that has most of the log, of those that were heard of", () => {
+test("the successor is the most caught-up active voter", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   quorum.isolate(2);
@@ -97,7 +96,7 @@ test("the successor is the voter that has most of the log, of those that were he
   expect([leader.raft.successor, quorum.member(2).raft.successor]).toEqual([3, undefined]);
 });
 
-test("a leader that hears from the others has a successor at any moment; one of whom it hears no more is none after two election time-outs", () => {
+test("an active voter is always available as successor, but not after two silent election timeouts", () => {
   const quorum = new Quorum([1, 2, 3, 4, 5], generator(1));
   const { raft } = quorum.elect(1);
   const successors = new Set<number | undefined>();
@@ -115,7 +114,7 @@ test("a leader that hears from the others has a successor at any moment; one of 
   expect([...successors]).toEqual([4]);
 });
 
-test("who has lost its log votes for nobody who lacks what it had, and does not campaign, until it has as much again", () => {
+test("a node with a lost log neither campaigns nor votes for shorter logs until it catches up", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   quorum.isolate(3);
@@ -140,7 +139,7 @@ test("who has lost its log votes for nobody who lacks what it had, and does not 
   expect(quorum.member(2).disk.hardState.lostEnd).toBeUndefined();
 });
 
-test("a leader asks a member that has begun again how far its log goes, whatever was said before", () => {
+test("a leader resets the progress of a restarted member", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   leader.raft.propose([payload("a")], leader.raft.term);

@@ -1,4 +1,4 @@
-// Messages and entries as bytes: what goes in comes out, and whatever else comes in is refused with an error that says so, at bounded cost.
+// Raft encoding: round trips, and rejection of malformed input at bounded cost.
 
 import { ClusterError } from "@varve/model";
 import {
@@ -97,7 +97,7 @@ test("a message comes out as it went in", () => {
   );
 });
 
-test("a message of any length comes out as it went in, whatever field stands where the writer needs more room", () => {
+test("messages round-trip wherever the writer's buffer grows", () => {
   for (let length = 0; length < 600; length++) {
     const entries = [new Uint8Array(length), new Uint8Array(1), new Uint8Array(3)].map(
       (bytes, at) => ({ index: 1 + at, term: 1, content: { kind: "payload", bytes } }) as const,
@@ -115,7 +115,7 @@ test("an entry's content comes out as it went in", () => {
   );
 });
 
-test("append-length-bounds, peerstate-bounds, append-response-nil: a message that is cut off anywhere, or goes on, is refused", () => {
+test("rejects truncated messages and trailing bytes", () => {
   fc.assert(
     fc.property(message, (sent) => {
       const whole = encodeMessage(sent);
@@ -127,7 +127,7 @@ test("append-length-bounds, peerstate-bounds, append-response-nil: a message tha
   );
 });
 
-test("bytes that are no message are refused, whatever they say of their lengths", () => {
+test("rejects malformed bytes, whatever lengths they claim", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(15), (garbage, kind) => {
       const outcome = tried(() => decodeMessage(Uint8Array.of(2, kind, ...garbage)));
@@ -149,13 +149,13 @@ test("a count of 2^32 - 1 entries, members or parts costs nothing", () => {
   for (const bytes of [appended, members, parts]) expect(tried(() => decodeMessage(bytes))).toBe("INVALID_REQUEST");
 });
 
-test("a message of another version is told from one that is damaged", () => {
+test("an unknown version is distinguished from corruption", () => {
   const later = encodeMessage({ kind: "timeout-now", from: 1, to: 2, term: 3 });
   later[0] = 3;
   expect(tried(() => decodeMessage(later))).toBe("UNSUPPORTED_VERSION");
 });
 
-test("a node that is in a configuration twice is refused", () => {
+test("a node that is in a configuration twice is rejected", () => {
   const twice: EntryContent = { kind: "configuration", configuration: { voters: [1, 2], learners: [2] } };
   expect(tried(() => decodeContent(encodeContent(twice)))).toBe("INVALID_REQUEST");
 });

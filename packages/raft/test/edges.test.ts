@@ -1,4 +1,4 @@
-// Situations at the edge that a review of the rules has found: each of them once blocked a quorum, or promised what a disk did not have.
+// Edge cases that can block a quorum or acknowledge undurable entries.
 
 import { type Message, Raft } from "@varve/raft";
 import { expect, test } from "vitest";
@@ -8,7 +8,7 @@ import { generator } from "./random-history.ts";
 
 const never = () => 0;
 
-test("a leader that removed itself and lost its place before that was committed campaigns: nobody else may have the entry", () => {
+test("a deposed leader campaigns while its own removal is uncommitted", () => {
   const quorum = new Quorum([1, 2, 3, 4], generator(1));
   const { raft } = quorum.elect(1);
   quorum.isolate(1);
@@ -23,7 +23,7 @@ test("a leader that removed itself and lost its place before that was committed 
   expect(leader!.raft.log.configuration.voters).toEqual([2, 3, 4]);
 });
 
-test("a batch that ends after a snapshot was received says nothing of the entries that the snapshot replaces", () => {
+test("a write that completes after a snapshot arrives does not count superseded entries", () => {
   const raft = new Raft(optionsOf(1, never), {
     hardState: { term: 1, vote: undefined, commitIndex: 0 },
     snapshot: { index: 0, term: 0, configuration: { voters: [1, 2, 3], learners: [] }, parts: [] },
@@ -76,7 +76,7 @@ test("a follower that has its snapshot goes on, also when the leader has compact
   expect(quorum.member(3).applied).toEqual(leader.applied);
 });
 
-test("what no member can have said is dropped, whatever it says", () => {
+test("invalid messages are dropped", () => {
   const { raft } = new Quorum([1, 2, 3], never).member(1);
   const entry = (index: number, term: number) => ({ index, term, content: { kind: "empty" } as const });
   const append = { kind: "append", from: 2, to: 1, term: 3, prevIndex: 0, prevTerm: 0, entries: [], commitIndex: 0 } as const;

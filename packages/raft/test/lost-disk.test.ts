@@ -1,4 +1,4 @@
-// Voters whose disk knows nothing: of a quorum that is new, or of one that has promised things.
+// Voters with a blank disk, in new and in established quorums.
 
 import { expect, test } from "vitest";
 import { payload } from "./member.ts";
@@ -7,11 +7,11 @@ import { generator } from "./random-history.ts";
 
 const blank = () => new Quorum([1, 2, 3], generator(1), {}, true);
 
-test("a new quorum elects nobody before all of its voters have been there, and then somebody", () => {
+test("a new quorum elects a leader only after all voters have started", () => {
   const quorum = blank();
   quorum.isolate(3);
   quorum.tick(200);
-  expect([...quorum.members.values()].map(({ raft }) => [raft.isAsking, raft.term])).toEqual([
+  expect([...quorum.members.values()].map(({ raft }) => [raft.isInquiring, raft.term])).toEqual([
     [true, 0],
     [true, 0],
     [true, 0],
@@ -20,7 +20,7 @@ test("a new quorum elects nobody before all of its voters have been there, and t
   expect(quorum.elect().raft.term).toBe(1);
 });
 
-test("one that begins when the others have elected somebody already is a voter as soon as it has what the leader had", () => {
+test("a late starter becomes a full voter once it catches up", () => {
   const quorum = blank();
   quorum.tick(3);
   quorum.member(3).crash(false);
@@ -34,7 +34,7 @@ test("one that begins when the others have elected somebody already is a voter a
   expect(quorum.member(3).applied).toContain("a");
 });
 
-test("who has lost its disk votes for nobody who lacks what it had, before the leader has given it as much again", () => {
+test("after disk loss a node denies votes to shorter logs until it catches up", () => {
   const quorum = new Quorum([1, 2, 3], generator(1));
   const leader = quorum.elect(1);
   quorum.cut.add("1>3");
@@ -44,7 +44,7 @@ test("who has lost its disk votes for nobody who lacks what it had, before the l
   victim.crash(true);
   quorum.restartWithoutDisk(victim);
   // It learns how far the leader is, and then the leader dies: the third has never had the entry.
-  while (victim.raft.isAsking) {
+  while (victim.raft.isInquiring) {
     for (const member of quorum.alive) {
       if (member.raft.hasReady && quorum.beginWrite(member)) quorum.endWrite(member);
     }
@@ -64,7 +64,7 @@ test("who has lost its disk votes for nobody who lacks what it had, before the l
   expect(victim.applied).toEqual(next.applied);
 });
 
-test("where a majority has lost its disks, nobody is elected who may lack what they had", () => {
+test("if a majority loses its disks, no possibly incomplete node is elected", () => {
   const quorum = new Quorum([1, 2, 3], generator(1));
   const leader = quorum.elect(1);
   quorum.isolate(3);
@@ -79,7 +79,7 @@ test("where a majority has lost its disks, nobody is elected who may lack what t
   expect(quorum.leaders).toEqual([]);
 });
 
-test("nobody has an entry, and one knows that it had some: the quorum is not new", () => {
+test("empty logs do not imply a new quorum if one node knows of a loss", () => {
   const quorum = blank();
   const knowing = quorum.member(2);
   knowing.crash(false);
@@ -87,7 +87,7 @@ test("nobody has an entry, and one knows that it had some: the quorum is not new
   knowing.restart();
   quorum.tick(500);
   expect(quorum.leaders).toEqual([]);
-  expect([...quorum.members.values()].map(({ raft }) => [raft.isAsking, raft.knowsOfLoss])).toEqual(Array(3).fill([true, true]));
+  expect([...quorum.members.values()].map(({ raft }) => [raft.isInquiring, raft.knowsOfLoss])).toEqual(Array(3).fill([true, true]));
 });
 
 test("a log that is empty because it was lost is no sign of a new quorum either", () => {
@@ -99,5 +99,5 @@ test("a log that is empty because it was lost is no sign of a new quorum either"
   quorum.restartWithoutDisk(quorum.member(3));
   quorum.tick(500);
   expect(quorum.leaders).toEqual([]);
-  expect(quorum.member(3).raft.isAsking).toBe(true);
+  expect(quorum.member(3).raft.isInquiring).toBe(true);
 });

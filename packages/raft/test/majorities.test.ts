@@ -1,7 +1,7 @@
-// Quorum arithmetic against a slow version that anybody believes: it tries every majority.
+// Checks quorum arithmetic against a brute-force search over all majorities.
 
 import { expect, test } from "vitest";
-import { agreedIndex, majority, outcomeOf } from "../src/quorum.ts";
+import { majority, quorumIndex, voteResult } from "../src/quorum.ts";
 import { generator } from "./random-history.ts";
 
 /** Every set of voters that is more than half of them. */
@@ -28,13 +28,13 @@ test("any two majorities of the same voters, and of voters before and after one 
   }
 });
 
-test("what is agreed on is the largest number that all of some majority have reached", () => {
+test("the quorum index is the highest that some majority has reached", () => {
   const random = generator(1);
   for (let round = 0; round < 2_000; round++) {
     const voters = Array.from({ length: random(8) }, (_, at) => at);
     const reached = voters.map(() => random(6));
     const slow = Math.max(0, ...majoritiesOf(voters).map((set) => Math.min(...set.map((voter) => reached[voter]!))));
-    expect(agreedIndex(voters, (voter) => reached[voter]!)).toBe(slow);
+    expect(quorumIndex(voters, (voter) => reached[voter]!)).toBe(slow);
   }
 });
 
@@ -47,6 +47,6 @@ test("an election is won by a majority that has said yes, and lost when none can
     for (let node = 0; node < 9; node++) if (random(3) > 0) votes.set(node, random(2) === 0);
     const isWon = majoritiesOf(voters).some((set) => set.every((voter) => votes.get(voter) === true));
     const canBeWon = majoritiesOf(voters).some((set) => set.every((voter) => votes.get(voter) !== false));
-    expect(outcomeOf(voters, votes)).toBe(isWon ? "won" : canBeWon ? "open" : "lost");
+    expect(voteResult(voters, votes)).toBe(isWon ? "won" : canBeWon ? "open" : "lost");
   }
 });

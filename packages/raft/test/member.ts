@@ -62,7 +62,7 @@ export class Member {
 
   /** It has lost nothing, or has it back. */
   get hasItsLog(): boolean {
-    return this.disk.hardState.lostEnd === undefined && this.disk.isBlank !== true && !this.raft.isAsking;
+    return this.disk.hardState.lostEnd === undefined && this.disk.isBlank !== true && !this.raft.isInquiring;
   }
 
   /** The process ends; what was being written is there or not. */

@@ -1,9 +1,9 @@
-// Members of a quorum in one process over a network that is a list, and the invariants of correctness.md 2.1 held against all of them after
-// every event. Who decides what happens next is the test: step by step, or a seed.
+// An in-memory Raft cluster, driven by a script or a seed. Checks the safety invariants after every
+// event.
 
 import type { NodeId } from "@varve/model";
 import type { Configuration, Message, RaftOptions } from "@varve/raft";
-import { isAsFar } from "../src/entry.ts";
+import { isAtLeastAsUpToDate } from "../src/entry.ts";
 import { majority } from "../src/quorum.ts";
 import { Member, optionsOf, textOf, Violation } from "./member.ts";
 
@@ -51,7 +51,7 @@ export class Quorum {
   }
 
   get leaders(): readonly Member[] {
-    return this.alive.filter(({ raft }) => raft.standing.kind === "leader");
+    return this.alive.filter(({ raft }) => raft.status.kind === "leader");
   }
 
   get committedCount(): number {
@@ -120,7 +120,7 @@ export class Quorum {
   canLoseLog(member: Member): boolean {
     if (member.disk.isBlank === true) return false;
     const members = [...this.members.values()];
-    const isRedundant = members.every(({ raft }) => ![1, 2].includes(raft.log.configuration.voters.length) || raft.isAsking);
+    const isRedundant = members.every(({ raft }) => ![1, 2].includes(raft.log.configuration.voters.length) || raft.isInquiring);
     return isRedundant && members.every((other) => other === member || other.hasItsLog);
   }
 
@@ -328,7 +328,7 @@ export class Quorum {
       if (disk === undefined) return false;
       // What it had and lost still keeps it from voting for anybody who has not got it.
       const { lostEnd } = disk.hardState;
-      if (lostEnd !== undefined && isAsFar(lostEnd, { index, term })) return true;
+      if (lostEnd !== undefined && isAtLeastAsUpToDate(lostEnd, { index, term })) return true;
       return disk.snapshot.index >= index || disk.entries.some((entry) => entry.index === index && entry.term === term);
     });
     if (having.length >= majority(voters.length)) return;

@@ -231,7 +231,7 @@ function healed(quorum: Quorum, random: (bound: number) => number): void {
   quorum.heal();
   for (const member of quorum.members.values()) {
     // Whoever its settings name may be gone: an operator names those who are there.
-    if (member.raft.isAsking) {
+    if (member.raft.isInquiring) {
       member.crash(false);
       quorum.restartWithoutDisk(member, presentVoters(quorum));
     } else if (!member.isAlive) member.restart();

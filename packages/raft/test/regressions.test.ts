@@ -1,5 +1,4 @@
-// Bugs that other systems had, each as the situation in which it showed. The names are those of the list in the correctness reference, 5.3;
-// what belongs to a disk or a codec is tested where that is.
+// Scenarios that reproduce bugs of other Raft implementations.
 
 import { expect, test } from "vitest";
 import { type Message, Raft } from "../src/index.ts";
@@ -24,7 +23,7 @@ test("vote-after-write-error: a node whose storage failed neither votes nor camp
   raft.step(voteRequest(2, 1, 5));
   raft.campaign();
   for (let tick = 0; tick < 50; tick++) raft.tick();
-  expect([raft.hasReady, raft.standing.kind, raft.term]).toEqual([false, "failed", 0]);
+  expect([raft.hasReady, raft.status.kind, raft.term]).toEqual([false, "failed", 0]);
 });
 
 test("double-vote-same-term: the vote outlives a step-down and a handed-over leadership", () => {
@@ -66,21 +65,21 @@ test("single-voter-durable: the only voter commits nothing before its disk has i
   expect(raft.log.commitIndex).toBe(commitIndex + 1);
 });
 
-test("leader-before-noop: a leader is told of when its first entry is applied", () => {
+test("leader-before-noop: leadership is reported only once the no-op is applied", () => {
   const quorum = three();
   const { raft } = quorum.member(1);
   raft.campaign();
   for (let steps = 0; steps < 100; steps++) {
     for (const member of quorum.alive) if (quorum.beginWrite(member)) quorum.endWrite(member);
-    if (raft.isLeader && raft.log.deliveredIndex === 0) expect(raft.standing.kind).toBe("follower");
+    if (raft.isLeader && raft.log.deliveredIndex === 0) expect(raft.status.kind).toBe("follower");
     if (quorum.network.length > 0) quorum.deliver(0);
   }
-  expect(raft.standing).toEqual({ kind: "leader", term: 1 });
+  expect(raft.status).toEqual({ kind: "leader", term: 1 });
 });
 
-test("stale-proposal: who believes in another term's leadership proposes nothing", () => {
+test("stale-proposal: a proposal for another term is rejected", () => {
   const { raft } = three().elect(1);
-  expect(raft.propose([payload("a")], raft.term - 1)).toEqual({ kind: "refused", why: "this node does not lead in term 0" });
+  expect(raft.propose([payload("a")], raft.term - 1)).toEqual({ kind: "refused", why: "this node is not the leader in term 0" });
 });
 
 test("commit-regression: a rejected append does not move the commit index", () => {
@@ -106,7 +105,7 @@ test("success-after-mismatch, ack-catchup-message: what does not fit is rejected
   expect(raft.log.lastIndex).toBe(lastIndex);
 });
 
-test("parallel-catchup-truncate: a catch-up that comes late cuts off nothing", () => {
+test("parallel-catchup-truncate: a delayed append truncates nothing", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   leader.raft.propose([payload("a")], leader.raft.term);
@@ -145,7 +144,7 @@ test("snapshot-uncommitted-membership: a snapshot bears the configuration of its
   expect(leader.disk.snapshot.configuration.voters).toEqual([1, 2, 3]);
 });
 
-test("truncated-membership-stale: with a change that is cut off goes the configuration", () => {
+test("truncated-membership-stale: truncating a change reverts the configuration", () => {
   const quorum = three();
   const old = quorum.elect(1);
   quorum.isolate(1);
@@ -190,7 +189,7 @@ test("removed-peer-counted: what a removed node says counts for nothing", () => 
 test("reconfig-before-term-entry: a new leader changes nothing before its first entry is committed", () => {
   const quorum = three();
   const { raft } = quorum.electBarely(1);
-  expect(raft.proposeChange({ kind: "remove", node: 3 })).toBe("nothing of this term is committed yet");
+  expect(raft.proposeChange({ kind: "remove", node: 3 })).toBe("the leader has not committed an entry in its term yet");
 });
 
 test("readindex-retry: an answer to an earlier read does not answer a later one", () => {
@@ -222,7 +221,7 @@ test("readindex-pause: a leader that was deposed while it slept answers no read"
   expect([old.raft.isLeader, quorum.counts.get("read")]).toEqual([false, undefined]);
 });
 
-test("stalled-disk-leader: a leader whose disk takes for ever leaves, and another leads", () => {
+test("stalled-disk-leader: a leader with a stalled disk is replaced", () => {
   const quorum = three();
   const old = quorum.elect(1);
   old.raft.propose([payload("a")], old.raft.term);
@@ -251,7 +250,7 @@ test("apply-off-by-one: behind a snapshot the next entry is the one after it", (
   expect(quorum.member(3).applied).toEqual(leader.applied);
 });
 
-test("wal-snapshot-gap: a log that does not begin where its snapshot ends is refused", () => {
+test("wal-snapshot-gap: a log that does not begin where its snapshot ends is rejected", () => {
   const open = () =>
     new Raft(optionsOf(1, never), {
       hardState: { term: 1, vote: undefined, commitIndex: 5 },
@@ -261,7 +260,7 @@ test("wal-snapshot-gap: a log that does not begin where its snapshot ends is ref
   expect(open).toThrow(/the log has a gap/);
 });
 
-test("overrun-step-down: proposals are refused while too much is not committed", () => {
+test("overrun-step-down: proposals are rejected while too much is not committed", () => {
   const quorum = new Quorum([1, 2, 3], never, { uncommittedBytesMax: 500 });
   const { raft } = quorum.elect(1);
   quorum.isolate(1);
@@ -287,7 +286,7 @@ test("learner-must-vote: a learner that knows no living leader gives its vote: i
   expect(quorum.leaders.map(({ id }) => id)).toEqual([2]);
 });
 
-test("a node that stands in a later term than its leader is let in again", () => {
+test("a node with a higher term than its leader can rejoin", () => {
   const quorum = three();
   quorum.elect(1);
   const { raft } = quorum.member(3);

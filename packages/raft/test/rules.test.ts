@@ -47,7 +47,7 @@ test("Raft 5.1: a message of a later term makes a leader a follower", () => {
   expect(leader.raft).toMatchObject({ isLeader: false, term: 9 });
 });
 
-test("Raft 5.2: a voter gives one vote in a term, to the first who asks", () => {
+test("Raft 5.2: a voter grants one vote per term, first come first served", () => {
   const { raft, said } = alone([], 1);
   const request = (from: number) => raft.step({ kind: "vote-request", from, to: 1, term: 2, lastIndex: 0, lastTerm: 0, isTransfer: false });
   request(2);
@@ -60,7 +60,7 @@ test("Raft 5.2: a voter gives one vote in a term, to the first who asks", () => 
   ]);
 });
 
-test("Raft 5.2: a split vote is no election, and the next one is", () => {
+test("Raft 5.2: a split vote is resolved by the next election", () => {
   const quorum = new Quorum([1, 2], generator(1));
   for (const id of [1, 2]) quorum.member(id).raft.campaign();
   quorum.settle();
@@ -78,10 +78,10 @@ test("Raft 5.2: a candidate that hears of a leader of its term follows it", () =
   raft.step({ kind: "pre-vote-response", from: 2, to: 1, term: 2, granted: true });
   expect(raft.term).toBe(2);
   raft.step({ kind: "heartbeat", from: 3, to: 1, term: 2, commitIndex: 0, round: 0 });
-  expect(raft.standing).toEqual({ kind: "follower", term: 2, leader: 3 });
+  expect(raft.status).toEqual({ kind: "follower", term: 2, leader: 3 });
 });
 
-test("Raft 5.3: entries are accepted only behind the entry that the leader names, and the answer says where to look", () => {
+test("Raft 5.3: an append needs a matching previous entry, and a rejection carries a hint", () => {
   const { raft, said } = alone(
     [
       [1, 1],
@@ -98,7 +98,7 @@ test("Raft 5.3: entries are accepted only behind the entry that the leader names
   ]);
 });
 
-test("Raft 5.3: what contradicts the leader is cut off; what only lies behind its message stays", () => {
+test("Raft 5.3: only conflicting entries cause truncation", () => {
   const { raft, said } = alone(
     [
       [1, 1],
@@ -127,7 +127,7 @@ test("Raft 5.3: a follower commits no further than the message has shown its log
   expect(raft.log.commitIndex).toBe(1);
 });
 
-test("Raft 5.4.1: whoever has less gets no vote, by the term of the last entry first and by its index then", () => {
+test("Raft 5.4.1: a less up-to-date candidate is denied, by last term and then index", () => {
   const granted = (lastTerm: number, lastIndex: number) => {
     const { raft, said } = alone(
       [
@@ -183,9 +183,9 @@ test("Raft 8: a new leader answers a read only when an entry of its own term is 
   const quorum = three();
   const { raft } = quorum.electBarely(1);
   quorum.read(quorum.member(1));
-  expect(raft.standing.kind).toBe("follower");
+  expect(raft.status.kind).toBe("follower");
   quorum.settle();
-  expect([raft.standing.kind, quorum.counts.get("read")]).toEqual(["leader", 1]);
+  expect([raft.status.kind, quorum.counts.get("read")]).toEqual(["leader", 1]);
 });
 
 test("thesis 6.4: a read is answered after a majority has said that this node still leads, and not without", () => {
@@ -200,7 +200,7 @@ test("thesis 6.4: a read is answered after a majority has said that this node st
   expect(quorum.counts.get("read")).toBe(1);
 });
 
-test("thesis 6.2: a leader that hears from no majority for an election's time leaves", () => {
+test("thesis 6.2: a leader without a majority steps down after an election timeout", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   quorum.isolate(1);
@@ -208,7 +208,7 @@ test("thesis 6.2: a leader that hears from no majority for an election's time le
   expect(leader.raft.isLeader).toBe(false);
 });
 
-test("thesis 4.2.3: whoever hears from a leader does not vote for another, and keeps its term", () => {
+test("thesis 4.2.3: a follower with a live leader ignores vote requests", () => {
   const quorum = three();
   quorum.elect(1);
   const { raft } = quorum.member(2);
@@ -217,7 +217,7 @@ test("thesis 4.2.3: whoever hears from a leader does not vote for another, and k
   expect([raft.term, raft.hasReady]).toEqual([term, false]);
 });
 
-test("thesis 9.6: a node that was cut off asks in advance, and deposes nobody when it comes back", () => {
+test("thesis 9.6: pre-vote keeps a rejoining node from deposing the leader", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   const { term } = leader.raft;
@@ -229,7 +229,7 @@ test("thesis 9.6: a node that was cut off asks in advance, and deposes nobody wh
   expect([leader.raft.term, quorum.member(3).raft.term]).toEqual([term, term]);
 });
 
-test("thesis 3.10: the leader brings its successor up to its own end, takes no proposals meanwhile, and hands over at once", () => {
+test("thesis 3.10: a transfer blocks proposals, catches the target up and elects it", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   leader.raft.propose([payload("a")], leader.raft.term);
@@ -239,7 +239,7 @@ test("thesis 3.10: the leader brings its successor up to its own end, takes no p
   expect(quorum.leaders.map(({ id }) => id)).toEqual([3]);
 });
 
-test("thesis 3.10: a leader whose successor does not answer goes on after an election's time", () => {
+test("thesis 3.10: a failed transfer is abandoned after an election timeout", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   quorum.isolate(3);
@@ -270,7 +270,7 @@ test("thesis 4.2.1: a learner is promoted when it has caught up, and not before"
   raft.proposeChange({ kind: "add-learner", node: 4 });
   quorum.isolate(4);
   quorum.settle();
-  expect(raft.proposeChange({ kind: "promote", node: 4 })).toMatch(/learner 4 has come to 0/);
+  expect(raft.proposeChange({ kind: "promote", node: 4 })).toMatch(/learner 4 has not caught up: match index 0/);
 });
 
 test("thesis 4.2.2: a leader that is removed leads until that is committed, and then leaves", () => {

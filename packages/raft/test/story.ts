@@ -1,4 +1,5 @@
-// Tells a story: commands over a quorum in, a transcript of who said what and what it came to out. The language is the table `commands`.
+// Runs a text scenario against a Raft cluster and returns the transcript. `commands` defines the
+// language.
 
 import type { Entry, Message } from "@varve/raft";
 import { type Member, payload, textOf } from "./member.ts";
@@ -90,8 +91,8 @@ export class Story {
 
   state(): string {
     const lines = [...this.quorum.members.values()].map(({ id, isAlive, raft }) => {
-      const { standing, log } = raft;
-      const role = standing.kind === "follower" ? `follows ${standing.leader ?? "nobody"}` : standing.kind;
+      const { status, log } = raft;
+      const role = status.kind === "follower" ? `follows ${status.leader ?? "nobody"}` : status.kind;
       const { voters, learners } = log.configuration;
       const members = `voters ${voters.join(" ")}${learners.length > 0 ? ` learners ${learners.join(" ")}` : ""}`;
       return isAlive
@@ -103,16 +104,15 @@ export class Story {
 
   #work(member: Member): void {
     const { quorum } = this;
-    const before = { snapshot: member.disk.snapshot.index, standing: JSON.stringify(member.raft.standing) };
+    const before = { snapshot: member.disk.snapshot.index, status: JSON.stringify(member.raft.status) };
     if (member.writing === undefined) quorum.beginWrite(member);
     const { committed, reads } = member.writing!;
     quorum.endWrite(member);
     if (member.disk.snapshot.index !== before.snapshot) this.#lines.push(`${member.id} is at snapshot ${member.disk.snapshot.index}`);
     if (committed.length > 0) this.#lines.push(`${member.id} applies ${committed.map(entryText).join(", ")}`);
     for (const { index } of reads) this.#lines.push(`${member.id} may read at ${index}`);
-    const { standing } = member.raft;
-    if (standing.kind === "leader" && JSON.stringify(standing) !== before.standing)
-      this.#lines.push(`${member.id} leads term ${standing.term}`);
+    const { status } = member.raft;
+    if (status.kind === "leader" && JSON.stringify(status) !== before.status) this.#lines.push(`${member.id} leads term ${status.term}`);
   }
 
   #deliver(): void {

@@ -18,35 +18,37 @@ export function alterInSync(
   const registered = image.brokers.get(brokerId)?.epoch;
   if (registered !== brokerEpoch) {
     const what = registered === undefined ? "is not registered" : `is registered with epoch ${registered}`;
-    throw new ClusterError("STALE_BROKER_EPOCH", `broker ${brokerId} asks with epoch ${brokerEpoch} and ${what}`);
+    throw new ClusterError("STALE_BROKER_EPOCH", `broker ${brokerId} sent epoch ${brokerEpoch} but ${what}`);
   }
   return decideEach(
     image,
     changes,
-    (found, change) => checked(image, brokerId, found, change),
+    (found, change) => validateChange(image, brokerId, found, change),
     ({ partitionEpoch }) => ({ partitionEpoch }),
   );
 }
 
-function checked(image: MetadataImage, brokerId: NodeId, { name, state }: FoundPartition, change: InSyncChange): PartitionChange {
+function validateChange(image: MetadataImage, brokerId: NodeId, { name, state }: FoundPartition, change: InSyncChange): PartitionChange {
   const { leaderEpoch, partitionEpoch, inSyncReplicas } = change;
   if (leaderEpoch > state.leaderEpoch || partitionEpoch > state.partitionEpoch) {
-    throw new ClusterError("NOT_CONTROLLER", `${name}: the leader knows of later changes than this controller`);
+    throw new ClusterError("NOT_CONTROLLER", `${name}: the leader's epochs are newer than this controller's`);
   }
   if (leaderEpoch < state.leaderEpoch) {
-    throw new ClusterError("FENCED_LEADER_EPOCH", `${name}: leader epoch ${leaderEpoch} is over, it is ${state.leaderEpoch}`);
+    throw new ClusterError("FENCED_LEADER_EPOCH", `${name}: leader epoch ${leaderEpoch} is stale; the current one is ${state.leaderEpoch}`);
   }
-  if (state.leader !== brokerId) throw new ClusterError("INVALID_REQUEST", `${name}: ${state.leader ?? "nobody"} leads, not ${brokerId}`);
+  if (state.leader !== brokerId)
+    throw new ClusterError("INVALID_REQUEST", `${name}: the leader is ${state.leader ?? "none"}, not ${brokerId}`);
   if (partitionEpoch < state.partitionEpoch) {
-    const what = `${name}: partition epoch ${partitionEpoch} is over, it is ${state.partitionEpoch}`;
+    const what = `${name}: partition epoch ${partitionEpoch} is stale; the current one is ${state.partitionEpoch}`;
     throw new ClusterError("INVALID_UPDATE_VERSION", what);
   }
-  const asked = inSyncReplicas.map(({ nodeId }) => nodeId);
-  const strangers = asked.filter((node) => !state.replicas.includes(node));
-  if (strangers.length > 0) throw new ClusterError("INVALID_REQUEST", `${name}: ${strangers.join(", ")} are no replicas of it`);
-  if (new Set(asked).size < asked.length) throw new ClusterError("INVALID_REQUEST", `${name}: ${asked.join(", ")} name a replica twice`);
-  if (!asked.includes(brokerId))
-    throw new ClusterError("INVALID_REQUEST", `${name}: its leader ${brokerId} is not among ${asked.join(", ")}`);
+  const proposed = inSyncReplicas.map(({ nodeId }) => nodeId);
+  const nonReplicas = proposed.filter((node) => !state.replicas.includes(node));
+  if (nonReplicas.length > 0) throw new ClusterError("INVALID_REQUEST", `${name}: ${nonReplicas.join(", ")} are not among its replicas`);
+  if (new Set(proposed).size < proposed.length)
+    throw new ClusterError("INVALID_REQUEST", `${name}: ${proposed.join(", ")} name a replica twice`);
+  if (!proposed.includes(brokerId))
+    throw new ClusterError("INVALID_REQUEST", `${name}: its leader ${brokerId} is not among ${proposed.join(", ")}`);
   for (const { nodeId, incarnation } of inSyncReplicas) {
     const broker = image.brokers.get(nodeId);
     if (broker === undefined || broker.isFenced) throw new ClusterError("INELIGIBLE_REPLICA", `${name}: broker ${nodeId} is fenced`);
@@ -54,5 +56,5 @@ function checked(image: MetadataImage, brokerId: NodeId, { name, state }: FoundP
       throw new ClusterError("INELIGIBLE_REPLICA", `${name}: broker ${nodeId} has registered again since its leader heard from it`);
     }
   }
-  return { inSyncReplicas: asked };
+  return { inSyncReplicas: proposed };
 }

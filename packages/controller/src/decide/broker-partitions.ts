@@ -27,7 +27,7 @@ export function changesOfBroker(
 }
 
 /** Sets a broker's fenced and draining flags. Returns no records if they are unchanged. */
-export function changeStanding(
+export function changeBrokerState(
   image: MetadataImage,
   broker: BrokerImage,
   { isFenced, isDraining }: Pick<BrokerImage, "isFenced" | "isDraining">,

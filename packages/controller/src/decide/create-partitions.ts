@@ -5,7 +5,7 @@ import { ClusterError } from "@varve/model";
 import type { Decision } from "./decision.ts";
 import { findTopic } from "./find-topic.ts";
 import { checkPartitionCount, checkPartitionLimits, checkReplicationFactor, newPartitions } from "./new-partitions.ts";
-import { place, placesFor, upCount } from "./placement.ts";
+import { place, placementOrder, upCount } from "./placement.ts";
 
 export interface CreatePartitionsRequest {
   readonly topicName: string;
@@ -25,7 +25,7 @@ export function createPartitions(image: MetadataImage, request: CreatePartitions
   checkPartitionCount(name, partitionCount);
   const present = partitions.size;
   if (partitionCount <= present) {
-    throw new ClusterError("INVALID_PARTITIONS", `${name} has ${present} partitions; ${partitionCount} would not be more`);
+    throw new ClusterError("INVALID_PARTITIONS", `${name} has ${present} partitions; ${partitionCount} is not an increase`);
   }
   const { replicas, targetReplicas } = partitions.get(0)!;
   const replicationFactor = targetReplicas.length || replicas.length;
@@ -34,7 +34,7 @@ export function createPartitions(image: MetadataImage, request: CreatePartitions
   checkPartitionLimits(image, name, none, { partitionCount: added, replicaCount: added * replicationFactor });
   checkReplicationFactor(name, replicationFactor, image.brokers.size, upCount(image));
   if (validateOnly) return { records: [], response: undefined };
-  const places = placesFor(image, replicationFactor);
+  const places = placementOrder(image, replicationFactor);
   const first = Math.max(
     places.findIndex(({ id }) => id === replicas[0]),
     0,

@@ -8,7 +8,7 @@ import { ClusterError, invariant, toTopicId, validateTopicName } from "@varve/mo
 import { removedTopicsMax, requestTopicsMax, topicsMax } from "../limits.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
 import { checkPartitionCount, checkPartitionLimits, checkReplicationFactor, newPartitions } from "./new-partitions.ts";
-import { place, placesFor, upCount } from "./placement.ts";
+import { place, placementOrder, upCount } from "./placement.ts";
 import { checkConfigGates, checkTopicConfig } from "./topic-config.ts";
 
 /** Used for values that a request omits. */
@@ -48,12 +48,13 @@ export function createTopics(image: MetadataImage, request: CreateTopicsRequest)
     throw new ClusterError("INVALID_REQUEST", `${topics.length} topics in one request, the limit is ${requestTopicsMax}`);
   }
   const up = upCount(image);
-  const twice = namedTwice(topics);
+  const duplicates = duplicateNames(topics);
   const taken: Taken = { names: new Set(), collidingNames: new Map(), partitionCount: 0, replicaCount: 0 };
   const records: MetadataRecord[] = [];
   const response = topics.map((topic, at) =>
     outcomeOf(() => {
-      if (twice.has(topic.name)) throw new ClusterError("INVALID_REQUEST", `the request names the topic ${shown(topic.name)} twice`);
+      if (duplicates.has(topic.name))
+        throw new ClusterError("INVALID_REQUEST", `the request names the topic ${quoteName(topic.name)} twice`);
       const created = createTopic(image, taken, topic, topicIds[at]!, up, request);
       records.push(...created.records);
       return created.response;
@@ -82,7 +83,7 @@ function createTopic(
     throw new ClusterError("POLICY_VIOLATION", `${name}: the cluster has ${topicsMax} topics, which is the limit`);
   }
   if (image.removedTopics.size >= removedTopicsMax) {
-    const what = `brokers that are down have logs to delete of ${image.removedTopics.size} removed topics, the limit is ${removedTopicsMax}`;
+    const what = `${image.removedTopics.size} deleted topics await cleanup on brokers that are down, the limit is ${removedTopicsMax}`;
     throw new ClusterError("POLICY_VIOLATION", `${name}: ${what}; start them, or remove them with \`varve cluster remove\``);
   }
   const replicaCount = partitionCount * replicationFactor;
@@ -101,7 +102,7 @@ function createTopic(
     { kind: "topic", topicId, name },
     ...config.map(([key, value]) => ({ kind: "topic-config", topicId, key, value }) as const),
   ];
-  const places = placesFor(image, replicationFactor);
+  const places = placementOrder(image, replicationFactor);
   // Rotate the starting broker, or the first would lead every single-partition topic.
   const placed = place(places, partitionsBefore % places.length, 0, partitionCount, replicationFactor);
   records.push(...newPartitions(image, replayAll(image, records).topics.get(topicId)!, 0, placed));
@@ -117,16 +118,16 @@ function checkName(image: MetadataImage, taken: Taken, name: string): void {
   throw new ClusterError("INVALID_TOPIC_EXCEPTION", `topic name ${name} collides with topic ${other}: they differ in '.' and '_' only`);
 }
 
-function namedTwice(topics: readonly NewTopic[]): ReadonlySet<string> {
+function duplicateNames(topics: readonly NewTopic[]): ReadonlySet<string> {
   const seen = new Set<string>();
-  const twice = new Set<string>();
+  const duplicates = new Set<string>();
   for (const { name } of topics) {
-    if (seen.has(name)) twice.add(name);
+    if (seen.has(name)) duplicates.add(name);
     seen.add(name);
   }
-  return twice;
+  return duplicates;
 }
 
-function shown(name: string): string {
+function quoteName(name: string): string {
   return JSON.stringify(name.length > 64 ? `${name.slice(0, 64)}…` : name);
 }

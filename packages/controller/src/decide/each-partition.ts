@@ -25,7 +25,7 @@ export function decideEach<Item extends { readonly id: PartitionId }, Value>(
   image: MetadataImage,
   items: readonly Item[],
   changeOf: (found: FoundPartition, item: Item) => PartitionChange,
-  answer: (state: PartitionState, item: Item) => Value,
+  responseOf: (state: PartitionState, item: Item) => Value,
 ): Decision<readonly Outcome<Value>[]> {
   if (items.length > requestPartitionsMax) {
     throw new ClusterError("INVALID_REQUEST", `${items.length} partitions in one request, the limit is ${requestPartitionsMax}`);
@@ -41,7 +41,7 @@ export function decideEach<Item extends { readonly id: PartitionId }, Value>(
       const next = changedPartition(found.state, changeOf(found, item), found.rules);
       const { topicId, partition } = item.id;
       if (next !== undefined) records.push({ kind: "partition-change", topicId, partition, ...next });
-      return answer(next ?? found.state, item);
+      return responseOf(next ?? found.state, item);
     }),
   );
   return { records, response };

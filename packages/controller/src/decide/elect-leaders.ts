@@ -27,7 +27,7 @@ export function electLeaders(
     image,
     partitions.map((id) => ({ id })),
     (found) => {
-      refuseNeedless(found, kind);
+      checkElection(found, kind);
       return { election: kind };
     },
     // `checkElection` ensured that a leader is available.
@@ -35,16 +35,16 @@ export function electLeaders(
   );
 }
 
-function refuseNeedless({ name, state, rules }: FoundPartition, kind: ElectionKind): void {
+function checkElection({ name, state, rules }: FoundPartition, kind: ElectionKind): void {
   const { replicas, inSyncReplicas, leader } = state;
   const preferred = replicas[0]!;
   if (leader !== undefined && (kind === "unclean" || leader === preferred)) {
-    throw new ClusterError("ELECTION_NOT_NEEDED", `${name}: broker ${leader} leads`);
+    throw new ClusterError("ELECTION_NOT_NEEDED", `${name}: broker ${leader} is already the leader`);
   }
-  if (kind === "preferred" && !(inSyncReplicas.includes(preferred) && rules.standing(preferred) === "up")) {
-    throw new ClusterError("PREFERRED_LEADER_NOT_AVAILABLE", `${name}: broker ${preferred} is not in sync, or is to lead nothing`);
+  if (kind === "preferred" && !(inSyncReplicas.includes(preferred) && rules.brokerState(preferred) === "up")) {
+    throw new ClusterError("PREFERRED_LEADER_NOT_AVAILABLE", `${name}: broker ${preferred} is not in the ISR, or is draining`);
   }
-  if (kind === "unclean" && replicas.every((node) => rules.standing(node) === "down")) {
+  if (kind === "unclean" && replicas.every((node) => rules.brokerState(node) === "down")) {
     throw new ClusterError("ELIGIBLE_LEADERS_NOT_AVAILABLE", `${name}: none of its brokers ${replicas.join(", ")} is up`);
   }
 }
@@ -57,8 +57,8 @@ function electAll(image: MetadataImage, election: ElectionKind, electionsMax: nu
     const { topicId } = topic;
     for (const [partition, state] of topic.partitions) {
       if (response.length >= electionsMax) return { records, response };
-      const isWanting = election === "preferred" ? state.leader !== state.replicas[0] : state.leader === undefined;
-      const next = isWanting ? changedPartition(state, { election }, rules) : undefined;
+      const needsElection = election === "preferred" ? state.leader !== state.replicas[0] : state.leader === undefined;
+      const next = needsElection ? changedPartition(state, { election }, rules) : undefined;
       if (next?.leader === undefined || next.leader === state.leader) continue;
       records.push({ kind: "partition-change", topicId, partition, ...next });
       response.push({ kind: "ok", value: { id: { topicId, partition }, leader: next.leader } });

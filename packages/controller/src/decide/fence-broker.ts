@@ -2,7 +2,7 @@
 
 import type { MetadataImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
-import { changeStanding } from "./broker-partitions.ts";
+import { changeBrokerState } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
 
 /**
@@ -12,6 +12,6 @@ import type { Decision } from "./decision.ts";
 export function fenceBroker(image: MetadataImage, brokerId: NodeId, brokerEpoch: number): Decision<number | undefined> {
   const broker = image.brokers.get(brokerId);
   if (broker === undefined || broker.epoch !== brokerEpoch || broker.isFenced) return { records: [], response: undefined };
-  const records = changeStanding(image, broker, { isFenced: true, isDraining: broker.isDraining });
+  const records = changeBrokerState(image, broker, { isFenced: true, isDraining: broker.isDraining });
   return { records, response: records.length - 1 };
 }

@@ -3,7 +3,7 @@
 import type { BrokerHeartbeat, HeartbeatAnswer } from "@varve/api";
 import { type MetadataImage, replayAll } from "@varve/metadata";
 import { ClusterError } from "@varve/model";
-import { changeStanding } from "./broker-partitions.ts";
+import { changeBrokerState } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
 import { leaderCount } from "./leader-count.ts";
 
@@ -19,7 +19,7 @@ export function heartbeat(image: MetadataImage, request: BrokerHeartbeat, isReac
     throw new ClusterError("STALE_BROKER_EPOCH", `broker ${brokerId} is registered with epoch ${broker.epoch}, not ${brokerEpoch}`);
   }
   const isFenced = broker.isFenced && !isReachable;
-  const records = changeStanding(image, broker, { isFenced, isDraining: isDraining || problem !== undefined });
+  const records = changeBrokerState(image, broker, { isFenced, isDraining: isDraining || problem !== undefined });
   const after = records.length === 0 ? image : replayAll(image, records);
   return { records, response: { isFenced, leaderCount: leaderCount(after, brokerId) } };
 }

@@ -18,10 +18,10 @@ export function newPartitions(
   placed: readonly (readonly NodeId[])[],
 ): readonly PartitionRecord[] {
   const rules = rulesFor(image, topic);
-  const unborn = { eligibleReplicas: [], targetReplicas: [], leader: undefined, leaderEpoch: -1, partitionEpoch: -1 };
+  const initial = { eligibleReplicas: [], targetReplicas: [], leader: undefined, leaderEpoch: -1, partitionEpoch: -1 };
   return placed.map((replicas, at) => {
     // The log is empty, so every replica starts in sync.
-    const state = changedPartition({ ...unborn, replicas, inSyncReplicas: replicas }, { isNewEpoch: true }, rules)!;
+    const state = changedPartition({ ...initial, replicas, inSyncReplicas: replicas }, { isNewEpoch: true }, rules)!;
     return { kind: "partition", topicId: topic.topicId, partition: from + at, ...state };
   });
 }
@@ -32,7 +32,7 @@ export function newPartitions(
  */
 export function checkReplicationFactor(topicName: string, replicationFactor: number, brokerCount: number, upCount: number): void {
   if (Number.isInteger(replicationFactor) && replicationFactor >= 1 && replicationFactor <= brokerCount && upCount > 0) return;
-  const what = `${topicName}: ${replicationFactor} replicas, and ${brokerCount} brokers are registered, ${upCount} of them up`;
+  const what = `${topicName}: cannot place ${replicationFactor} replicas: ${brokerCount} brokers are registered, ${upCount} of them up`;
   throw new ClusterError("INVALID_REPLICATION_FACTOR", what);
 }
 

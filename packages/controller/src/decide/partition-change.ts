@@ -6,11 +6,11 @@ import { effectiveMinInSync, type MetadataImage, type PartitionState, type Topic
 import type { NodeId } from "@varve/model";
 
 /** A draining broker follows, but leads only as a last resort. "down" is fenced or unregistered. */
-export type Standing = "up" | "draining" | "down";
+export type BrokerState = "up" | "draining" | "down";
 
 /** Broker states and topic config that affect a partition change. */
 export interface PartitionRules {
-  readonly standing: (node: NodeId) => Standing;
+  readonly brokerState: (node: NodeId) => BrokerState;
   /** The configured value, not capped at the replication factor. */
   readonly minInSyncReplicas: number;
   /** Whether unclean leader election is enabled. */
@@ -35,7 +35,7 @@ export interface PartitionChange {
    * Keeps the restarted broker in the ISR, because no other member is known to be alive. This is
    * safe unless it is `lossy`: every ack waited for it, so it holds all committed records.
    */
-  readonly keepsPlace?: boolean;
+  readonly staysInSync?: boolean;
   /** A broker that may have lost committed records. It leaves the ISR and the ELR. */
   readonly lossy?: NodeId;
   /** The `lossy` broker lost its entire log. */
@@ -48,7 +48,7 @@ export interface PartitionChange {
   readonly isNewEpoch?: true;
 }
 
-export function standingIn(image: MetadataImage): (node: NodeId) => Standing {
+export function brokerStateIn(image: MetadataImage): (node: NodeId) => BrokerState {
   return (node) => {
     const broker = image.brokers.get(node);
     if (broker === undefined || broker.isFenced) return "down";
@@ -58,7 +58,7 @@ export function standingIn(image: MetadataImage): (node: NodeId) => Standing {
 
 export function rulesFor(image: MetadataImage, { config }: Pick<TopicImage, "config">): PartitionRules {
   return {
-    standing: standingIn(image),
+    brokerState: brokerStateIn(image),
     minInSyncReplicas: config["min.insync.replicas"],
     allowsUnclean: config["unclean.leader.election.enable"],
   };
@@ -82,8 +82,8 @@ export function changedPartition(before: PartitionState, change: PartitionChange
     [replicas, targetReplicas, addingReplicas, inSync] = [targetReplicas, [], [], targetReplicas];
   }
   const leader = leaderOf(inSync, replicas[0]!, before.leader, change.election, rules);
-  const isEnough = inSync.length >= effectiveMinInSync(rules.minInSyncReplicas, { replicas, addingReplicas });
-  const eligible = isEnough ? [] : ableAfter(before, change, replicas).filter((node) => !inSync.includes(node));
+  const hasMinIsr = inSync.length >= effectiveMinInSync(rules.minInSyncReplicas, { replicas, addingReplicas });
+  const eligible = hasMinIsr ? [] : completeReplicas(before, change, replicas).filter((node) => !inSync.includes(node));
   const lostReplicas = replicas.filter((node) => lost.includes(node) && !inSync.includes(node));
 
   const isNewLeadership = leader !== before.leader || change.isNewEpoch === true || (leader !== undefined && leader === change.restarted);
@@ -121,20 +121,20 @@ function inSyncAfter(
   lost: readonly NodeId[],
   rules: PartitionRules,
 ): readonly NodeId[] {
-  const { inSyncReplicas = before.inSyncReplicas, restarted, keepsPlace = false, lossy, election } = change;
-  const inSync = replicas.filter((node) => inSyncReplicas.includes(node) && node !== lossy && rules.standing(node) !== "down");
-  if (inSync.length > 1 && !keepsPlace) return inSync.filter((node) => node !== restarted);
+  const { inSyncReplicas = before.inSyncReplicas, restarted, staysInSync = false, lossy, election } = change;
+  const inSync = replicas.filter((node) => inSyncReplicas.includes(node) && node !== lossy && rules.brokerState(node) !== "down");
+  if (inSync.length > 1 && !staysInSync) return inSync.filter((node) => node !== restarted);
   if (inSync.length > 0) return inSync;
   const isUncleanAllowed = rules.allowsUnclean || election === "unclean";
   const others = replicas.filter((node) => node !== lossy && !lost.includes(node));
   const next =
-    firstUp(ableAfter(before, change, replicas), rules) ??
+    firstUp(completeReplicas(before, change, replicas), rules) ??
     (isUncleanAllowed ? (firstUp(others, rules) ?? firstUp(replicas, rules)) : undefined);
   return next === undefined ? [] : [next];
 }
 
 /** The replicas that hold all records committed before the change. */
-function ableAfter(before: PartitionState, { lossy }: PartitionChange, replicas: readonly NodeId[]): readonly NodeId[] {
+function completeReplicas(before: PartitionState, { lossy }: PartitionChange, replicas: readonly NodeId[]): readonly NodeId[] {
   const { inSyncReplicas, eligibleReplicas } = before;
   return replicas.filter((node) => node !== lossy && (inSyncReplicas.includes(node) || eligibleReplicas.includes(node)));
 }
@@ -143,19 +143,19 @@ function ableAfter(before: PartitionState, { lossy }: PartitionChange, replicas:
 function leaderOf(
   inSync: readonly NodeId[],
   preferred: NodeId,
-  present: NodeId | undefined,
+  current: NodeId | undefined,
   election: ElectionKind | undefined,
   rules: PartitionRules,
 ): NodeId | undefined {
-  const canLead = (node: NodeId) => inSync.includes(node) && rules.standing(node) === "up";
+  const canLead = (node: NodeId) => inSync.includes(node) && rules.brokerState(node) === "up";
   if (election === "preferred" && canLead(preferred)) return preferred;
-  if (present !== undefined && canLead(present)) return present;
+  if (current !== undefined && canLead(current)) return current;
   // If the whole ISR is draining, the current leader stays.
-  return inSync.find(canLead) ?? inSync.find((node) => node === present) ?? inSync[0];
+  return inSync.find(canLead) ?? inSync.find((node) => node === current) ?? inSync[0];
 }
 
-function firstUp(nodes: readonly NodeId[], { standing }: PartitionRules): NodeId | undefined {
-  return nodes.find((node) => standing(node) === "up") ?? nodes.find((node) => standing(node) === "draining");
+function firstUp(nodes: readonly NodeId[], { brokerState }: PartitionRules): NodeId | undefined {
+  return nodes.find((node) => brokerState(node) === "up") ?? nodes.find((node) => brokerState(node) === "draining");
 }
 
 function sameOrder(some: readonly NodeId[], others: readonly NodeId[]): boolean {

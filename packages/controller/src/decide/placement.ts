@@ -6,7 +6,7 @@ import type { NodeId } from "@varve/model";
 import { invariant } from "@varve/model";
 
 /** A broker and its failure domains. */
-export type Place = Pick<BrokerImage, "id" | "rack" | "host">;
+export type BrokerLocation = Pick<BrokerImage, "id" | "rack" | "host">;
 
 /** The number of unfenced brokers. */
 export function upCount({ brokers }: MetadataImage): number {
@@ -19,18 +19,18 @@ export function upCount({ brokers }: MetadataImage): number {
  * Brokers in placement order: alternating racks and hosts, otherwise by id. Draining and fenced
  * brokers are included only if needed to reach `replicationFactor`.
  */
-export function placesFor({ brokers }: MetadataImage, replicationFactor: number): readonly Place[] {
+export function placementOrder({ brokers }: MetadataImage, replicationFactor: number): readonly BrokerLocation[] {
   const all = [...brokers.values()];
   const up = all.filter(({ isFenced }) => !isFenced);
   const free = up.filter(({ isDraining }) => !isDraining);
   const chosen = [free, up].find((some) => some.length >= replicationFactor) ?? all;
-  const racks = groupsBy(chosen, ({ rack, host }) => rack || host).map((rack) => inTurns(groupsBy(rack, ({ host }) => host)));
-  return inTurns(racks);
+  const racks = groupsBy(chosen, ({ rack, host }) => rack || host).map((rack) => interleave(groupsBy(rack, ({ host }) => host)));
+  return interleave(racks);
 }
 
 /** A broker without a failure domain forms its own group. */
-function groupsBy(places: readonly Place[], domainOf: (place: Place) => string): readonly (readonly Place[])[] {
-  const groups = new Map<string | NodeId, Place[]>();
+function groupsBy(places: readonly BrokerLocation[], domainOf: (place: BrokerLocation) => string): readonly (readonly BrokerLocation[])[] {
+  const groups = new Map<string | NodeId, BrokerLocation[]>();
   for (const place of places) {
     const key = domainOf(place) || place.id;
     const group = groups.get(key);
@@ -41,11 +41,11 @@ function groupsBy(places: readonly Place[], domainOf: (place: Place) => string):
 }
 
 /** The first of each group, then the second of each, … */
-function inTurns(groups: readonly (readonly Place[])[]): readonly Place[] {
-  const turns: Place[] = [];
+function interleave(groups: readonly (readonly BrokerLocation[])[]): readonly BrokerLocation[] {
+  const interleaved: BrokerLocation[] = [];
   const longest = Math.max(0, ...groups.map(({ length }) => length));
-  for (let at = 0; at < longest; at += 1) turns.push(...groups.flatMap((group) => group.slice(at, at + 1)));
-  return turns;
+  for (let at = 0; at < longest; at += 1) interleaved.push(...groups.flatMap((group) => group.slice(at, at + 1)));
+  return interleaved;
 }
 
 /**
@@ -54,14 +54,14 @@ function inTurns(groups: readonly (readonly Place[])[]): readonly Place[] {
  * @returns the replicas of partitions `from` to `to - 1`, leader first.
  */
 export function place(
-  places: readonly Place[],
+  places: readonly BrokerLocation[],
   first: number,
   from: number,
   to: number,
   replicationFactor: number,
 ): readonly (readonly NodeId[])[] {
   invariant(replicationFactor >= 1 && replicationFactor <= places.length, `${replicationFactor} replicas on ${places.length} brokers`);
-  const chosen = new Chosen(places);
+  const chosen = new ChosenBrokers(places);
   return Array.from({ length: to - from }, (_, at) => {
     const partition = from + at;
     const leader = (first + partition) % places.length;
@@ -84,7 +84,7 @@ function domainNumbers(names: readonly string[]): readonly number[] {
 }
 
 /** The brokers chosen so far for one partition, by index, with counts per host and rack. */
-class Chosen {
+class ChosenBrokers {
   private readonly hosts: readonly number[];
   private readonly racks: readonly number[];
   private readonly isTaken: Uint8Array;
@@ -92,7 +92,7 @@ class Chosen {
   private readonly inRack: Uint16Array;
   private places: number[] = [];
 
-  constructor(places: readonly Place[]) {
+  constructor(places: readonly BrokerLocation[]) {
     this.hosts = domainNumbers(places.map(({ host }) => host));
     this.racks = domainNumbers(places.map(({ rack }) => rack));
     this.isTaken = new Uint8Array(places.length);
@@ -140,7 +140,7 @@ class Chosen {
  * The unchosen broker with the lowest penalty. Ties go to the first after the leader, shifted by
  * `round`.
  */
-function nextFollower(count: number, leader: number, round: number, chosen: Chosen): number {
+function nextFollower(count: number, leader: number, round: number, chosen: ChosenBrokers): number {
   let best = leader;
   let leastShared = Number.POSITIVE_INFINITY;
   for (let step = 0; step < count - 1 && leastShared > 0; step += 1) {

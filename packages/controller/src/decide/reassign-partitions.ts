@@ -39,25 +39,25 @@ export function reassignPartitions(image: MetadataImage, changes: readonly Reass
 function assignmentFor(
   image: MetadataImage,
   { name, state }: FoundPartition,
-  wanted: readonly NodeId[],
+  target: readonly NodeId[],
 ): Required<PartitionChange>["assignment"] {
   const { replicas, targetReplicas, addingReplicas = [], inSyncReplicas, eligibleReplicas } = state;
-  if (wanted.length === 0 && targetReplicas.length === 0) {
-    throw new ClusterError("NO_REASSIGNMENT_IN_PROGRESS", `${name}: its replicas are not being moved`);
+  if (target.length === 0 && targetReplicas.length === 0) {
+    throw new ClusterError("NO_REASSIGNMENT_IN_PROGRESS", `${name}: no reassignment is in progress`);
   }
-  const strangers = wanted.filter((node) => !image.brokers.has(node));
-  if (strangers.length > 0)
-    throw new ClusterError("INVALID_REPLICA_ASSIGNMENT", `${name}: no broker ${strangers.join(", ")} is registered`);
-  if (new Set(wanted).size < wanted.length) {
-    throw new ClusterError("INVALID_REPLICA_ASSIGNMENT", `${name}: ${wanted.join(", ")} name a broker twice`);
+  const unregistered = target.filter((node) => !image.brokers.has(node));
+  if (unregistered.length > 0)
+    throw new ClusterError("INVALID_REPLICA_ASSIGNMENT", `${name}: no broker ${unregistered.join(", ")} is registered`);
+  if (new Set(target).size < target.length) {
+    throw new ClusterError("INVALID_REPLICA_ASSIGNMENT", `${name}: ${target.join(", ")} name a broker twice`);
   }
-  const present = replicas.filter((node) => !addingReplicas.includes(node));
-  const adding = wanted.filter((node) => !present.includes(node));
-  const isBack = wanted.length === 0 || (wanted.length === present.length && wanted.every((node, at) => node === present[at]));
-  const next = { replicas: [...present, ...adding], targetReplicas: isBack ? [] : wanted, addingReplicas: adding };
-  const able = [...inSyncReplicas, ...eligibleReplicas];
-  if (able.length > 0 && !able.some((node) => next.replicas.includes(node))) {
-    const what = `${name}: only ${able.join(", ")} hold everything, which would go; wait until others are in sync`;
+  const original = replicas.filter((node) => !addingReplicas.includes(node));
+  const adding = target.filter((node) => !original.includes(node));
+  const isCancelled = target.length === 0 || (target.length === original.length && target.every((node, at) => node === original[at]));
+  const next = { replicas: [...original, ...adding], targetReplicas: isCancelled ? [] : target, addingReplicas: adding };
+  const complete = [...inSyncReplicas, ...eligibleReplicas];
+  if (complete.length > 0 && !complete.some((node) => next.replicas.includes(node))) {
+    const what = `${name}: only ${complete.join(", ")} hold all committed records and would be removed; wait for other replicas to join the ISR`;
     throw new ClusterError("INVALID_REPLICA_ASSIGNMENT", what);
   }
   return next;

@@ -45,7 +45,10 @@ export function registerBroker(
   if (before !== undefined && isSame(before, registration)) return { records: [], response: { epoch: before.epoch } };
   if (before !== undefined && before.incarnation !== incarnation && isAlive(before)) {
     const where = `${before.addresses[0]}, incarnation ${before.incarnation}`;
-    throw new ClusterError("DUPLICATE_BROKER_REGISTRATION", `broker ${brokerId} runs already, at ${where}`);
+    throw new ClusterError(
+      "DUPLICATE_BROKER_REGISTRATION",
+      `broker ${brokerId} is already running at ${where}; is a second process using node.id=${brokerId}?`,
+    );
   }
   if (before === undefined && image.brokers.size >= brokersMax) {
     throw new ClusterError("POLICY_VIOLATION", `broker ${brokerId}: the cluster has ${brokersMax} brokers, which is the limit`);
@@ -70,7 +73,7 @@ export function registerBroker(
   };
   const changes = changesOfBroker(replay(image, record), brokerId, (state, topic, partition) => ({
     restarted: brokerId,
-    keepsPlace: !state.inSyncReplicas.some((node) => others.has(node)),
+    staysInSync: !state.inSyncReplicas.some((node) => others.has(node)),
     ...(isLossy(state, topic, partition) ? { lossy: brokerId, isLogLost: isLost(topic, partition) } : handover(topic, partition)),
   }));
   return { records: [record, ...changes], response: { epoch } };
@@ -91,33 +94,33 @@ function isSame(broker: BrokerImage, registration: BrokerRegistration): boolean 
 
 function check(registration: BrokerRegistration): void {
   const { brokerId, incarnation, directoryId, addresses, clusterAddress, rack, host, lostPartitions } = registration;
-  const refuse = (what: string): never => {
+  const reject = (what: string): never => {
     throw new ClusterError("INVALID_REQUEST", `registration of broker ${brokerId}: ${what}`);
   };
   const checkUuid = (name: string, text: string): void => {
     try {
       uuidFromText(text);
     } catch (error) {
-      refuse(`its ${name}: ${error instanceof Error ? error.message : String(error)}`);
+      reject(`its ${name}: ${error instanceof Error ? error.message : String(error)}`);
     }
   };
   const checkLength = (name: string, text: string, min: number, max: number): void => {
-    if (text.length < min || text.length > max) refuse(`its ${name} has ${text.length} characters, not ${min} to ${max}`);
+    if (text.length < min || text.length > max) reject(`its ${name} has ${text.length} characters, not ${min} to ${max}`);
   };
-  if (!Number.isInteger(brokerId) || brokerId < 0 || brokerId > brokerIdMax) refuse(`its id is not between 0 and ${brokerIdMax}`);
+  if (!Number.isInteger(brokerId) || brokerId < 0 || brokerId > brokerIdMax) reject(`its id is not between 0 and ${brokerIdMax}`);
   if (addresses.length < 1 || addresses.length > brokerAddressesMax)
-    refuse(`it has ${addresses.length} addresses, not 1 to ${brokerAddressesMax}`);
+    reject(`it has ${addresses.length} addresses, not 1 to ${brokerAddressesMax}`);
   // Other nodes and clients will dial these addresses.
   const checkAddress = (name: string, text: string): void => {
     checkLength(name, text, 1, addressLengthMax);
-    if (hostOf(text) === undefined) refuse(`its ${name} is host:port, not ${JSON.stringify(text)}`);
+    if (hostOf(text) === undefined) reject(`its ${name} must be host:port, not ${JSON.stringify(text)}`);
   };
   for (const address of addresses) checkAddress("address", address);
   if (clusterAddress !== "") checkAddress("cluster address", clusterAddress);
   checkLength("rack", rack, 0, failureDomainLengthMax);
   checkLength("host", host, 0, failureDomainLengthMax);
   if (lostPartitions.length > lostPartitionsMax)
-    refuse(`it has lost ${lostPartitions.length} partitions, the limit is ${lostPartitionsMax}`);
+    reject(`it has lost ${lostPartitions.length} partitions, the limit is ${lostPartitionsMax}`);
   checkUuid("incarnation", incarnation);
   checkUuid("directory", directoryId);
 }

@@ -17,7 +17,10 @@ export function reportDamage(
 ): Decision<readonly Outcome<{ readonly leaderEpoch: number }>[]> {
   const epoch = image.brokers.get(brokerId)?.epoch;
   if (epoch !== brokerEpoch) {
-    throw new ClusterError("STALE_BROKER_EPOCH", `broker ${brokerId} reports damage with epoch ${brokerEpoch}, it has ${epoch ?? "none"}`);
+    throw new ClusterError(
+      "STALE_BROKER_EPOCH",
+      `broker ${brokerId} reported corruption with epoch ${brokerEpoch}, but its registered epoch is ${epoch ?? "none"}`,
+    );
   }
   return decideEach(
     image,
@@ -29,13 +32,14 @@ export function reportDamage(
 
 function changeFor({ name, state, rules }: FoundPartition, brokerId: NodeId, leaderEpoch: number): PartitionChange {
   if (!state.replicas.includes(brokerId)) throw new ClusterError("INVALID_REQUEST", `${name}: broker ${brokerId} holds no replica of it`);
-  if (leaderEpoch > state.leaderEpoch) throw new ClusterError("NOT_CONTROLLER", `${name}: epoch ${leaderEpoch} has not come here yet`);
+  if (leaderEpoch > state.leaderEpoch)
+    throw new ClusterError("NOT_CONTROLLER", `${name}: epoch ${leaderEpoch} is newer than this controller's`);
   if (leaderEpoch < state.leaderEpoch) {
-    throw new ClusterError("FENCED_LEADER_EPOCH", `${name}: leader epoch ${leaderEpoch} is over, it is ${state.leaderEpoch}`);
+    throw new ClusterError("FENCED_LEADER_EPOCH", `${name}: leader epoch ${leaderEpoch} is stale; the current one is ${state.leaderEpoch}`);
   }
   const others = [...state.inSyncReplicas, ...state.eligibleReplicas].filter((node) => node !== brokerId);
-  if (others.every((node) => rules.standing(node) === "down")) {
-    throw new ClusterError("ELIGIBLE_LEADERS_NOT_AVAILABLE", `${name}: no broker but ${brokerId} is there that holds all of it`);
+  if (others.every((node) => rules.brokerState(node) === "down")) {
+    throw new ClusterError("ELIGIBLE_LEADERS_NOT_AVAILABLE", `${name}: no live replica other than ${brokerId} holds all committed records`);
   }
   return { lossy: brokerId, isLogLost: true, isNewEpoch: true };
 }

@@ -6,14 +6,14 @@ import type { Decision } from "./decision.ts";
 /** @param controllers an empty address keeps the one already published. */
 export function setControllers(image: MetadataImage, controllers: readonly ControllerPlace[]): Decision<void> {
   const known = new Map(image.controllers.map(({ nodeId, address }) => [nodeId, address]));
-  const places = controllers.map(({ nodeId, address }) => ({ nodeId, address: address || (known.get(nodeId) ?? "") }));
-  if (isSaid(image, places)) return { records: [], response: undefined };
-  return { records: [{ kind: "controllers", controllers: places }], response: undefined };
+  const endpoints = controllers.map(({ nodeId, address }) => ({ nodeId, address: address || (known.get(nodeId) ?? "") }));
+  if (isPublished(image, endpoints)) return { records: [], response: undefined };
+  return { records: [{ kind: "controllers", controllers: endpoints }], response: undefined };
 }
 
 /** Whether the image already lists these voters. An empty address matches any. */
-export function isSaid({ controllers }: MetadataImage, places: readonly ControllerPlace[]): boolean {
+export function isPublished({ controllers }: MetadataImage, endpoints: readonly ControllerPlace[]): boolean {
   const isSame = ({ nodeId, address }: ControllerPlace, at: number) =>
     nodeId === controllers[at]!.nodeId && (address === "" || address === controllers[at]!.address);
-  return places.length === controllers.length && places.every(isSame);
+  return endpoints.length === controllers.length && endpoints.every(isSame);
 }

@@ -40,7 +40,7 @@ export function checkedEvents(
       if (failure !== undefined) return;
       const content = withoutChecksum(bytes, compression);
       if (content !== undefined) return events.message(content);
-      const what = "a message of another controller was damaged on its way";
+      const what = "a message from another controller failed its checksum";
       logger.warn(what);
       failure = new ClusterError("CORRUPT_MESSAGE", what);
       stream.close(failure);

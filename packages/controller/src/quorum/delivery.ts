@@ -16,9 +16,9 @@ export class Delivery {
   private readonly listener: MetadataLogListener;
   private isInstalling = false;
   private isClosed = false;
-  private told: Leadership | undefined;
+  private lastNotified: Leadership | undefined;
   /** A leadership change deferred until the snapshot is installed. */
-  private next: Leadership | undefined;
+  private deferred: Leadership | undefined;
 
   constructor(clock: Clock, listener: MetadataLogListener) {
     this.clock = clock;
@@ -30,7 +30,7 @@ export class Delivery {
     this.isInstalling = true;
     await this.listener.snapshot({ index, term, parts });
     this.isInstalling = false;
-    if (this.next !== undefined) this.leadership(this.next);
+    if (this.deferred !== undefined) this.leadership(this.deferred);
   }
 
   /** Resolves once all entries are delivered, or on close. */
@@ -52,9 +52,9 @@ export class Delivery {
 
   leadership(leadership: Leadership): void {
     if (this.isClosed) return;
-    this.next = this.isInstalling ? leadership : undefined;
-    if (this.isInstalling || isSame(this.told, leadership)) return;
-    this.told = leadership;
+    this.deferred = this.isInstalling ? leadership : undefined;
+    if (this.isInstalling || isSame(this.lastNotified, leadership)) return;
+    this.lastNotified = leadership;
     this.listener.leadership(leadership);
   }
 

@@ -6,14 +6,14 @@ import type { NodeId } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
 
 /** Turn length as a fraction of the election timeout; enough for a healthy election. */
-const turnShare = 1 / 8;
+const turnFraction = 1 / 8;
 /** Initial delay as a fraction of a turn, so that the other voters notice the exit too. */
-const firstPauseShare = 0.1;
+const initialDelayFraction = 0.1;
 /** Jitter as a fraction of a turn, so that nodes with different voter lists do not always collide. */
-const jitterShare = 0.1;
+const jitterFraction = 0.1;
 const roundsMax = 5;
 
-export interface ElectionPlace {
+export interface EarlyElectionOptions {
   readonly nodeId: NodeId;
   readonly electionTimeoutMs: number;
   /** @returns a random number in [0, 1). */
@@ -27,43 +27,43 @@ export interface ElectionPlace {
 
 export class EarlyElection {
   private readonly clock: Clock;
-  private readonly place: ElectionPlace;
+  private readonly options: EarlyElectionOptions;
   private timer: Timer | undefined;
   private roundMs = 0;
   private roundsLeft = 0;
 
-  constructor(clock: Clock, place: ElectionPlace) {
+  constructor(clock: Clock, options: EarlyElectionOptions) {
     this.clock = clock;
-    this.place = place;
+    this.options = options;
   }
 
   /** @param candidates the voters that may be alive, including this node. */
-  begin(candidates: readonly NodeId[]): void {
-    this.end();
-    const turnMs = this.place.electionTimeoutMs * turnShare;
-    const position = [...candidates].sort((one, other) => one - other).indexOf(this.place.nodeId);
-    const delayMs = (position + firstPauseShare + jitterShare * this.place.fraction()) * turnMs;
+  start(candidates: readonly NodeId[]): void {
+    this.stop();
+    const turnMs = this.options.electionTimeoutMs * turnFraction;
+    const position = [...candidates].sort((one, other) => one - other).indexOf(this.options.nodeId);
+    const delayMs = (position + initialDelayFraction + jitterFraction * this.options.fraction()) * turnMs;
     this.roundMs = turnMs * candidates.length;
-    this.plan(delayMs, roundsMax);
+    this.schedule(delayMs, roundsMax);
   }
 
   /** Waits a full round, because another up-to-date node is campaigning. */
-  standBack(): void {
+  postpone(): void {
     if (this.timer === undefined) return;
     this.timer.cancel();
-    this.plan(this.roundMs, this.roundsLeft);
+    this.schedule(this.roundMs, this.roundsLeft);
   }
 
-  end(): void {
+  stop(): void {
     this.timer?.cancel();
     this.timer = undefined;
   }
 
-  private plan(delayMs: number, roundsLeft: number): void {
+  private schedule(delayMs: number, roundsLeft: number): void {
     this.roundsLeft = roundsLeft;
     this.timer = this.clock.setTimer(delayMs, () => {
       this.timer = undefined;
-      if (this.place.campaign() && roundsLeft > 1) this.plan(this.roundMs, roundsLeft - 1);
+      if (this.options.campaign() && roundsLeft > 1) this.schedule(this.roundMs, roundsLeft - 1);
     });
   }
 }

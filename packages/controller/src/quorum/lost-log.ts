@@ -4,14 +4,14 @@
 
 import { type Compression, CorruptionError } from "@varve/model";
 import type { KeyValueStore } from "@varve/runtime";
-import { placeForDamaged } from "./damaged-stores.ts";
-import { everyKey, type Recovered, recoveredBlank, type StorePlace } from "./recovery.ts";
-import type { SlotPair } from "./slots.ts";
+import { createQuarantine } from "./quarantine.ts";
 import type { StorePorts } from "./recovery.ts";
+import { everyKey, type QuorumStoreOptions, type Recovered, recoveredBlank } from "./recovery.ts";
+import type { SlotPair } from "./slots.ts";
 import { decodeValue, encodeState, encodeValue, stateKey } from "./stored-values.ts";
 
 /** The facts about a store that are checked against the slots. */
-interface Content {
+interface StoreSummary {
   readonly isEmpty: boolean;
   readonly lastBatch: number;
 }
@@ -22,25 +22,25 @@ interface Content {
  * @returns the state for a new store, and where to move the corrupt one first (undefined if it is
  * empty).
  */
-export async function beginAnew(
+export async function resetAfterCorruption(
   { disk, compression }: StorePorts,
-  damaged: KeyValueStore | undefined,
+  corrupt: KeyValueStore | undefined,
   slots: SlotPair,
-  place: StorePlace,
+  options: QuorumStoreOptions,
 ): Promise<{ readonly recovered: Recovered; readonly target: string | undefined }> {
-  const target = await placeForDamaged(disk, place);
-  const content = damaged && (await contentOf(damaged, compression));
-  const promised = content && promisesOf(slots, content, place, compression);
+  const target = await createQuarantine(disk, options);
+  const summary = corrupt && (await summarize(corrupt, compression));
+  const fromSlots = summary && recoverFromSlots(slots, summary, options, compression);
   // Erase before moving the store: next to an empty one, these slots would be trusted.
-  if (promised === undefined) await slots.erase();
-  return { recovered: promised ?? recoveredBlank(place.first), target: content?.isEmpty === true ? undefined : target };
+  if (fromSlots === undefined) await slots.erase();
+  return { recovered: fromSlots ?? recoveredBlank(options.bootstrap), target: summary?.isEmpty === true ? undefined : target };
 }
 
 /** @returns an empty log with the slots' hard state; undefined if the slots may be out of date. */
-function promisesOf(
+function recoverFromSlots(
   { newest, isComplete }: SlotPair,
-  { lastBatch }: Content,
-  { first }: StorePlace,
+  { lastBatch }: StoreSummary,
+  { bootstrap }: QuorumStoreOptions,
   compression: Pick<Compression, "crc32c">,
 ): Recovered | undefined {
   // Slots restored from an older backup may miss votes or acks.
@@ -50,7 +50,7 @@ function promisesOf(
   const { term, vote, end } = newest;
   const batch = newest.batch + 1;
   const hardState = { term, vote, commitIndex: 0, lostEnd: end.index === 0 ? undefined : end };
-  const snapshot = { index: 0, term: 0, configuration: first };
+  const snapshot = { index: 0, term: 0, configuration: bootstrap };
   const state = encodeValue(
     stateKey,
     batch,
@@ -61,7 +61,7 @@ function promisesOf(
 }
 
 /** @returns undefined when the store cannot be read to its end. */
-async function contentOf(store: KeyValueStore, compression: Pick<Compression, "crc32c">): Promise<Content | undefined> {
+async function summarize(store: KeyValueStore, compression: Pick<Compression, "crc32c">): Promise<StoreSummary | undefined> {
   let isEmpty = true;
   let lastBatch = 0;
   try {

@@ -8,11 +8,11 @@ import type { Timer } from "@varve/runtime";
 import type { LogSnapshot, MetadataLogListener, ProposalOutcome } from "../metadata-log.ts";
 import { Delivery } from "./delivery.ts";
 import { EarlyElection } from "./early-election.ts";
-import { Membership, type MembershipParts } from "./membership.ts";
+import { Membership, type MembershipContext } from "./membership.ts";
 import { Peers } from "./peers.ts";
 import type { Quorum, QuorumOptions, QuorumPorts, Voter } from "./quorum.ts";
 import { ReadBarrier } from "./read-barrier.ts";
-import { Standstill } from "./standstill.ts";
+import { StallReporter } from "./stall-reporter.ts";
 import type { QuorumStore } from "./store.ts";
 import { untilAborted } from "./until-aborted.ts";
 
@@ -35,7 +35,7 @@ interface Proposal {
   readonly outcome: PromiseWithResolvers<ProposalOutcome>;
 }
 
-type Condition = "opening" | "open" | "closed" | { readonly failure: Error };
+type Lifecycle = "opening" | "open" | "closed" | { readonly failure: Error };
 
 export class QuorumMember implements Quorum {
   private readonly ports: MemberPorts;
@@ -43,16 +43,16 @@ export class QuorumMember implements Quorum {
   private readonly raft: Raft;
   private readonly peers: Peers;
   private readonly membership: Membership;
-  private readonly early: EarlyElection;
+  private readonly earlyElection: EarlyElection;
   private readonly reads: ReadBarrier;
-  private readonly standstill: Standstill;
+  private readonly stallReporter: StallReporter;
   private delivery: Delivery | undefined;
-  private condition: Condition = "opening";
+  private lifecycle: Lifecycle = "opening";
   private proposal: Proposal | undefined;
   /** The last seen value of `raft.isInquiring`. */
-  private isAsking: boolean;
+  private isInquiring: boolean;
   /** The leaderless term in which the early election started. */
-  private hurriedTerm = 0;
+  private earlyElectionTerm = 0;
   private resigning: PromiseWithResolvers<void> | undefined;
   /** Target of the latest leadership transfer. */
   private successor: NodeId | undefined;
@@ -60,10 +60,10 @@ export class QuorumMember implements Quorum {
   /** Whether the `Ready` loop is running. */
   private isWorking = false;
   /** Resolves when the current `Ready` is processed. */
-  private performed: Promise<void> | undefined;
+  private readyProcessed: Promise<void> | undefined;
   private messagesSinceReady = 0;
   private ticksSinceReady = 0;
-  private leaving: Promise<void> | undefined;
+  private closingPeers: Promise<void> | undefined;
   private closing: Promise<void> | undefined;
 
   constructor(ports: MemberPorts, options: QuorumOptions) {
@@ -72,65 +72,65 @@ export class QuorumMember implements Quorum {
     this.ports = ports;
     this.options = options;
     this.raft = raft;
-    this.isAsking = raft.isAsking;
-    this.early = new EarlyElection(clock, { nodeId, electionTimeoutMs, fraction, campaign: () => this.campaign() });
-    this.standstill = new Standstill(raft, logger);
-    this.reads = new ReadBarrier((context) => this.enter(() => raft.read(context)));
+    this.isInquiring = raft.isInquiring;
+    this.earlyElection = new EarlyElection(clock, { nodeId, electionTimeoutMs, fraction, campaign: () => this.campaign() });
+    this.stallReporter = new StallReporter(raft, logger);
+    this.reads = new ReadBarrier((context) => this.drive(() => raft.read(context)));
     this.peers = new Peers(
       { clock, logger, compression, connect },
       {
         message: (message) => this.step(message),
-        restarted: (peer) => this.enter(() => raft.restarted(peer)),
-        gone: (peer) => this.lose(peer),
+        restarted: (peer) => this.drive(() => raft.restarted(peer)),
+        disconnected: (peer) => this.onPeerDisconnected(peer),
         unreachable: (peer) => raft.unreachable(peer),
-        snapshotFailed: (peer) => this.enter(() => raft.snapshotFailed(peer)),
+        snapshotFailed: (peer) => this.drive(() => raft.snapshotFailed(peer)),
       },
     );
-    const enter: MembershipParts["enter"] = (act) => this.enter(act);
-    const requireLead = () => this.requireLead();
-    this.membership = new Membership({ clock, logger, raft, options, peers: this.peers, tickMs, enter, requireLead });
+    const drive: MembershipContext["drive"] = (act) => this.drive(act);
+    const requireLeader = () => this.requireLeader();
+    this.membership = new Membership({ clock, logger, raft, options, peers: this.peers, tickMs, drive, requireLeader });
   }
 
   async start(listener: MetadataLogListener): Promise<void> {
     const { raft } = this;
-    invariant(this.delivery === undefined, "a metadata log is started once");
+    invariant(this.delivery === undefined, "the metadata log is already started");
     this.delivery = new Delivery(this.ports.clock, listener);
     if (raft.log.snapshot.index > 0) await this.delivery.install(raft.log.snapshot);
     if (raft.hasReady) {
       await this.delivery.commit(raft.ready().committed);
       raft.advance();
     }
-    if (this.condition !== "opening") return;
-    this.condition = "open";
+    if (this.lifecycle !== "opening") return;
+    this.lifecycle = "open";
     if (!this.membership.isAlone) {
-      this.standstill.begin();
-      this.membership.meet();
-      this.planTick();
-      this.hurry(this.membership.otherVoters);
-      this.observe();
+      this.stallReporter.start();
+      this.membership.syncPeers();
+      this.scheduleTick();
+      this.startEarlyElection(this.membership.otherVoters);
+      this.notifyLeadership();
     } else {
       // The new term is persisted with the first proposal. Nothing exposes it earlier, so startup
       // needs no write.
       raft.campaign();
-      this.observe();
+      this.notifyLeadership();
     }
   }
 
   async propose(payloads: readonly Uint8Array[], expectedTerm: number): Promise<ProposalOutcome> {
-    if (this.condition !== "open") return "refused";
+    if (this.lifecycle !== "open") return "refused";
     invariant(this.proposal === undefined, "one proposal at a time");
     const proposed = this.raft.propose(payloads, expectedTerm);
     if (proposed.kind === "refused") return "refused";
     const outcome = Promise.withResolvers<ProposalOutcome>();
     this.proposal = { lastIndex: proposed.firstIndex + payloads.length - 1, outcome };
-    this.work();
+    this.startReadyLoop();
     return outcome.promise;
   }
 
   async saveSnapshot({ index, parts }: LogSnapshot): Promise<void> {
     // `deliveredIndex` advances only after the whole `Ready` is processed.
-    if (index > this.raft.log.deliveredIndex) await this.performed;
-    if (this.condition !== "open") return;
+    if (index > this.raft.log.deliveredIndex) await this.readyProcessed;
+    if (this.lifecycle !== "open") return;
     const snapshot = this.raft.snapshotAt(index, parts);
     if (snapshot === undefined) return;
     await this.stopOnFailure(() => this.ports.store.saveSnapshot(snapshot));
@@ -140,8 +140,8 @@ export class QuorumMember implements Quorum {
 
   async committedIndex(signal: AbortSignal): Promise<number> {
     signal.throwIfAborted();
-    this.requireLead();
-    return untilAborted(this.reads.ask(), signal);
+    this.requireLeader();
+    return untilAborted(this.reads.readIndex(), signal);
   }
 
   get voters(): readonly Voter[] {
@@ -163,13 +163,13 @@ export class QuorumMember implements Quorum {
   async resign(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     const { successor } = this.raft;
-    if (this.condition !== "open" || successor === undefined || !this.peers.isThere(successor)) return;
+    if (this.lifecycle !== "open" || successor === undefined || !this.peers.isConnected(successor)) return;
     if (this.raft.transfer(successor) !== undefined) return;
     this.successor = successor;
     this.resigning ??= Promise.withResolvers();
     const { resolve, promise } = this.resigning;
     const timer = this.ports.clock.setTimer(resignTimeouts * this.options.electionTimeoutMs, resolve);
-    this.work();
+    this.startReadyLoop();
     try {
       await untilAborted(promise, signal);
     } finally {
@@ -189,99 +189,99 @@ export class QuorumMember implements Quorum {
   }
 
   close(): Promise<void> {
-    this.closing ??= this.leave();
+    this.closing ??= this.shutDown();
     return this.closing;
   }
 
-  private async leave(): Promise<void> {
+  private async shutDown(): Promise<void> {
     this.end("closed");
     await this.ports.store.close();
-    await this.leaving;
+    await this.closingPeers;
   }
 
-  private requireLead(): void {
-    if (this.condition !== "open" || this.raft.standing.kind !== "leader") throw notLeading();
+  private requireLeader(): void {
+    if (this.lifecycle !== "open" || this.raft.status.kind !== "leader") throw notLeading();
   }
 
   private requireOpen(): void {
-    if (this.condition !== "open") throw new ClusterError("NOT_CONTROLLER", "this controller has not started, or stops");
+    if (this.lifecycle !== "open") throw new ClusterError("NOT_CONTROLLER", "this controller has not started or is shutting down");
   }
 
   /** Runs an action on the Raft core, then handles its effects. */
-  private enter<Value>(act: () => Value): Value {
+  private drive<Value>(act: () => Value): Value {
     const value = act();
-    this.membership.meet();
-    if (this.isAsking && !this.raft.isAsking) this.hasLearned();
-    this.observe();
-    this.work();
-    if (this.condition === "open") for (const message of this.raft.takeUrgent()) this.peers.send(message);
+    this.membership.syncPeers();
+    if (this.isInquiring && !this.raft.isInquiring) this.onInquiryFinished();
+    this.notifyLeadership();
+    this.startReadyLoop();
+    if (this.lifecycle === "open") for (const message of this.raft.takeUrgent()) this.peers.send(message);
     return value;
   }
 
   private step(message: Message): string | undefined {
     // Dropping is safe: Raft tolerates message loss.
-    if (this.condition !== "open" || (this.isWorking && this.messagesSinceReady >= messagesPerWriteMax)) return undefined;
+    if (this.lifecycle !== "open" || (this.isWorking && this.messagesSinceReady >= messagesPerWriteMax)) return undefined;
     this.messagesSinceReady += 1;
-    if (message.kind === "pre-vote-request" && this.raft.isUpToDate(message)) this.early.standBack();
-    this.standstill.observe(message);
-    return this.enter(() => this.raft.step(message));
+    if (message.kind === "pre-vote-request" && this.raft.isUpToDate(message)) this.earlyElection.postpone();
+    this.stallReporter.observe(message);
+    return this.drive(() => this.raft.step(message));
   }
 
-  private planTick(): void {
+  private scheduleTick(): void {
     this.ticking = this.ports.clock.setTimer(this.ports.tickMs, () => {
-      this.planTick();
+      this.scheduleTick();
       if (this.isWorking && this.ticksSinceReady >= ticksPerWriteMax) return;
       this.ticksSinceReady += 1;
-      this.enter(() => {
+      this.drive(() => {
         this.raft.tick();
         this.membership.promoteLearners();
       });
-      this.standstill.tick();
+      this.stallReporter.tick();
     });
   }
 
   /** Campaigns early after the inquiry, since a new cluster has no leader yet. */
-  private hasLearned(): void {
-    this.isAsking = false;
+  private onInquiryFinished(): void {
+    this.isInquiring = false;
     const { term } = this.raft;
-    if (term > 0 && this.membership.isNamed && !this.standstill.isOutside)
-      this.ports.logger.warn("this controller had lost what it knew; it gets it from the others", { term });
-    this.hurry(this.membership.otherVoters);
+    if (term > 0 && this.membership.isConfiguredVoter && !this.stallReporter.isNonMember)
+      this.ports.logger.warn("this controller lost its Raft state; recovering from the other controllers", { term });
+    this.startEarlyElection(this.membership.otherVoters);
   }
 
-  private lose(peer: NodeId): void {
+  private onPeerDisconnected(peer: NodeId): void {
     if (peer === this.successor) this.resigning?.resolve();
-    const { standing } = this.raft;
-    if (this.condition !== "open" || standing.kind !== "follower" || standing.leader !== peer) return;
-    this.enter(() => this.raft.leaderLost(peer));
-    this.hurry(this.membership.otherVoters.filter((other) => other !== peer));
+    const { status } = this.raft;
+    if (this.lifecycle !== "open" || status.kind !== "follower" || status.leader !== peer) return;
+    this.drive(() => this.raft.leaderLost(peer));
+    this.startEarlyElection(this.membership.otherVoters.filter((other) => other !== peer));
   }
 
   /** @param rivals the other voters that may campaign. */
-  private hurry(rivals: readonly NodeId[]): void {
-    this.hurriedTerm = this.raft.term;
-    this.early.begin([...rivals, this.options.nodeId]);
+  private startEarlyElection(rivals: readonly NodeId[]): void {
+    this.earlyElectionTerm = this.raft.term;
+    this.earlyElection.start([...rivals, this.options.nodeId]);
   }
 
   /** @returns false if a leader exists or a new term has started. */
   private campaign(): boolean {
-    const { standing, term } = this.raft;
-    const isInVain = standing.kind !== "follower" || standing.leader !== undefined || term !== this.hurriedTerm;
-    if (this.condition !== "open" || isInVain) return false;
-    this.enter(() => this.raft.campaign());
+    const { status, term } = this.raft;
+    const isUnnecessary = status.kind !== "follower" || status.leader !== undefined || term !== this.earlyElectionTerm;
+    if (this.lifecycle !== "open" || isUnnecessary) return false;
+    this.drive(() => this.raft.campaign());
     return true;
   }
 
   /** Reports leadership to the listener, after failing any operations that depended on it. */
-  private observe(): void {
-    const { standing } = this.raft;
-    if (this.condition !== "open" || standing.kind === "failed") return;
-    if (standing.kind === "follower") this.abandon("lost");
-    this.delivery?.leadership(standing);
+  private notifyLeadership(): void {
+    const { status } = this.raft;
+    if (this.lifecycle !== "open" || status.kind === "failed") return;
+    if (status.kind === "follower") this.failPending("lost");
+    this.delivery?.leadership(status);
   }
 
   /** Fails all pending operations that need leadership. */
-  private abandon(outcome: "lost" | Error): void {
+  private failPending(outcome: "lost" | Error): void {
     const { proposal } = this;
     this.proposal = undefined;
     if (outcome === "lost") proposal?.outcome.resolve(outcome);
@@ -291,18 +291,18 @@ export class QuorumMember implements Quorum {
     this.resigning?.resolve();
   }
 
-  private work(): void {
-    if (!this.isWorking && this.condition === "open" && this.raft.hasReady) void this.performAll();
+  private startReadyLoop(): void {
+    if (!this.isWorking && this.lifecycle === "open" && this.raft.hasReady) void this.runReadyLoop();
   }
 
-  private async performAll(): Promise<void> {
+  private async runReadyLoop(): Promise<void> {
     this.isWorking = true;
-    while (this.condition === "open" && this.raft.hasReady) {
+    while (this.lifecycle === "open" && this.raft.hasReady) {
       this.messagesSinceReady = 0;
       this.ticksSinceReady = 0;
       const { promise, resolve } = Promise.withResolvers<void>();
-      this.performed = promise;
-      await this.perform(this.raft.ready());
+      this.readyProcessed = promise;
+      await this.processReady(this.raft.ready());
       resolve();
     }
     // No await since the last `hasReady` check, so no wakeup is lost.
@@ -310,28 +310,28 @@ export class QuorumMember implements Quorum {
   }
 
   /** Order matters: state must be durable before it is sent or delivered. */
-  private async perform(ready: Ready): Promise<void> {
+  private async processReady(ready: Ready): Promise<void> {
     const { raft, ports, peers } = this;
     const delivery = this.delivery!;
     if (ready.mustWrite) {
       const [first] = ready.entries;
       const termBefore = first === undefined ? 0 : raft.log.termAt(first.index - 1)!;
-      await this.stopOnFailure(() => ports.store.write(ready, termBefore)).catch(letOnlyOursPass);
+      await this.stopOnFailure(() => ports.store.write(ready, termBefore)).catch(rethrowInvariantError);
     }
-    if (this.condition !== "open") return;
+    if (this.lifecycle !== "open") return;
     for (const message of ready.messages) peers.send(message);
     if (ready.snapshot !== undefined) await delivery.install(ready.snapshot);
     await delivery.commit(ready.committed);
     raft.advance();
-    if (this.condition !== "open") return;
+    if (this.lifecycle !== "open") return;
     if (this.proposal !== undefined && this.proposal.lastIndex <= raft.log.deliveredIndex) {
       // These entries are the proposal's: any loss of leadership would have cleared it.
       this.proposal.outcome.resolve("committed");
       this.proposal = undefined;
     }
     this.membership.committed(raft.log.deliveredIndex);
-    for (const { context, index } of ready.reads) this.reads.answer(context, index);
-    this.observe();
+    for (const { context, index } of ready.reads) this.reads.complete(context, index);
+    this.notifyLeadership();
   }
 
   /** A failed write leaves the disk state unknown, so the member stops sending and writing. */
@@ -344,27 +344,27 @@ export class QuorumMember implements Quorum {
     }
   }
 
-  private end(condition: "closed" | { readonly failure: Error }): void {
-    this.condition = condition;
+  private end(lifecycle: "closed" | { readonly failure: Error }): void {
+    this.lifecycle = lifecycle;
     this.ticking?.cancel();
-    this.early.end();
-    if (condition === "closed") {
-      this.abandon("lost");
+    this.earlyElection.stop();
+    if (lifecycle === "closed") {
+      this.failPending("lost");
       this.delivery?.close();
     } else {
       this.raft.fail();
-      this.abandon(condition.failure);
-      this.delivery?.leadership({ kind: "stopped", error: condition.failure });
+      this.failPending(lifecycle.failure);
+      this.delivery?.leadership({ kind: "stopped", error: lifecycle.failure });
     }
     // Closing the streams lets peers elect a leader without waiting for a timeout.
-    this.leaving ??= this.peers.close();
+    this.closingPeers ??= this.peers.close();
   }
 }
 
 function notLeading(): ClusterError {
-  return new ClusterError("NOT_CONTROLLER", "this node does not lead the controllers");
+  return new ClusterError("NOT_CONTROLLER", "this node is not the active controller");
 }
 
-function letOnlyOursPass(error: unknown): void {
+function rethrowInvariantError(error: unknown): void {
   if (error instanceof InvariantError) throw error;
 }

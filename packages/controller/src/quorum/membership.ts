@@ -14,7 +14,7 @@ import { untilAborted } from "./until-aborted.ts";
  */
 const changeTimeouts = 3;
 
-export interface MembershipParts {
+export interface MembershipContext {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly raft: Raft;
@@ -23,9 +23,9 @@ export interface MembershipParts {
   /** Retry interval. */
   readonly tickMs: number;
   /** Runs an action on the Raft core and handles its effects. */
-  readonly enter: <Value>(act: () => Value) => Value;
+  readonly drive: <Value>(act: () => Value) => Value;
   /** @throws {ClusterError} NOT_CONTROLLER */
-  readonly requireLead: () => void;
+  readonly requireLeader: () => void;
 }
 
 /**
@@ -37,93 +37,96 @@ type NextChange = (members: readonly NodeId[]) => ConfigurationChange | "done";
 export class Membership {
   /** The settings name no other voter, so none can be added before a restart. */
   readonly isAlone: boolean;
-  private readonly parts: MembershipParts;
+  private readonly context: MembershipContext;
   /** Voter addresses from this node's settings. */
-  private readonly settled: ReadonlyMap<NodeId, string>;
+  private readonly configuredAddresses: ReadonlyMap<NodeId, string>;
   /** The configurations last passed to `peers`. */
-  private met: readonly Configuration[] = [];
+  private syncedConfigurations: readonly Configuration[] = [];
   /** The last change, until it is committed. */
   private pending: { readonly index: number; readonly outcome: PromiseWithResolvers<"committed" | "lost"> } | undefined;
 
-  constructor(parts: MembershipParts) {
-    const { nodeId, voters } = parts.options;
-    this.parts = parts;
-    this.settled = new Map(voters.map((voter) => [voter.nodeId, voter.address]));
+  constructor(context: MembershipContext) {
+    const { nodeId, voters } = context.options;
+    this.context = context;
+    this.configuredAddresses = new Map(voters.map((voter) => [voter.nodeId, voter.address]));
     this.isAlone = voters.every((voter) => voter.nodeId === nodeId);
   }
 
   /** Whether this node's settings list it as a voter. */
-  get isNamed(): boolean {
-    return this.isAlone || this.settled.has(this.parts.options.nodeId);
+  get isConfiguredVoter(): boolean {
+    return this.isAlone || this.configuredAddresses.has(this.context.options.nodeId);
   }
 
   /** As `Quorum.voters`. */
   get voters(): readonly Voter[] {
-    const { log } = this.parts.raft;
-    return this.isAlone ? [] : this.placesOf(log.configurationAt(log.commitIndex).voters, log.configuration);
+    const { log } = this.context.raft;
+    return this.isAlone ? [] : this.endpointsOf(log.configurationAt(log.commitIndex).voters, log.configuration);
   }
 
   /** As `Quorum.members`. */
   get members(): readonly Voter[] {
-    const { log } = this.parts.raft;
-    const places = [log.configurationAt(log.commitIndex), log.configuration].flatMap((one) => this.placesOf(membersOf(one), one));
-    return [...new Map(places.map((place) => [place.nodeId, place])).values()];
+    const { log } = this.context.raft;
+    const endpoints = [log.configurationAt(log.commitIndex), log.configuration].flatMap((one) => this.endpointsOf(membersOf(one), one));
+    return [...new Map(endpoints.map((endpoint) => [endpoint.nodeId, endpoint])).values()];
   }
 
   get otherVoters(): readonly NodeId[] {
-    const { raft, options } = this.parts;
+    const { raft, options } = this.context;
     return raft.log.configuration.voters.filter((voter) => voter !== options.nodeId);
   }
 
   /** Updates peer connections if the membership changed. */
-  meet(): void {
-    const { raft, peers, options } = this.parts;
+  syncPeers(): void {
+    const { raft, peers, options } = this.context;
     const { configurations } = raft;
-    const isSame = configurations.length === this.met.length && configurations.every((one, at) => one === this.met[at]);
+    const isSame =
+      configurations.length === this.syncedConfigurations.length &&
+      configurations.every((one, at) => one === this.syncedConfigurations[at]);
     if (isSame || this.isAlone) return;
-    this.met = configurations;
-    const places = new Map<NodeId, Voter>();
-    for (const one of configurations) for (const place of this.placesOf(membersOf(one), one)) places.set(place.nodeId, place);
-    for (const [nodeId, { address }] of places) if (address === "") places.delete(nodeId);
-    places.delete(options.nodeId);
-    peers.meet([...places.values()]);
+    this.syncedConfigurations = configurations;
+    const endpoints = new Map<NodeId, Voter>();
+    for (const one of configurations)
+      for (const endpoint of this.endpointsOf(membersOf(one), one)) endpoints.set(endpoint.nodeId, endpoint);
+    for (const [nodeId, { address }] of endpoints) if (address === "") endpoints.delete(nodeId);
+    endpoints.delete(options.nodeId);
+    peers.setMembers([...endpoints.values()]);
   }
 
   /** Promotes a learner that has caught up. Every learner is meant to become a voter. */
   promoteLearners(): void {
-    const { raft, logger } = this.parts;
+    const { raft, logger } = this.context;
     if (!raft.isLeader) return;
     const node = raft.log.configuration.learners.find((learner) => raft.proposeChange({ kind: "promote", node: learner }) === undefined);
-    if (node !== undefined) logger.info("a controller has all of the metadata, and votes from now on", { node });
+    if (node !== undefined) logger.info("controller caught up; promoting it to voter", { node });
   }
 
   /** As `Quorum.addMember`. */
   async add({ nodeId, address }: Voter, signal: AbortSignal): Promise<void> {
     if (this.isAlone)
-      throw refused("this cluster has one controller; first restart it with all future controllers in controller.quorum.voters");
+      throw invalidRequest("this cluster has one controller; first restart it with all future controllers in controller.quorum.voters");
     if (hostOf(address) === undefined)
-      throw refused(`a controller is reached at host:port, not at ${JSON.stringify(address.slice(0, 100))}`);
-    this.parts.requireLead();
-    const { configuration } = this.parts.raft.log;
+      throw invalidRequest(`a controller address must be host:port, not ${JSON.stringify(address.slice(0, 100))}`);
+    this.context.requireLeader();
+    const { configuration } = this.context.raft.log;
     if (membersOf(configuration).includes(nodeId)) {
-      const [known] = this.placesOf([nodeId], configuration);
+      const [known] = this.endpointsOf([nodeId], configuration);
       if (known!.address !== address)
-        throw refused(`controller ${nodeId} is reached at ${known!.address}; remove it before it comes elsewhere`);
+        throw invalidRequest(`controller ${nodeId} is already a member at ${known!.address}; remove it before changing its address`);
     } else {
       // Probe first, or the leader would retry a nonexistent learner forever.
-      const problem = await this.parts.peers.knock({ nodeId, address }, signal);
-      if (problem !== undefined) throw refused(`node ${nodeId} does not run as a controller at ${address}: ${problem.message}`);
+      const problem = await this.context.peers.probe({ nodeId, address }, signal);
+      if (problem !== undefined) throw invalidRequest(`node ${nodeId} does not run as a controller at ${address}: ${problem.message}`);
     }
     await this.change((members) => (members.includes(nodeId) ? "done" : { kind: "add-learner", node: nodeId, address }), signal);
   }
 
   /** As `Quorum.removeMember`. */
   async remove(nodeId: NodeId, signal: AbortSignal): Promise<boolean> {
-    const { peers, options } = this.parts;
+    const { peers, options } = this.context;
     let isRemoved = false;
     await this.change((members) => {
       if (!members.includes(nodeId)) return "done";
-      if (nodeId === options.nodeId || peers.isThere(nodeId)) throw refused(`controller ${nodeId} runs; stop it first`);
+      if (nodeId === options.nodeId || peers.isConnected(nodeId)) throw invalidRequest(`controller ${nodeId} is running; stop it first`);
       isRemoved = true;
       return { kind: "remove", node: nodeId };
     }, signal);
@@ -146,11 +149,11 @@ export class Membership {
   }
 
   private async change(next: NextChange, signal: AbortSignal): Promise<void> {
-    const { clock, options, tickMs, requireLead } = this.parts;
+    const { clock, options, tickMs, requireLeader } = this.context;
     const untilMs = clock.monotonicMs() + changeTimeouts * options.electionTimeoutMs;
     for (;;) {
       signal.throwIfAborted();
-      requireLead();
+      requireLeader();
       try {
         this.propose(next);
         break;
@@ -164,20 +167,20 @@ export class Membership {
 
   /** @throws {ClusterError} if the change is rejected. */
   private propose(next: NextChange): void {
-    const { raft, enter } = this.parts;
+    const { raft, drive } = this.context;
     const change = next(membersOf(raft.log.configuration));
-    const problem = change === "done" ? undefined : enter(() => raft.proposeChange(change));
-    if (problem !== undefined) throw refused(problem);
+    const problem = change === "done" ? undefined : drive(() => raft.proposeChange(change));
+    if (problem !== undefined) throw invalidRequest(problem);
   }
 
   private async whenCommitted(signal: AbortSignal): Promise<void> {
-    const { configurationIndex, commitIndex } = this.parts.raft.log;
+    const { configurationIndex, commitIndex } = this.context.raft.log;
     if (configurationIndex <= commitIndex) return;
     // The previous change is committed, but its waiter may not have been notified yet.
     this.committed(commitIndex);
     this.pending ??= { index: configurationIndex, outcome: Promise.withResolvers() };
     if ((await untilAborted(this.pending.outcome.promise, signal)) === "committed") return;
-    const what = "this controller lost the lead before it could answer; whether the members have changed is unknown";
+    const what = "this controller lost leadership before it could respond; whether the members have changed is unknown";
     throw new ClusterError("REQUEST_TIMED_OUT", what);
   }
 
@@ -185,15 +188,15 @@ export class Membership {
    * Takes each address from the log, else the settings, else the peer's own advertisement. Empty if
    * unknown.
    */
-  private placesOf(nodes: readonly NodeId[], { addresses }: Configuration): readonly Voter[] {
-    const { peers } = this.parts;
+  private endpointsOf(nodes: readonly NodeId[], { addresses }: Configuration): readonly Voter[] {
+    const { peers } = this.context;
     return nodes.map((nodeId) => ({
       nodeId,
-      address: addresses?.get(nodeId) ?? this.settled.get(nodeId) ?? peers.addressOf(nodeId) ?? "",
+      address: addresses?.get(nodeId) ?? this.configuredAddresses.get(nodeId) ?? peers.addressOf(nodeId) ?? "",
     }));
   }
 }
 
-function refused(why: string): ClusterError {
+function invalidRequest(why: string): ClusterError {
   return new ClusterError("INVALID_REQUEST", why);
 }

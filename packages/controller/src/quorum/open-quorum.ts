@@ -22,10 +22,10 @@ const raftLimits = {
 /** Entries kept in memory below a snapshot, for slightly lagging followers. */
 const keptEntriesMax = 1_000;
 
-const adviceToOne =
-  "This is the only copy of the cluster's metadata, so the controller does not start. Restore the whole data directory from a copy " +
-  "of one moment; do not delete the folder: without it the logs beside it belong to no cluster";
-const adviceToSeveral = "The other controllers have what was in it";
+const adviceWithoutPeers =
+  "This is the only copy of the cluster's metadata, so the controller does not start. Restore the whole data directory from a " +
+  "point-in-time backup. Do not delete the controller directory: the partition logs are unusable without it";
+const adviceWithPeers = "The other controllers hold copies of the metadata";
 
 /**
  * Opens and recovers the log. Nothing is delivered before `start`.
@@ -37,16 +37,22 @@ export async function openQuorum(ports: QuorumPorts, options: QuorumOptions): Pr
   const { nodeId, folder, connect, electionTimeoutMs } = options;
   const voters = options.voters.length === 0 ? [nodeId] : options.voters.map((voter) => voter.nodeId);
   if (new Set(voters).size < voters.length)
-    throw new ClusterError("INVALID_CONFIG", `of the controllers ${voters.join(", ")} one is named twice`);
+    throw new ClusterError("INVALID_CONFIG", `a controller is named twice in the voter list ${voters.join(", ")}`);
   const isAlone = voters.length === 1;
   if (isAlone && voters[0] !== nodeId)
     throw new ClusterError(
       "INVALID_CONFIG",
       `controller ${voters[0]} is the only configured voter; add node ${nodeId} to controller.quorum.voters on all nodes`,
     );
-  if (!isAlone && connect === undefined) throw new ClusterError("INVALID_CONFIG", "there is no way to the other controllers");
-  const advice = isAlone ? adviceToOne : adviceToSeveral;
-  const { store, found } = await QuorumStore.open(ports, { folder, first: { voters, learners: [] }, hasOthers: !isAlone, advice });
+  if (!isAlone && connect === undefined)
+    throw new ClusterError("INVALID_CONFIG", "several voters are configured, but no inter-node transport");
+  const advice = isAlone ? adviceWithoutPeers : adviceWithPeers;
+  const { store, found } = await QuorumStore.open(ports, {
+    directory: folder,
+    bootstrap: { voters, learners: [] },
+    hasPeers: !isAlone,
+    advice,
+  });
   try {
     /** A random number in [0, 1). */
     const fraction = () => ports.entropy.u32() / 2 ** 32;

@@ -4,14 +4,14 @@
 import type { PeerConnection, PeerStream } from "@varve/api";
 import type { MessageOf } from "@varve/raft";
 import type { Clock, Timer } from "@varve/runtime";
-import { type Sending, sendSnapshot } from "./snapshot-stream.ts";
+import { type SnapshotTransfer, sendSnapshot } from "./snapshot-stream.ts";
 
 /** Send queue limit, including per-message overhead. A single message may exceed it. */
 const waitingBytesMax = 8_388_608;
 const messageOverheadBytes = 64;
 /** Reconnect backoff, doubled after each short-lived stream. */
-const reopenPauseMsMin = 20;
-const reopenPauseMsMax = 1_000;
+const backoffMsMin = 20;
+const backoffMsMax = 1_000;
 
 /** Called asynchronously, or from within `send`. */
 export interface PeerLinkEvents {
@@ -25,13 +25,13 @@ export class PeerLink {
   private readonly connection: PeerConnection;
   private readonly events: PeerLinkEvents;
   private stream: PeerStream<Uint8Array> | undefined;
-  private hasRoom = true;
+  private isWritable = true;
   private waiting: Uint8Array[] = [];
   private waitingBytes = 0;
   private openedMs = 0;
-  private pauseMs = reopenPauseMsMin;
-  private pause: Timer | undefined;
-  private snapshot: Sending | undefined;
+  private backoffMs = backoffMsMin;
+  private reconnectTimer: Timer | undefined;
+  private snapshot: SnapshotTransfer | undefined;
   private isClosed = false;
 
   constructor(clock: Clock, connection: PeerConnection, events: PeerLinkEvents) {
@@ -43,10 +43,10 @@ export class PeerLink {
 
   send(message: Uint8Array): void {
     const bytes = message.length + messageOverheadBytes;
-    const isTooMuch = this.waiting.length > 0 && this.waitingBytes + bytes > waitingBytesMax;
-    if (this.stream === undefined || isTooMuch) return this.events.lost();
-    if (this.hasRoom) {
-      this.hasRoom = this.stream.send(message);
+    const isQueueFull = this.waiting.length > 0 && this.waitingBytes + bytes > waitingBytesMax;
+    if (this.stream === undefined || isQueueFull) return this.events.lost();
+    if (this.isWritable) {
+      this.isWritable = this.stream.send(message);
       return;
     }
     this.waiting.push(message);
@@ -61,24 +61,24 @@ export class PeerLink {
 
   /** Resets the backoff and reconnects now, because the peer is known to be up. */
   wake(): void {
-    this.pauseMs = reopenPauseMsMin;
-    if (this.pause === undefined) return;
-    this.pause.cancel();
+    this.backoffMs = backoffMsMin;
+    if (this.reconnectTimer === undefined) return;
+    this.reconnectTimer.cancel();
     this.open();
   }
 
   async close(): Promise<void> {
     this.isClosed = true;
-    this.pause?.cancel();
+    this.reconnectTimer?.cancel();
     this.snapshot?.abandon();
     this.stream?.close();
     await this.connection.close();
   }
 
   private open(): void {
-    this.pause = undefined;
+    this.reconnectTimer = undefined;
     this.openedMs = this.clock.monotonicMs();
-    this.hasRoom = true;
+    this.isWritable = true;
     this.stream = this.connection.openQuorum({
       message: () => {},
       room: () => this.sendWaiting(),
@@ -87,12 +87,12 @@ export class PeerLink {
   }
 
   private sendWaiting(): void {
-    this.hasRoom = true;
-    while (this.hasRoom && this.stream !== undefined) {
+    this.isWritable = true;
+    while (this.isWritable && this.stream !== undefined) {
       const message = this.waiting.shift();
       if (message === undefined) return;
       this.waitingBytes -= message.length + messageOverheadBytes;
-      this.hasRoom = this.stream.send(message);
+      this.isWritable = this.stream.send(message);
     }
   }
 
@@ -101,9 +101,9 @@ export class PeerLink {
     this.waiting = [];
     this.waitingBytes = 0;
     if (this.isClosed) return;
-    const hasLasted = this.clock.monotonicMs() - this.openedMs >= reopenPauseMsMax;
-    this.pauseMs = hasLasted ? reopenPauseMsMin : Math.min(2 * this.pauseMs, reopenPauseMsMax);
-    this.pause = this.clock.setTimer(this.pauseMs, () => this.open());
+    const hasLasted = this.clock.monotonicMs() - this.openedMs >= backoffMsMax;
+    this.backoffMs = hasLasted ? backoffMsMin : Math.min(2 * this.backoffMs, backoffMsMax);
+    this.reconnectTimer = this.clock.setTimer(this.backoffMs, () => this.open());
     this.events.lost();
   }
 }

@@ -7,7 +7,7 @@ import { ClusterError, type Compression, type NodeId } from "@varve/model";
 import { decodeMessage, encodeMessage, type Message } from "@varve/raft";
 import { type Clock, type Logger, sleep } from "@varve/runtime";
 import { checkedConnection, checkedEvents } from "./checked-connection.ts";
-import { MemberProcesses } from "./member-processes.ts";
+import { PeerIncarnations } from "./peer-incarnations.ts";
 import { PeerLink } from "./peer-link.ts";
 import type { Voter } from "./quorum.ts";
 import { receiveSnapshot } from "./snapshot-stream.ts";
@@ -18,7 +18,7 @@ export interface PeersEvents {
   /** The peer connected with a new incarnation. */
   restarted(peer: NodeId): void;
   /** The peer's inbound stream closed, usually because it exited. */
-  gone(peer: NodeId): void;
+  disconnected(peer: NodeId): void;
   /** A message to the peer may have been dropped. */
   unreachable(peer: NodeId): void;
   snapshotFailed(peer: NodeId): void;
@@ -32,10 +32,10 @@ export interface PeersPorts {
 }
 
 /** Limit on connected controllers outside the known membership. */
-const strangersMax = 16;
+const nonMembersMax = 16;
 
 /** How long after the probe's response a rejection of its stream may still arrive. */
-const knockMs = 100;
+const probeWaitMs = 100;
 
 interface Linked {
   readonly address: string;
@@ -49,32 +49,32 @@ export class Peers {
   private readonly links = new Map<NodeId, Linked>();
   private readonly incoming = new Map<NodeId, PeerStream<never>>();
   private readonly incarnations = new Map<NodeId, string>();
-  private readonly saidAddresses = new Map<NodeId, string>();
+  private readonly advertisedAddresses = new Map<NodeId, string>();
   /** Links being closed. */
   private readonly closing = new Set<Promise<void>>();
-  private readonly processes: MemberProcesses;
+  private readonly processes: PeerIncarnations;
   /** The last stale incarnation rejected, to avoid repeating the warning. */
-  private refused: string | undefined;
+  private lastRejected: string | undefined;
   /** The inbound snapshot stream. Only one is received at a time. */
-  private arriving: PeerStream<never> | undefined;
+  private incomingSnapshot: PeerStream<never> | undefined;
 
   constructor(ports: PeersPorts, events: PeersEvents) {
     this.ports = ports;
     this.events = events;
-    this.processes = new MemberProcesses(ports.clock);
+    this.processes = new PeerIncarnations(ports.clock);
   }
 
   /** Sets the other members. A former member keeps its link while it stays connected. */
-  meet(members: readonly Voter[]): void {
+  setMembers(members: readonly Voter[]): void {
     this.members = new Set(members.map(({ nodeId }) => nodeId));
     for (const { nodeId, address } of members) {
       if (this.links.get(nodeId)?.address !== address) this.openLink(nodeId, address);
     }
-    for (const nodeId of this.links.keys()) this.leaveStranger(nodeId);
+    for (const nodeId of this.links.keys()) this.closeUnusedLink(nodeId);
   }
 
   /** @returns an error unless a controller that can join is listening at the address. */
-  async knock({ nodeId, address }: Voter, signal: AbortSignal): Promise<ClusterError | undefined> {
+  async probe({ nodeId, address }: Voter, signal: AbortSignal): Promise<ClusterError | undefined> {
     const connection = this.ports.connect!(address, nodeId);
     let problem: ClusterError | undefined;
     const note = (error: ClusterError | undefined) => {
@@ -90,7 +90,7 @@ export class Peers {
         if (!(error instanceof ClusterError)) throw error;
         if (error.code !== "NOT_CONTROLLER") note(error);
       });
-      await sleep(this.ports.clock, knockMs);
+      await sleep(this.ports.clock, probeWaitMs);
       return problem;
     } finally {
       stream.close();
@@ -107,46 +107,46 @@ export class Peers {
   /** A new stream replaces the peer's previous one. */
   acceptQuorum(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array> {
     const { nodeId, incarnation, address = "" } = from;
-    this.requirePresent(from);
-    this.requirePlace(nodeId);
-    if (address !== "") this.saidAddresses.set(nodeId, address);
+    this.requireCurrentIncarnation(from);
+    this.requireCapacity(nodeId);
+    if (address !== "") this.advertisedAddresses.set(nodeId, address);
     this.incoming.get(nodeId)?.close();
     this.incoming.set(nodeId, stream);
     // Connect first: the events below may send messages.
     if (this.links.has(nodeId)) this.links.get(nodeId)!.link.wake();
     else if (address !== "") this.openLink(nodeId, address);
-    this.processes.came(from);
+    this.processes.connected(from);
     if (this.incarnations.get(nodeId) !== incarnation) {
       this.incarnations.set(nodeId, incarnation);
       this.events.restarted(nodeId);
     }
     const events: PeerStreamEvents<Uint8Array> = {
       message: (bytes) => {
-        if (this.incoming.get(nodeId) === stream) this.take(bytes, from, stream);
+        if (this.incoming.get(nodeId) === stream) this.receive(bytes, from, stream);
       },
       room: () => {},
       closed: () => {
         if (this.incoming.get(nodeId) !== stream) return;
         this.incoming.delete(nodeId);
-        this.processes.left(from);
-        this.leaveStranger(nodeId);
-        this.events.gone(nodeId);
+        this.processes.disconnected(from);
+        this.closeUnusedLink(nodeId);
+        this.events.disconnected(nodeId);
       },
     };
     return checkedEvents(events, stream, this.ports);
   }
 
   acceptSnapshot(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array> {
-    this.requirePresent(from);
-    this.arriving?.close(new ClusterError("NETWORK_EXCEPTION", "another snapshot has come"));
-    this.arriving = stream;
+    this.requireCurrentIncarnation(from);
+    this.incomingSnapshot?.close(new ClusterError("NETWORK_EXCEPTION", "superseded by another snapshot"));
+    this.incomingSnapshot = stream;
     const receiver = receiveSnapshot(from, stream, (message) => this.events.message(message));
     const events: PeerStreamEvents<Uint8Array> = {
       ...receiver,
       closed: (error) => {
-        const isLatest = this.arriving === stream;
-        if (isLatest) this.arriving = undefined;
-        receiver.closed(isLatest ? error : new ClusterError("NETWORK_EXCEPTION", "another snapshot has come"));
+        const isLatest = this.incomingSnapshot === stream;
+        if (isLatest) this.incomingSnapshot = undefined;
+        receiver.closed(isLatest ? error : new ClusterError("NETWORK_EXCEPTION", "superseded by another snapshot"));
       },
     };
     return checkedEvents(events, stream, this.ports);
@@ -154,20 +154,20 @@ export class Peers {
 
   /** The address that a peer advertised. */
   addressOf(peer: NodeId): string | undefined {
-    return this.saidAddresses.get(peer);
+    return this.advertisedAddresses.get(peer);
   }
 
   /** Whether the peer has an open stream to this node. */
-  isThere(peer: NodeId): boolean {
+  isConnected(peer: NodeId): boolean {
     return this.incoming.has(peer);
   }
 
   /** No events fire after this call. */
   async close(): Promise<void> {
     for (const stream of this.incoming.values()) stream.close();
-    this.arriving?.close(new ClusterError("NOT_CONTROLLER", "this controller stops"));
+    this.incomingSnapshot?.close(new ClusterError("NOT_CONTROLLER", "this controller is shutting down"));
     this.incoming.clear();
-    this.arriving = undefined;
+    this.incomingSnapshot = undefined;
     await Promise.all([...this.links.values()].map(({ link }) => link.close()));
     await Promise.all(this.closing);
   }
@@ -181,7 +181,7 @@ export class Peers {
     } catch (error) {
       // The address came from the log or a peer, so a bad one must not crash this node.
       const reason = error instanceof Error ? error.message : String(error);
-      return logger.error("a controller cannot be reached at such an address", { node: nodeId, address, reason });
+      return logger.error("invalid controller address", { node: nodeId, address, reason });
     }
     const link = new PeerLink(this.ports.clock, connection, {
       lost: () => this.events.unreachable(nodeId),
@@ -190,7 +190,7 @@ export class Peers {
     this.links.set(nodeId, { address, link });
   }
 
-  private leaveStranger(nodeId: NodeId): void {
+  private closeUnusedLink(nodeId: NodeId): void {
     if (!this.members.has(nodeId) && !this.incoming.has(nodeId)) this.closeLink(nodeId);
   }
 
@@ -202,30 +202,33 @@ export class Peers {
     this.closing.add(closed);
   }
 
-  private take(bytes: Uint8Array, { nodeId }: PeerIdentity, stream: PeerStream<never>): void {
+  private receive(bytes: Uint8Array, { nodeId }: PeerIdentity, stream: PeerStream<never>): void {
     const message = decoded(bytes);
     let problem: string | undefined;
     if (typeof message === "string") problem = message;
-    else if (message.from !== nodeId) problem = `node ${nodeId} speaks for node ${message.from}`;
+    else if (message.from !== nodeId) problem = `node ${nodeId} sent a message as node ${message.from}`;
     else problem = this.events.message(message);
     if (problem === undefined) return;
-    this.ports.logger.warn("a controller has sent what is no message of the quorum", { node: nodeId, problem });
+    this.ports.logger.warn("invalid Raft message from a controller", { node: nodeId, problem });
     stream.close(new ClusterError("INVALID_REQUEST", problem));
   }
 
-  private requirePlace(nodeId: NodeId): void {
+  private requireCapacity(nodeId: NodeId): void {
     if (this.members.has(nodeId) || this.incoming.has(nodeId)) return;
-    const strangers = [...this.incoming.keys()].filter((known) => !this.members.has(known));
-    if (strangers.length < strangersMax) return;
-    throw new ClusterError("INVALID_REQUEST", `node ${nodeId} is none of the controllers, and neither are ${strangers.join(", ")}`);
+    const nonMembers = [...this.incoming.keys()].filter((known) => !this.members.has(known));
+    if (nonMembers.length < nonMembersMax) return;
+    throw new ClusterError(
+      "INVALID_REQUEST",
+      `node ${nodeId} is not a quorum member, and too many non-members are connected: ${nonMembers.join(", ")}`,
+    );
   }
 
-  private requirePresent(from: PeerIdentity): void {
+  private requireCurrentIncarnation(from: PeerIdentity): void {
     if (!this.processes.isReplaced(from)) return;
     const { nodeId, incarnation } = from;
-    const what = "a controller runs twice, or has until now: its older process is refused";
-    if (this.refused !== incarnation) this.ports.logger.warn(what, { node: nodeId, incarnation });
-    this.refused = incarnation;
+    const what = "two controller processes used the same node id; rejecting the older one";
+    if (this.lastRejected !== incarnation) this.ports.logger.warn(what, { node: nodeId, incarnation });
+    this.lastRejected = incarnation;
     throw new ClusterError("INVALID_REQUEST", `node ${nodeId}: ${what}`);
   }
 }

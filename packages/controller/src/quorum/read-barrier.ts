@@ -3,7 +3,7 @@
 type Round = PromiseWithResolvers<number>;
 
 export class ReadBarrier {
-  private readonly begin: (context: number) => void;
+  private readonly sendRequest: (context: number) => void;
   private context = 0;
   private current: Round | undefined;
   private next: Round | undefined;
@@ -12,12 +12,12 @@ export class ReadBarrier {
    * @param sendRequest starts a round, to be ended by `complete` with the same context, or by
    * `fail`.
    */
-  constructor(begin: (context: number) => void) {
-    this.begin = begin;
+  constructor(sendRequest: (context: number) => void) {
+    this.sendRequest = sendRequest;
   }
 
   /** @returns the index that a reader must have applied. */
-  ask(): Promise<number> {
+  readIndex(): Promise<number> {
     if (this.current !== undefined) {
       this.next ??= Promise.withResolvers();
       return this.next.promise;
@@ -27,7 +27,7 @@ export class ReadBarrier {
     return round.promise;
   }
 
-  answer(context: number, index: number): void {
+  complete(context: number, index: number): void {
     const round = this.current;
     // A stale response from an earlier leadership.
     if (round === undefined || context !== this.context) return;
@@ -52,6 +52,6 @@ export class ReadBarrier {
   private start(round: Round): void {
     this.current = round;
     this.context += 1;
-    this.begin(this.context);
+    this.sendRequest(this.context);
   }
 }

@@ -27,13 +27,13 @@ export interface Recovered extends Persisted {
   readonly lastValues: readonly (readonly [key: string, value: Uint8Array])[];
 }
 
-export interface StorePlace {
+export interface QuorumStoreOptions {
   /** Holds the slot files and the `store` subdirectory. */
-  readonly folder: string;
+  readonly directory: string;
   /** The configuration of a new log. */
-  readonly first: Configuration;
+  readonly bootstrap: Configuration;
   /** Whether peers exist to recover lost data from. */
-  readonly hasOthers: boolean;
+  readonly hasPeers: boolean;
   /** Operator guidance appended to corruption errors. */
   readonly advice: string;
 }
@@ -55,11 +55,11 @@ export const everyKey = ["", "\u007f"] as const;
 export async function recover(
   store: KeyValueStore,
   newestSlot: Slot | undefined,
-  { folder, first, advice }: StorePlace,
+  { directory, bootstrap, advice }: QuorumStoreOptions,
   compression: Pick<Compression, "crc32c">,
 ): Promise<Recovered> {
   const fail: Fail = (what) => {
-    throw new CorruptionError(`${folder}/store`, 0, `${what}. ${advice}`);
+    throw new CorruptionError(`${directory}/store`, 0, `${what}. ${advice}`);
   };
   const values = new Map<string, FoundValue>();
   for await (const [key, value] of store.entries(...everyKey)) {
@@ -67,14 +67,14 @@ export async function recover(
     values.set(key, { ...decoded, value });
   }
   const stateValue = values.get(stateKey);
-  if (stateValue === undefined) return recoverEmpty(values.size, newestSlot, first, fail);
+  if (stateValue === undefined) return recoverEmpty(values.size, newestSlot, bootstrap, fail);
 
   const state = decoded(stateKey, () => decodeState(stateValue.payload), fail);
   if ("unknownVersion" in state) {
-    const what = `${folder}/store has format ${state.unknownVersion}, which this version does not know: start the version that wrote it`;
+    const what = `${directory}/store has format ${state.unknownVersion}, which this version does not know: start the version that wrote it`;
     throw new ClusterError("UNSUPPORTED_VERSION", what);
   }
-  compareWithSlot(stateValue.batch, state.hardState, newestSlot, folder, fail);
+  compareWithSlot(stateValue.batch, state.hardState, newestSlot, directory, fail);
   return readLog(values, stateValue.batch, state, fail);
 }
 
@@ -90,7 +90,7 @@ function readLog(values: ReadonlyMap<string, FoundValue>, batch: number, state: 
     if (found.batch > batch) fail(`batch ${found.batch} wrote ${key}, and the state is that of batch ${batch}`);
     if (found.batch === batch) lastValues.push([key, found.value]);
     if (key === stateKey) continue;
-    const parsed = parseKey(key) ?? fail(`nothing writes the key ${key}`);
+    const parsed = parseKey(key) ?? fail(`unexpected key ${key}`);
     if (parsed.kind === "snapshot") {
       if (parsed.index !== snapshot.index) stale.push(key);
       else if (parsed.part === parts.length) parts.push(found.payload);
@@ -100,10 +100,9 @@ function readLog(values: ReadonlyMap<string, FoundValue>, batch: number, state: 
     } else {
       if (parsed.index !== last.index + 1) fail(`${entryKey(last.index + 1)} is missing: batches of the store are lost`);
       const { entry, termBefore } = decoded(key, () => decodeEntry(parsed.index, found.payload), fail);
-      if (termBefore !== last.term)
-        fail(`${key} was written behind an entry of term ${termBefore}, and stands behind one of term ${last.term}`);
+      if (termBefore !== last.term) fail(`${key} was written after an entry of term ${termBefore}, but follows one of term ${last.term}`);
       if (entry.term < last.term || entry.term > hardState.term) {
-        fail(`${key} is of term ${entry.term}, between ${last.term} and ${hardState.term}`);
+        fail(`${key} is of term ${entry.term}, not between ${last.term} and ${hardState.term}`);
       }
       if (found.batch < last.batch) fail(`batch ${found.batch} wrote ${key}, after batch ${last.batch} wrote the one before it`);
       entries.push(entry);
@@ -119,18 +118,18 @@ function readLog(values: ReadonlyMap<string, FoundValue>, batch: number, state: 
   return { batch, hardState, snapshot: { index, term, configuration, parts }, entries, stale, lastValues };
 }
 
-function recoverEmpty(valueCount: number, newestSlot: Slot | undefined, first: Configuration, fail: Fail): Recovered {
+function recoverEmpty(valueCount: number, newestSlot: Slot | undefined, bootstrap: Configuration, fail: Fail): Recovered {
   if (valueCount > 0) fail(`it holds ${valueCount} values and no state: the batch that wrote the state is lost`);
   if (newestSlot !== undefined && newestSlot.batch > 0) fail(`batch ${newestSlot.batch} was synced, and the store is empty`);
-  return recoveredBlank(first);
+  return recoveredBlank(bootstrap);
 }
 
 /** The state of a store that was never written. */
-export function recoveredBlank(first: Configuration): Recovered {
+export function recoveredBlank(bootstrap: Configuration): Recovered {
   return {
     batch: 0,
     hardState: { term: 0, vote: undefined, commitIndex: 0 },
-    snapshot: { index: 0, term: 0, configuration: first, parts: [] },
+    snapshot: { index: 0, term: 0, configuration: bootstrap, parts: [] },
     entries: [],
     stale: [],
     lastValues: [],
@@ -138,21 +137,27 @@ export function recoveredBlank(first: Configuration): Recovered {
 }
 
 /** A batch is synced before its slot, and the slot before the next batch: the store is level with the slots or one batch ahead. */
-function compareWithSlot(batch: number, { term, vote, commitIndex }: HardState, slot: Slot | undefined, folder: string, fail: Fail): void {
-  if (slot === undefined) fail(`it ends at batch ${batch}, and neither ${slotPath(folder, 0)} nor ${slotPath(folder, 1)} is whole`);
+function compareWithSlot(
+  batch: number,
+  { term, vote, commitIndex }: HardState,
+  slot: Slot | undefined,
+  directory: string,
+  fail: Fail,
+): void {
+  if (slot === undefined) fail(`it ends at batch ${batch}, and neither ${slotPath(directory, 0)} nor ${slotPath(directory, 1)} is valid`);
   else if (batch < slot.batch) fail(`batch ${slot.batch} was synced, and the store ends at batch ${batch}: it lost what was acknowledged`);
   else if (batch > slot.batch + 1) fail(`it ends at batch ${batch}, and the slots at ${slot.batch}: the slots are older than the store`);
   else if (batch === slot.batch && (term !== slot.term || vote !== slot.vote || commitIndex !== slot.commitIndex)) {
-    fail(`its state and ${slotPath(folder, batch % 2)} differ in batch ${batch}`);
+    fail(`its state and ${slotPath(directory, batch % 2)} differ in batch ${batch}`);
   }
 }
 
 /** Treats an undecodable value as corruption, even though its checksum matched. */
 function decoded<Value>(key: string, decode: () => Value | undefined, fail: Fail): Value {
   try {
-    return decode() ?? fail(`the value of ${key} is none that is written there`);
+    return decode() ?? fail(`the value of ${key} is malformed`);
   } catch (error) {
-    if (error instanceof ClusterError) fail(`the value of ${key} is none that is written there: ${error.message}`);
+    if (error instanceof ClusterError) fail(`the value of ${key} is malformed: ${error.message}`);
     throw error;
   }
 }

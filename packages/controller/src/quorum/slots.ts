@@ -84,20 +84,20 @@ export class SlotPair {
    * lost.
    */
   readonly isComplete: boolean;
-  private readonly folder: string;
+  private readonly directory: string;
   private readonly disk: Disk;
   private readonly compression: Pick<Compression, "crc32c">;
   private readonly files: (DiskFile | undefined)[];
 
   private constructor(
     { disk, compression }: SlotPorts,
-    folder: string,
+    directory: string,
     files: (DiskFile | undefined)[],
     slots: readonly (Slot | undefined)[],
   ) {
     this.disk = disk;
     this.compression = compression;
-    this.folder = folder;
+    this.directory = directory;
     this.files = files;
     const [newest, older] = slots.filter((slot) => slot !== undefined).sort((one, other) => other.batch - one.batch);
     this.newest = newest;
@@ -108,12 +108,12 @@ export class SlotPair {
    * Reads both slots, then rewrites and syncs the newest: a crashed process may have left it only
    * in the page cache.
    */
-  static async open(ports: SlotPorts, folder: string): Promise<SlotPair> {
+  static async open(ports: SlotPorts, directory: string): Promise<SlotPair> {
     const files: (DiskFile | undefined)[] = [];
     const slots: (Slot | undefined)[] = [];
     try {
       for (const number of [0, 1]) {
-        const file = await openExisting(ports.disk, slotPath(folder, number));
+        const file = await openExisting(ports.disk, slotPath(directory, number));
         files.push(file);
         const bytes = new Uint8Array(slotByteLength);
         const length = (await file?.read(bytes, 0)) ?? 0;
@@ -123,7 +123,7 @@ export class SlotPair {
       for (const file of files) await file?.close();
       throw error;
     }
-    const pair = new SlotPair(ports, folder, files, slots);
+    const pair = new SlotPair(ports, directory, files, slots);
     if (pair.newest !== undefined) await pair.writeTo(slots.indexOf(pair.newest), pair.newest);
     return pair;
   }
@@ -149,7 +149,7 @@ export class SlotPair {
     const number = slot.batch % 2;
     const isMissing = this.files[number] === undefined;
     await this.writeTo(number, slot);
-    if (isMissing) await this.disk.syncFolder(this.folder);
+    if (isMissing) await this.disk.syncFolder(this.directory);
   }
 
   async close(): Promise<void> {
@@ -157,15 +157,15 @@ export class SlotPair {
   }
 
   private async writeTo(number: number, slot: Slot): Promise<void> {
-    const file = this.files[number] ?? (await this.disk.open(slotPath(this.folder, number), "create"));
+    const file = this.files[number] ?? (await this.disk.open(slotPath(this.directory, number), "create"));
     this.files[number] = file;
     file.writeSync(encodeSlot(slot, this.compression), 0);
     await file.sync();
   }
 }
 
-export function slotPath(folder: string, number: number): string {
-  return `${folder}/slot-${number}`;
+export function slotPath(directory: string, number: number): string {
+  return `${directory}/slot-${number}`;
 }
 
 async function openExisting(disk: Disk, path: string): Promise<DiskFile | undefined> {

@@ -10,60 +10,60 @@ import { ClusterError } from "@varve/model";
 import { decodeMessage, encodeMessage, type MessageOf } from "@varve/raft";
 
 /** Size limit of one stream message. */
-export const snapshotPieceBytesMax = 1_048_576;
+export const snapshotChunkBytesMax = 1_048_576;
 /** Size limit of a received snapshot; about ten times the largest possible metadata. */
 export const snapshotBytesMax = 268_435_456;
 
 /** A snapshot that is being sent. */
-export interface Sending {
+export interface SnapshotTransfer {
   /** Aborts without calling `failed`. Idempotent, and a no-op once sent. */
   abandon(): void;
 }
 
 /** @param failed called once, asynchronously, if the transfer fails. */
-export function sendSnapshot(connection: PeerConnection, message: MessageOf<"snapshot">, failed: () => void): Sending {
-  const pieces = piecesOf(message);
+export function sendSnapshot(connection: PeerConnection, message: MessageOf<"snapshot">, failed: () => void): SnapshotTransfer {
+  const chunks = chunksOf(message);
   let state: "sending" | "sent" | "abandoned" = "sending";
-  const sendOn = () => {
+  const sendChunks = () => {
     while (state === "sending") {
-      const piece = pieces.next();
-      if (piece.done === true) {
+      const chunk = chunks.next();
+      if (chunk.done === true) {
         state = "sent";
         stream.close();
-      } else if (!stream.send(piece.value)) return;
+      } else if (!stream.send(chunk.value)) return;
     }
   };
   const stream: PeerStream<Uint8Array> = connection.openSnapshot({
     message: () => {},
-    room: sendOn,
+    room: sendChunks,
     closed: (error) => {
       const hasFailed = state === "sending" || (state === "sent" && error !== undefined);
       state = "abandoned";
       if (hasFailed) failed();
     },
   });
-  sendOn();
+  sendChunks();
   return {
     abandon() {
       if (state !== "sending") return;
       state = "abandoned";
-      stream.close(new ClusterError("NETWORK_EXCEPTION", "the sender has given the snapshot up"));
+      stream.close(new ClusterError("NETWORK_EXCEPTION", "the sender aborted the snapshot"));
     },
   };
 }
 
-function* piecesOf(message: MessageOf<"snapshot">): Generator<Uint8Array, void> {
+function* chunksOf(message: MessageOf<"snapshot">): Generator<Uint8Array, void> {
   const { snapshot } = message;
   yield encodeMessage({ ...message, snapshot: { ...snapshot, parts: snapshot.parts.map(() => new Uint8Array()) } });
   for (const part of snapshot.parts) {
     let at = 0;
     do {
-      const bytes = part.subarray(at, at + snapshotPieceBytesMax - 1);
+      const bytes = part.subarray(at, at + snapshotChunkBytesMax - 1);
       at += bytes.length;
-      const piece = new Uint8Array(1 + bytes.length);
-      piece[0] = at === part.length ? 1 : 0;
-      piece.set(bytes, 1);
-      yield piece;
+      const chunk = new Uint8Array(1 + bytes.length);
+      chunk[0] = at === part.length ? 1 : 0;
+      chunk.set(bytes, 1);
+      yield chunk;
     } while (at < part.length);
   }
 }
@@ -81,27 +81,27 @@ export function receiveSnapshot(
   const parts: Uint8Array[] = [];
   let part: Uint8Array[] = [];
   let bytes = 0;
-  const take = (piece: Uint8Array) => {
-    bytes += piece.length;
+  const take = (chunk: Uint8Array) => {
+    bytes += chunk.length;
     if (bytes > snapshotBytesMax) throw new ClusterError("MESSAGE_TOO_LARGE", `a snapshot of more than ${snapshotBytesMax} bytes`);
     if (message === undefined) {
-      message = headerOf(piece, from);
+      message = headerOf(chunk, from);
       return;
     }
-    const isLast = piece[0] === 1;
-    if (!isLast && piece.length < snapshotPieceBytesMax)
-      throw new ClusterError("INVALID_REQUEST", `a piece of ${piece.length} bytes ends no part`);
+    const isLast = chunk[0] === 1;
+    if (!isLast && chunk.length < snapshotChunkBytesMax)
+      throw new ClusterError("INVALID_REQUEST", `a short snapshot chunk of ${chunk.length} bytes does not end its part`);
     const { length } = message.snapshot.parts;
-    if (parts.length === length) throw new ClusterError("INVALID_REQUEST", `a snapshot of ${length} parts goes on behind them`);
-    part.push(piece.subarray(1));
+    if (parts.length === length) throw new ClusterError("INVALID_REQUEST", `the snapshot exceeds its announced ${length} parts`);
+    part.push(chunk.subarray(1));
     if (!isLast) return;
     parts.push(joined(part));
     part = [];
   };
   return {
-    message: (piece) => {
+    message: (chunk) => {
       try {
-        take(piece);
+        take(chunk);
       } catch (error) {
         if (!(error instanceof ClusterError)) throw error;
         message = undefined;
@@ -117,18 +117,18 @@ export function receiveSnapshot(
 }
 
 /** @throws {ClusterError} INVALID_REQUEST unless it is a snapshot message from this peer. */
-function headerOf(piece: Uint8Array, { nodeId }: PeerIdentity): MessageOf<"snapshot"> {
-  const message = decodeMessage(piece);
+function headerOf(chunk: Uint8Array, { nodeId }: PeerIdentity): MessageOf<"snapshot"> {
+  const message = decodeMessage(chunk);
   if (message.kind === "snapshot" && message.from === nodeId) return message;
   throw new ClusterError("INVALID_REQUEST", `node ${nodeId} begins a snapshot with a ${message.kind} of node ${message.from}`);
 }
 
-function joined(pieces: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.length, 0));
+function joined(chunks: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
   let at = 0;
-  for (const piece of pieces) {
-    whole.set(piece, at);
-    at += piece.length;
+  for (const chunk of chunks) {
+    whole.set(chunk, at);
+    at += chunk.length;
   }
   return whole;
 }

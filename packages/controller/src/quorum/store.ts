@@ -5,16 +5,14 @@ import { CorruptionError, invariant } from "@varve/model";
 import type { Entry, HardState, LogEnd, Persisted, Ready, Snapshot } from "@varve/raft";
 import type { KeyValueStore, StoreOperation } from "@varve/runtime";
 import { DiskError } from "@varve/runtime";
-import { damagedStores, moveStore, removeDamaged } from "./damaged-stores.ts";
-import { beginAnew } from "./lost-log.ts";
-import { type Recovered, recover, type StorePlace, type StorePorts } from "./recovery.ts";
+import { resetAfterCorruption } from "./lost-log.ts";
+import { moveStore, quarantinedStores, removeQuarantined } from "./quarantine.ts";
+import { type QuorumStoreOptions, type Recovered, recover, type StorePorts } from "./recovery.ts";
 import { type Slot, SlotPair } from "./slots.ts";
 import { encodeEntry, encodeState, encodeValue, entryKey, type StoredSnapshot, snapshotKey, stateKey } from "./stored-values.ts";
 
 /** Compacted keys deleted per batch; enough to outpace new entries. */
 const staleKeysPerBatchMax = 1000;
-
-
 
 type Put = readonly [key: string, payload: Uint8Array];
 
@@ -23,12 +21,12 @@ interface Opened {
   readonly slots: SlotPair;
   readonly recovered: Recovered;
   /** Whether quarantined stores exist, which may hold data that this one lacks. */
-  readonly hasDamaged: boolean;
+  readonly hasQuarantined: boolean;
 }
 
 export class QuorumStore {
   private readonly ports: StorePorts;
-  private readonly folder: string;
+  private readonly directory: string;
   private readonly store: KeyValueStore;
   private readonly slots: SlotPair;
   private batch: number;
@@ -36,17 +34,17 @@ export class QuorumStore {
   private snapshot: StoredSnapshot;
   private end: LogEnd;
   private stale: string[];
-  private hasDamaged: boolean;
+  private hasQuarantined: boolean;
   /** Tail of the write queue. A failure fails all later writes, since the disk state is unknown. */
   private writing: Promise<void> = Promise.resolve();
 
-  private constructor(ports: StorePorts, folder: string, { store, slots, recovered, hasDamaged }: Opened) {
+  private constructor(ports: StorePorts, directory: string, { store, slots, recovered, hasQuarantined }: Opened) {
     const { batch, hardState, snapshot, entries, stale } = recovered;
     this.ports = ports;
-    this.folder = folder;
+    this.directory = directory;
     this.store = store;
     this.slots = slots;
-    this.hasDamaged = hasDamaged;
+    this.hasQuarantined = hasQuarantined;
     this.batch = batch;
     this.hardState = hardState;
     this.snapshot = { ...snapshot, partCount: snapshot.parts.length };
@@ -59,36 +57,36 @@ export class QuorumStore {
    * @throws {CorruptionError} if acknowledged state is missing and cannot be recovered;
    * {DiskError}; {ClusterError} UNSUPPORTED_VERSION.
    */
-  static async open(ports: StorePorts, place: StorePlace): Promise<{ readonly store: QuorumStore; readonly found: Persisted }> {
+  static async open(ports: StorePorts, options: QuorumStoreOptions): Promise<{ readonly store: QuorumStore; readonly found: Persisted }> {
     const { compression, openStore, logger, disk } = ports;
-    const { folder, hasOthers } = place;
-    await makeFolder(ports, folder);
+    const { directory, hasPeers } = options;
+    await ensureDirectory(ports, directory);
     /** Rethrows `error` unless it is corruption that peers can repair. */
-    const tellOfDamage = (error: unknown): undefined => {
-      if (!(error instanceof CorruptionError) || !hasOthers) throw error;
-      logger.error("the metadata log on this disk is damaged: this node begins without it and gets it from the others", { error });
+    const tolerateCorruption = (error: unknown): undefined => {
+      if (!(error instanceof CorruptionError) || !hasPeers) throw error;
+      logger.error("the local metadata log is corrupt; starting empty and recovering from the other controllers", { error });
       return undefined;
     };
-    const path = `${folder}/store`;
-    const opened = await Promise.allSettled([SlotPair.open(ports, folder), openStore(path)]);
+    const path = `${directory}/store`;
+    const opened = await Promise.allSettled([SlotPair.open(ports, directory), openStore(path)]);
     const slots = opened[0].status === "fulfilled" ? opened[0].value : undefined;
     let store = opened[1].status === "fulfilled" ? opened[1].value : undefined;
     try {
       if (opened[0].status === "rejected") throw opened[0].reason;
-      if (opened[1].status === "rejected") tellOfDamage(withAdvice(opened[1].reason, place));
-      let recovered = store && (await recover(store, slots!.newest, place, compression).catch(tellOfDamage));
+      if (opened[1].status === "rejected") tolerateCorruption(withAdvice(opened[1].reason, options));
+      let recovered = store && (await recover(store, slots!.newest, options, compression).catch(tolerateCorruption));
       if (recovered === undefined) {
-        const anew = await beginAnew(ports, store, slots!, place);
+        const reset = await resetAfterCorruption(ports, store, slots!, options);
         await store?.close();
         store = undefined;
-        if (anew.target !== undefined) await moveStore(disk, folder, anew.target);
+        if (reset.target !== undefined) await moveStore(disk, directory, reset.target);
         store = await openStore(path);
-        recovered = anew.recovered;
+        recovered = reset.recovered;
       }
-      await settle(ports, folder, store!, slots!, recovered);
-      const hasDamaged = hasOthers && (await damagedStores(disk, folder)).length > 0;
-      const found = { ...recovered, isBlank: hasOthers && recovered.batch === 0, hasLost: hasDamaged };
-      return { store: new QuorumStore(ports, folder, { store: store!, slots: slots!, recovered, hasDamaged }), found };
+      await syncRecovered(ports, directory, store!, slots!, recovered);
+      const hasQuarantined = hasPeers && (await quarantinedStores(disk, directory)).length > 0;
+      const found = { ...recovered, isBlank: hasPeers && recovered.batch === 0, hasLost: hasQuarantined };
+      return { store: new QuorumStore(ports, directory, { store: store!, slots: slots!, recovered, hasQuarantined }), found };
     } catch (error) {
       await slots?.close();
       await store?.close();
@@ -111,10 +109,14 @@ export class QuorumStore {
       }
       const end = entries.at(-1) ?? snapshot ?? this.end;
       // Delete the truncated suffix atomically with the write that replaces it.
-      const cut: string[] = [];
-      for (let index = end.index + 1; index <= this.end.index; index += 1) cut.push(entryKey(index));
+      const truncated: string[] = [];
+      for (let index = end.index + 1; index <= this.end.index; index += 1) truncated.push(entryKey(index));
       const replaced = snapshot === undefined ? [] : this.keysUpTo(snapshot.index);
-      await this.commit(puts, cut, { hardState, snapshot: stored(snapshot) ?? this.snapshot, end: { index: end.index, term: end.term } });
+      await this.commit(puts, truncated, {
+        hardState,
+        snapshot: stored(snapshot) ?? this.snapshot,
+        end: { index: end.index, term: end.term },
+      });
       for (const key of replaced) this.stale.push(key);
     });
   }
@@ -149,13 +151,13 @@ export class QuorumStore {
   /** Writes one batch, then its slot. */
   private async commit(
     puts: readonly Put[],
-    cut: readonly string[],
+    truncated: readonly string[],
     next: { readonly hardState: HardState; readonly snapshot: StoredSnapshot; readonly end: LogEnd },
   ): Promise<void> {
     const { compression } = this.ports;
     const { hardState, snapshot, end } = next;
     const batch = this.batch + 1;
-    const deleted = [...this.stale.splice(0, staleKeysPerBatchMax), ...cut];
+    const deleted = [...this.stale.splice(0, staleKeysPerBatchMax), ...truncated];
     const operations: StoreOperation[] = deleted.map((key) => ({ type: "delete", key }));
     for (const [key, payload] of [...puts, [stateKey, encodeState({ hardState, lastIndex: end.index, snapshot })] as const]) {
       operations.push({ type: "put", key, value: encodeValue(key, batch, payload, compression) });
@@ -167,18 +169,18 @@ export class QuorumStore {
     this.hardState = hardState;
     this.snapshot = snapshot;
     this.end = end;
-    if (this.hasDamaged && hardState.lostEnd === undefined) await this.removeDamaged();
+    if (this.hasQuarantined && hardState.lostEnd === undefined) await this.clearQuarantine();
   }
 
   /** Deletes quarantined stores after catching up. A failure is retried after the next restart. */
-  private async removeDamaged(): Promise<void> {
+  private async clearQuarantine(): Promise<void> {
     const { disk, logger } = this.ports;
-    this.hasDamaged = false;
+    this.hasQuarantined = false;
     try {
-      await removeDamaged(disk, this.folder);
+      await removeQuarantined(disk, this.directory);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      logger.warn("a damaged copy of the metadata log that nobody needs any more cannot be removed", { error });
+      logger.warn("failed to remove an obsolete quarantined copy of the metadata log", { error });
     }
   }
 
@@ -214,7 +216,7 @@ function endOf(snapshot: LogEnd, entries: readonly Entry[]): LogEnd {
 }
 
 /** Adds operator guidance to a corruption error. */
-function withAdvice(error: unknown, { advice }: StorePlace): unknown {
+function withAdvice(error: unknown, { advice }: QuorumStoreOptions): unknown {
   if (!(error instanceof CorruptionError)) return error;
   return new CorruptionError(error.file, error.position, `the store cannot be opened. ${advice}`, { cause: error });
 }
@@ -224,9 +226,9 @@ function slotOf(batch: number, { term, vote, commitIndex, lostEnd }: HardState, 
   return { batch, term, vote, commitIndex, end: lostEnd ?? end };
 }
 
-async function makeFolder({ disk }: StorePorts, folder: string): Promise<void> {
+async function ensureDirectory({ disk }: StorePorts, directory: string): Promise<void> {
   try {
-    await disk.makeFolder(folder);
+    await disk.makeFolder(directory);
   } catch (error) {
     if (error instanceof DiskError && error.kind === "exists") return;
     throw error;
@@ -234,9 +236,9 @@ async function makeFolder({ disk }: StorePorts, folder: string): Promise<void> {
 }
 
 /** Makes the recovered state durable, as `SlotPair.open` does for the slots. */
-async function settle(
+async function syncRecovered(
   { disk }: StorePorts,
-  folder: string,
+  directory: string,
   store: KeyValueStore,
   slots: SlotPair,
   { batch, hardState, snapshot, entries, lastValues }: Recovered,
@@ -247,7 +249,7 @@ async function settle(
   if (batch === 0) {
     await slots.create(slot);
     // LevelDB syncs its files, but not its own directory entry.
-    await Promise.all([disk.syncFolder(folder), disk.syncFolder("")]);
+    await Promise.all([disk.syncFolder(directory), disk.syncFolder("")]);
     return;
   }
   // A batch without a slot was interrupted by a crash and may be unsynced. Rewrite it unchanged.

@@ -1,11 +1,11 @@
-// Three controllers in one simulated world, and what happens to them on purpose.
+// Scripted faults on three simulated controllers.
 
 import { noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { bytesOf } from "../log-listener.ts";
 import { patient } from "../platform.ts";
 import { Cluster, type Member } from "./cluster.ts";
-import { elected, electionTimeoutMs, followers, level, propose, quick, three } from "./three.ts";
+import { elected, electionTimeoutMs, followers, level, propose, quick, three } from "./three-controllers.ts";
 
 test("controllers that start together have a leader at once, and all of them are given what it commits", async () => {
   using cluster = await three();
@@ -33,7 +33,7 @@ test("when the leader's process ends another leads within 100 ms, with everythin
   expect(cluster.leader).toBe(next);
 });
 
-test("a leader that stands still for less than the election time-out loses nothing; one that does for longer loses the lead", async () => {
+test("a stalled leader is deposed only after the election timeout", async () => {
   using cluster = await three();
   const first = cluster.leader!;
   first.node.pause(0.8 * electionTimeoutMs);
@@ -48,7 +48,7 @@ test("a leader that stands still for less than the election time-out loses nothi
   expect(first.life!.machine.current).toMatchObject({ kind: "follower", leader: cluster.leader!.id });
 });
 
-test("a leader whose power goes is missed after the election time-out: nobody closes its streams", async () => {
+test("a leader's power loss closes no stream and is detected by timeout", async () => {
   using cluster = await three();
   cluster.leader!.kill("power");
   await cluster.world.runFor(0.8 * electionTimeoutMs);
@@ -68,7 +68,7 @@ test("a leader whose disk fails says so, leads no more, and another does at once
   expect(next).not.toBe(first);
 });
 
-test("on disks whose syncs take longer than an election time-out now and then, a leader stays and commits", async () => {
+test("on disks whose syncs take longer than an election timeout now and then, a leader stays and commits", async () => {
   using cluster = new Cluster({
     seed: 1,
     size: 3,
@@ -87,7 +87,7 @@ test("on disks whose syncs take longer than an election time-out now and then, a
   expect(committed).toBeGreaterThan(15);
 });
 
-test("a leader whose disk stands still keeps the lead for two election time-outs, and then another gets it", async () => {
+test("a leader with a stalled disk is replaced after two election timeouts", async () => {
   using cluster = await three();
   await level(cluster);
   const stuck = cluster.leader!;
@@ -98,7 +98,7 @@ test("a leader whose disk stands still keeps the lead for two election time-outs
   await cluster.world.runUntil(() => cluster.leaders.some((leader) => leader !== stuck), 3 * electionTimeoutMs);
 });
 
-test("one that does not answer costs the others nothing, and has everything when it does again", async () => {
+test("an unresponsive follower blocks no commit and catches up later", async () => {
   using cluster = await three();
   await level(cluster);
   const [silent] = followers(cluster);
@@ -113,7 +113,7 @@ test("one that does not answer costs the others nothing, and has everything when
   expect(cluster.leaders).toHaveLength(1);
 });
 
-test("who resigns hands the lead to one that has everything, at once; who does not lead has nothing to hand over", async () => {
+test("resigning transfers leadership to a caught-up voter, and is a no-op on a follower", async () => {
   using cluster = await three();
   await propose(cluster, "a");
   const first = cluster.leader!;
@@ -130,7 +130,7 @@ test("who resigns hands the lead to one that has everything, at once; who does n
   expect(cluster.promises.committed).toEqual(["1 ", "1 a", "2 ", "2 b"]);
 });
 
-test("who cannot hand the lead over keeps it", async () => {
+test("a leader stays if the transfer fails", async () => {
   using cluster = await three();
   const first = cluster.leader!;
   for (const { id } of followers(cluster)) cluster.network.cut(first.id, id);
@@ -141,7 +141,7 @@ test("who cannot hand the lead over keeps it", async () => {
   expect(await propose(cluster, "a")).toBe("committed");
 });
 
-test("a read barrier names what was committed before it was asked for; who does not lead, or no longer, has none", async () => {
+test("the read index covers earlier commits, and only the leader provides it", async () => {
   using cluster = await three();
   await propose(cluster, "a", "b");
   const { world, network } = cluster;

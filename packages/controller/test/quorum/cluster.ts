@@ -1,5 +1,4 @@
-// Controllers of one cluster in one simulated world: each with a disk, a store and a clock, and streams between them. Who dies, what is cut and
-// what is proposed is the test's to say.
+// A simulated controller cluster. Tests inject crashes, network partitions and proposals.
 
 import type { PeerIdentity } from "@varve/api";
 import type { NodeId } from "@varve/model";
@@ -10,7 +9,7 @@ import type { Quorum, QuorumOptions } from "../../src/quorum/quorum.ts";
 import { decodeSlot, type Slot } from "../../src/quorum/slots.ts";
 import { compression, turn } from "../platform.ts";
 import { PeerNetwork } from "./peer-network.ts";
-import { Promises } from "./promises.ts";
+import { Promises } from "./safety-checker.ts";
 import { StateMachine } from "./state-machine.ts";
 
 export interface ClusterOptions {

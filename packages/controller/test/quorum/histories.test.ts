@@ -1,4 +1,4 @@
-// Random histories of controllers: every promise holds after every event, and every kind of event happens.
+// Random controller histories: safety holds after every event, and every kind of event occurs.
 
 import { expect, test } from "vitest";
 import { drawnHistory } from "./history.ts";

@@ -1,11 +1,11 @@
-// One seed's history of a cluster: members propose, read, take snapshots and hand over while processes die, the power goes, stores forget, links
-// are cut, streams break and loops stand still. Afterwards all is healed, and everything that was promised must be there, on every member.
+// One seeded history of a workload under crashes, power loss, lost batches, network partitions and
+// stalls. After healing, every member must hold all acknowledged entries.
 
 import { ClusterError, type NodeId } from "@varve/model";
 import { drawDiskFaults, noFaults, Random } from "@varve/sim";
 import { patient } from "../platform.ts";
 import { Cluster, type ClusterOptions, type Member } from "./cluster.ts";
-import { type Busy, busily } from "./work.ts";
+import { type Busy, busily } from "./workload.ts";
 
 /** What happened how often. */
 export type HistoryCounts = ReadonlyMap<string, number>;

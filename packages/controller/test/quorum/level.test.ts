@@ -22,7 +22,7 @@ function open(): Promise<Quorum> {
   return openQuorum(ports, { nodeId: 0, folder: "controller", voters: [], electionTimeoutMs: 500, connect: undefined });
 }
 
-test.each([1_000_000, 20])("what three lives have committed is there, with a snapshot after %i entries", async (snapshotEntries) => {
+test.each([1_000_000, 20])("commits of three runs survive, with a snapshot after %i entries", async (snapshotEntries) => {
   const expected: string[] = [];
   for (let life = 1; life <= 3; life += 1) {
     const log = await open();
@@ -43,7 +43,7 @@ test.each([1_000_000, 20])("what three lives have committed is there, with a sna
   expect((await readdir(join(folder, "controller"))).sort()).toEqual(["slot-0", "slot-1", "store"]);
 });
 
-test("a second log on the same folder is refused, and the first one is none the worse", async () => {
+test("a second log on the same directory is rejected without harming the first", async () => {
   const first = await open();
   const heard = new Listening();
   await first.start(heard);

@@ -1,10 +1,10 @@
-// Controllers that come and go while the cluster runs: what an operator can do, what is refused, and what becomes of those who missed it.
+// Adding and removing controllers in a running cluster.
 
 import { noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { patient } from "../platform.ts";
 import { Cluster, type Member } from "./cluster.ts";
-import { elected, electionTimeoutMs, followers, level, propose, quick, three } from "./three.ts";
+import { elected, electionTimeoutMs, followers, level, propose, quick, three } from "./three-controllers.ts";
 
 function add(cluster: Cluster, member: Member, address: string = member.address): Promise<void> {
   return cluster.world.run(cluster.leader!.life!.quorum!.addMember({ nodeId: member.id, address }, patient), 60_000);
@@ -22,7 +22,7 @@ async function replaced(cluster: Cluster, gone: Member, next: Member): Promise<v
   await cluster.world.runUntil(() => cluster.voters.includes(next), 10_000);
 }
 
-test("one that is down makes room for another, which gets the metadata and then counts like any", async () => {
+test("a dead controller's replacement catches up and votes", async () => {
   using cluster = await three({ joiners: 1 });
   await propose(cluster, "a");
   const [gone, stays] = followers(cluster) as readonly [Member, Member];
@@ -41,7 +41,7 @@ test("one that is down makes room for another, which gets the metadata and then 
   expect(fourth.life!.machine.entries.at(-1)).toMatch(/ b$/);
 });
 
-test("one that waits to be added says so, also after a restart, and speaks of no loss; once it is a member it says nothing more", async () => {
+test("a controller warns that it waits to be added, not of data loss, until it joins", async () => {
   using cluster = await three({ joiners: 1 });
   await propose(cluster, "a");
   const fourth = cluster.member(4);
@@ -60,12 +60,12 @@ test("one that waits to be added says so, also after a restart, and speaks of no
   expect(await said()).toEqual([]);
 });
 
-test("what has to come first is said: who runs is not removed, and nobody comes while another is down", async () => {
+test("rejects removing a running controller, and adding one while a voter is down", async () => {
   using cluster = await three({ joiners: 1 });
   const [one, other] = followers(cluster) as readonly [Member, Member];
   await expect(remove(cluster, one)).rejects.toMatchObject({
     code: "INVALID_REQUEST",
-    message: `controller ${one.id} runs; stop it first`,
+    message: `controller ${one.id} is running; stop it first`,
   });
   one.kill("process");
   await propose(cluster, "a");
@@ -80,7 +80,7 @@ test("what has to come first is said: who runs is not removed, and nobody comes 
   expect(voterIds(cluster)).not.toContain(other.id);
 });
 
-test("of two that are added at once both are heard of, also where a slow disk keeps the first from being told before the second begins", async () => {
+test("two concurrent additions both complete, even on a slow disk", async () => {
   using cluster = await three({ joiners: 2, faults: { ...noFaults, disk: { ...noFaults.disk, syncMs: 60 } } });
   const { quorum } = cluster.leader!.life!;
   let count = 0;
@@ -93,7 +93,7 @@ test("of two that are added at once both are heard of, also where a slow disk ke
   expect(count).toBe(added.length);
 });
 
-test("asked again after a lost answer, both do nothing more", async () => {
+test("adding and removing are idempotent", async () => {
   using cluster = await three({ joiners: 1 });
   for (let tries = 0; tries < 2; tries += 1) await add(cluster, cluster.member(4));
   await cluster.world.runUntil(() => cluster.voters.length === 4, 10_000);
@@ -102,7 +102,7 @@ test("asked again after a lost answer, both do nothing more", async () => {
   expect(voterIds(cluster)).toEqual([1, 2, 3]);
 });
 
-test("who was removed and comes back deposes nobody, and is told nothing more", async () => {
+test("a removed controller that returns neither deposes the leader nor receives entries", async () => {
   using cluster = await three({ joiners: 1 });
   const [gone] = followers(cluster) as readonly [Member];
   gone.kill("process");
@@ -117,7 +117,7 @@ test("who was removed and comes back deposes nobody, and is told nothing more", 
   expect(gone.life!.machine.entries.join()).not.toContain("later");
 });
 
-test("one that has lost its disk finds the members of now, though its settings name those of the beginning", async () => {
+test("a blank controller finds the current members from its bootstrap settings", async () => {
   using cluster = await three({ joiners: 2 });
   const [first, second] = followers(cluster) as readonly [Member, Member];
   const [leader, fourth, fifth] = [cluster.leader!, cluster.member(4), cluster.member(5)];
@@ -163,7 +163,7 @@ test("two of five that are lost at once can be removed one after the other", asy
   expect(outcomes).toEqual(["ok", "ok", "ok"]);
 });
 
-test("one that has lost its disk, and whose settings name only members that are gone, is found by those who speak to it", async () => {
+test("a blank controller whose configured peers are gone learns the members from inbound messages", async () => {
   using cluster = await three({ joiners: 2 });
   const [first, second] = followers(cluster) as readonly [Member, Member];
   const stays = cluster.leader!;
@@ -196,7 +196,7 @@ async function withAddresses(joiners: number): Promise<Cluster> {
   return cluster;
 }
 
-test("mistyped address is refused, or put right by the same command", async () => {
+test("mistyped address is rejected, or put right by the same command", async () => {
   using cluster = await withAddresses(1);
   await add(cluster, cluster.member(4), "c3:7071").catch(() => {});
   await add(cluster, cluster.member(4));

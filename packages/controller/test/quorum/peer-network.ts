@@ -1,6 +1,5 @@
-// The streams between controllers, in memory: what is sent arrives late, in the order of its stream, or is held by a cut link until that is
-// mended, or is gone with its stream. Every call goes through the receiver's clock, so that a dead process hears nothing and one that stands
-// still hears it later.
+// In-memory ordered streams between controllers, with delays, network partitions and breaks.
+// Delivery uses the receiver's clock, so it respects crashes and stalls.
 
 import type { ConnectPeer, ControllerApi, PeerApi, PeerConnection, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { ClusterError, type NodeId } from "@varve/model";

@@ -1,5 +1,4 @@
-// What goes between two controllers: how much may wait for one that takes nothing, when a stream is opened again, how a snapshot is cut into
-// pieces and put together, and what becomes of a peer that says what no member can have said.
+// Streams between controllers: backpressure, reconnects, snapshot chunks and invalid messages.
 
 import type { PeerConnection, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { ClusterError } from "@varve/model";
@@ -9,10 +8,10 @@ import { expect, test } from "vitest";
 import { checkedConnection, checkedEvents, withChecksum } from "../../src/quorum/checked-connection.ts";
 import { PeerLink } from "../../src/quorum/peer-link.ts";
 import { Peers } from "../../src/quorum/peers.ts";
-import { receiveSnapshot, sendSnapshot, snapshotBytesMax, snapshotPieceBytesMax } from "../../src/quorum/snapshot-stream.ts";
+import { receiveSnapshot, sendSnapshot, snapshotBytesMax, snapshotChunkBytesMax } from "../../src/quorum/snapshot-stream.ts";
 import { bytesOf } from "../log-listener.ts";
 import { compression, inProcess, type TestPorts } from "../platform.ts";
-import { followers, level, propose, three } from "./three.ts";
+import { followers, level, propose, three } from "./three-controllers.ts";
 
 /** A stream whose other end is the test. */
 class Opened {
@@ -45,7 +44,7 @@ function connectionTo(opened: Opened[]): PeerConnection {
   return { address: "", openQuorum: open, openSnapshot: open, close: async () => {} } as Partial<PeerConnection> as PeerConnection;
 }
 
-test("for a peer that takes nothing 8 MiB wait, then messages are lost; when it takes again it gets them in their order", () =>
+test("a blocked peer gets an ordered 8 MiB queue, beyond which messages are dropped", () =>
   inProcess(async ({ clock }) => {
     const opened: Opened[] = [];
     let lost = 0;
@@ -63,7 +62,7 @@ test("for a peer that takes nothing 8 MiB wait, then messages are lost; when it 
     expect(sent).toHaveLength(9);
   }));
 
-test("a message larger than what may wait goes when nothing else waits: nothing behind it could be committed before", () =>
+test("an oversized message is accepted when the queue is empty", () =>
   inProcess(async ({ clock }) => {
     const opened: Opened[] = [];
     let lost = 0;
@@ -76,7 +75,7 @@ test("a message larger than what may wait goes when nothing else waits: nothing 
     expect(sent).toHaveLength(2);
   }));
 
-test("a stream that closes is opened again soon, less and less often while it does not last, and at once when the peer is heard of", () =>
+test("reconnects back off, and contact from the peer resets the backoff", () =>
   inProcess(async ({ clock }) => {
     const opened: Opened[] = [];
     const link = new PeerLink(clock, connectionTo(opened), { lost: () => {}, snapshotFailed: () => {} });
@@ -129,12 +128,12 @@ function receive(pieces: readonly Uint8Array[], error?: ClusterError): { receive
   return { received, closedWith };
 }
 
-test("a snapshot goes in pieces of at most 1 MiB, waits for room, and comes out with its parts as they were", () => {
+test("a snapshot round-trips in 1 MiB chunks under backpressure", () => {
   const long = Uint8Array.from({ length: 2_500_000 }, (_, at) => at % 251);
-  const message = snapshotOf(bytesOf("a"), new Uint8Array(), long, new Uint8Array(snapshotPieceBytesMax - 1));
+  const message = snapshotOf(bytesOf("a"), new Uint8Array(), long, new Uint8Array(snapshotChunkBytesMax - 1));
   const { sent, closed } = piecesOf(message);
   expect(closed).toEqual({ error: undefined });
-  expect(sent.every(({ length }) => length <= snapshotPieceBytesMax)).toBe(true);
+  expect(sent.every(({ length }) => length <= snapshotChunkBytesMax)).toBe(true);
   expect(sent).toHaveLength(1 + 1 + 1 + 3 + 1);
   expect(receive(sent).received).toEqual([message]);
 
@@ -151,7 +150,7 @@ test("a snapshot goes in pieces of at most 1 MiB, waits for room, and comes out 
   expect([opened[0]!.sent, opened[0]!.closed]).toEqual([sent, { error: undefined }]);
 });
 
-test("whatever ends before it is whole is no snapshot, and its sender is told", () => {
+test("an incomplete snapshot is discarded and its sender notified", () => {
   const { sent } = piecesOf(snapshotOf(bytesOf("a"), bytesOf("b")));
   for (let count = 0; count < sent.length; count += 1) expect(receive(sent.slice(0, count)).received).toEqual([]);
   expect(receive(sent, new ClusterError("NETWORK_EXCEPTION", "broken")).received).toEqual([]);
@@ -167,10 +166,10 @@ test("whatever ends before it is whole is no snapshot, and its sender is told", 
   expect(failed).toBe(1);
 });
 
-test("a snapshot of more than 256 MiB, of another node, or that is none, is refused", () => {
+test("rejects a snapshot that is over 256 MiB, from another node or malformed", () => {
   const [header] = piecesOf(snapshotOf(bytesOf("a"))).sent;
-  const piece = new Uint8Array(snapshotPieceBytesMax);
-  const endless = Array.from({ length: snapshotBytesMax / snapshotPieceBytesMax }, () => piece);
+  const piece = new Uint8Array(snapshotChunkBytesMax);
+  const endless = Array.from({ length: snapshotBytesMax / snapshotChunkBytesMax }, () => piece);
   expect(receive([header!, ...endless]).closedWith).toMatchObject([{ code: "MESSAGE_TOO_LARGE" }]);
   const ofAnother = piecesOf({ ...snapshotOf(bytesOf("a")), from: 3 }).sent;
   const none = [encodeMessage({ kind: "timeout-now", from: 2, to: 1, term: 1 })];
@@ -179,7 +178,7 @@ test("a snapshot of more than 256 MiB, of another node, or that is none, is refu
   }
 });
 
-test("a snapshot whose pieces are shorter than they need be, or more than it announces, is refused at the first", () => {
+test("rejects short or surplus snapshot chunks", () => {
   const [header] = piecesOf(snapshotOf(bytesOf("a"))).sent;
   for (const pieces of [[new Uint8Array()], [Uint8Array.of(0, 1)], [Uint8Array.of(1, 1), Uint8Array.of(1)]]) {
     expect(receive([header!, ...pieces])).toMatchObject({ received: [], closedWith: [{ code: "INVALID_REQUEST" }] });
@@ -202,7 +201,7 @@ test("a bit that flips on the way between two controllers ends the stream, and t
   expect([flipped, victim!.life!.machine.entries.at(-1)]).toEqual([1, "1 hello"]);
 });
 
-test("a snapshot of which one bit has flipped on the way is none", () =>
+test("a snapshot with a flipped bit is discarded", () =>
   inProcess(async (ports) => {
     const opened: Opened[] = [];
     sendSnapshot(checkedConnection(connectionTo(opened), compression), snapshotOf(bytesOf("a"), bytesOf("b")), () => {});
@@ -231,22 +230,22 @@ function listening({ clock, logger }: TestPorts) {
   const events = {
     message: (message: Message) => void heard.push(message),
     restarted: none,
-    gone: none,
+    disconnected: none,
     unreachable: none,
     snapshotFailed: none,
   };
   const peers = new Peers({ clock, logger, compression, connect: () => connectionTo([]) }, events);
-  peers.meet([{ nodeId: 2, address: "node-2:7071" }]);
+  peers.setMembers([{ nodeId: 2, address: "node-2:7071" }]);
   const accept = (incarnation: string) => peers.acceptQuorum({ ...from, incarnation }, { send: () => true, close: none });
   return { heard, peers, accept };
 }
 
-test("a process that another one of its node has replaced does not take its place back", () =>
+test("a replaced incarnation is rejected", () =>
   inProcess(async (ports) => {
     const { heard, peers, accept } = listening(ports);
     const old = accept("old");
     accept("new");
-    expect(() => accept("old")).toThrow("a controller runs twice");
+    expect(() => accept("old")).toThrow("two controller processes used the same node id");
     expect(() => peers.acceptSnapshot({ ...from, incarnation: "old" }, { send: () => true, close: () => {} })).toThrow(ClusterError);
     const vote = withChecksum(encodeMessage({ kind: "vote-response", granted: true, from: 2, to: 1, term: 7 }), compression);
     old.message(vote);
@@ -259,18 +258,18 @@ test("of a member's processes the last hundred are remembered", () =>
   inProcess(async (ports) => {
     const { accept } = listening(ports);
     for (let life = 0; life <= 100; life += 1) accept(`${life}`);
-    expect(() => accept("1")).toThrow("a controller runs twice");
+    expect(() => accept("1")).toThrow("two controller processes used the same node id");
     expect(() => accept("0")).not.toThrow();
   }));
 
-test("a process that was taken for the older one is heard again when the other has been away for ten seconds", () =>
+test("an older incarnation is accepted after the newer is disconnected for ten seconds", () =>
   inProcess(async (ports) => {
     const { accept } = listening(ports);
     accept("living");
     // Opened before, by one that has ended since, and overtaken.
     accept("dead").closed(undefined);
     await sleep(ports.clock, 9_900);
-    expect(() => accept("living")).toThrow("a controller runs twice");
+    expect(() => accept("living")).toThrow("two controller processes used the same node id");
     await sleep(ports.clock, 100);
     expect(() => accept("living")).not.toThrow();
   }));
@@ -295,7 +294,7 @@ test("a member that is far behind gets a snapshot of several megabytes, also whe
   expect(cluster.installedCount).toBe(1);
 });
 
-test("who speaks for another node, or says what is no message, loses its stream; of those who are no members a few are heard", async () => {
+test("a wrong sender or invalid message closes the stream, and non-members are limited", async () => {
   using cluster = await three();
   await level(cluster);
   const [member] = followers(cluster);
@@ -310,21 +309,23 @@ test("who speaks for another node, or says what is no message, loses its stream;
   };
   const encoded = (message: Message) => withChecksum(encodeMessage(message), compression);
   const heartbeat = { kind: "heartbeat", to: member!.id, term: 9, commitIndex: 0, round: 0 } as const;
-  expect(speak(encoded({ ...heartbeat, from: leader }))).toBe(`node ${other} speaks for node ${leader}`);
-  expect(speak(withChecksum(bytesOf("?"), compression))).toBe("a quorum message of version 63, this node knows 2");
+  expect(speak(encoded({ ...heartbeat, from: leader }))).toBe(`node ${other} sent a message as node ${leader}`);
+  expect(speak(withChecksum(bytesOf("?"), compression))).toBe("unsupported Raft message version 63; this node supports 2");
   expect(speak(encoded({ ...heartbeat, from: other, to: 7 }))).toBe("it is for node 7");
-  expect(member!.node.logBook.text().match(/no message of the quorum/g)).toHaveLength(3);
+  expect(member!.node.logBook.text().match(/invalid Raft message/g)).toHaveLength(3);
 
   const stream: PeerStream<never> = { send: () => true, close: () => {} };
   const stranger = { clusterId: "c", nodeId: 9, incarnation: "x" };
   // This node may be behind, and one of them its leader.
   for (let nodeId = 10; nodeId < 26; nodeId += 1) quorum!.acceptQuorum({ ...stranger, nodeId }, stream);
-  expect(() => quorum!.acceptQuorum(stranger, stream)).toThrow("node 9 is none of the controllers, and neither are 10, 11");
+  expect(() => quorum!.acceptQuorum(stranger, stream)).toThrow(
+    "node 9 is not a quorum member, and too many non-members are connected: 10, 11",
+  );
   await cluster.world.run(quorum!.close());
-  expect(() => quorum!.acceptQuorum({ ...stranger, nodeId: other }, stream)).toThrow("has not started, or stops");
+  expect(() => quorum!.acceptQuorum({ ...stranger, nodeId: other }, stream)).toThrow("has not started or is shutting down");
 });
 
-test("while its disk stands still a controller takes 10,000 messages in, and answers no more than those afterwards", async () => {
+test("a controller accepts at most 10,000 messages during a disk stall", async () => {
   using cluster = await three({ streamMessagesMax: 100_000 });
   await level(cluster);
   const { world, promises } = cluster;

@@ -1,8 +1,8 @@
-// The state machine of one life of a controller: the list of what it was given. Its snapshot is the same list.
+// A test state machine: the list of delivered entries, which is also its snapshot.
 
 import type { LogEnd } from "@varve/raft";
 import type { Leadership, LogEntry, LogSnapshot, MetadataLogListener } from "../../src/metadata-log.ts";
-import type { Promises } from "./promises.ts";
+import type { Promises } from "./safety-checker.ts";
 
 const isAsFar = (one: LogEnd, other: LogEnd) => (one.term === other.term ? one.index >= other.index : one.term > other.term);
 

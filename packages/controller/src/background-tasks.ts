@@ -14,24 +14,24 @@ import { type SessionOptions, Sessions } from "./sessions.ts";
  * A controller that seems isolated resigns at most once per interval; otherwise it fences the
  * brokers.
  */
-export const offerIntervalMs = 300_000;
+export const resignIntervalMs = 300_000;
 /** Source: Kafka's leader.imbalance.check.interval.seconds. */
 export const balanceIntervalMs = 300_000;
 
-export class Duties {
+export class BackgroundTasks {
   readonly sessions: Sessions;
   private readonly loop: DecisionLoop;
   private readonly clock: Clock;
   private readonly logger: Logger;
   private readonly resign: () => Promise<void>;
   /** The latest attempt to transfer leadership. */
-  private offering: Promise<void> | undefined;
-  private nextOfferMs = 0;
+  private resigning: Promise<void> | undefined;
+  private nextResignMs = 0;
   /** Brokers with a fencing decision in flight. */
   private readonly fencing = new Set<NodeId>();
   private balancing: Timer | undefined;
   /** Aborted when this controller stops being active. */
-  private life = new AbortController();
+  private leadership = new AbortController();
 
   /** @param resign attempts a leadership transfer, and resolves whether or not it succeeds. */
   constructor(loop: DecisionLoop, clock: Clock, logger: Logger, options: SessionOptions, resign: () => Promise<void>) {
@@ -46,34 +46,34 @@ export class Duties {
    * Call on becoming active.
    * @param image includes all earlier commits.
    */
-  begin(image: MetadataImage): void {
-    this.end();
-    this.life = new AbortController();
-    this.sessions.begin(image.brokers);
-    this.planBalance();
+  start(image: MetadataImage): void {
+    this.stop();
+    this.leadership = new AbortController();
+    this.sessions.start(image.brokers);
+    this.scheduleBalance();
   }
 
-  end(): void {
-    this.life.abort();
+  stop(): void {
+    this.leadership.abort();
     this.balancing?.cancel();
-    this.sessions.end();
+    this.sessions.stop();
   }
 
   private async fence(broker: BrokerImage): Promise<void> {
     const { id, epoch } = broker;
-    const { signal } = this.life;
+    const { signal } = this.leadership;
     if (this.fencing.has(id)) return;
     this.fencing.add(id);
     try {
       // An isolated controller would keep healthy brokers fenced, so try to resign first.
-      if (this.sessions.isCutOff) await this.offerLead();
+      if (this.sessions.mayBeIsolated) await this.tryResign();
       let reason: string | undefined;
       const partitions = await this.loop.submit((image) => {
         // A heartbeat may have arrived while this was queued.
-        reason = this.sessions.whyGone(broker);
+        reason = this.sessions.expiryReason(broker);
         return reason === undefined ? { records: [], response: undefined } : fenceBroker(image, id, epoch);
       }, signal);
-      if (partitions !== undefined) this.logger.warn("a broker is fenced", { broker: id, reason, partitions });
+      if (partitions !== undefined) this.logger.warn("broker fenced", { broker: id, reason, partitions });
     } catch (error) {
       // The next session check retries.
       if (error instanceof InvariantError) throw error;
@@ -82,20 +82,20 @@ export class Duties {
     }
   }
 
-  private async offerLead(): Promise<void> {
+  private async tryResign(): Promise<void> {
     const nowMs = this.clock.monotonicMs();
-    if (nowMs >= this.nextOfferMs) {
-      this.nextOfferMs = nowMs + offerIntervalMs;
-      this.logger.warn("most brokers cannot be reached from here; another controller is to lead, if there is one");
-      this.offering = this.resign();
+    if (nowMs >= this.nextResignMs) {
+      this.nextResignMs = nowMs + resignIntervalMs;
+      this.logger.warn("most brokers are unreachable; trying to transfer leadership to another controller");
+      this.resigning = this.resign();
     }
-    await this.offering;
+    await this.resigning;
   }
 
-  private planBalance(): void {
+  private scheduleBalance(): void {
     this.balancing = this.clock.setTimer(balanceIntervalMs, () => {
       void this.balance();
-      this.planBalance();
+      this.scheduleBalance();
     });
   }
 
@@ -103,9 +103,10 @@ export class Duties {
     try {
       let total = 0;
       for (let moved = balancedLeadersMax; moved === balancedLeadersMax; total += moved) {
-        moved = (await this.loop.submit((image) => electLeaders(image, [], "preferred", balancedLeadersMax), this.life.signal)).length;
+        moved = (await this.loop.submit((image) => electLeaders(image, [], "preferred", balancedLeadersMax), this.leadership.signal))
+          .length;
       }
-      if (total > 0) this.logger.info("leaderships went back to their preferred replicas", { partitions: total });
+      if (total > 0) this.logger.info("preferred leaders elected", { partitions: total });
     } catch (error) {
       // The next interval retries.
       if (error instanceof InvariantError) throw error;

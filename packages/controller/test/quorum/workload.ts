@@ -1,5 +1,5 @@
-// What the processes of a cluster do while a test plagues them: propose where they lead, read, and save snapshots, each at its own pace. Whatever
-// an answer promises is held against what the whole cluster has committed.
+// A workload of proposals, reads and snapshots. Responses are checked against the cluster's
+// commits.
 
 import { ClusterError } from "@varve/model";
 import { DiskError, sleep } from "@varve/runtime";
@@ -7,7 +7,7 @@ import type { Random } from "@varve/sim";
 import { bytesOf } from "../log-listener.ts";
 import { patient } from "../platform.ts";
 import type { Life } from "./cluster.ts";
-import type { Promises } from "./promises.ts";
+import type { Promises } from "./safety-checker.ts";
 
 export interface Busy {
   readonly random: Random;
@@ -58,7 +58,8 @@ async function propose(busy: Busy, { name, machine, quorum }: Life): Promise<voi
   if (outcome !== "committed") return;
   const expected = texts.map((text) => `${current.term} ${text}`);
   const given = machine.entries.slice(before).filter((entry) => !entry.endsWith(" "));
-  if (given.join() !== expected.join()) promises.broken(`${name}: committed is ${expected.join()}, and it was given ${given.join()}`);
+  if (given.join() !== expected.join())
+    promises.broken(`${name}: the commit index is ${expected.join()}, and it was given ${given.join()}`);
 }
 
 async function read({ promises, count }: Busy, { name, machine, quorum }: Life): Promise<void> {

@@ -1,5 +1,4 @@
-// A controller whose store has lost something, among others that have it: it comes back without its log, and with its promises. And what a
-// store must notice that a quorum of one never writes: entries that another leader has cut off.
+// Recovery of a corrupt store from peers, and the store's handling of log truncation.
 
 import { ClusterError } from "@varve/model";
 import type { Entry } from "@varve/raft";
@@ -10,7 +9,7 @@ import { QuorumStore } from "../../src/quorum/store.ts";
 import { bytesOf } from "../log-listener.ts";
 import { machineOf, portsOf } from "../platform.ts";
 import { Cluster, type Member } from "./cluster.ts";
-import { elected, electionTimeoutMs, followers, level, propose, quick, three } from "./three.ts";
+import { elected, electionTimeoutMs, followers, level, propose, quick, three } from "./three-controllers.ts";
 
 const path = "controller/store";
 
@@ -29,7 +28,7 @@ test("a controller whose store has lost batches begins again without a log, says
   await propose(cluster, "d");
   await level(cluster);
   expect(member!.life!.machine.entries).toEqual(["1 ", "1 a", "1 b", "1 c", "1 d"]);
-  expect(node.logBook.text()).toContain("the metadata log on this disk is damaged");
+  expect(node.logBook.text()).toContain("the local metadata log is corrupt");
   // It has everything again, so nobody needs what was left.
   member!.kill("process");
   expect(await namesOf(cluster, member!)).toEqual(["slot-0", "slot-1", "store"]);
@@ -43,7 +42,7 @@ test("a controller whose store has lost batches begins again without a log, says
   expect((await elected(cluster)).life!.machine.entries).toContain("1 d");
 });
 
-test("until it has as much as it had, it votes for nobody who has less: what two of three had is not given up", async () => {
+test("a controller that lost its log denies votes to candidates behind its lost log end", async () => {
   using cluster = await three();
   const [member, other] = followers(cluster);
   const leader = cluster.leader!;
@@ -67,7 +66,7 @@ test("until it has as much as it had, it votes for nobody who has less: what two
 test.each([
   ["with a slot damaged too", (node: SimNode) => node.stores.loseBatch(path, 1) && node.disk.flipBit("controller/slot-0", 30)],
   ["with a store that cannot even be opened", (node: SimNode) => node.stores.spoil(path)],
-])("%s nobody here knows its promises: it asks the others, all of them, before it says anything else", async (_, damage) => {
+])("%s the controller starts blank and first queries all peers", async (_, damage) => {
   using cluster = await three();
   for (const text of ["a", "b"]) await propose(cluster, text);
   await level(cluster);
@@ -109,7 +108,7 @@ test.each([
   }
 });
 
-test("where one of three has everything and the others have lost their promises, it is waited for what they had, and nothing is begun", async () => {
+test("with two of three controllers blank, the quorum waits instead of bootstrapping", async () => {
   using cluster = await three();
   await propose(cluster, "a");
   await level(cluster);
@@ -118,23 +117,23 @@ test("where one of three has everything and the others have lost their promises,
   for (const member of cluster.members) member.start();
   await cluster.world.runFor(30_000);
   expect(cluster.members.map(({ life }) => life!.machine.current.kind)).toEqual(["follower", "follower", "follower"]);
-  expect(cluster.member(2).node.logBook.text()).toContain("metadata is lost on some of them");
+  expect(cluster.member(2).node.logBook.text()).toContain("some have lost metadata");
 });
 
 test("a controller that waits for the others to tell whether the cluster is new says so", async () => {
   using cluster = new Cluster({ seed: 1, size: 3, electionTimeoutMs, ...quick });
   cluster.member(1).start();
   await cluster.world.runFor(30_000);
-  expect(cluster.member(1).node.logBook.text()).toContain("waits for an answer of every other one");
+  expect(cluster.member(1).node.logBook.text()).toContain("is waiting for all other controllers");
 });
 
 const first = { voters: [1, 2, 3], learners: [] };
-const place = { folder: "controller", first, hasOthers: true, advice: "" };
-const alone = { ...place, first: { voters: [1], learners: [] }, hasOthers: false };
+const place = { directory: "controller", bootstrap: first, hasPeers: true, advice: "" };
+const alone = { ...place, bootstrap: { voters: [1], learners: [] }, hasPeers: false };
 const entry = (index: number, term: number): Entry => ({ index, term, content: { kind: "payload", bytes: bytesOf(`${index}.${term}`) } });
 const hard = (term: number) => ({ term, vote: undefined, commitIndex: 0 });
 
-test("entries that another leader has cut off are gone, and what took their place is there", async () => {
+test("truncated entries are replaced by the new leader's", async () => {
   const machine = machineOf(1);
   await machine.run(async (ports) => {
     const { store } = await QuorumStore.open(portsOf(ports), place);
@@ -174,7 +173,7 @@ test.each(["a leader's", "its own"])("%s snapshot may stand for 130,000 entries,
   expect(outcome.kind).toBe("finished");
 });
 
-test("a lost batch that had cut entries off is found by what was written behind it", async () => {
+test("the loss of a truncating batch is detected from later entries", async () => {
   const machine = machineOf(1);
   await machine.run(async (ports) => {
     const { store } = await QuorumStore.open(portsOf(ports), alone);
@@ -185,7 +184,7 @@ test("a lost batch that had cut entries off is found by what was written behind 
   machine.machine.kill("process");
   machine.machine.stores.loseBatch(path, 1);
   const opening = machine.run((ports) => QuorumStore.open(portsOf(ports), alone));
-  await expect(opening).rejects.toThrow("entry/0000000000000003 was written behind an entry of term 2, and stands behind one of term 1");
+  await expect(opening).rejects.toThrow("entry/0000000000000003 was written after an entry of term 2, but follows one of term 1");
 });
 
 test("a single controller rejects a voter list that omits it or is unusable", async () => {
@@ -216,7 +215,7 @@ test("a single controller rejects a voter list that omits it or is unusable", as
   expect(await open(options)).toMatchObject({ kind: "finished" });
 });
 
-test("a disk that damages one store after the other is not gone on with, and all of them are still there", async () => {
+test("repeated corruption prevents startup and keeps all quarantined stores", async () => {
   const machine = machineOf(1);
   const open = () => machine.run(async (ports) => void (await QuorumStore.open(portsOf(ports), place)));
   for (let life = 0; life <= 10; life += 1) {
@@ -224,7 +223,7 @@ test("a disk that damages one store after the other is not gone on with, and all
     machine.machine.kill("process");
     machine.machine.stores.spoil(path);
   }
-  await expect(open()).rejects.toThrow("10 stores were damaged one after the other");
+  await expect(open()).rejects.toThrow("10 stores in a row were corrupt");
   const names = await machine.run((ports) => ports.disk.list("controller"));
   expect(names).toMatchObject({ value: { length: 13 } });
 });

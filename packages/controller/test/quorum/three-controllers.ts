@@ -1,4 +1,4 @@
-// Three controllers for tests that say themselves what happens: quick disks, a quick network, a leader.
+// Test fixture: three controllers with fast disks, a fast network and an elected leader.
 
 import { noFaults } from "@varve/sim";
 import type { ProposalOutcome } from "../../src/metadata-log.ts";
@@ -26,7 +26,7 @@ export async function elected(cluster: Cluster, withinMs = 4 * electionTimeoutMs
 /** Proposes at the leader, side by side. */
 export async function propose(cluster: Cluster, ...texts: readonly string[]): Promise<ProposalOutcome> {
   const { quorum, machine } = cluster.leader!.life!;
-  if (machine.current.kind !== "leader") throw new Error("nobody leads");
+  if (machine.current.kind !== "leader") throw new Error("no leader is elected");
   return cluster.world.run(quorum!.propose(texts.map(bytesOf), machine.current.term), 60_000);
 }
 

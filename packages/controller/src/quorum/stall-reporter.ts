@@ -7,18 +7,18 @@ import type { Logger } from "@varve/runtime";
 /** Leaderless ticks before each warning: twenty election timeouts. */
 const leaderlessTicks = 200;
 
-const lost =
-  "No controller leads, and metadata is lost on some of them. Start all controllers: one that has everything leads, and gives it to the others. " +
-  "Where all of them run and this comes again, no majority has everything: delete nothing, stop all nodes, and restore the whole data directory " +
-  "of each from copies of one moment. What is left of damaged stores lies in controller/damaged-<n>. " +
+const metadataLostWarning =
+  "No controller is active, and some have lost metadata. Start all controllers, so that one with a complete log can be elected. " +
+  "If all are running and this warning repeats, no majority has a complete log: delete nothing, stop all nodes, and restore the whole data directory " +
+  "of each from backups taken at the same time. Corrupt stores are kept in controller/damaged-<n>. " +
   "If this is a new controller, it only needs `varve controller add`";
-const waits =
-  "This controller has no metadata yet and waits for an answer of every other one: only all of them together can tell whether the cluster is new";
+const awaitingPeersWarning =
+  "This controller has no metadata yet and is waiting for all other controllers to confirm whether the cluster is new";
 /** Also logged by an added member that lost its disk and has only the bootstrap settings. */
-const waitsToBeAdded =
-  "This controller is none of those that it knows of: unless it was one and has lost its metadata, it waits until it is added";
+const nonMemberWarning =
+  "This controller is not a known quorum member: unless it is a member that lost its metadata, it waits until it is added";
 
-export class Standstill {
+export class StallReporter {
   private readonly raft: Raft;
   private readonly logger: Logger;
   private ticks = 0;
@@ -31,42 +31,42 @@ export class Standstill {
   }
 
   /** To be called before the first tick. */
-  begin(): void {
-    if (this.isOutside) this.tell();
+  start(): void {
+    if (this.isNonMember) this.warn();
   }
 
   observe(message: Message): void {
     if (message.kind !== "state-response" || !message.isLeader) return;
-    const wasOutside = this.isOutside;
+    const wasNonMember = this.isNonMember;
     this.isUnlisted = !message.configurations.some((one) => membersOf(one).includes(this.raft.id));
-    if (this.isOutside && !wasOutside) this.tell();
+    if (this.isNonMember && !wasNonMember) this.warn();
   }
 
   tick(): void {
-    const { standing, knowsOfLoss, isAsking } = this.raft;
-    const isLed = standing.kind !== "follower" || standing.leader !== undefined;
-    this.ticks = isLed || !(knowsOfLoss || isAsking || this.isOutside) ? 0 : this.ticks + 1;
+    const { status, knowsOfLoss, isInquiring } = this.raft;
+    const hasLeader = status.kind !== "follower" || status.leader !== undefined;
+    this.ticks = hasLeader || !(knowsOfLoss || isInquiring || this.isNonMember) ? 0 : this.ticks + 1;
     if (this.ticks < leaderlessTicks) return;
     this.ticks = 0;
-    this.tell();
+    this.warn();
   }
 
   /**
    * Whether this node is in no known configuration, so that even a healthy leader will not contact
    * it.
    */
-  get isOutside(): boolean {
+  get isNonMember(): boolean {
     const { configurations, id, log } = this.raft;
     return (this.isUnlisted && log.lastIndex === 0) || !configurations.some((one) => membersOf(one).includes(id));
   }
 
-  private tell(): void {
+  private warn(): void {
     const { knowsOfLoss, id, term } = this.raft;
-    if (this.isOutside) {
+    if (this.isNonMember) {
       const add = `varve controller add ${id}@HOST:PORT`;
-      return this.logger.warn(waitsToBeAdded, { add });
+      return this.logger.warn(nonMemberWarning, { add });
     }
     // Only a warning: the peers may just be starting.
-    this.logger.warn(knowsOfLoss ? lost : waits, { term });
+    this.logger.warn(knowsOfLoss ? metadataLostWarning : awaitingPeersWarning, { term });
   }
 }

@@ -4,15 +4,15 @@
 
 import { CorruptionError } from "@varve/model";
 import { type Disk, DiskError } from "@varve/runtime";
-import type { StorePlace } from "./recovery.ts";
+import type { QuorumStoreOptions } from "./recovery.ts";
 
 /** After this many corruptions without a full recovery, the controller does not start. */
-const damagedStoresMax = 10;
+const quarantinedStoresMax = 10;
 
 /** @returns the quarantine directories, unordered. */
-export async function damagedStores(disk: Disk, folder: string): Promise<readonly string[]> {
-  const names = await disk.list(folder);
-  return names.filter((name) => /^damaged-[0-9]+$/.test(name)).map((name) => `${folder}/${name}`);
+export async function quarantinedStores(disk: Disk, directory: string): Promise<readonly string[]> {
+  const names = await disk.list(directory);
+  return names.filter((name) => /^damaged-[0-9]+$/.test(name)).map((name) => `${directory}/${name}`);
 }
 
 /**
@@ -20,35 +20,35 @@ export async function damagedStores(disk: Disk, folder: string): Promise<readonl
  * @returns its path.
  * @throws {CorruptionError} if there are too many.
  */
-export async function placeForDamaged(disk: Disk, { folder, advice }: StorePlace): Promise<string> {
-  const taken = await damagedStores(disk, folder);
-  for (let number = 1; number <= damagedStoresMax; number += 1) {
-    const path = `${folder}/damaged-${number}`;
+export async function createQuarantine(disk: Disk, { directory, advice }: QuorumStoreOptions): Promise<string> {
+  const taken = await quarantinedStores(disk, directory);
+  for (let number = 1; number <= quarantinedStoresMax; number += 1) {
+    const path = `${directory}/damaged-${number}`;
     if (!taken.includes(path)) {
       await disk.makeFolder(path);
-      await disk.syncFolder(folder);
+      await disk.syncFolder(directory);
       return path;
     }
     // Reuse a directory left empty by a crash before the move.
     if ((await disk.list(path)).length === 0) return path;
   }
-  const what = `${damagedStoresMax} stores were damaged one after the other, and all of them are still here: replace the disk`;
-  throw new CorruptionError(folder, 0, `${what}. ${advice}`);
+  const what = `${quarantinedStoresMax} stores in a row were corrupt and are quarantined here: replace the disk`;
+  throw new CorruptionError(directory, 0, `${what}. ${advice}`);
 }
 
 /** The store must be closed. */
-export async function moveStore(disk: Disk, folder: string, target: string): Promise<void> {
-  await disk.rename(`${folder}/store`, `${target}/store`);
-  await Promise.all([disk.syncFolder(target), disk.syncFolder(folder)]);
+export async function moveStore(disk: Disk, directory: string, target: string): Promise<void> {
+  await disk.rename(`${directory}/store`, `${target}/store`);
+  await Promise.all([disk.syncFolder(target), disk.syncFolder(directory)]);
 }
 
 /** Deletes all quarantined stores. Call only after catching up. */
-export async function removeDamaged(disk: Disk, folder: string): Promise<void> {
-  for (const path of await damagedStores(disk, folder)) {
+export async function removeQuarantined(disk: Disk, directory: string): Promise<void> {
+  for (const path of await quarantinedStores(disk, directory)) {
     await removeStore(disk, `${path}/store`);
     await disk.removeFolder(path);
   }
-  await disk.syncFolder(folder);
+  await disk.syncFolder(directory);
 }
 
 async function removeStore(disk: Disk, path: string): Promise<void> {

@@ -1,10 +1,10 @@
-// What the active controller does unasked, and what it answers to brokers that come, go and send heartbeats: the whole of it, over a log that
-// commits at once, with the other nodes' processes in memory and under a virtual clock.
+// Fencing, registration and leader balancing on a whole controller, with in-memory peers and a
+// virtual clock.
 
 import { topicByName } from "@varve/metadata";
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { balanceIntervalMs } from "../src/duties.ts";
+import { balanceIntervalMs } from "../src/background-tasks.ts";
 import { type Controller, startController, waitingRequestsMax } from "../src/index.ts";
 import { clusterId, line, lines, newTopic, onePartition, registration, uuidOf } from "./images.ts";
 import { PeerProcesses } from "./peer-processes.ts";
@@ -58,7 +58,7 @@ function onStage(script: (stage: Stage) => Promise<void>): Promise<void> {
   });
 }
 
-test("heartbeats of brokers that are well are answered without the log, also while it takes long", () =>
+test("healthy heartbeats bypass a slow log", () =>
   onStage(async ({ log, controller, wait, beat, live }) => {
     const before = log.entries.length;
     await live(20_000, 1, 2, 3);
@@ -71,14 +71,14 @@ test("heartbeats of brokers that are well are answered without the log, also whi
     await waiting;
   }));
 
-test("within half a second of the end of a broker's process others lead in its place", () =>
+test("leaderships move within 500 ms of a broker's exit", () =>
   onStage(async ({ controller, peers, wait }) => {
     peers.end(addressOf(2));
     await wait(500);
     expect(lines(controller.image)).toEqual(["1* 2 3+ @0", "2 3* 1+ @1", "3* 1+ 2 @0"]);
   }));
 
-test("a broker that is silent is fenced, and is back with its next heartbeat, in no set", () =>
+test("a silent broker is fenced, and its next heartbeat unfences it outside the ISR", () =>
   onStage(async ({ controller, live, beat }) => {
     await live(7500, 1, 3);
     expect(controller.image.brokers.get(2)?.isFenced).toBe(true);
@@ -86,7 +86,7 @@ test("a broker that is silent is fenced, and is back with its next heartbeat, in
     expect(lines(controller.image)).toEqual(["1* 2 3+ @0", "2 3* 1+ @1", "3* 1+ 2 @0"]);
   }));
 
-test("a broker that is to stop leads nothing at the answer to its heartbeat, and is fenced when it has stopped", () =>
+test("a stopping broker is drained by its heartbeat and fenced on exit", () =>
   onStage(async ({ controller, peers, beat, wait }) => {
     expect(await beat(2, true)).toEqual({ isFenced: false, leaderCount: 0 });
     expect(lines(controller.image)[1]).toBe("2+ 3* 1+ @1");
@@ -105,7 +105,7 @@ test("a process that was killed and started again registers at once; a second on
     await expect(join(1, 10)).rejects.toMatchObject({ code: "DUPLICATE_BROKER_REGISTRATION" });
   }));
 
-test("a broker that is back before it was missed makes no room for one that may be gone as well", () =>
+test("a quickly restarted broker does not yield to a suspect one", () =>
   onStage(async ({ controller, peers, join, wait, live }) => {
     const config = new Map([["min.insync.replicas", "1"]]);
     await controller.api.createTopics([newTopic("pairs", { partitionCount: 3, replicationFactor: 2, config })], false, patient);
@@ -131,7 +131,7 @@ test("a process that hangs keeps its id until it is fenced", () =>
     await join(2, 20);
   }));
 
-test("a process that was started again before anybody missed the old one registers at once, too", () =>
+test("a broker that restarts before its exit is detected registers at once", () =>
   onStage(async ({ peers, join, wait }) => {
     peers.breakStreams(addressOf(2));
     await wait(100);
@@ -139,7 +139,7 @@ test("a process that was started again before anybody missed the old one registe
     await join(2, 20);
   }));
 
-test("a broker is fenced as soon as the controller has room for the decision", () =>
+test("fencing is retried once the request queue has capacity", () =>
   onStage(async ({ log, controller, peers, wait }) => {
     log.isPrompt = false;
     const asked = [controller.api.allocateProducerIds(patient)];
@@ -154,7 +154,7 @@ test("a broker is fenced as soon as the controller has room for the decision", (
     expect(controller.image.brokers.get(2)?.isFenced).toBe(true);
   }));
 
-test("a broker that is heard of while the decision to fence it waits is not fenced", () =>
+test("a heartbeat cancels a queued fencing", () =>
   onStage(async ({ log, controller, wait, live, beat }) => {
     log.isPrompt = false;
     const waiting = controller.api.allocateProducerIds(patient);
@@ -167,7 +167,7 @@ test("a broker that is heard of while the decision to fence it waits is not fenc
     expect(controller.image.brokers.get(2)?.isFenced).toBe(false);
   }));
 
-test("who leads no longer fences nobody, and who leads again begins with everybody there", () =>
+test("a deposed controller fences no broker, and re-election resets the sessions", () =>
   onStage(async ({ log, controller, peers, wait, live }) => {
     log.lose(2, false);
     await expect(live(1000, 2)).rejects.toMatchObject({ code: "NOT_CONTROLLER" });
@@ -218,7 +218,7 @@ test("where no other controller can lead, most brokers are fenced as fast as one
     expect([log.resigned, fencedOf(controller)]).toEqual([1, [2, 3]]);
   }));
 
-test("a controller that hears of some brokers, and never of the others, has taken over from one that missed them: it fences them", () =>
+test("a new controller that hears from only some brokers fences the rest", () =>
   onStage(async ({ log, controller, peers, wait, live }) => {
     log.lose(2, false);
     for (const broker of [2, 3]) peers.end(addressOf(broker));
@@ -229,7 +229,7 @@ test("a controller that hears of some brokers, and never of the others, has take
     expect([log.resigned, fencedOf(controller)]).toEqual([0, [2, 3]]);
   }));
 
-test("every five minutes leaderships go back to the replicas that should have them", () =>
+test("preferred leader election runs every five minutes", () =>
   onStage(async ({ controller, live, beat }) => {
     await beat(2, true);
     await live(balanceIntervalMs - 5000, 1, 2, 3);

@@ -1,5 +1,4 @@
-// What a cluster of controllers has promised, over all lives of all members: what is committed where, who led when, who voted for whom. Whoever
-// contradicts it is found at once, and the first contradiction is kept.
+// Records commits, leaders and votes across all incarnations, and keeps the first safety violation.
 
 import type { NodeId } from "@varve/model";
 import { decodeMessage } from "@varve/raft";

@@ -1,5 +1,5 @@
-// Deaths of the process, power cuts and both in a row at every operation on disk and store, in recovery too: what was answered stays, once
-// and in order, and a death alone is never called corruption.
+// Crashes and power loss at every storage operation, also during recovery: acknowledged entries
+// survive in order, and a crash is never reported as corruption.
 
 import type { Death, DiskOnly, Moment } from "@varve/sim";
 import { expect, test } from "vitest";
@@ -77,7 +77,7 @@ async function effectsOf(count: number): Promise<number> {
   return machine.disk.effects;
 }
 
-test.each(deaths)("%s at every operation of a first life: the next one finds what was committed and goes on", async (_, first, second) => {
+test.each(deaths)("%s at every operation of a first run: a restart recovers all commits", async (_, first, second) => {
   const proposals = 5;
   const effects = await effectsOf(proposals);
   expect(effects).toBeGreaterThan(25);
@@ -99,7 +99,7 @@ test.each(deaths)("%s at every operation of a first life: the next one finds wha
   expect(deathCount).toBe(effects * moments.length * 4);
 });
 
-test.each(deaths)("%s at every operation of a recovery from any death: nothing is lost between the two", async (_, first, second) => {
+test.each(deaths)("%s at every operation of a recovery: nothing is lost", async (_, first, second) => {
   const proposals = 3;
   const effects = await effectsOf(proposals);
   let deathCount = 0;
@@ -120,7 +120,7 @@ test.each(deaths)("%s at every operation of a recovery from any death: nothing i
   expect(deathCount).toBeGreaterThan(effects * 10);
 });
 
-test("twenty lives in a row, each ended somewhere, keep all that any of them was answered", async () => {
+test("twenty consecutive crashes lose no acknowledged entry", async () => {
   for (let seed = 1; seed <= 60; seed += 1) {
     const machine = machineOf(seed);
     const promises = new Promises();

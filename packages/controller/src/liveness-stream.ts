@@ -6,27 +6,27 @@ import type { BrokerImage } from "@varve/metadata";
 import type { Clock, Timer } from "@varve/runtime";
 
 /** Connections can break between live nodes, so reconnects are tried for this long. */
-export const presenceGraceMs = 300;
+export const reconnectGraceMs = 300;
 const reopenDelayMs = 50;
 
-export class Presence {
+export class LivenessStream {
   private readonly clock: Clock;
   private readonly connection: PeerConnection;
-  private readonly broken: () => void;
+  private readonly onDisconnect: () => void;
   private stream: PeerStream<never> | undefined;
   private openedMs = 0;
   /** Start of the latest run of disconnects; undefined before the first. */
   private lostMs: number | undefined;
   /** The broker has closed a stream cleanly since `lostMs`. */
-  private hasSaidGoodbye = false;
+  private hasClosedCleanly = false;
   private reopening: Timer | undefined;
   private isClosed = false;
 
   /** @param onDisconnect called whenever the stream ends. It is reopened unless `isGone`. */
-  constructor(clock: Clock, connect: ConnectPeer, { clusterAddress, id }: BrokerImage, broken: () => void) {
+  constructor(clock: Clock, connect: ConnectPeer, { clusterAddress, id }: BrokerImage, onDisconnect: () => void) {
     this.clock = clock;
     this.connection = connect(clusterAddress, id);
-    this.broken = broken;
+    this.onDisconnect = onDisconnect;
     this.open();
   }
 
@@ -36,12 +36,12 @@ export class Presence {
 
   /** Whether the stream is open and, after a reconnect, has outlasted the grace period. */
   get isOpen(): boolean {
-    return this.stream !== undefined && (this.lostMs === undefined || this.clock.monotonicMs() - this.openedMs >= presenceGraceMs);
+    return this.stream !== undefined && (this.lostMs === undefined || this.clock.monotonicMs() - this.openedMs >= reconnectGraceMs);
   }
 
   /** Whether the broker shut down. Only then does the stream end without an error. */
   get hasStopped(): boolean {
-    return this.hasSaidGoodbye && !this.isOpen;
+    return this.hasClosedCleanly && !this.isOpen;
   }
 
   /** Whether reconnecting has been given up. */
@@ -63,19 +63,23 @@ export class Presence {
   private open(): void {
     this.reopening = undefined;
     this.openedMs = this.clock.monotonicMs();
-    this.stream = this.connection.openPresence({ message: () => {}, room: () => {}, closed: (error) => this.lost(error === undefined) });
+    this.stream = this.connection.openPresence({
+      message: () => {},
+      room: () => {},
+      closed: (error) => this.onClosed(error === undefined),
+    });
   }
 
-  private lost(isOrderly: boolean): void {
+  private onClosed(isOrderly: boolean): void {
     if (this.isClosed) return;
     const nowMs = this.clock.monotonicMs();
-    if (this.lostMs === undefined || nowMs - this.openedMs >= presenceGraceMs) {
+    if (this.lostMs === undefined || nowMs - this.openedMs >= reconnectGraceMs) {
       this.lostMs = nowMs;
-      this.hasSaidGoodbye = false;
+      this.hasClosedCleanly = false;
     }
-    this.hasSaidGoodbye ||= isOrderly;
+    this.hasClosedCleanly ||= isOrderly;
     this.stream = undefined;
-    if (nowMs - this.lostMs < presenceGraceMs) this.reopening = this.clock.setTimer(reopenDelayMs, () => this.open());
-    this.broken();
+    if (nowMs - this.lostMs < reconnectGraceMs) this.reopening = this.clock.setTimer(reopenDelayMs, () => this.open());
+    this.onDisconnect();
   }
 }

@@ -7,20 +7,20 @@ import type { NodeId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
 /** Incarnations remembered per peer. */
-const processesMax = 100;
+const incarnationsMax = 100;
 /** How long the newest incarnation must be disconnected before an older one is accepted. */
 const replacedMsMin = 10_000;
 
-interface Known {
+interface PeerHistory {
   /** In order of first contact. */
   readonly incarnations: string[];
   /** When the newest incarnation disconnected; undefined while it is connected. */
-  leftMs: number | undefined;
+  disconnectedMs: number | undefined;
 }
 
-export class MemberProcesses {
+export class PeerIncarnations {
   private readonly clock: Clock;
-  private readonly known = new Map<NodeId, Known>();
+  private readonly known = new Map<NodeId, PeerHistory>();
 
   constructor(clock: Clock) {
     this.clock = clock;
@@ -29,20 +29,20 @@ export class MemberProcesses {
   isReplaced({ nodeId, incarnation }: PeerIdentity): boolean {
     const known = this.known.get(nodeId);
     if (known === undefined || !known.incarnations.includes(incarnation) || known.incarnations.at(-1) === incarnation) return false;
-    return known.leftMs === undefined || this.clock.monotonicMs() - known.leftMs < replacedMsMin;
+    return known.disconnectedMs === undefined || this.clock.monotonicMs() - known.disconnectedMs < replacedMsMin;
   }
 
-  came({ nodeId, incarnation }: PeerIdentity): void {
-    const known = this.known.get(nodeId) ?? { incarnations: [], leftMs: undefined };
+  connected({ nodeId, incarnation }: PeerIdentity): void {
+    const known = this.known.get(nodeId) ?? { incarnations: [], disconnectedMs: undefined };
     this.known.set(nodeId, known);
     if (!known.incarnations.includes(incarnation)) known.incarnations.push(incarnation);
-    if (known.incarnations.length > processesMax) known.incarnations.shift();
-    if (known.incarnations.at(-1) === incarnation) known.leftMs = undefined;
+    if (known.incarnations.length > incarnationsMax) known.incarnations.shift();
+    if (known.incarnations.at(-1) === incarnation) known.disconnectedMs = undefined;
   }
 
   /** Call when the peer's last stream closes. */
-  left({ nodeId, incarnation }: PeerIdentity): void {
+  disconnected({ nodeId, incarnation }: PeerIdentity): void {
     const known = this.known.get(nodeId);
-    if (known?.incarnations.at(-1) === incarnation) known.leftMs = this.clock.monotonicMs();
+    if (known?.incarnations.at(-1) === incarnation) known.disconnectedMs = this.clock.monotonicMs();
   }
 }
