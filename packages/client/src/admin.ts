@@ -1,5 +1,5 @@
-// Administration: topics, their configuration, their offsets, the cluster. Any broker takes any call. Look-ups are repeated at other
-// brokers until one answers; a change is sent once, to one that is there, since nobody knows of an unanswered one whether it took effect.
+// The admin client. Reads are retried across brokers. A metadata change is sent once, because it
+// may have taken effect even if its response is lost.
 
 import type {
   ClusterDescription,
@@ -22,7 +22,6 @@ import { GroupAdmin } from "./group-admin/group-admin.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-calls.ts";
 import { listPositions, type PartitionOffset, type Position } from "./list-positions.ts";
 
-/** Names in one answer to `listTopics`; all of them are gathered. */
 const topicsPerPage = 1_000;
 
 export interface CallOptions {
@@ -30,39 +29,39 @@ export interface CallOptions {
 }
 
 export interface ChangeOptions extends CallOptions {
-  /** Checks the change without making it. */
+  /** Validates the change without applying it. */
   readonly validateOnly?: boolean | undefined;
 }
 
 export interface TopicSpec {
   readonly name: string;
-  /** The cluster's default when it is not given. */
+  /** Defaults to the cluster's setting, as does `replicationFactor`. */
   readonly partitions?: number | undefined;
   readonly replicationFactor?: number | undefined;
-  /** Kafka's keys, and `durability`. */
+  /** Topic settings: Kafka's keys, plus `durability`. */
   readonly config?: Readonly<Record<string, string | number | boolean>> | undefined;
 }
 
 export interface ConfigChanges {
   readonly set?: Readonly<Record<string, string | number | boolean>> | undefined;
-  /** Keys that go back to their defaults. */
+  /** Keys to reset to their defaults. */
   readonly unset?: readonly string[] | undefined;
 }
 
 export interface RecordsBefore {
   readonly partition: number;
-  /** The new first offset; everything that is committed goes when it is not given. */
+  /** The new log start offset. Defaults to the high watermark, which deletes every committed record. */
   readonly before?: Offset | undefined;
 }
 
 export interface PartitionMove extends TopicPartition {
-  /** The preferred leader first; empty takes back a move that is under way. */
+  /** The new replicas, preferred leader first. An empty list cancels an ongoing reassignment. */
   readonly replicas: readonly NodeId[];
 }
 
 export interface ReplicaOffsets extends TopicPartition {
   readonly from: Offset;
-  /** No batch that reaches past it. */
+  /** Exclusive. A batch that extends past this offset is left out. */
   readonly below: Offset;
 }
 
@@ -79,7 +78,7 @@ export class Admin {
     return this.#context.brokers.describeCluster("describing the cluster", options.signal);
   }
 
-  /** All topics, by name in order of code units. */
+  /** Lists all topics, sorted by name (UTF-16 code units). */
   async listTopics(options: CallOptions = {}): Promise<readonly TopicSummary[]> {
     const topics: TopicSummary[] = [];
     for (let more = true; more; ) {
@@ -97,10 +96,10 @@ export class Admin {
 
   /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
   async describeTopic(name: string, options: CallOptions = {}): Promise<TopicDescription> {
-    return theOne((await this.describeTopics([name], options))[0]!);
+    return unwrap((await this.describeTopics([name], options))[0]!);
   }
 
-  /** @returns one outcome for each name, in their order. */
+  /** @returns one outcome per name, in request order. */
   describeTopics(names: readonly string[], options: CallOptions = {}): Promise<readonly Outcome<TopicDescription>[]> {
     const references = names.map((name) => ({ name }));
     return this.#context.brokers.lookUp(
@@ -112,13 +111,13 @@ export class Admin {
 
   /** @throws {ClusterError} TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_CONFIG, … */
   async createTopic(topic: TopicSpec, options: ChangeOptions = {}): Promise<TopicSummary> {
-    return theOne((await this.createTopics([topic], options))[0]!);
+    return unwrap((await this.createTopics([topic], options))[0]!);
   }
 
-  /** @returns one outcome for each topic, in their order. */
+  /** @returns one outcome per topic, in request order. */
   async createTopics(topics: readonly TopicSpec[], options: ChangeOptions = {}): Promise<readonly Outcome<TopicSummary>[]> {
     for (const topic of topics) this.#context.unknownOptions.check("createTopic", topic);
-    const made: readonly NewTopic[] = topics.map(({ name, partitions, replicationFactor, config }) => ({
+    const newTopics: readonly NewTopic[] = topics.map(({ name, partitions, replicationFactor, config }) => ({
       name,
       partitionCount: partitions,
       replicationFactor,
@@ -128,19 +127,19 @@ export class Admin {
     const { validateOnly = false, signal } = options;
     const outcomes = await this.#context.brokers.change(
       "creating topics",
-      ({ admin }, within) => admin.createTopics(made, validateOnly, within),
+      ({ admin }, within) => admin.createTopics(newTopics, validateOnly, within),
       signal,
     );
-    for (const { name } of topics) this.#context.metadata.forget(name);
+    for (const { name } of topics) this.#context.metadata.invalidate(name);
     return outcomes;
   }
 
   /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
   async deleteTopic(name: string, options: CallOptions = {}): Promise<DeletedTopic> {
-    return theOne((await this.deleteTopics([name], options))[0]!);
+    return unwrap((await this.deleteTopics([name], options))[0]!);
   }
 
-  /** @returns one outcome for each name, in their order. */
+  /** @returns one outcome per name, in request order. */
   async deleteTopics(names: readonly string[], options: CallOptions = {}): Promise<readonly Outcome<DeletedTopic>[]> {
     const references = names.map((name) => ({ name }));
     const outcomes = await this.#context.brokers.change(
@@ -149,11 +148,14 @@ export class Admin {
       options.signal,
     );
     for (const outcome of outcomes) if (outcome.kind === "ok") this.#context.metadata.deleted(outcome.value.topicId);
-    for (const name of names) this.#context.metadata.forget(name);
+    for (const name of names) this.#context.metadata.invalidate(name);
     return outcomes;
   }
 
-  /** @param partitions how many the topic has afterwards. */
+  /**
+   * Adds partitions to a topic.
+   * @param partitions the new total.
+   */
   async createPartitions(topic: string, partitions: number, options: ChangeOptions = {}): Promise<void> {
     this.#context.unknownOptions.check("admin", options);
     const { validateOnly = false, signal } = options;
@@ -179,14 +181,17 @@ export class Admin {
     return this.#context.brokers.change(what, ({ admin }, within) => admin.alterConfigs(change, within), signal);
   }
 
-  /** Deletes records from the front of partitions. @returns the first offset that each then has, in the order of the request. */
+  /**
+   * Deletes the oldest records of partitions.
+   * @returns the new log start offsets, in request order.
+   */
   async deleteRecords(topic: string, records: readonly RecordsBefore[], options: CallOptions = {}): Promise<readonly Offset[]> {
     for (const entry of records) this.#context.unknownOptions.check("deleteRecords", entry);
-    // Named before the first attempt: one that comes late must not take what was written since.
-    const open = records
+    // Resolved before the first attempt, so that a delayed attempt cannot delete newer records.
+    const unbounded = records
       .filter(({ before }) => before === undefined)
       .map(({ partition }) => ({ topic, partition, position: "latest" }) as const);
-    const ends = (await listPositions(this.#context, open, options.signal)).values();
+    const ends = (await listPositions(this.#context, unbounded, options.signal)).values();
     const operation: LeaderCall<TopicPartition & RecordsBefore, DeleteRecordsEntry, Offset> = {
       what: `deleting records of ${topic}`,
       entryOf: ({ before }, id) => ({ id, before }),
@@ -204,13 +209,17 @@ export class Admin {
     return callLeaders(this.#context, operation, items, options.signal);
   }
 
-  /** @param partitions all of the topic when they are not given. @returns one for each partition, in their order. */
+  /**
+   * Resolves a position to offsets.
+   * @param options `partitions` defaults to all.
+   * @returns one result per partition, in request order.
+   */
   async listOffsets(
     topic: string,
     position: Position,
     options: CallOptions & { readonly partitions?: readonly number[] | undefined } = {},
   ): Promise<readonly PartitionOffset[]> {
-    const partitions = options.partitions ?? [...(await this.#context.metadata.resolveAnew(topic, options.signal)).partitions.keys()];
+    const partitions = options.partitions ?? [...(await this.#context.metadata.resolveFresh(topic, options.signal)).partitions.keys()];
     return listPositions(
       this.#context,
       partitions.map((partition) => ({ topic, partition, position })),
@@ -218,14 +227,15 @@ export class Admin {
     );
   }
 
-  /** Who is there, and which partitions want something, as one broker knows it. */
+  /** Reports broker liveness and unhealthy partitions, as seen by one broker. */
   describeHealth(options: CallOptions = {}): Promise<ClusterHealth> {
-    return this.#context.brokers.lookUp("asking how the cluster is", ({ admin }, signal) => admin.describeHealth(signal), options.signal);
+    return this.#context.brokers.lookUp("describing cluster health", ({ admin }, signal) => admin.describeHealth(signal), options.signal);
   }
 
   /**
-   * @param partitions all that have another leader than they could, when there are none.
-   * @returns who leads: one outcome for each partition, in their order.
+   * Runs leader elections.
+   * @param partitions empty selects every partition that needs this kind of election.
+   * @returns the leader of each partition, in request order.
    */
   async electLeaders(
     partitions: readonly TopicPartition[],
@@ -237,7 +247,11 @@ export class Admin {
     return this.#context.brokers.change("electing leaders", elect, options.signal);
   }
 
-  /** Answered when the moves have begun; they are through when all replicas are in sync. @returns one outcome for each, in their order. */
+  /**
+   * Starts reassignments and resolves without waiting for them. One completes when all its new
+   * replicas are in sync.
+   * @returns one outcome per move, in request order.
+   */
   async reassignPartitions(moves: readonly PartitionMove[], options: CallOptions = {}): Promise<readonly Outcome<void>[]> {
     const ids = await this.#idsOf(moves, options.signal);
     const changes = moves.map(({ replicas }, at) => ({ id: ids[at]!, replicas }));
@@ -246,17 +260,19 @@ export class Admin {
   }
 
   /**
-   * Has a broker hand its leaderships to others and take none, until it is told otherwise or starts again.
-   * @throws {ClusterError} BROKER_NOT_AVAILABLE: the cluster has no such broker.
+   * A draining broker hands off its leaderships and takes no new ones, until draining is turned off
+   * or the broker restarts.
+   * @throws {ClusterError} BROKER_NOT_AVAILABLE if the broker is unknown.
    */
   setDraining(brokerId: NodeId, isDraining: boolean, options: CallOptions = {}): Promise<void> {
-    return this.#tell(brokerId, ({ admin }, signal) => admin.setDraining(brokerId, isDraining, signal), options.signal);
+    return this.#callBroker(brokerId, ({ admin }, signal) => admin.setDraining(brokerId, isDraining, signal), options.signal);
   }
 
   /**
-   * Forgets a node that will not come back, and holds nothing; where it is a controller, it votes no more.
-   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED: there is none, or it has been removed, perhaps by an earlier call that was not answered;
-   * INVALID_REQUEST while it is up or has replicas, or where the other controllers have to be up first.
+   * Unregisters a decommissioned node, and removes it from the quorum if it is a controller.
+   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED if it is unknown or already removed, possibly
+   * by a call whose response was lost; INVALID_REQUEST if it is up, still has replicas, or other
+   * controllers must be up first.
    */
   removeBroker(brokerId: NodeId, options: CallOptions = {}): Promise<void> {
     const remove = ({ admin }: Connection, signal: AbortSignal) => admin.removeBroker(brokerId, signal);
@@ -264,9 +280,11 @@ export class Admin {
   }
 
   /**
-   * Makes a node that runs with the role of a controller one of those that agree on the metadata. Answered when it gets the metadata; it votes, and
-   * `describeHealth` names it, when it has all of it. Nothing happens to one that is a controller already.
-   * @param address `host:port` of its `cluster.listener`. @throws {ClusterError} INVALID_REQUEST with what has to come first.
+   * Adds a running node with the controller role to the quorum; a no-op for an existing controller.
+   * Resolves when the node starts replicating metadata. It votes, and appears in `describeHealth`,
+   * once it has caught up.
+   * @param address `host:port` of its `cluster.listener`.
+   * @throws {ClusterError} INVALID_REQUEST, naming the unmet precondition.
    */
   addController(nodeId: NodeId, address: string, options: CallOptions = {}): Promise<void> {
     const add = ({ admin }: Connection, signal: AbortSignal) => admin.addController(nodeId, address, signal);
@@ -274,18 +292,18 @@ export class Admin {
   }
 
   /**
-   * What one replica holds of a range, to be compared with others. @param range below the high watermark.
-   * @throws {ClusterError} BROKER_NOT_AVAILABLE as above; OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE.
+   * Checksums an offset range on one replica, for comparison with the others.
+   * @param range must be below the high watermark.
+   * @throws {ClusterError} BROKER_NOT_AVAILABLE, OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE.
    */
   async checksumRecords(brokerId: NodeId, range: ReplicaOffsets, options: CallOptions = {}): Promise<RangeChecksum> {
     const [id] = await this.#idsOf([range], options.signal);
     const { from, below } = range;
-    const ask = ({ admin }: Connection, signal: AbortSignal) => admin.checksumRecords(brokerId, { id: id!, from, below }, signal);
-    return this.#tell(brokerId, ask, options.signal);
+    const checksum = ({ admin }: Connection, signal: AbortSignal) => admin.checksumRecords(brokerId, { id: id!, from, below }, signal);
+    return this.#callBroker(brokerId, checksum, options.signal);
   }
 
-  /** To this broker and no other. */
-  async #tell<T>(
+  async #callBroker<T>(
     brokerId: NodeId,
     call: (connection: Connection, signal: AbortSignal) => Promise<T>,
     signal: AbortSignal | undefined,
@@ -293,7 +311,7 @@ export class Admin {
     const { brokers, ports, requestTimeoutMs } = this.#context;
     const address = brokers.addressOf(brokerId);
     if (address === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", `the cluster has no broker ${brokerId}, or it is down`);
-    return withDeadline(ports.clock, requestTimeoutMs, `asking broker ${brokerId}`, signal, (within) =>
+    return withDeadline(ports.clock, requestTimeoutMs, `calling broker ${brokerId}`, signal, (within) =>
       brokers.call(address, (connection) => call(connection, within)),
     );
   }
@@ -306,7 +324,7 @@ export class Admin {
   }
 }
 
-function theOne<T>(outcome: Outcome<T>): T {
+function unwrap<T>(outcome: Outcome<T>): T {
   if (outcome.kind === "ok") return outcome.value;
   throw new ClusterError(outcome.failure.code, outcome.failure.message);
 }

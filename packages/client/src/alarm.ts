@@ -1,26 +1,26 @@
-// One timer for many deadlines: it rings at the earliest of those it was given; who owns it then looks which are due.
+// One timer shared by many deadlines. It fires at the earliest, and its owner checks which are due.
 
 import type { Clock, Timer } from "@varve/runtime";
 
 export class Alarm {
   readonly #clock: Clock;
-  readonly #ring: () => void;
+  readonly #onFire: () => void;
   #timer: Timer | undefined;
   #atMs = Number.POSITIVE_INFINITY;
 
-  constructor(clock: Clock, ring: () => void) {
+  constructor(clock: Clock, onFire: () => void) {
     this.#clock = clock;
-    this.#ring = ring;
+    this.#onFire = onFire;
   }
 
-  /** Rings at this monotonic time at the latest. */
+  /** Fires no later than this monotonic time. */
   at(timeMs: number): void {
     if (timeMs >= this.#atMs) return;
     this.#timer?.cancel();
     this.#atMs = timeMs;
     this.#timer = this.#clock.setTimer(Math.max(0, timeMs - this.#clock.monotonicMs()), () => {
       this.cancel();
-      this.#ring();
+      this.#onFire();
     });
   }
 

@@ -1,9 +1,9 @@
-// How long to wait before a retry: doubling, bounded, and spread by chance, so that many clients do not come back at once.
+// Capped exponential backoff, with jitter so that clients do not retry in lockstep.
 
 import type { Entropy } from "@varve/runtime";
 
 const jitter = 0.2;
-/** Doublings that are counted; beyond them every bound is reached. */
+/** Enough to reach any cap. */
 const doublingsMax = 20;
 
 export class Backoff {
@@ -17,13 +17,12 @@ export class Backoff {
     this.#maxMs = maxMs;
   }
 
-  /** @param failures in a row, at least 1. @returns milliseconds. */
+  /** @param failures consecutive failures, at least 1. */
   delayMs(failures: number): number {
-    return spread(this.#entropy, Math.min(this.#maxMs, this.#firstMs * 2 ** Math.min(failures - 1, doublingsMax)));
+    return withJitter(this.#entropy, Math.min(this.#maxMs, this.#firstMs * 2 ** Math.min(failures - 1, doublingsMax)));
   }
 }
 
-/** @returns about `delayMs`. */
-export function spread(entropy: Entropy, delayMs: number): number {
+export function withJitter(entropy: Entropy, delayMs: number): number {
   return delayMs * (1 - jitter + 2 * jitter * (entropy.u32() / 2 ** 32));
 }

@@ -1,29 +1,29 @@
-// The brokers of the cluster as those who need one see them: look-ups that go to whichever answers, changes that are made once, streams to
-// one of them. Which broker leads what is the metadata cache's to know.
+// Routes calls to brokers: hedged, retried lookups, changes that are sent once, and streams.
+// Partition leaders are tracked in metadata-cache.ts.
 
 import type { ClusterDescription } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
 import { type Clock, type Entropy, sleep } from "@varve/runtime";
 import type { FetchCall, FetchCallEvents, ProduceCall, ProduceCallEvents } from "@varve/transport-grpc";
-import { type Answer, askAround, saysElsewhere } from "./ask-around.ts";
 import { Backoff } from "./backoff.ts";
 import { ClusterView } from "./cluster-view.ts";
 import { type Connection, Connections } from "./connections.ts";
 import { withDeadline } from "./deadline.ts";
 import { ChangeError } from "./errors.ts";
 import { HeartbeatConnections } from "./group/heartbeat-connections.ts";
+import { type BrokerResponse, hedgedRequest, isBrokerUnavailable } from "./hedged-request.ts";
 
-/** An attempt ends after this part of the whole time, so that one that hangs is not all that is waited for. */
+/** An attempt gets 1/n of the request timeout, so that one that hangs leaves time to retry. */
 const attemptsMin = 3;
-/** A broker that did not answer is asked after the others for so long. */
-const unwellMs = 30_000;
+/** How long an unresponsive broker is tried last. */
+const unresponsiveMs = 30_000;
 
 export interface BrokersOptions {
   readonly clock: Clock;
   readonly entropy: Entropy;
   /** @param address `host:port` */
   readonly dial: (address: string) => Connection;
-  /** At least one. */
+  /** Must not be empty. */
   readonly bootstrap: readonly string[];
   readonly requestTimeoutMs: number;
   readonly retryBackoffMs: number;
@@ -31,10 +31,10 @@ export interface BrokersOptions {
   readonly onUnreachable?: ((address: string, error: ClusterError) => void) | undefined;
 }
 
-/** What is asked of one broker. It settles soon after the signal has aborted. */
+/** A call to one broker. It must settle promptly after the signal aborts. */
 export type BrokerCall<T> = (connection: Connection, signal: AbortSignal) => Promise<T>;
 
-const nobody: ReadonlySet<string> = new Set();
+const noAddresses: ReadonlySet<string> = new Set();
 
 export class Brokers {
   readonly heartbeatConnections: HeartbeatConnections;
@@ -43,14 +43,14 @@ export class Brokers {
   readonly #closing = new AbortController();
   readonly #connections: Connections;
   readonly #view = new ClusterView();
-  /** When each of those that did not answer was last tried. */
-  readonly #unwell = new Map<string, number>();
+  /** When each unresponsive broker last failed. */
+  readonly #unresponsive = new Map<string, number>();
   /** Reported to `onUnreachable`, and not heard from since. */
   readonly #unreachable = new Set<string>();
-  /** The one that is asked first: whoever made a change asks it what came of that. */
-  #current: string;
-  /** An address that the user has named belongs to another cluster now. */
-  #hasStranger = false;
+  /** The broker to try first, so that the client reads its own changes. */
+  #preferred: string;
+  /** A bootstrap address responded with another cluster id. */
+  #sawOtherCluster = false;
 
   constructor(options: BrokersOptions) {
     const { bootstrap, clock, dial, entropy, retryBackoffMs, retryBackoffMsMax } = options;
@@ -58,7 +58,7 @@ export class Brokers {
     this.#backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
     this.#connections = new Connections(clock, dial, this.#closing.signal);
     this.heartbeatConnections = new HeartbeatConnections(dial);
-    this.#current = bootstrap[entropy.u32() % bootstrap.length]!;
+    this.#preferred = bootstrap[entropy.u32() % bootstrap.length]!;
   }
 
   /** Aborts when the client is closed. */
@@ -66,12 +66,12 @@ export class Brokers {
     return this.#closing.signal;
   }
 
-  /** Undefined while no broker has answered, and when the cluster that did is gone for good. */
+  /** Undefined before the first response, and after the cluster was found to be replaced. */
   get clusterId(): string | undefined {
     return this.#view.clusterId;
   }
 
-  /** Where the broker listens; undefined when nobody has said. */
+  /** Undefined if the broker is unknown. */
   addressOf(id: NodeId): string | undefined {
     return this.#view.addressOf(id);
   }
@@ -87,8 +87,8 @@ export class Brokers {
   }
 
   /** A stream to `address` was lost, or could not be opened. */
-  lost(address: string): void {
-    this.#connections.renew(address);
+  onStreamLost(address: string): void {
+    this.#connections.closeIdle(address);
   }
 
   /** A call or stream to `address` has failed. Reports the first network error of an outage. */
@@ -100,18 +100,21 @@ export class Brokers {
     clock.defer(() => onUnreachable(address, error));
   }
 
-  /** An answer has come on `stream`, which was opened here. */
-  heard(stream: object, address: string): void {
+  /** Records a response on a stream from `openProduce` or `openFetch`. */
+  onResponse(stream: object, address: string): void {
     this.#unreachable.delete(address);
-    this.#connections.heard(stream);
+    this.#connections.onResponse(stream);
   }
 
-  /** An answer is overdue on `stream`, which was asked for, or due, at `sinceMs`. */
-  missed(stream: object, sinceMs: number): void {
-    this.#connections.missed(stream, sinceMs);
+  /** Reports that `stream` has been waiting for a response since `sinceMs`. */
+  onOverdue(stream: object, sinceMs: number): void {
+    this.#connections.onOverdue(stream, sinceMs);
   }
 
-  /** Makes a call to this broker and no other. @throws what it fails with; INVALID_REQUEST when closed. */
+  /**
+   * Calls one broker without retrying.
+   * @throws the call's error; INVALID_REQUEST when closed.
+   */
   async call<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
     try {
       const result = await this.#connections.call(address, work);
@@ -119,65 +122,69 @@ export class Brokers {
       return result;
     } catch (error) {
       this.failed(address, error);
-      if (saysElsewhere(error)) this.#connections.renew(address);
+      if (isBrokerUnavailable(error)) this.#connections.closeIdle(address);
       throw error;
     }
   }
 
   /**
-   * What `address` says of the cluster, which may be old.
-   * @throws {ClusterError} INCONSISTENT_CLUSTER_ID when it belongs to another cluster: addresses are given to others.
+   * Merges a possibly stale cluster description from `address`.
+   * @throws {ClusterError} INCONSISTENT_CLUSTER_ID if another cluster has taken over the address.
    */
-  learn(cluster: ClusterDescription, address: string): void {
-    if (!this.#view.isOurs(cluster)) {
-      if (this.#options.bootstrap.includes(address)) this.#hasStranger = true;
-      throw new ClusterError("INCONSISTENT_CLUSTER_ID", `${address} belongs to the cluster ${cluster.clusterId} now`);
+  updateCluster(cluster: ClusterDescription, address: string): void {
+    if (!this.#view.isSameCluster(cluster)) {
+      if (this.#options.bootstrap.includes(address)) this.#sawOtherCluster = true;
+      throw new ClusterError("INCONSISTENT_CLUSTER_ID", `${address} now belongs to another cluster, ${cluster.clusterId}`);
     }
-    this.#view.learn(cluster);
+    this.#view.merge(cluster);
     const addresses = new Set(this.#addresses);
     this.#connections.retain(addresses);
-    for (const gone of [...this.#unwell.keys()]) if (!addresses.has(gone)) this.#unwell.delete(gone);
+    for (const gone of [...this.#unresponsive.keys()]) if (!addresses.has(gone)) this.#unresponsive.delete(gone);
   }
 
   /**
-   * Asks one broker after the other until one answers, or all have failed.
-   * @param lookUp may be asked again and again: it has no lasting effect.
-   * @param lately have been asked before: the others come first, and then these in their order.
-   * @throws what the last of them fails with; the signal's reason.
+   * Tries brokers until one responds or all have failed.
+   * @param lookUp must be safe to repeat.
+   * @param recentlyTried addresses to try last, in this order.
+   * @throws the last error; the signal's reason.
    */
-  async ask<T>(lookUp: BrokerCall<T>, signal: AbortSignal, lately: ReadonlySet<string> = nobody): Promise<Answer<T>> {
+  async callAny<T>(
+    lookUp: BrokerCall<T>,
+    signal: AbortSignal,
+    recentlyTried: ReadonlySet<string> = noAddresses,
+  ): Promise<BrokerResponse<T>> {
     const { clock } = this.#options;
-    const addresses = this.#inOrder(clock.monotonicMs(), lately);
-    this.#hasStranger = false;
-    const ask = (address: string, within: AbortSignal) => this.call(address, (connection) => lookUp(connection, within));
-    const passedOver = (address: string) => this.#unwell.set(address, clock.monotonicMs());
+    const addresses = this.#inOrder(clock.monotonicMs(), recentlyTried);
+    this.#sawOtherCluster = false;
+    const callAny = (address: string, within: AbortSignal) => this.call(address, (connection) => lookUp(connection, within));
+    const onUnresponsive = (address: string) => this.#unresponsive.set(address, clock.monotonicMs());
     try {
-      const answer = await askAround({ clock, addresses, ask, passedOver }, signal);
-      this.#unwell.delete(answer.address);
-      if (this.#unwell.has(this.#current)) this.#current = answer.address;
-      return answer;
+      const response = await hedgedRequest({ clock, addresses, send: callAny, onUnresponsive }, signal);
+      this.#unresponsive.delete(response.address);
+      if (this.#unresponsive.has(this.#preferred)) this.#preferred = response.address;
+      return response;
     } catch (error) {
-      // Nobody of ours is left, and where the user said that the cluster is there is one: it was set up anew.
-      if (this.#hasStranger && saysElsewhere(error) && !signal.aborted) this.#view.forget();
+      // No known broker is left and a bootstrap address serves another cluster: it was recreated.
+      if (this.#sawOtherCluster && isBrokerUnavailable(error) && !signal.aborted) this.#view.reset();
       throw error;
     }
   }
 
   /**
-   * Asks until some broker answers; a failure that may pass is tried again after a pause.
-   * @throws {ClusterError} what the last broker said, or REQUEST_TIMED_OUT; the signal's reason.
+   * Calls any broker, and retries transient errors with backoff.
+   * @throws {ClusterError} the last error, or REQUEST_TIMED_OUT; the signal's reason.
    */
   lookUp<T>(what: string, lookUp: BrokerCall<T>, signal?: AbortSignal): Promise<T> {
-    return this.retry(what, async (within) => (await this.ask(lookUp, within)).value, signal);
+    return this.retry(what, async (within) => (await this.callAny(lookUp, within)).value, signal);
   }
 
-  /** What a broker of this cluster says of it. @throws as `lookUp`. */
+  /** @throws as `lookUp`. */
   async describeCluster(what: string, signal?: AbortSignal): Promise<ClusterDescription> {
-    return (await this.#find(what, signal)).value;
+    return (await this.#findLiveBroker(what, signal)).value;
   }
 
   /**
-   * Repeats `attempt` while it fails in a way that may pass and there is time. An attempt that knows better throws a `FinalError`.
+   * Retries transient errors until the request timeout. An attempt can throw `FinalError` to stop.
    * @param uploadMs extra time for a large request on a slow link.
    * @throws as `lookUp`.
    */
@@ -191,7 +198,7 @@ export class Brokers {
           return await withDeadline(clock, this.attemptMsMax + uploadMs, what, within, attempt);
         } catch (error) {
           if (error instanceof FinalError) throw error.cause;
-          if (within.aborted || !mayPass(error)) throw error;
+          if (within.aborted || !isTransient(error)) throw error;
           last = error;
         }
         await sleep(clock, this.#backoff.delayMs(failures), within);
@@ -201,9 +208,9 @@ export class Brokers {
       return await withDeadline(clock, requestTimeoutMs, what, this.#orClosed(signal), attempts);
     } catch (error) {
       const isOwnDeadline = error instanceof ClusterError && error.code === "REQUEST_TIMED_OUT" && error !== last;
-      // What was last answered says more than that the time was up.
+      // The last attempt's error is more useful than a bare timeout.
       if (!isOwnDeadline || last === undefined) throw error;
-      throw new ClusterError(last.code, `${what}: given up after ${requestTimeoutMs} ms: ${last.message}`, { cause: last });
+      throw new ClusterError(last.code, `${what}: gave up after ${requestTimeoutMs} ms: ${last.message}`, { cause: last });
     }
   }
 
@@ -213,17 +220,17 @@ export class Brokers {
   }
 
   /**
-   * Makes a change at a broker that is there, once: nobody knows of an unanswered one whether it took effect.
-   * @throws {ChangeError} with what is known of that; the signal's reason.
+   * Finds a live broker and sends a change once. A retry could apply it twice.
+   * @throws {ChangeError} with its `outcome`; the signal's reason.
    */
   async change<T>(what: string, change: BrokerCall<T>, signal?: AbortSignal): Promise<T> {
     const { clock, requestTimeoutMs } = this.#options;
     const untilMs = clock.monotonicMs() + requestTimeoutMs;
     let isSent = false;
     try {
-      const { address } = await this.#find(what, signal);
-      // Later look-ups begin there: it knows of the change.
-      this.#current = address;
+      const { address } = await this.#findLiveBroker(what, signal);
+      // Later lookups start at this broker, which has seen the change.
+      this.#preferred = address;
       const make = (within: AbortSignal) =>
         this.call(address, (connection) => {
           isSent = true;
@@ -232,37 +239,37 @@ export class Brokers {
       return await withDeadline(clock, untilMs - clock.monotonicMs(), what, this.#orClosed(signal), make);
     } catch (error) {
       if (signal?.aborted || !(error instanceof ClusterError)) throw error;
-      const isOpen = isSent && (openCodes.has(error.code) || this.#closing.signal.aborted);
-      throw new ChangeError(error.code, error.message, isOpen ? "unknown" : "refused", { cause: error });
+      const isInDoubt = isSent && (unknownOutcomeCodes.has(error.code) || this.#closing.signal.aborted);
+      throw new ChangeError(error.code, error.message, isInDoubt ? "unknown" : "refused", { cause: error });
     }
   }
 
-  /** Ends all connections and what waits on them. */
+  /** Closes all connections and fails pending calls. */
   async close(): Promise<void> {
     this.#closing.abort(closedError());
     await this.#connections.close();
   }
 
-  #find(what: string, signal: AbortSignal | undefined): Promise<Answer<ClusterDescription>> {
+  #findLiveBroker(what: string, signal: AbortSignal | undefined): Promise<BrokerResponse<ClusterDescription>> {
     const describe: BrokerCall<ClusterDescription> = async ({ address, admin }, within) => {
       const cluster = await admin.describeCluster(within);
-      this.learn(cluster, address);
+      this.updateCluster(cluster, address);
       return cluster;
     };
-    return this.retry(what, (within) => this.ask(describe, within), signal);
+    return this.retry(what, (within) => this.callAny(describe, within), signal);
   }
 
-  /** Where a broker may be: where the cluster says, and where the user has said. When all that was known are gone, those are left. */
+  /** Advertised addresses, then the bootstrap addresses in case every known broker is gone. */
   get #addresses(): readonly string[] {
     return [...new Set([...this.#view.addresses, ...this.#options.bootstrap])];
   }
 
-  #inOrder(nowMs: number, lately: ReadonlySet<string>): readonly string[] {
+  #inOrder(nowMs: number, recentlyTried: ReadonlySet<string>): readonly string[] {
     const known = this.#addresses;
-    const isWell = (address: string) => nowMs - (this.#unwell.get(address) ?? Number.NEGATIVE_INFINITY) >= unwellMs;
-    const news = [this.#current, ...known].filter((address) => !lately.has(address));
-    const inOrder = [...new Set([...news, ...lately])].filter((address) => known.includes(address));
-    return [...inOrder.filter(isWell), ...inOrder.filter((address) => !isWell(address))];
+    const isResponsive = (address: string) => nowMs - (this.#unresponsive.get(address) ?? Number.NEGATIVE_INFINITY) >= unresponsiveMs;
+    const untried = [this.#preferred, ...known].filter((address) => !recentlyTried.has(address));
+    const inOrder = [...new Set([...untried, ...recentlyTried])].filter((address) => known.includes(address));
+    return [...inOrder.filter(isResponsive), ...inOrder.filter((address) => !isResponsive(address))];
   }
 
   #orClosed(signal: AbortSignal | undefined): AbortSignal {
@@ -270,21 +277,21 @@ export class Brokers {
   }
 }
 
-/** After these a change may have taken effect. */
-const openCodes: ReadonlySet<ErrorCode> = new Set(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT", "UNKNOWN_SERVER_ERROR"]);
+/** A change that fails with one of these may still have taken effect. */
+const unknownOutcomeCodes: ReadonlySet<ErrorCode> = new Set(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT", "UNKNOWN_SERVER_ERROR"]);
 
-/** Around a failure that is not worth another attempt, whatever its code says in general. */
+/** Wraps an error that must not be retried, even if its code is retriable. */
 export class FinalError extends Error {
   override readonly name = "FinalError";
 
   constructor(cause: unknown) {
-    super("not worth another attempt", { cause });
+    super("not retriable", { cause });
   }
 }
 
-/** Whether the same, asked later, may go well. */
-export function mayPass(error: unknown): error is ClusterError {
-  return error instanceof ClusterError && (error.retriable || saysElsewhere(error));
+/** Whether a retry may succeed. */
+export function isTransient(error: unknown): error is ClusterError {
+  return error instanceof ClusterError && (error.retriable || isBrokerUnavailable(error));
 }
 
 export function closedError(): ClusterError {

@@ -1,4 +1,4 @@
-// What the parts of one client share: the outside world, the brokers, what is known of topics.
+// State shared by the producers, consumers and admin client of one `Varve`.
 
 import type { Ports } from "@varve/runtime";
 import type { Brokers } from "./brokers.ts";
@@ -6,7 +6,7 @@ import type { CoordinatorCalls } from "./coordinator-calls.ts";
 import type { MetadataCache } from "./metadata-cache.ts";
 import type { UnknownOptions } from "./unknown-options.ts";
 
-/** The outside world of a client. Nothing of Node is loaded when it is given. */
+/** A client's I/O. If these are supplied, no Node module is loaded. */
 export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression">;
 
 export interface ClientContext {

@@ -1,32 +1,31 @@
-// Which brokers a cluster has, as far as its brokers have said. Their knowledge is of different age: what is older replaces nothing newer,
-// and what another cluster says, nothing at all.
+// The client's list of brokers, merged by broker epoch so that stale responses cannot roll it back.
 
 import type { BrokerDescription, ClusterDescription } from "@varve/api";
 import type { NodeId } from "@varve/model";
 
-/** Brokers that are remembered; those that registered longest ago are forgotten first. */
+/** Beyond this, the oldest registrations are evicted. */
 export const brokersMax = 1_000;
 
 export class ClusterView {
   #clusterId: string | undefined;
   readonly #brokers = new Map<NodeId, BrokerDescription>();
 
-  /** Undefined while none was heard of. */
+  /** Undefined before the first response. */
   get clusterId(): string | undefined {
     return this.#clusterId;
   }
 
-  /** Whether the answer is of this cluster; any is while none was heard of. */
-  isOurs({ clusterId }: ClusterDescription): boolean {
+  /** Any cluster matches until the cluster id is known. */
+  isSameCluster({ clusterId }: ClusterDescription): boolean {
     return this.#clusterId === undefined || this.#clusterId === clusterId;
   }
 
-  /** @param cluster ours. A broker that it lacks may be younger than what was asked, so it stays. */
-  learn(cluster: ClusterDescription): void {
+  /** Keeps brokers that `cluster` omits, since the response may predate their registration. */
+  merge(cluster: ClusterDescription): void {
     this.#clusterId = cluster.clusterId;
     for (const broker of cluster.brokers) {
       const known = this.#brokers.get(broker.id);
-      // Epochs of brokers rise from registration to registration, whoever registers.
+      // Broker epochs increase with every registration in the cluster.
       if (known === undefined || known.epoch < broker.epoch) this.#brokers.set(broker.id, broker);
     }
     if (this.#brokers.size <= brokersMax) return;
@@ -34,8 +33,8 @@ export class ClusterView {
     for (const { id } of oldestFirst.slice(0, this.#brokers.size - brokersMax)) this.#brokers.delete(id);
   }
 
-  /** The cluster is gone, and another one has its name. */
-  forget(): void {
+  /** Called when another cluster has replaced this one. */
+  reset(): void {
     this.#clusterId = undefined;
     this.#brokers.clear();
   }

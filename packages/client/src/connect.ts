@@ -1,13 +1,12 @@
-// From addresses to a handle: the outside world is put together (Node's, loaded when it is asked for, or the one that was given), and a
-// broker is found that answers.
+// `connect`: parses bootstrap addresses, builds the client and waits for a broker to respond.
 
 import { ClusterError } from "@varve/model";
 import { grpcCaller, loadGrpcNetwork } from "@varve/transport-grpc";
-import { saysElsewhere } from "./ask-around.ts";
 import { Brokers } from "./brokers.ts";
 import type { ClientPorts } from "./client-context.ts";
 import { CoordinatorCalls } from "./coordinator-calls.ts";
 import { ConnectError } from "./errors.ts";
+import { isBrokerUnavailable } from "./hedged-request.ts";
 import { MetadataCache } from "./metadata-cache.ts";
 import { connectBounds, withDefaults } from "./options.ts";
 import { UnknownOptions } from "./unknown-options.ts";
@@ -16,9 +15,9 @@ import { resolveWildcardHosts } from "./wildcard-hosts.ts";
 
 /** Defaults and bounds of the numbers are in `connectBounds`. */
 export interface ConnectOptions {
-  /** Ends the attempt to reach the cluster. */
+  /** Aborts the connection attempt. */
   readonly signal?: AbortSignal | undefined;
-  /** Node's, when they are not given. */
+  /** Replaces Node's clock, randomness, network and compression, as in a simulation. */
   readonly ports?: ClientPorts | undefined;
   /** Called once per outage of a broker that the client needs, while it keeps retrying. */
   readonly onUnreachable?: ((address: string, error: ClusterError) => void) | undefined;
@@ -31,21 +30,22 @@ export interface ConnectOptions {
   readonly retryBackoffMsMax?: number | undefined;
 }
 
-/** Where brokers listen for clients when an address names no port. */
+/** Used for an address without a port. */
 export const defaultPort = 7_070;
-/** Addresses in one call of `connect`. */
 export const bootstrapMax = 100;
 
 /**
- * Connects to a cluster by one or some of its brokers.
+ * Connects to a cluster, given the address of at least one broker.
  *
  * ```ts
  * await using varve = await connect("varve://localhost:7070");
  * const { offset } = await varve.send("orders", { key: "c42", value: "first" });
  * ```
  *
- * @param bootstrap `varve://host:port,host:port`, the same without the scheme, or a list of them.
- * @throws {ClusterError} INVALID_CONFIG; {ConnectError} when no broker answers in `requestTimeoutMs`; the signal's reason.
+ * @param bootstrap `varve://host:port,host:port` (the scheme is optional), or an array of
+ * addresses.
+ * @throws {ClusterError} INVALID_CONFIG; {ConnectError} if no broker responds within
+ * `requestTimeoutMs`; the signal's reason.
  */
 export async function connect(bootstrap: string | readonly string[], options: ConnectOptions = {}): Promise<Varve> {
   const { signal, ports: given, onUnreachable, ...numbers } = options;
@@ -85,14 +85,14 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     await brokers.describeCluster("connecting", signal);
   } catch (error) {
     await varve.close();
-    if (signal?.aborted || !(error instanceof ClusterError) || !saysElsewhere(error)) throw error;
+    if (signal?.aborted || !(error instanceof ClusterError) || !isBrokerUnavailable(error)) throw error;
     throw new ConnectError(error.code, error.message, { cause: error.cause ?? error });
   }
   return varve;
 }
 
 async function nodePorts(): Promise<ClientPorts> {
-  // By name, so that a bundler leaves out what only servers need.
+  // Destructured, so that a bundler can drop the server-only exports.
   const { nodeClock, nodeCompression, nodeEntropy } = await import("@varve/runtime/node");
   return { clock: nodeClock, entropy: nodeEntropy(), compression: nodeCompression, network: await loadGrpcNetwork() };
 }
@@ -109,9 +109,9 @@ const hostAndPort = /^(\[[0-9a-fA-F:.]+\]|[^\s:/[\]@]+)(?::(\d{1,5}))?$/;
 export function parseBootstrap(bootstrap: string | readonly string[]): readonly string[] {
   const texts = typeof bootstrap === "string" ? [bootstrap] : bootstrap;
   const addresses = texts.flatMap((text) => (text.startsWith(scheme) ? text.slice(scheme.length) : text).split(",")).map(parseAddress);
-  if (addresses.length === 0) throw new ClusterError("INVALID_CONFIG", "no broker is named: connect takes varve://host:port,host:port");
+  if (addresses.length === 0) throw new ClusterError("INVALID_CONFIG", "no bootstrap address given; expected varve://host:port,host:port");
   if (addresses.length > bootstrapMax)
-    throw new ClusterError("INVALID_CONFIG", `${addresses.length} brokers are named, at most ${bootstrapMax} are needed`);
+    throw new ClusterError("INVALID_CONFIG", `${addresses.length} bootstrap addresses given; the limit is ${bootstrapMax}`);
   return addresses;
 }
 
@@ -119,7 +119,10 @@ function parseAddress(text: string): string {
   const [, host, portText] = hostAndPort.exec(text.trim().replace(/\/$/, "")) ?? [];
   const port = portText === undefined ? defaultPort : Number(portText);
   if (host === undefined || port < 1 || port > 65_535) {
-    throw new ClusterError("INVALID_CONFIG", `"${text}" is no broker's address: it is host:port, as in varve://localhost:${defaultPort}`);
+    throw new ClusterError(
+      "INVALID_CONFIG",
+      `"${text}" is not a broker address; expected host:port, as in varve://localhost:${defaultPort}`,
+    );
   }
   return `${host}:${port}`;
 }

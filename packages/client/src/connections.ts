@@ -1,5 +1,5 @@
-// Connections to brokers by their addresses: one for each, and a further one where a server takes no more streams on it. Which broker is to
-// be asked is brokers.ts's.
+// The connection pool: one connection per broker, and more when it is full or stalled. Detects and
+// closes half-open connections.
 
 import { ClusterError } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
@@ -13,159 +13,155 @@ import {
 } from "@varve/transport-grpc";
 import { withDeadline } from "./deadline.ts";
 
-/** Produce and fetch streams on one connection, which is what a server allows; the next one goes on a further connection. */
+/** The server's limit on produce and fetch streams per connection. */
 export const streamsPerConnectionMax: number = defaultGrpcLimits.dataStreamsPerConnectionMax;
 
-/** Nothing has come from a broker for so long, and it owes something: the connection may be dead without knowing it. */
+/** A connection that is silent this long with a request outstanding is probed. */
 const overdueMs = 3_000;
-/** How long a broker may take to say that it is there. */
-const signOfLifeMsMax = 1_000;
-/** A broker that stood still answers on all its connections at once; so much later all of them have been heard. */
-const sameTimeMs = 200;
+const probeTimeoutMs = 1_000;
+/** A broker that resumes after a stall responds on all its connections within this time. */
+const resumeGraceMs = 200;
 
-/** One connection to one broker, as far as the client uses it. */
 export type Connection = Pick<GrpcCaller, "address" | "admin" | "groups" | "receivedBytes" | "openProduce" | "openFetch" | "close">;
 
 type StreamEvents = ProduceCallEvents & FetchCallEvents;
 
-interface Line {
+interface PooledConnection {
   readonly connection: Connection;
   streams: number;
-  /** Calls that wait for their answer. */
+  /** Unary calls in flight. */
   calls: number;
-  /** Monotonic: since when one of them has waited. */
-  askedMs: number;
-  /** Monotonic: when something last came. */
-  heardMs: number;
-  /** It is being looked into. */
-  isSuspected: boolean;
+  /** When `calls` last rose from zero (monotonic). */
+  busySinceMs: number;
+  /** When data last arrived (monotonic). */
+  receivedMs: number;
+  isProbing: boolean;
 }
 
 export class Connections {
   readonly #clock: Clock;
   readonly #dial: (address: string) => Connection;
-  readonly #lines = new Map<string, Line[]>();
-  /** What carries each stream. */
-  readonly #lineOf = new Map<Partial<Pick<ProduceCall, "uploadMsMax">>, Line>();
+  readonly #pools = new Map<string, PooledConnection[]>();
+  /** The connection of each open stream. */
+  readonly #byStream = new Map<Partial<Pick<ProduceCall, "uploadMsMax">>, PooledConnection>();
   readonly #closing: AbortSignal;
 
-  /** @param closing aborts before `close` is called; whoever comes later gets its reason. */
+  /** @param closing aborts before `close` is called. Later calls throw its reason. */
   constructor(clock: Clock, dial: (address: string) => Connection, closing: AbortSignal) {
     this.#clock = clock;
     this.#dial = dial;
     this.#closing = closing;
   }
 
-  /** Makes a call, or several at once, on a connection to `address`: on a further one where others have waited for long. */
+  /** Runs `work` on a connection to `address`, and dials a new one if the others are stalled. */
   async call<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
     const sinceMs = this.#clock.monotonicMs();
-    const line = this.#line(
+    const pooled = this.#acquire(
       address,
-      ({ askedMs, calls, heardMs }) => calls === 0 || sinceMs - Math.max(askedMs, heardMs) < signOfLifeMsMax,
+      ({ busySinceMs, calls, receivedMs }) => calls === 0 || sinceMs - Math.max(busySinceMs, receivedMs) < probeTimeoutMs,
     );
-    const patience = this.#clock.setTimer(overdueMs, () => this.#suspect(line, sinceMs));
-    if (line.calls === 0) line.askedMs = sinceMs;
-    line.calls += 1;
+    const overdueTimer = this.#clock.setTimer(overdueMs, () => this.#probeIfSilent(pooled, sinceMs));
+    if (pooled.calls === 0) pooled.busySinceMs = sinceMs;
+    pooled.calls += 1;
     try {
-      const answer = await work(line.connection);
-      line.heardMs = this.#clock.monotonicMs();
-      return answer;
+      const response = await work(pooled.connection);
+      pooled.receivedMs = this.#clock.monotonicMs();
+      return response;
     } finally {
-      patience.cancel();
-      line.calls -= 1;
+      overdueTimer.cancel();
+      pooled.calls -= 1;
       // One idle connection is enough.
-      if (this.#lines.get(address)?.some((other) => other !== line)) this.#keep(address, (other) => other !== line || isInUse(line));
+      if (this.#pools.get(address)?.some((other) => other !== pooled)) this.#keep(address, (other) => other !== pooled || isInUse(pooled));
     }
   }
 
   openProduce(address: string, events: ProduceCallEvents): ProduceCall {
-    return this.#open(address, events, ({ connection }, told) => connection.openProduce(told));
+    return this.#open(address, events, ({ connection }, wrapped) => connection.openProduce(wrapped));
   }
 
   openFetch(address: string, events: FetchCallEvents, windowBytes: number): FetchCall {
-    return this.#open(address, events, ({ connection }, told) => connection.openFetch(told, windowBytes));
+    return this.#open(address, events, ({ connection }, wrapped) => connection.openFetch(wrapped, windowBytes));
   }
 
-  /** An answer has come on the stream. */
-  heard(stream: object): void {
-    const line = this.#lineOf.get(stream);
-    if (line !== undefined) line.heardMs = this.#clock.monotonicMs();
+  onResponse(stream: object): void {
+    const pooled = this.#byStream.get(stream);
+    if (pooled !== undefined) pooled.receivedMs = this.#clock.monotonicMs();
   }
 
-  /** The stream owes an answer since `sinceMs`. */
-  missed(stream: object, sinceMs: number): void {
-    const line = this.#lineOf.get(stream);
-    if (line !== undefined) this.#suspect(line, sinceMs);
+  /** Reports that `stream` has been waiting for a response since `sinceMs`. */
+  onOverdue(stream: object, sinceMs: number): void {
+    const pooled = this.#byStream.get(stream);
+    if (pooled !== undefined) this.#probeIfSilent(pooled, sinceMs);
   }
 
   /**
-   * What was tried at `address` has failed. A connection that carries nothing now is let go: the next use dials at once, without the pause
-   * that the old one has set itself, and asks the name server again.
+   * Closes idle connections after a failure. The next use then resolves the host name again and
+   * dials without the old connection's reconnect backoff.
    */
-  renew(address: string): void {
+  closeIdle(address: string): void {
     this.#keep(address, isInUse);
   }
 
-  /** Lets go of connections to other addresses than these, unless they are in use. */
+  /** Closes idle connections to all other addresses. */
   retain(addresses: ReadonlySet<string>): void {
-    for (const address of [...this.#lines.keys()]) if (!addresses.has(address)) this.renew(address);
+    for (const address of [...this.#pools.keys()]) if (!addresses.has(address)) this.closeIdle(address);
   }
 
-  /** Ends all connections and what waits on them. */
+  /** Closes all connections and fails pending calls. */
   async close(): Promise<void> {
-    const lines = [...this.#lines.values()].flat();
-    this.#lines.clear();
-    await Promise.all(lines.map(({ connection }) => connection.close()));
+    const pool = [...this.#pools.values()].flat();
+    this.#pools.clear();
+    await Promise.all(pool.map(({ connection }) => connection.close()));
   }
 
-  #suspect(line: Line, sinceMs: number): void {
-    const quietMs = this.#clock.monotonicMs() - Math.max(sinceMs, line.heardMs);
-    if (quietMs < overdueMs || line.isSuspected || this.#closing.aborted) return;
+  #probeIfSilent(pooled: PooledConnection, sinceMs: number): void {
+    const quietMs = this.#clock.monotonicMs() - Math.max(sinceMs, pooled.receivedMs);
+    if (quietMs < overdueMs || pooled.isProbing || this.#closing.aborted) return;
     // A broker is silent while it receives a large request.
-    for (const [{ uploadMsMax = 0 }, carrier] of this.#lineOf) if (carrier === line && quietMs < uploadMsMax) return;
-    line.isSuspected = true;
-    void this.#examine(line).finally(() => {
-      line.isSuspected = false;
+    for (const [{ uploadMsMax = 0 }, carrier] of this.#byStream) if (carrier === pooled && quietMs < uploadMsMax) return;
+    pooled.isProbing = true;
+    void this.#probe(pooled).finally(() => {
+      pooled.isProbing = false;
     });
   }
 
   /**
-   * Nothing has come on the connection for long. When the broker answers on a new one and not here, this one is dead without knowing it: it
-   * is closed, and its streams with it. When the broker is not there at all nothing is done: one that stands still may go on.
+   * Closes a silent connection as half-open if the broker responds on a new one. If the broker
+   * responds on neither, the connection stays open, since a stalled broker may resume.
    */
-  async #examine(line: Line): Promise<void> {
-    const { address } = line.connection;
+  async #probe(pooled: PooledConnection): Promise<void> {
+    const { address } = pooled.connection;
     const sinceMs = this.#clock.monotonicMs();
-    const receivedBytes = line.connection.receivedBytes();
-    const over = new AbortController();
-    const signal = AbortSignal.any([over.signal, this.#closing]);
-    const answer = line.connection.admin.describeCluster(signal).then(
+    const receivedBytes = pooled.connection.receivedBytes();
+    const finished = new AbortController();
+    const signal = AbortSignal.any([finished.signal, this.#closing]);
+    const response = pooled.connection.admin.describeCluster(signal).then(
       () => {
-        line.heardMs = this.#clock.monotonicMs();
+        pooled.receivedMs = this.#clock.monotonicMs();
       },
       () => {},
     );
     const isSilent = async (waitMs: number) => {
-      await Promise.race([answer, sleep(this.#clock, waitMs, signal)]);
-      if (line.connection.receivedBytes() > receivedBytes) line.heardMs = this.#clock.monotonicMs();
-      return line.heardMs < sinceMs;
+      await Promise.race([response, sleep(this.#clock, waitMs, signal)]);
+      if (pooled.connection.receivedBytes() > receivedBytes) pooled.receivedMs = this.#clock.monotonicMs();
+      return pooled.receivedMs < sinceMs;
     };
     try {
-      if ((await isSilent(signOfLifeMsMax)) && (await this.#isThere(address)) && (await isSilent(sameTimeMs)))
-        this.#keep(address, (other) => other !== line);
+      if ((await isSilent(probeTimeoutMs)) && (await this.#isReachable(address)) && (await isSilent(resumeGraceMs)))
+        this.#keep(address, (other) => other !== pooled);
     } catch (error) {
       if (!this.#closing.aborted) throw error;
     } finally {
-      over.abort();
+      finished.abort();
     }
   }
 
-  /** Whether a new connection gets an answer. */
-  async #isThere(address: string): Promise<boolean> {
+  /** Whether the broker responds on a new connection. */
+  async #isReachable(address: string): Promise<boolean> {
     const connection = this.#dial(address);
-    const ask = (signal: AbortSignal) => connection.admin.describeCluster(signal);
+    const ping = (signal: AbortSignal) => connection.admin.describeCluster(signal);
     try {
-      await withDeadline(this.#clock, signOfLifeMsMax, `looking for ${address}`, this.#closing, ask);
+      await withDeadline(this.#clock, probeTimeoutMs, `probing ${address}`, this.#closing, ping);
       return true;
     } catch (error) {
       if (error instanceof ClusterError) return false;
@@ -175,40 +171,47 @@ export class Connections {
     }
   }
 
-  #keep(address: string, isWanted: (line: Line) => boolean): void {
-    const lines = this.#lines.get(address) ?? [];
-    const kept = lines.filter(isWanted);
-    if (kept.length === 0) this.#lines.delete(address);
-    else this.#lines.set(address, kept);
-    for (const line of lines) if (!kept.includes(line)) void line.connection.close();
+  #keep(address: string, isWanted: (pooled: PooledConnection) => boolean): void {
+    const pool = this.#pools.get(address) ?? [];
+    const kept = pool.filter(isWanted);
+    if (kept.length === 0) this.#pools.delete(address);
+    else this.#pools.set(address, kept);
+    for (const pooled of pool) if (!kept.includes(pooled)) void pooled.connection.close();
   }
 
-  #line(address: string, fits: (line: Line) => boolean): Line {
+  #acquire(address: string, fits: (pooled: PooledConnection) => boolean): PooledConnection {
     this.#closing.throwIfAborted();
-    const lines = this.#lines.get(address) ?? [];
-    const known = lines.find(fits);
+    const pool = this.#pools.get(address) ?? [];
+    const known = pool.find(fits);
     if (known !== undefined) return known;
-    const line: Line = { connection: this.#dial(address), streams: 0, calls: 0, askedMs: 0, heardMs: 0, isSuspected: false };
-    this.#lines.set(address, [...lines, line]);
-    return line;
+    const pooled: PooledConnection = {
+      connection: this.#dial(address),
+      streams: 0,
+      calls: 0,
+      busySinceMs: 0,
+      receivedMs: 0,
+      isProbing: false,
+    };
+    this.#pools.set(address, [...pool, pooled]);
+    return pooled;
   }
 
-  #open<Call extends object>(address: string, events: StreamEvents, open: (line: Line, told: StreamEvents) => Call): Call {
-    const line = this.#line(address, ({ streams }) => streams < streamsPerConnectionMax);
-    line.streams += 1;
-    const call = open(line, {
+  #open<Call extends object>(address: string, events: StreamEvents, open: (pooled: PooledConnection, wrapped: StreamEvents) => Call): Call {
+    const pooled = this.#acquire(address, ({ streams }) => streams < streamsPerConnectionMax);
+    pooled.streams += 1;
+    const call = open(pooled, {
       ready: () => events.ready(),
       closed: (error) => {
-        line.streams -= 1;
-        this.#lineOf.delete(call);
+        pooled.streams -= 1;
+        this.#byStream.delete(call);
         events.closed(error);
       },
     });
-    this.#lineOf.set(call, line);
+    this.#byStream.set(call, pooled);
     return call;
   }
 }
 
-function isInUse({ calls, streams }: Line): boolean {
+function isInUse({ calls, streams }: PooledConnection): boolean {
   return calls + streams > 0;
 }

@@ -3,10 +3,10 @@
 import type { GroupApi } from "@varve/api";
 import { ClusterError, validateGroupId } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
-import { type BrokerCall, type Brokers, FinalError, mayPass } from "./brokers.ts";
+import { type BrokerCall, type Brokers, FinalError, isTransient } from "./brokers.ts";
 import { CallLimiter } from "./call-limiter.ts";
 import { abandonable, withDeadline } from "./deadline.ts";
-import { silentMsMax } from "./trouble.ts";
+import { silentMsMax } from "./retry-state.ts";
 
 // With 16 data streams, these leave room for other calls among a connection's 100 streams.
 const callsPerCoordinatorMax = 48;
@@ -68,7 +68,7 @@ export class CoordinatorCalls {
     try {
       return await limiter.run(() => this.#brokers.call(address, ({ groups }) => work(groups, signal)), signal);
     } catch (error) {
-      if (!mayPass(error)) throw error;
+      if (!isTransient(error)) throw error;
       // A topic id is never reused, so no coordinator will accept it later.
       if (error.code === "UNKNOWN_TOPIC_ID") throw new FinalError(error);
       this.forget(groupId, address);
@@ -87,12 +87,12 @@ export class CoordinatorCalls {
 
   /** Concurrent lookups of one group share a request, which outlives the abort of any one caller. */
   #lookUp(groupId: string): Promise<string> {
-    const lookup = this.#lookups.get(groupId) ?? this.#ask(groupId).finally(() => this.#lookups.delete(groupId));
+    const lookup = this.#lookups.get(groupId) ?? this.#findCoordinator(groupId).finally(() => this.#lookups.delete(groupId));
     this.#lookups.set(groupId, lookup);
     return lookup;
   }
 
-  async #ask(groupId: string): Promise<string> {
+  async #findCoordinator(groupId: string): Promise<string> {
     validateGroupId(groupId);
     const brokers = this.#brokers;
     const askOne: BrokerCall<string> = async ({ address, groups }, signal) => {
@@ -107,7 +107,7 @@ export class CoordinatorCalls {
       brokers.attemptMsMax,
       `finding the coordinator of group ${groupId}`,
       closing,
-      (signal) => this.#lookupLimiter.run(() => brokers.ask(askOne, signal, this.#asked), signal),
+      (signal) => this.#lookupLimiter.run(() => brokers.callAny(askOne, signal, this.#asked), signal),
     );
     if (this.#addresses.size >= cachedGroupsMax) this.#addresses.clear();
     this.#addresses.set(groupId, value);

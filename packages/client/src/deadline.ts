@@ -1,11 +1,11 @@
-// Waiting with an end: a piece of work is given a signal that aborts when the caller's does, or when the time is up.
+// Timeouts and cancellation for promises.
 
 import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
 /**
- * @param work must settle soon after its signal has aborted.
- * @throws the caller's reason when its signal aborts, REQUEST_TIMED_OUT past `timeoutMs`, else what `work` throws.
+ * @param work must settle promptly after its signal aborts.
+ * @throws the signal's reason; REQUEST_TIMED_OUT after `timeoutMs`; any error from `work`.
  */
 export async function withDeadline<T>(
   clock: Clock,
@@ -19,7 +19,7 @@ export async function withDeadline<T>(
   const abort = () => controller.abort(signal?.reason);
   signal?.addEventListener("abort", abort, { once: true });
   const timer = clock.setTimer(timeoutMs, () => {
-    controller.abort(new ClusterError("REQUEST_TIMED_OUT", `${what}: not done after ${timeoutMs} ms`));
+    controller.abort(new ClusterError("REQUEST_TIMED_OUT", `${what}: timed out after ${timeoutMs} ms`));
   });
   try {
     return await work(controller.signal);
@@ -29,7 +29,7 @@ export async function withDeadline<T>(
   }
 }
 
-/** Settles as `promise` does, or with the signal's reason as soon as it aborts. What the promise stands for goes on. */
+/** Settles like `promise`, or rejects when the signal aborts. The underlying work continues. */
 export function abandonable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {

@@ -1,19 +1,20 @@
-// What the SDK throws beyond `ClusterError` itself: the same class with what a sender or a reader needs to decide what to do next.
+// The SDK's error classes, which carry what an application needs to recover.
 
 import { ClusterError, type ErrorCode, type Offset, toFailure } from "@varve/model";
 
 /**
- * Whether a failed write can still be in the log. `refused`: no attempt was stored, and none will be. `unknown`: an attempt ended without
- * an answer, so the record may be in the log, may come into it yet, or may never have reached it. Source: correctness.md 3.2.
+ * Whether a failed write may have taken effect.
+ * - `refused`: no attempt was stored, and none will be.
+ * - `unknown`: the record may be in the log, may arrive later, or may never arrive.
  */
 export type DeliveryOutcome = "refused" | "unknown";
 
-/** No broker has answered where the cluster should be. */
+/** No bootstrap broker responded. */
 export class ConnectError extends ClusterError {
   override readonly name = "ConnectError";
 
   override get help(): string {
-    return "No broker has answered. See that the cluster is up and that its address is right, or name another broker.";
+    return "No broker responded. Check that the cluster is running and the address is correct, or try another broker.";
   }
 }
 
@@ -21,7 +22,7 @@ export class ConnectError extends ClusterError {
 export class DeliveryError extends ClusterError {
   override readonly name = "DeliveryError";
   readonly topic: string;
-  /** Undefined when the record had not been given a partition. */
+  /** Undefined if the record failed before it was assigned a partition. */
   readonly partition: number | undefined;
   readonly outcome: DeliveryOutcome;
   /** With `stopOnError`: the record failed only because an earlier one did, whose `code` it carries. */
@@ -44,10 +45,13 @@ export interface DeliveryErrorFields {
   readonly cause?: unknown;
 }
 
-/** An administrative change failed as a whole. Failures of single topics are part of the answer. */
+/** An admin request failed as a whole. Per-topic failures are returned as outcomes instead. */
 export class ChangeError extends ClusterError {
   override readonly name = "ChangeError";
-  /** `refused`: nothing was changed. `unknown`: it may have taken effect, or may yet; look before it is made again. */
+  /**
+   * `refused`: nothing changed. `unknown`: the change may take or have taken effect; check before
+   * retrying.
+   */
   readonly outcome: DeliveryOutcome;
 
   constructor(code: ErrorCode, message: string, outcome: DeliveryOutcome, options?: { cause?: unknown }) {
@@ -56,14 +60,14 @@ export class ChangeError extends ClusterError {
   }
 }
 
-/** Records cannot be read: what stands in the log, or what came from it, is damaged. */
+/** Fetched records are corrupt. */
 export class DamagedRecordsError extends ClusterError {
   override readonly name = "DamagedRecordsError";
   readonly topic: string;
   readonly partition: number;
-  /** The first record that cannot be read. */
+  /** The first unreadable offset. */
   readonly from: Offset;
-  /** Where reading can go on: `seek` there to step over the damage. */
+  /** The offset to `seek` to in order to skip the corrupt records. */
   readonly resumeAt: Offset;
 
   constructor(code: ErrorCode, message: string, about: DamageFields) {

@@ -1,5 +1,5 @@
-// Calls about partitions that only their leaders answer: split by leader, sent to all of them at once, put together again in the order of
-// the request, and repeated for those whose leader has moved.
+// Splits a request by partition leader, sends the parts in parallel, retries those whose leader
+// moved, and returns the results in request order.
 
 import type { Outcome } from "@varve/api";
 import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
@@ -8,14 +8,14 @@ import { FinalError } from "./brokers.ts";
 import type { ClientContext } from "./client-context.ts";
 import type { Connection } from "./connections.ts";
 import { abandonable } from "./deadline.ts";
-import { saysStaleMetadata } from "./stale-metadata.ts";
+import { silentMsMax } from "./retry-state.ts";
+import { isStaleMetadataError } from "./stale-metadata.ts";
 import type { TopicMetadata } from "./topic-metadata.ts";
-import { silentMsMax } from "./trouble.ts";
 
-/** Entries of one request; see the transport's limit. */
+/** The transport's limit on entries per request. */
 const entriesPerCallMax = 1_000;
 
-/** One partition, as people name it. */
+/** A partition, identified by topic name and index. */
 export interface TopicPartition {
   readonly topic: string;
   readonly partition: number;
@@ -26,13 +26,13 @@ export interface LeaderCall<Item extends TopicPartition, Entry, Value> {
   /** See `Brokers.retry`. */
   readonly uploadMs?: number;
   readonly entryOf: (item: Item, id: PartitionId, leaderEpoch: number) => Entry;
-  /** May be repeated. */
+  /** Must be idempotent. */
   readonly call: (connection: Connection, entries: readonly Entry[], signal: AbortSignal) => Promise<readonly Outcome<Value>[]>;
 }
 
 /**
- * @returns one value for each item, in their order.
- * @throws {ClusterError} the first failure that does not pass; the signal's reason.
+ * @returns one value per item, in order.
+ * @throws {ClusterError} the first non-retriable error; the signal's reason.
  */
 export async function callLeaders<Item extends TopicPartition, Entry, Value>(
   context: ClientContext,
@@ -44,10 +44,10 @@ export async function callLeaders<Item extends TopicPartition, Entry, Value>(
   await context.brokers.retry(
     operation.what,
     async (within) => {
-      const open = items.filter((item) => !values.has(item));
-      const calls = [...(await byLeader(context, open, within))].map(async ([leader, led]) => {
-        for (let at = 0; at < led.length; at += entriesPerCallMax) {
-          await callOne(context, operation, leader, led.slice(at, at + entriesPerCallMax), values, within);
+      const pending = items.filter((item) => !values.has(item));
+      const calls = [...(await byLeader(context, pending, within))].map(async ([leader, routed]) => {
+        for (let at = 0; at < routed.length; at += entriesPerCallMax) {
+          await callOne(context, operation, leader, routed.slice(at, at + entriesPerCallMax), values, within);
         }
       });
       const failed = (await Promise.allSettled(calls)).find((outcome) => outcome.status === "rejected");
@@ -59,7 +59,7 @@ export async function callLeaders<Item extends TopicPartition, Entry, Value>(
   return items.map((item) => values.get(item)!);
 }
 
-interface Led<Item> {
+interface RoutedItem<Item> {
   readonly item: Item;
   readonly id: PartitionId;
   readonly leaderEpoch: number;
@@ -69,26 +69,27 @@ async function byLeader<Item extends TopicPartition>(
   context: ClientContext,
   items: readonly Item[],
   signal: AbortSignal,
-): Promise<ReadonlyMap<NodeId, readonly Led<Item>[]>> {
-  const led = new Map<NodeId, Led<Item>[]>();
+): Promise<ReadonlyMap<NodeId, readonly RoutedItem<Item>[]>> {
+  const routed = new Map<NodeId, RoutedItem<Item>[]>();
   for (const item of items) {
     const { topicId, partitions } = await knownTopic(context, item, signal);
     const partition = partitions[item.partition]!;
     if (partition.leader === undefined) {
       await abandonable(context.metadata.refresh(item.topic), signal);
-      throw new ClusterError("LEADER_NOT_AVAILABLE", `${item.topic}-${item.partition} has no leader that is known`);
+      throw new ClusterError("LEADER_NOT_AVAILABLE", `${item.topic}-${item.partition} has no known leader`);
     }
     const entry = { item, id: { topicId, partition: item.partition }, leaderEpoch: partition.leaderEpoch };
-    const others = led.get(partition.leader);
-    if (others === undefined) led.set(partition.leader, [entry]);
+    const others = routed.get(partition.leader);
+    if (others === undefined) routed.set(partition.leader, [entry]);
     else others.push(entry);
   }
-  return led;
+  return routed;
 }
 
 /**
- * What is known of the topic, with the partition. Looks again before it says that there is none.
- * @throws {FinalError} UNKNOWN_TOPIC_OR_PARTITION, and what look-ups fail with for long; what the last one failed with; the signal's reason.
+ * Returns topic metadata that includes the partition, refreshing once if it is missing.
+ * @throws {FinalError} for UNKNOWN_TOPIC_OR_PARTITION or persistent lookup errors; the last
+ * lookup's error; the signal's reason.
  */
 export async function knownTopic(context: ClientContext, item: TopicPartition, signal: AbortSignal): Promise<TopicMetadata> {
   const { metadata } = context;
@@ -97,12 +98,12 @@ export async function knownTopic(context: ClientContext, item: TopicPartition, s
     const known = await metadata.resolve(topic, signal);
     if (partition in known.partitions) return known;
     await abandonable(metadata.refresh(topic), signal);
-    const again = await metadata.resolve(topic, signal);
-    if (partition in again.partitions) return again;
+    const refreshed = await metadata.resolve(topic, signal);
+    if (partition in refreshed.partitions) return refreshed;
   } catch (error) {
     throw signal.aborted ? error : new FinalError(error);
   }
-  // A look-up that has failed says nothing of the partition; the next one may.
+  // A failed refresh does not prove that the partition is missing.
   if (metadata.lastError !== undefined) throw metadata.lastError;
   throw new FinalError(new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} has no partition ${partition}`));
 }
@@ -111,21 +112,21 @@ async function callOne<Item extends TopicPartition, Entry, Value>(
   context: ClientContext,
   operation: LeaderCall<Item, Entry, Value>,
   leader: NodeId,
-  led: readonly Led<Item>[],
+  routed: readonly RoutedItem<Item>[],
   values: Map<Item, Value>,
   signal: AbortSignal,
 ): Promise<void> {
   const { brokers, metadata } = context;
-  const entries = led.map(({ item, id, leaderEpoch }) => operation.entryOf(item, id, leaderEpoch));
+  const entries = routed.map(({ item, id, leaderEpoch }) => operation.entryOf(item, id, leaderEpoch));
   let failed: ClusterError | undefined;
   try {
     const address = brokers.addressOf(leader);
-    if (address === undefined) throw new ClusterError("LEADER_NOT_AVAILABLE", `nobody says where broker ${leader} listens`);
-    const outcomes = await whileTheyLead(context, led, signal, (within) =>
+    if (address === undefined) throw new ClusterError("LEADER_NOT_AVAILABLE", `the address of broker ${leader} is unknown`);
+    const outcomes = await whileLeaderUnchanged(context, routed, signal, (within) =>
       brokers.call(address, (connection) => operation.call(connection, entries, within)),
     );
     outcomes.forEach((outcome, at) => {
-      if (outcome.kind === "ok") values.set(led[at]!.item, outcome.value);
+      if (outcome.kind === "ok") values.set(routed[at]!.item, outcome.value);
       else failed ??= new ClusterError(outcome.failure.code, outcome.failure.message);
     });
   } catch (error) {
@@ -133,46 +134,49 @@ async function callOne<Item extends TopicPartition, Entry, Value>(
     failed = error;
   }
   if (failed === undefined) return;
-  if (saysStaleMetadata(failed.code)) await abandonable(Promise.all(topicsOf(led).map((topic) => metadata.refresh(topic))), signal);
+  if (isStaleMetadataError(failed.code)) await abandonable(Promise.all(topicsOf(routed).map((topic) => metadata.refresh(topic))), signal);
   throw failed;
 }
 
-/** A leader that is silent is waited for as long as no other one is named. @throws {ClusterError} NOT_LEADER_OR_FOLLOWER then. */
-async function whileTheyLead<Item extends TopicPartition, Result>(
+/**
+ * Waits for a silent leader until it is replaced.
+ * @throws {ClusterError} NOT_LEADER_OR_FOLLOWER in that case.
+ */
+async function whileLeaderUnchanged<Item extends TopicPartition, Result>(
   context: ClientContext,
-  led: readonly Led<Item>[],
+  routed: readonly RoutedItem<Item>[],
   signal: AbortSignal,
   work: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  const over = new AbortController();
-  const within = AbortSignal.any([signal, over.signal]);
-  const replaced = untilReplaced(context, led, within);
+  const finished = new AbortController();
+  const within = AbortSignal.any([signal, finished.signal]);
+  const replaced = untilReplaced(context, routed, within);
   try {
     return await Promise.race([work(within), replaced]);
   } finally {
-    over.abort(new ClusterError("NETWORK_EXCEPTION", "the call is over"));
+    finished.abort(new ClusterError("NETWORK_EXCEPTION", "the call has ended"));
   }
 }
 
 async function untilReplaced<Item extends TopicPartition>(
   { metadata, ports: { clock } }: ClientContext,
-  led: readonly Led<Item>[],
+  routed: readonly RoutedItem<Item>[],
   signal: AbortSignal,
 ): Promise<never> {
   const sinceMs = clock.monotonicMs();
   await sleep(clock, silentMsMax, signal);
   for (;;) {
     const waitedMs = clock.monotonicMs() - sinceMs;
-    await abandonable(Promise.all(topicsOf(led).map((topic) => metadata.refresh(topic, waitedMs))), signal);
-    const moved = led.find(({ item, leaderEpoch }) => {
+    await abandonable(Promise.all(topicsOf(routed).map((topic) => metadata.refresh(topic, waitedMs))), signal);
+    const moved = routed.find(({ item, leaderEpoch }) => {
       const topic = metadata.get(item.topic);
       return topic?.kind === "known" && topic.partitions[item.partition]?.leaderEpoch !== leaderEpoch;
     });
     if (moved !== undefined)
-      throw new ClusterError("NOT_LEADER_OR_FOLLOWER", `${moved.item.topic}-${moved.item.partition} was given another leader`);
+      throw new ClusterError("NOT_LEADER_OR_FOLLOWER", `${moved.item.topic}-${moved.item.partition} has a new leader`);
   }
 }
 
-function topicsOf(led: readonly Led<TopicPartition>[]): readonly string[] {
-  return [...new Set(led.map(({ item }) => item.topic))];
+function topicsOf(routed: readonly RoutedItem<TopicPartition>[]): readonly string[] {
+  return [...new Set(routed.map(({ item }) => item.topic))];
 }

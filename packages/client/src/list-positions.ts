@@ -5,18 +5,18 @@ import type { Offset } from "@varve/model";
 import type { ClientContext } from "./client-context.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-calls.ts";
 
-/** What a position comes to in one partition. */
+/** The offset that a position resolves to in one partition. */
 export interface PartitionOffset extends TopicPartition {
-  /** Undefined when no record is that new. */
+  /** Undefined if no record is at or after the requested timestamp. */
   readonly offset: Offset | undefined;
   readonly timestamp: number | undefined;
   readonly leaderEpoch: number;
 }
 
-/** "earliest" record, "latest": behind the last committed one, or the first record that is not older. */
+/** The log start offset, the high watermark, or the first record at or after a time in milliseconds. */
 export type Position = "earliest" | "latest" | { readonly timestamp: number };
 
-/** What each position comes to, in the order of the request. */
+/** @returns one result per item, in order. */
 export async function listPositions(
   context: ClientContext,
   items: readonly (TopicPartition & { readonly position: Position })[],

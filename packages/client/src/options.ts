@@ -1,4 +1,4 @@
-// What can be set, with defaults and bounds: one table for each kind of options. docs/sdk.md shows the tables; a test holds it to them.
+// Defaults and bounds of the numeric options. A test checks docs/sdk.md against these tables.
 
 import { ClusterError, sessionTimeoutMsMax, sessionTimeoutMsMin } from "@varve/model";
 import { messageBytesMax } from "@varve/transport-grpc";
@@ -20,22 +20,22 @@ export const connectBounds = {
     default: 30_000,
     min: 1,
     max: 600_000,
-    about: "How long a look-up or an administrative call may take in all, attempts at other brokers included.",
+    about: "Total time limit for a lookup or admin call, including retries at other brokers.",
   },
   metadataMaxAgeMs: {
     default: 300_000,
     min: 100,
     max: 86_400_000,
-    about: "What is known of a topic is looked up again at the first use after this, to see new partitions.",
+    about: "Topic metadata older than this is refreshed on its next use, to discover new partitions.",
   },
   unknownTopicMs: {
     default: 3_000,
     min: 0,
     max: 600_000,
-    about: "A topic or partition that no broker knows is waited for so long before what needs it fails.",
+    about: "How long to wait for an unknown topic or partition to appear before failing.",
   },
-  retryBackoffMs: { default: 20, min: 1, max: 60_000, about: "Pause before the first retry; it doubles up to retryBackoffMsMax, ± 20 %." },
-  retryBackoffMsMax: { default: 1_000, min: 1, max: 600_000, about: "Longest pause between two retries." },
+  retryBackoffMs: { default: 20, min: 1, max: 60_000, about: "Delay before the first retry; it doubles up to retryBackoffMsMax, ± 20 %." },
+  retryBackoffMsMax: { default: 1_000, min: 1, max: 600_000, about: "Longest delay between two retries." },
 } as const;
 connectBounds satisfies BoundsTable;
 
@@ -48,61 +48,71 @@ export const producerBounds = {
     min: 0,
     max: 60_000,
     about:
-      "How long a batch that is not full waits for more records, below deliveryTimeoutMs. 0 sends at once; while five batches are in flight records gather anyway.",
+      "How long a partial batch waits for more records; must be below deliveryTimeoutMs. Even at 0, records accumulate while inFlightMax batches are in flight.",
   },
-  batchBytes: { default: 65_536, min: 1_024, max: 4_194_304, about: "A batch is full at this size, before compression." },
+  batchBytes: { default: 65_536, min: 1_024, max: 4_194_304, about: "Target batch size, before compression." },
   batchBytesMax: {
     // The most that brokers from before feature level 2 accept.
     default: 8_387_584,
     min: 1_024,
     max: batchBytesMax as number,
     about:
-      "A record that makes its batch larger than this, before compression, is refused. The topic's max.message.bytes must allow it too.",
+      "A record that makes its batch larger than this, before compression, is rejected. The topic's max.message.bytes must allow it too.",
   },
-  requestBytes: { default: 1_048_576, min: 1_024, max: 2_097_152, about: "A request that holds so much takes no further batch." },
+  requestBytes: {
+    default: 1_048_576,
+    min: 1_024,
+    max: 2_097_152,
+    about: "No more batches are added to a produce request once it reaches this size.",
+  },
   bufferBytes: {
     default: 16_777_216,
     min: 1_024,
     max: 4_294_967_296,
-    about: "What the producer may hold of records that are not settled. Beyond it `post` answers false and `send` waits.",
+    about: "Memory for unacknowledged records. When it is full, `post` returns false and `send` waits.",
   },
   waitingSendsMax: {
     default: 65_536,
     min: 0,
     max: 16_777_216,
-    about: "Calls of `send` that wait for room in the buffer; one more fails with THROTTLING_QUOTA_EXCEEDED.",
+    about: "How many `send` calls may wait for buffer space. Further calls fail with THROTTLING_QUOTA_EXCEEDED.",
   },
   deliveryTimeoutMs: {
     default: 120_000,
     min: 1,
     max: 86_400_000,
-    about: "From the call to the record's outcome, retries and waiting included; past it the record fails.",
+    about: "Time limit for delivering a record, including buffering and retries.",
   },
   requestTimeoutMs: {
     default: 30_000,
     min: 1,
     max: 300_000,
-    about: "How long a broker may take for an answer before the batch is sent again.",
+    about: "How long to wait for a produce response before resending the batch.",
   },
   inFlightMax: {
     default: 5,
     min: 1,
     max: 5,
-    about: "Batches of one partition that are unanswered. A broker remembers the last five of an idempotent producer.",
+    about: "Unacknowledged batches per partition. Brokers deduplicate an idempotent producer's last five.",
   },
 } as const;
 producerBounds satisfies BoundsTable;
 
 export const consumerBounds = {
-  maxWaitMs: { default: 500, min: 0, max: 60_000, about: "How long a broker may wait for minBytes before it answers." },
-  minBytes: { default: 1, min: 0, max: 6_291_456, about: "A broker answers at once when it has so much." },
-  maxBytes: { default: 4_194_304, min: 1, max: 6_291_456, about: "Of batches in one answer; a first batch that is larger comes whole." },
-  partitionMaxBytes: { default: 1_048_576, min: 1, max: 6_291_456, about: "As maxBytes, of one partition." },
+  maxWaitMs: { default: 500, min: 0, max: 60_000, about: "How long a broker may wait for minBytes before it responds." },
+  minBytes: { default: 1, min: 0, max: 6_291_456, about: "A broker responds to a fetch as soon as this many bytes are available." },
+  maxBytes: {
+    default: 4_194_304,
+    min: 1,
+    max: 6_291_456,
+    about: "Size limit of a fetch response. A larger first batch is still returned whole.",
+  },
+  partitionMaxBytes: { default: 1_048_576, min: 1, max: 6_291_456, about: "Like maxBytes, per partition." },
   prefetchBytes: {
     default: 8_388_608,
     min: 65_536,
     max: 1_073_741_824,
-    about: "What one broker may send ahead of what was consumed. The last answer may exceed it.",
+    about: "Limit on fetched but unconsumed bytes per broker. The last response may exceed it.",
   },
 } as const;
 consumerBounds satisfies BoundsTable;
@@ -144,13 +154,19 @@ export const retryBounds = {
 } as const;
 retryBounds satisfies BoundsTable;
 
-/** @throws {ClusterError} INVALID_CONFIG for the first value that is no integer within its bounds. */
+/**
+ * @throws {ClusterError} INVALID_CONFIG for the first value that is not an integer within its
+ * bounds.
+ */
 export function withDefaults<Table extends BoundsTable>(table: Table, given: Given<Table>): Values<Table> {
   const values: Record<string, number> = {};
   for (const [name, bounds] of Object.entries(table)) {
     const value = given[name] ?? bounds.default;
     if (!Number.isSafeInteger(value) || value < bounds.min || value > bounds.max) {
-      throw new ClusterError("INVALID_CONFIG", `${name} is ${describeValue(value)}; it is an integer from ${bounds.min} to ${bounds.max}`);
+      throw new ClusterError(
+        "INVALID_CONFIG",
+        `${name} is ${describeValue(value)}; it must be an integer from ${bounds.min} to ${bounds.max}`,
+      );
     }
     values[name] = value;
   }

@@ -1,8 +1,7 @@
-// Which failures say that what is known of a topic may no longer be true.
+// The error codes that trigger a metadata refresh.
 
 import type { ErrorCode } from "@varve/model";
 
-/** Codes after which it is worth asking again who leads the partition. */
 const staleCodes: ReadonlySet<ErrorCode> = new Set([
   "LEADER_NOT_AVAILABLE",
   "NOT_LEADER_OR_FOLLOWER",
@@ -16,7 +15,6 @@ const staleCodes: ReadonlySet<ErrorCode> = new Set([
   "BROKER_NOT_AVAILABLE",
 ]);
 
-/** Whether the failure may come from metadata that is no longer true. */
-export function saysStaleMetadata(code: ErrorCode): boolean {
+export function isStaleMetadataError(code: ErrorCode): boolean {
   return staleCodes.has(code);
 }

@@ -1,11 +1,11 @@
-// The way to one broker: a stream that is opened when it is needed, and a pause after each that was lost. The pause is the way's, not that
-// of the partitions on it: one that has got another leader goes on there at once, and a thousand that have not are one attempt.
+// A lazily opened stream to one broker, with reconnect backoff. The backoff is per broker, so its
+// partitions share one reconnect attempt, and a partition whose leader moves is not delayed.
 
 import { ClusterError } from "@varve/model";
 import type { Backoff } from "./backoff.ts";
 import type { Brokers } from "./brokers.ts";
 
-/** What the streams of both kinds are told alike. */
+/** Events common to produce and fetch streams. */
 export interface StreamEvents {
   ready(): void;
   closed(error: ClusterError | undefined): void;
@@ -16,16 +16,16 @@ export interface StreamRouteOptions<Call> {
   readonly backoff: Backoff;
   readonly now: () => number;
   readonly open: (address: string, events: StreamEvents) => Call;
-  /** Nothing will say what became of what is sent, so a stream is opened only to a broker that has just answered. */
-  readonly isBlind: boolean;
-  /** More may be sent. */
+  /** For acks "none", where lost requests go unnoticed: check that the broker is up before opening. */
+  readonly needsProbe: boolean;
+  /** The stream can take more requests. */
   readonly ready: () => void;
-  /** The stream is gone, and everything that was under way on it has had its outcome. */
+  /** The stream has closed, and the callbacks of all its requests have run. */
   readonly lost: () => void;
 }
 
-/** Failures that lie so far back count no more. */
-const restMs = 10_000;
+/** A route that has been without a stream this long can be discarded, along with its backoff. */
+const idleMs = 10_000;
 
 export class StreamRoute<Call extends { cancel(): void }> {
   readonly address: string;
@@ -33,7 +33,7 @@ export class StreamRoute<Call extends { cancel(): void }> {
   #call: Call | undefined;
   #failures = 0;
   #retryAtMs = Number.NEGATIVE_INFINITY;
-  #proof: "missing" | "asked" | "there" = "missing";
+  #probeState: "none" | "pending" | "passed" = "none";
   #isClosed = false;
 
   constructor(address: string, options: StreamRouteOptions<Call>) {
@@ -41,9 +41,9 @@ export class StreamRoute<Call extends { cancel(): void }> {
     this.#options = options;
   }
 
-  /** Monotonic: when it is worth trying again, if nobody says so before. */
+  /** When to reconnect (monotonic). Infinite during a probe, which ends in `ready` or `lost`. */
   get retryAtMs(): number {
-    return this.#proof === "asked" ? Number.POSITIVE_INFINITY : this.#retryAtMs;
+    return this.#probeState === "pending" ? Number.POSITIVE_INFINITY : this.#retryAtMs;
   }
 
   /** The open stream, if any. */
@@ -51,42 +51,43 @@ export class StreamRoute<Call extends { cancel(): void }> {
     return this.#call;
   }
 
-  /** Whether the last stream was lost, and no answer has come since. */
-  get isAway(): boolean {
+  /** Whether the last stream was lost and the broker has not responded since. */
+  get isDisconnected(): boolean {
     return this.#failures > 0;
   }
 
-  /** The stream; undefined while there can be none. `ready` or `lost` follows, or the time has come at `retryAtMs`. */
+  /**
+   * Returns the stream, opening it if needed. If undefined, retry on `ready`, `lost` or at
+   * `retryAtMs`.
+   */
   call(nowMs: number): Call | undefined {
     if (this.#call !== undefined || nowMs < this.#retryAtMs) return this.#call;
-    const { brokers, isBlind, open, ready } = this.#options;
-    if (this.#failures > 0) brokers.lost(this.address);
-    if (isBlind && this.#proof !== "there") {
-      void this.#prove();
+    const { brokers, needsProbe, open, ready } = this.#options;
+    if (this.#failures > 0) brokers.onStreamLost(this.address);
+    if (needsProbe && this.#probeState !== "passed") {
+      void this.#probe();
       return undefined;
     }
     this.#call = open(this.address, { ready, closed: (error) => this.#closed(error) });
     return this.#call;
   }
 
-  /** Whether there is no stream, and has not been for long. */
-  isAtRest(nowMs: number): boolean {
-    return this.#call === undefined && nowMs - this.#retryAtMs >= restMs;
+  isIdle(nowMs: number): boolean {
+    return this.#call === undefined && nowMs - this.#retryAtMs >= idleMs;
   }
 
-  /** An answer has come. */
-  heard(): void {
+  onResponse(): void {
     this.#failures = 0;
-    if (this.#call !== undefined) this.#options.brokers.heard(this.#call, this.address);
+    if (this.#call !== undefined) this.#options.brokers.onResponse(this.#call, this.address);
   }
 
-  /** An answer is missing that was asked for, or due, at `sinceMs`. */
-  missed(sinceMs: number): void {
-    if (this.#call !== undefined) this.#options.brokers.missed(this.#call, sinceMs);
+  /** Reports that the stream has been waiting for a response since `sinceMs`. */
+  onOverdue(sinceMs: number): void {
+    if (this.#call !== undefined) this.#options.brokers.onOverdue(this.#call, sinceMs);
   }
 
-  /** Something says that the broker is there again. */
-  revive(): void {
+  /** Called when metadata suggests that the broker is back. */
+  skipBackoff(): void {
     this.#retryAtMs = Number.NEGATIVE_INFINITY;
   }
 
@@ -97,7 +98,7 @@ export class StreamRoute<Call extends { cancel(): void }> {
 
   #closed(error?: ClusterError): void {
     this.#call = undefined;
-    this.#proof = "missing";
+    this.#probeState = "none";
     if (this.#isClosed) return;
     const { backoff, lost, now } = this.#options;
     // One lost stream is routine; a failed reconnect is an outage.
@@ -107,9 +108,9 @@ export class StreamRoute<Call extends { cancel(): void }> {
     lost();
   }
 
-  async #prove(): Promise<void> {
-    if (this.#proof === "asked") return;
-    this.#proof = "asked";
+  async #probe(): Promise<void> {
+    if (this.#probeState === "pending") return;
+    this.#probeState = "pending";
     const { brokers, ready } = this.#options;
     try {
       await brokers.call(this.address, ({ admin }) => admin.describeCluster(brokers.signal));
@@ -118,7 +119,7 @@ export class StreamRoute<Call extends { cancel(): void }> {
       this.#closed();
       return;
     }
-    this.#proof = "there";
+    this.#probeState = "passed";
     this.#failures = 0;
     if (!this.#isClosed) ready();
   }

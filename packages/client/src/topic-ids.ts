@@ -1,28 +1,28 @@
-// Which topic ids are over. A topic that is deleted and created again has another id, and the old one never comes back: a broker that names
-// it is behind. Ids bear no order, so which of two came first is learned from what one broker says: that only gets newer.
+// Tracks the ids of deleted topics, to recognize stale metadata after a topic is recreated. Ids are
+// unordered, so their order is inferred from one broker's responses, which only get newer.
 
 import type { TopicId } from "@varve/model";
 
-/** Ids that are remembered as over, and topics whose last id is; the oldest are forgotten first. */
+/** The size limit of each map. The oldest entries are evicted. */
 export const topicIdsMax = 10_000;
-/** An id is over for so long: if it was the newer one after all, and nobody can say so, the topic is found again. */
-export const overMsMax = 600_000;
+/** Retirement expires, so that the client recovers if it retired the newer id by mistake. */
+export const retiredMsMax = 600_000;
 
-interface End {
+interface Retirement {
   readonly atMs: number;
-  /** Who named the id that came after it; undefined when this client has deleted the topic. */
+  /** The broker that reported the replacement id; undefined if this client deleted the topic. */
   readonly address: string | undefined;
 }
 
 export class TopicIds {
   readonly #last = new Map<string, TopicId>();
-  readonly #over = new Map<TopicId, End>();
+  readonly #retired = new Map<TopicId, Retirement>();
 
-  /** The topic `name` has this id, as the broker at `address` says: the one that it had before is over. */
+  /** Records the id that `address` reported for the topic, and retires the previous one. */
   found(name: string, topicId: TopicId, address: string, nowMs: number): void {
     const before = this.#last.get(name);
     if (before === topicId) return;
-    if (before !== undefined) this.#end(before, { atMs: nowMs, address });
+    if (before !== undefined) this.#retire(before, { atMs: nowMs, address });
     this.#last.delete(name);
     this.#last.set(name, topicId);
     dropOldest(this.#last);
@@ -30,23 +30,23 @@ export class TopicIds {
 
   /** This client has deleted the topic. */
   deleted(topicId: TopicId, nowMs: number): void {
-    this.#end(topicId, { atMs: nowMs, address: undefined });
+    this.#retire(topicId, { atMs: nowMs, address: undefined });
   }
 
-  /** Whether the broker at `address` is behind: it names an id that is over. */
-  isBehind(address: string, topicId: TopicId, nowMs: number): boolean {
-    const end = this.#over.get(topicId);
-    if (end === undefined) return false;
-    if (end.address !== address && nowMs - end.atMs < overMsMax) return true;
-    // It has named the other id before: this one is the newer.
-    this.#over.delete(topicId);
+  /** Whether `address` is reporting a retired id. */
+  isStale(address: string, topicId: TopicId, nowMs: number): boolean {
+    const retirement = this.#retired.get(topicId);
+    if (retirement === undefined) return false;
+    if (retirement.address !== address && nowMs - retirement.atMs < retiredMsMax) return true;
+    // The retirement expired, or this broker reported the other id earlier, so this one is newer.
+    this.#retired.delete(topicId);
     return false;
   }
 
-  #end(topicId: TopicId, end: End): void {
-    this.#over.delete(topicId);
-    this.#over.set(topicId, end);
-    dropOldest(this.#over);
+  #retire(topicId: TopicId, retirement: Retirement): void {
+    this.#retired.delete(topicId);
+    this.#retired.set(topicId, retirement);
+    dropOldest(this.#retired);
   }
 }
 

@@ -1,11 +1,11 @@
-// What is known of one topic, and what an answer changes of it. Answers come from brokers whose metadata is of different age, so each
-// partition keeps the newest that anybody has said of it. Pure.
+// Merges a broker's response into a topic's cached metadata. Responses may be stale, so each
+// partition keeps the newest leader state seen.
 
 import type { Outcome, TopicDescription } from "@varve/api";
 import type { Failure, NodeId, TopicId } from "@varve/model";
 
 export interface PartitionMetadata {
-  /** Undefined while it has none. */
+  /** Undefined if the partition has no leader. */
   readonly leader: NodeId | undefined;
   readonly leaderEpoch: number;
 }
@@ -14,11 +14,11 @@ export interface TopicMetadata {
   readonly kind: "known";
   readonly name: string;
   readonly topicId: TopicId;
-  /** The same array for as long as nothing in it changes. */
+  /** Keeps its identity while no partition changes. */
   readonly partitions: readonly PartitionMetadata[];
-  /** Monotonic: when this was last said to be so. */
-  readonly askedAtMs: number;
-  /** The last broker that was asked has another topic of this name, or none: it may be behind, or ahead. The next one decides. */
+  /** When a broker last confirmed this (monotonic). */
+  readonly fetchedAtMs: number;
+  /** The last response had another topic id, or none. It may be stale, so a second must confirm it. */
   readonly contradiction: TopicId | "missing" | undefined;
 }
 
@@ -26,63 +26,62 @@ export interface TopicMetadata {
 export interface MissingTopic {
   readonly kind: "missing";
   readonly failure: Failure;
-  /** Monotonic: since when it has been missing. */
+  /** When the topic was first found missing (monotonic). */
   readonly sinceMs: number;
-  readonly askedAtMs: number;
+  readonly fetchedAtMs: number;
 }
 
-export interface Learned {
+export interface MergeResult {
   readonly topic: TopicMetadata | MissingTopic;
-  /** Whether the answer said something new. */
-  readonly isNews: boolean;
+  readonly hasChanged: boolean;
 }
 
-/** @param answer what a broker says of the topic `name`. @param goneMs see `MissingTopic`: what was asked longer ago starts anew. */
-export function learn(
+/** @param missingResetMs a gap this long between lookups restarts `MissingTopic.sinceMs`. */
+export function mergeTopic(
   known: TopicMetadata | MissingTopic | undefined,
   name: string,
-  answer: Outcome<TopicDescription>,
+  response: Outcome<TopicDescription>,
   nowMs: number,
-  goneMs: number,
-): Learned {
-  const contradiction = contradictionOf(known, answer);
+  missingResetMs: number,
+): MergeResult {
+  const contradiction = contradictionOf(known, response);
   if (known?.kind === "known" && contradiction !== undefined && contradiction !== known.contradiction)
-    return { topic: { ...known, contradiction }, isNews: false };
-  if (answer.kind === "failed") {
-    const isStillMissing = known?.kind === "missing" && nowMs - known.askedAtMs < goneMs;
+    return { topic: { ...known, contradiction }, hasChanged: false };
+  if (response.kind === "failed") {
+    const isStillMissing = known?.kind === "missing" && nowMs - known.fetchedAtMs < missingResetMs;
     const sinceMs = isStillMissing ? known.sinceMs : nowMs;
-    return { topic: { kind: "missing", failure: answer.failure, sinceMs, askedAtMs: nowMs }, isNews: !isStillMissing };
+    return { topic: { kind: "missing", failure: response.failure, sinceMs, fetchedAtMs: nowMs }, hasChanged: !isStillMissing };
   }
-  const { topicId, partitions: described } = answer.value;
+  const { topicId, partitions: described } = response.value;
   const before = known?.kind === "known" && known.topicId === topicId ? known.partitions : [];
   const partitions = newestOf(before, described);
-  const topic: TopicMetadata = { kind: "known", name, topicId, partitions, askedAtMs: nowMs, contradiction: undefined };
-  return { topic, isNews: partitions !== before };
+  const topic: TopicMetadata = { kind: "known", name, topicId, partitions, fetchedAtMs: nowMs, contradiction: undefined };
+  return { topic, hasChanged: partitions !== before };
 }
 
 function contradictionOf(
   known: TopicMetadata | MissingTopic | undefined,
-  answer: Outcome<TopicDescription>,
+  response: Outcome<TopicDescription>,
 ): TopicMetadata["contradiction"] {
   if (known?.kind !== "known") return undefined;
-  if (answer.kind === "failed") return answer.failure.code === "UNKNOWN_TOPIC_OR_PARTITION" ? "missing" : undefined;
-  return answer.value.topicId === known.topicId ? undefined : answer.value.topicId;
+  if (response.kind === "failed") return response.failure.code === "UNKNOWN_TOPIC_OR_PARTITION" ? "missing" : undefined;
+  return response.value.topicId === known.topicId ? undefined : response.value.topicId;
 }
 
-/** @returns `known` itself when the answer has nothing newer. Partitions are never taken away from a topic. */
+/** @returns `known` itself if the response has nothing newer. A topic never loses partitions. */
 function newestOf(known: readonly PartitionMetadata[], described: TopicDescription["partitions"]): readonly PartitionMetadata[] {
-  const isNew = described.length > known.length || described.some((said, partition) => isNewer(said, known[partition]!));
+  const isNew = described.length > known.length || described.some((reported, partition) => isNewer(reported, known[partition]!));
   if (!isNew) return known;
   const added = described.slice(known.length).map(({ leader, leaderEpoch }) => ({ leader, leaderEpoch }));
   const kept = known.map((before, partition) => {
-    const said = described[partition];
-    return said !== undefined && isNewer(said, before) ? { leader: said.leader, leaderEpoch: said.leaderEpoch } : before;
+    const reported = described[partition];
+    return reported !== undefined && isNewer(reported, before) ? { leader: reported.leader, leaderEpoch: reported.leaderEpoch } : before;
   });
   return [...kept, ...added];
 }
 
-/** Within one epoch a partition may lose its leader; it gets one only in the next. */
-function isNewer(said: PartitionMetadata, known: PartitionMetadata): boolean {
-  if (said.leaderEpoch !== known.leaderEpoch) return said.leaderEpoch > known.leaderEpoch;
-  return said.leader === undefined && known.leader !== undefined;
+/** A partition can lose its leader within an epoch, but gains one only in a new epoch. */
+function isNewer(reported: PartitionMetadata, known: PartitionMetadata): boolean {
+  if (reported.leaderEpoch !== known.leaderEpoch) return reported.leaderEpoch > known.leaderEpoch;
+  return reported.leader === undefined && known.leader !== undefined;
 }

@@ -1,4 +1,5 @@
-// A cluster in the user's hands: producers, consumers, administration, and the end of them all.
+// The client returned by `connect`. It creates producers and consumers, and closes them with
+// itself.
 
 import type { Acks } from "@varve/api";
 import { ClusterError, type Codec } from "@varve/model";
@@ -19,7 +20,7 @@ import { startRun } from "./run/dispatcher.ts";
 import type { GroupRun, RecordHandler, RunOptions } from "./run/run-options.ts";
 
 export interface VarveSendOptions extends SendOptions {
-  /** As of a producer. */
+  /** See `ProducerOptions.acks`. Default "all". */
   readonly acks?: Acks | undefined;
   readonly compression?: Codec | undefined;
 }
@@ -29,7 +30,7 @@ export class Varve implements AsyncDisposable {
   /** For tools that write encoded batches. Applications use `send` or `producer`. */
   readonly raw: RawClient;
   readonly #context: ClientContext;
-  /** Of `send`, by what may differ from call to call. */
+  /** The shared producers behind `send`, keyed by acks and compression. */
   readonly #senders = new Map<string, Producer>();
   readonly #producers = new Set<Producer>();
   readonly #consumers = new Set<Consumer>();
@@ -45,9 +46,9 @@ export class Varve implements AsyncDisposable {
   }
 
   /**
-   * Sends one record, or several: those of one partition are stored in their order.
-   *
-   * @returns where each was stored. @throws as `Producer.send`; of several the first failure, whatever became of the others.
+   * Sends one or more records through a shared producer. Order is preserved per partition.
+   * @returns a receipt for each record.
+   * @throws as `Producer.send`. For an array, the first failure; other records may still be stored.
    */
   send(topic: string, record: ProducerRecord, options?: VarveSendOptions): Promise<Receipt>;
   send(topic: string, records: readonly ProducerRecord[], options?: VarveSendOptions): Promise<readonly Receipt[]>;
@@ -69,7 +70,7 @@ export class Varve implements AsyncDisposable {
     return Promise.all(records.map((record) => sender.send(topic, record, rest)));
   }
 
-  /** A producer with settings, a buffer and an identity of its own. It ends with this handle, or by its own `close`. */
+  /** Creates a producer with its own settings, buffer and producer id. Closing the client closes it. */
   producer(options: ProducerOptions = {}): Producer {
     if (this.#areProducersClosed) throw closedError();
     const producer = new Producer(this.#context, options, (closed) => this.#forget(closed));
@@ -87,7 +88,7 @@ export class Varve implements AsyncDisposable {
    */
   consume(topics: Subscription, options: GroupConsumerOptions): GroupConsumer;
   /**
-   * Reads partitions: all of the named topics, or those that are assigned. Reading begins at once; leaving the loop ends it.
+   * Reads topics or partitions without a group. Starts at once; leaving the loop closes the consumer.
    *
    * ```ts
    * for await (const record of varve.consume("orders", { from: "earliest", signal })) console.log(record.offset, record.text());
@@ -121,7 +122,10 @@ export class Varve implements AsyncDisposable {
     return startRun(this.#context, topics, options, handler, this.#members);
   }
 
-  /** Ends the consumers, the producers once they have flushed, and the connections. When the signal aborts, what is not sent fails. */
+  /**
+   * Closes consumers, flushes producers and disconnects. Aborting the signal fails unacknowledged
+   * records.
+   */
   close(options: WaitOptions = {}): Promise<void> {
     this.#closing ??= this.#close(options);
     return this.#closing;

@@ -1,12 +1,12 @@
-// Shows administration: topics, configuration, offsets and records, one by one and several at a time.
+// The admin client: topics, configs, offsets, record deletion and failed changes.
 
 import { expect, test } from "vitest";
 import { ChangeError, ClusterError } from "../src/index.ts";
+import { withBroker } from "./broker-fixture.ts";
 import { rejection, texts, write } from "./driving.ts";
-import { onStage } from "./stage.ts";
 
 test("topics are created, described, listed and deleted", () =>
-  onStage(async ({ run, varve: { admin } }) => {
+  withBroker(async ({ run, varve: { admin } }) => {
     const made = await run(admin.createTopic({ name: "orders", partitions: 3, config: { "retention.ms": 1_000, durability: "fsync" } }));
     expect(made).toMatchObject({ name: "orders", partitionCount: 3 });
     expect((await run(admin.describeTopic("orders"))).partitions.length).toBe(3);
@@ -17,7 +17,7 @@ test("topics are created, described, listed and deleted", () =>
   }));
 
 test("of several topics each has an outcome of its own", () =>
-  onStage(async ({ cluster, run, varve: { admin } }) => {
+  withBroker(async ({ cluster, run, varve: { admin } }) => {
     cluster.create("a");
     const created = await run(admin.createTopics([{ name: "a" }, { name: "b" }]));
     expect(created.map(({ kind }) => kind)).toEqual(["failed", "ok"]);
@@ -28,13 +28,13 @@ test("of several topics each has an outcome of its own", () =>
   }));
 
 test("a change that is only checked changes nothing", () =>
-  onStage(async ({ cluster, run, varve: { admin } }) => {
+  withBroker(async ({ cluster, run, varve: { admin } }) => {
     await run(admin.createTopic({ name: "orders" }, { validateOnly: true }));
     expect(cluster.topics.size).toBe(0);
   }));
 
 test("configuration is read and changed; a refusal says why and what to do", () =>
-  onStage(async ({ cluster, run, varve: { admin } }) => {
+  withBroker(async ({ cluster, run, varve: { admin } }) => {
     cluster.create("orders");
     expect(await run(admin.describeConfigs("orders"))).toMatchObject([{ key: "retention.ms", value: "orders" }]);
     await run(admin.alterConfigs("orders", { set: { "retention.ms": 5 }, unset: ["segment.bytes"] }));
@@ -44,7 +44,7 @@ test("configuration is read and changed; a refusal says why and what to do", () 
   }));
 
 test("offsets are listed by word and by time, of all partitions or some", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders", 2);
     await write(made, 6, 3);
@@ -62,7 +62,7 @@ test("offsets are listed by word and by time, of all partitions or some", () =>
   }));
 
 test("a partition that was added is found, though the look-up that would show it fails at first", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     const { partitions } = cluster.create("orders");
     await write(made, 1);
@@ -79,7 +79,7 @@ test("a partition that was added is found, though the look-up that would show it
   }));
 
 test("records are deleted up to an offset, or all that is committed", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     await write(made, 6, 3);
@@ -89,7 +89,7 @@ test("records are deleted up to an offset, or all that is committed", () =>
   }));
 
 test("an attempt to delete all that is committed takes nothing that is written later", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     await write(made, 2);
@@ -107,7 +107,7 @@ test("an attempt to delete all that is committed takes nothing that is written l
   }));
 
 test("look-ups and changes wait for a broker that is there", () =>
-  onStage(async ({ broker, cluster, run, serveAgain, varve: { admin }, world }) => {
+  withBroker(async ({ broker, cluster, run, serveAgain, varve: { admin }, world }) => {
     cluster.create("orders");
     broker.kill("process");
     const looking = admin.describeTopic("orders");
@@ -120,7 +120,7 @@ test("look-ups and changes wait for a broker that is there", () =>
   }));
 
 test("a change is made once, and its error says whether it can have taken effect", () =>
-  onStage(
+  withBroker(
     async ({ broker, cluster, run, serveAgain, varve: { admin } }) => {
       let made = 0;
       cluster.api.createTopics = () => {
@@ -131,7 +131,7 @@ test("a change is made once, and its error says whether it can have taken effect
       const unanswered = await run(rejection(admin.createTopic({ name: "orders" })));
       expect(unanswered).toBeInstanceOf(ChangeError);
       expect(unanswered).toMatchObject({ code: "NETWORK_EXCEPTION", outcome: "unknown" });
-      // Nobody is there to make it.
+      // No broker is up to receive the change.
       expect(await run(rejection(admin.createTopic({ name: "orders" })))).toMatchObject({ code: "NETWORK_EXCEPTION", outcome: "refused" });
       broker.boot();
       await serveAgain();
@@ -142,7 +142,7 @@ test("a change is made once, and its error says whether it can have taken effect
   ));
 
 test("a change that was sent when the client is closed may have taken effect, and its error says so; one that was not has not", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     const { createTopics } = cluster.api;
     cluster.api.createTopics = async (...args) => {
       const outcomes = await createTopics(...args);
@@ -160,7 +160,7 @@ test("a change that was sent when the client is closed may have taken effect, an
   }));
 
 test("a broker is removed once; asked again, the cluster says that there is none", () =>
-  onStage(async ({ cluster, run, varve: { admin } }) => {
+  withBroker(async ({ cluster, run, varve: { admin } }) => {
     const registered = new Set([1, 4]);
     cluster.api.removeBroker = async (brokerId) => {
       if (!registered.delete(brokerId)) throw new ClusterError("BROKER_ID_NOT_REGISTERED", `no broker ${brokerId} is registered`);
@@ -171,12 +171,12 @@ test("a broker is removed once; asked again, the cluster says that there is none
   }));
 
 test("the cluster is described", () =>
-  onStage(async ({ run, varve: { admin } }) => {
+  withBroker(async ({ run, varve: { admin } }) => {
     expect(await run(admin.describeCluster())).toMatchObject({ clusterId: "test", brokers: [{ id: 1, address: "broker:7070" }] });
   }));
 
 test("an aborted call rejects at once with the signal's reason", () =>
-  onStage(async ({ cluster, run, varve: { admin }, world }) => {
+  withBroker(async ({ cluster, run, varve: { admin }, world }) => {
     cluster.create("orders");
     const controller = new AbortController();
     cluster.api.describeTopics = () => new Promise(() => {});

@@ -1,12 +1,12 @@
-// Shows that producers and consumers keep their promises while the brokers of a cluster die, stand still, vanish, come back elsewhere, and
-// hand partitions to each other, over a network that does what it likes.
+// Delivery guarantees hold through broker crashes, stalls, address changes, leader transfers and
+// network faults.
 
 import { drawFaults, noFaults, type Random } from "@varve/sim";
 import { expect, test } from "vitest";
 import { type ConsumerRecord, DeliveryError, type Receipt } from "../src/index.ts";
-import { ClusterStage } from "./cluster-stage.ts";
+import { compression } from "./broker-fixture.ts";
+import { ClusterFixture } from "./cluster-fixture.ts";
 import { failed } from "./fake-partition.ts";
-import { compression } from "./stage.ts";
 
 const partitionCount = 4;
 const brokerIds = [1, 2, 3];
@@ -23,64 +23,64 @@ interface Played {
   readonly read: readonly ConsumerRecord[];
 }
 
-/** Does something to the cluster that it must survive. At most one broker is away at a time. */
+/** Injects one fault. At most one broker is down at a time. */
 class Trouble {
-  readonly #stage: ClusterStage;
+  readonly #fixture: ClusterFixture;
   readonly #random: Random;
   #away: number | undefined;
   #hosts = 0;
 
-  constructor(stage: ClusterStage, random: Random) {
-    this.#stage = stage;
+  constructor(fixture: ClusterFixture, random: Random) {
+    this.#fixture = fixture;
     this.#random = random;
   }
 
   async act(): Promise<void> {
-    const { cluster } = this.#stage;
+    const { cluster } = this.#fixture;
     const kind = this.#random.pick(["kill", "vanish", "hang", "move", "move", "break", "clog"] as const);
     const id = this.#random.pick(brokerIds);
     if (kind === "move") {
       const log = cluster.partition("orders", this.#random.integer(0, partitionCount - 1));
       const others = brokerIds.filter((other) => other !== this.#away && other !== log.leader);
-      if (log.leader !== this.#away) this.#stage.move(log, this.#random.pick(others));
+      if (log.leader !== this.#away) this.#fixture.move(log, this.#random.pick(others));
     } else if (kind === "break") {
-      this.#stage.world.network.breakConnections(this.#random.pick(["heard", "silent"]), "client");
+      this.#fixture.world.network.breakConnections(this.#random.pick(["heard", "silent"]), "client");
     } else if (kind === "clog") {
-      this.#stage.world.network.wires.clog(`b${id}`, "client", this.#random.integer(10, 3_000));
+      this.#fixture.world.network.wires.clog(`b${id}`, "client", this.#random.integer(10, 3_000));
     } else if (this.#away === undefined) {
       await this.#goAway(kind, id);
     }
   }
 
   async #goAway(kind: "kill" | "vanish" | "hang", id: number): Promise<void> {
-    const { world } = this.#stage;
+    const { world } = this.#fixture;
     this.#away = id;
     const awayMs = this.#random.pick([100, 1_000, 8_000]);
     if (kind === "hang") {
-      this.#stage.hang(id, awayMs);
+      this.#fixture.hang(id, awayMs);
       world.after(awayMs + 100, () => {
         this.#away = undefined;
       });
       return;
     }
-    this.#stage[kind](id);
+    this.#fixture[kind](id);
     world.after(awayMs, () => {
       this.#hosts += 1;
       const host = this.#random.chance(0.5) ? `b${id}` : `b${id}-${this.#hosts}`;
-      void this.#stage.begin(id, host).then(() => {
+      void this.#fixture.begin(id, host).then(() => {
         this.#away = undefined;
       });
     });
   }
 
-  /** Whoever is away comes back. */
+  /** Brings back any broker that is down. */
   get isOver(): boolean {
     return this.#away === undefined;
   }
 }
 
-async function play(stage: ClusterStage, seed: number): Promise<Played> {
-  const { cluster, varve, world } = stage;
+async function play(fixture: ClusterFixture, seed: number): Promise<Played> {
+  const { cluster, varve, world } = fixture;
   const random = world.random.stream("test");
   cluster.create("orders", partitionCount);
   cluster.replicationMs = random.pick([0, 1, 20]);
@@ -106,7 +106,7 @@ async function play(stage: ClusterStage, seed: number): Promise<Played> {
     if (!random.chance(troubleRate)) return store();
     return failed(random.pick(["THROTTLING_QUOTA_EXCEEDED", "NOT_ENOUGH_REPLICAS", "NOT_LEADER_OR_FOLLOWER"] as const));
   };
-  const trouble = new Trouble(stage, random);
+  const trouble = new Trouble(fixture, random);
   const sent: Sent[] = [];
   const settled: Promise<void>[] = [];
   for (let burst = 0; burst < 40; burst += 1) {
@@ -131,12 +131,12 @@ async function play(stage: ClusterStage, seed: number): Promise<Played> {
   world.network.mendAll();
   cluster.onProduce = (_entry, store) => store();
   await world.runUntil(() => trouble.isOver, 60_000);
-  await stage.run(Promise.all(settled));
+  await fixture.run(Promise.all(settled));
   const end = () => cluster.topics.get("orders")!.partitions.reduce((sum, log) => sum + log.end, 0);
   await world.runUntil(() => readError !== undefined || read.length >= end(), 120_000);
   expect(readError).toBeUndefined();
   consumer.close();
-  await stage.run(producer.close().catch(() => {}));
+  await fixture.run(producer.close().catch(() => {}));
   return { sent, read };
 }
 
@@ -146,13 +146,13 @@ const firstSeed = Number(process.env.VARVE_FIRST_SEED ?? 1);
 test.each(Array.from({ length: seeds }, (_, at) => firstSeed + at))(
   "seed %i: each record once, in order, what was acknowledged is true, and the reader misses and repeats nothing",
   async (seed) => {
-    const stage = new ClusterStage({ seed }, compression);
+    const fixture = new ClusterFixture({ seed }, compression);
     try {
-      for (const id of brokerIds) await stage.start(id);
-      await stage.connect(brokerIds.map((id) => `b${id}`));
-      const { read, sent } = await play(stage, seed);
+      for (const id of brokerIds) await fixture.start(id);
+      await fixture.connect(brokerIds.map((id) => `b${id}`));
+      const { read, sent } = await play(fixture, seed);
       for (let partition = 0; partition < partitionCount; partition += 1) {
-        const values = stage.cluster.values("orders", partition).map((value) => value.split(".")[0]!);
+        const values = fixture.cluster.values("orders", partition).map((value) => value.split(".")[0]!);
         const numbers = values.map((value) => Number(value.slice(1)));
         expect(numbers).toEqual([...new Set(numbers)].sort((one, other) => one - other));
         const offsets = new Map(values.map((value, offset) => [value, offset]));
@@ -167,7 +167,7 @@ test.each(Array.from({ length: seeds }, (_, at) => firstSeed + at))(
         expect(seen.map(({ offset }) => offset)).toEqual(values.map((_, offset) => offset));
       }
     } finally {
-      stage.close();
+      fixture.close();
     }
   },
 );

@@ -1,4 +1,4 @@
-// Shows how a client finds its cluster, what can be set and within which bounds, and that it asks little of the process that imports it.
+// Connecting, closing, option bounds and lazy loading.
 
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { parseBootstrap } from "../src/connect.ts";
 import { connect, connectBounds, consumerBounds, producerBounds } from "../src/index.ts";
+import { withBroker } from "./broker-fixture.ts";
 import { rejection } from "./driving.ts";
-import { onStage } from "./stage.ts";
 
 test.each([
   ["varve://a:7070,b:7071", ["a:7070", "b:7071"]],
@@ -23,17 +23,17 @@ test.each([
   expect(parseBootstrap(bootstrap)).toEqual(addresses);
 });
 
-test.each(["", "a:", ":1", "a:0", "a:65536", "a:1:2", "http://a", "u@a:1", "a b", "a,,b"])("%j is no address", (bootstrap) => {
+test.each(["", "a:", ":1", "a:0", "a:65536", "a:1:2", "http://a", "u@a:1", "a b", "a,,b"])("%j is not an address", (bootstrap) => {
   expect(() => parseBootstrap(bootstrap)).toThrowError(expect.objectContaining({ code: "INVALID_CONFIG" }));
 });
 
-test("no broker, or more than are needed, is refused", async () => {
+test("no broker, or more than are needed, is rejected", async () => {
   expect(await rejection(connect([]))).toMatchObject({ code: "INVALID_CONFIG" });
   expect(await rejection(connect(Array.from({ length: 101 }, (_, at) => `b${at}`)))).toMatchObject({ code: "INVALID_CONFIG" });
 });
 
 test("a broker that is away is passed over; when none is there, connect says so after its time", () =>
-  onStage(async ({ client, cluster, run, world }) => {
+  withBroker(async ({ client, cluster, run, world }) => {
     const { ports } = client;
     world.node("empty").boot();
     cluster.create("orders");
@@ -49,7 +49,7 @@ test("a broker that is away is passed over; when none is there, connect says so 
   }));
 
 test("an aborted connect rejects at once with the signal's reason", () =>
-  onStage(async ({ client, run, world }) => {
+  withBroker(async ({ client, run, world }) => {
     world.node("empty").boot();
     const controller = new AbortController();
     const connecting = rejection(connect("empty:7070", { ports: client.ports, signal: controller.signal }));
@@ -61,7 +61,7 @@ test("an aborted connect rejects at once with the signal's reason", () =>
   }));
 
 test("after close nothing is done any more, and a second close waits for the first", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     await run(varve.send("orders", { value: "x" }));
     const closing = varve.close();
@@ -73,7 +73,7 @@ test("after close nothing is done any more, and a second close waits for the fir
   }));
 
 test("close with an aborted signal does not wait for a broker that is gone", () =>
-  onStage(async ({ broker, cluster, run, varve, world }) => {
+  withBroker(async ({ broker, cluster, run, varve, world }) => {
     cluster.create("orders");
     await run(varve.send("orders", { value: "x" }));
     broker.kill("power");
@@ -86,7 +86,7 @@ test("close with an aborted signal does not wait for a broker that is gone", () 
   }));
 
 test("close with a signal ends a producer that somebody else is closing already", () =>
-  onStage(async ({ broker, cluster, run, varve, world }) => {
+  withBroker(async ({ broker, cluster, run, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer();
     await run(producer.send("orders", { value: "x" }));
@@ -107,8 +107,8 @@ test("close with a signal ends a producer that somebody else is closing already"
 const tables = { connectBounds, producerBounds, consumerBounds };
 const rows = Object.entries(tables).flatMap(([table, bounds]) => Object.entries(bounds).map(([name, row]) => [table, name, row] as const));
 
-test.each(rows)("%s: %s has a default within its bounds, and is refused beyond them", (table, name, row) =>
-  onStage(async ({ client, run, varve }) => {
+test.each(rows)("%s: %s has a default within its bounds, and is rejected beyond them", (table, name, row) =>
+  withBroker(async ({ client, run, varve }) => {
     expect(row.default).toBeGreaterThanOrEqual(row.min);
     expect(row.default).toBeLessThanOrEqual(row.max);
     const make = (value: number): unknown => {
@@ -123,8 +123,8 @@ test.each(rows)("%s: %s has a default within its bounds, and is refused beyond t
   }),
 );
 
-test("choices that do not exist are refused", () =>
-  onStage(async ({ varve }) => {
+test("choices that do not exist are rejected", () =>
+  withBroker(async ({ varve }) => {
     expect(() => varve.producer({ acks: "some" as "all" })).toThrowError("acks is some");
     expect(() => varve.producer({ compression: "brotli" as "zstd" })).toThrowError("compression is brotli");
     expect(() => varve.producer({ acks: "none", idempotent: true })).toThrowError("an idempotent producer needs answers");
@@ -153,7 +153,7 @@ test("importing the SDK loads no native code, no gRPC and no codec", () => {
 });
 
 test("a topic that is missing is given up, however short the time that it is waited for", () =>
-  onStage(
+  withBroker(
     async ({ run, varve }) => {
       expect(await run(rejection(varve.send("nowhere", { value: "x" })))).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
     },

@@ -1,13 +1,14 @@
-// Shows what a consumer does when the log changes under it: deleted records, topics that go, come back or grow, brokers that die.
+// A consumer's handling of deleted records, deleted, recreated or expanded topics, and broker
+// restarts.
 
 import { ClusterError } from "@varve/model";
 import { expect, test } from "vitest";
+import { withBroker } from "./broker-fixture.ts";
 import { rejection, take, texts, write } from "./driving.ts";
 import { failed } from "./fake-partition.ts";
-import { onStage } from "./stage.ts";
 
 test("an offset that the log does not hold follows the user's policy", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     await write(made, 9, 3);
@@ -28,7 +29,7 @@ test("an offset that the log does not hold follows the user's policy", () =>
   }));
 
 test("a topic that is deleted and created again is another log: the user's policy says where to go on", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
     await write(made, 3);
@@ -45,7 +46,7 @@ test("a topic that is deleted and created again is another log: the user's polic
   }));
 
 test("a consumer that was stopped because its topic was created again reads the new one from the offset that it is sent to", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
     await write(made, 3);
@@ -61,7 +62,7 @@ test("a consumer that was stopped because its topic was created again reads the 
   }));
 
 test("a topic that is deleted for good ends its consumers with an error", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     const reading = rejection(texts(varve.consume("orders", { from: "earliest" })));
     await world.runFor(1_000);
@@ -72,7 +73,7 @@ test("a topic that is deleted for good ends its consumers with an error", () =>
   }));
 
 test("partitions that are added to a topic are read from their beginning", () =>
-  onStage(
+  withBroker(
     async (made) => {
       const { cluster, run, varve, world } = made;
       cluster.create("orders", 1);
@@ -88,7 +89,7 @@ test("partitions that are added to a topic are read from their beginning", () =>
   ));
 
 test("a broker that dies and comes back is read on from where it was, each record once", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { broker, cluster, run, varve, world } = made;
     cluster.create("orders");
     await write(made, 5);
@@ -104,7 +105,7 @@ test("a broker that dies and comes back is read on from where it was, each recor
   }));
 
 test("a broker that is on its way out, whatever it is asked, does not end a consumer", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
     await write(made, 1);

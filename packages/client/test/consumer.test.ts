@@ -1,13 +1,13 @@
-// Shows what a consumer gives its user: where it begins and ends, what it leaves out, where it stands.
+// Consumer basics: start and end positions, iteration, position and lag.
 
 import { buildEndTransactionMarker } from "@varve/record";
 import { expect, test } from "vitest";
 import { type ConsumerOptions, type ConsumerRecord, connect } from "../src/index.ts";
+import { compression, withBroker } from "./broker-fixture.ts";
 import { rejection, take, texts, write } from "./driving.ts";
-import { compression, onStage } from "./stage.ts";
 
 test("records come back as they were sent", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     await run(
       varve.send("orders", [
@@ -54,7 +54,7 @@ const places: readonly [string, ConsumerOptions, readonly string[]][] = [
   ["an offset behind the end of reading", { from: { offset: 5 }, until: { offset: 2 } }, []],
 ];
 test.each(places)("reading from %s", (_name, options, expected) =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     made.cluster.create("orders");
     await write(made, 6, 3);
     expect(await made.run(texts(made.varve.consume("orders", options)))).toEqual(expected);
@@ -62,7 +62,7 @@ test.each(places)("reading from %s", (_name, options, expected) =>
 );
 
 test("reading from a time that no record has reached misses none that is written while it begins", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     await write(made, 2);
@@ -78,7 +78,7 @@ test("reading from a time that no record has reached misses none that is written
   }));
 
 test("reading to the end takes in partitions that were added since the topic was used", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     const { partitions } = cluster.create("orders");
     await write(made, 1);
@@ -89,8 +89,8 @@ test("reading to the end takes in partitions that were added since the topic was
     expect(await run(varve.admin.listOffsets("orders", "latest"))).toMatchObject([{ offset: 1 }, { offset: 1 }]);
   }));
 
-test("what is no place is refused, with those that are", () =>
-  onStage(async ({ cluster, run, varve }) => {
+test("what is no place is rejected, with those that are", () =>
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const from = 'it is "earliest", "latest", { offset } or { timestamp } in milliseconds';
     const refusals: readonly [object, string][] = [
@@ -108,7 +108,7 @@ test("what is no place is refused, with those that are", () =>
   }));
 
 test("reading to the end leaves out what is written meanwhile, and ends in an empty topic at once", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     expect(await run(texts(varve.consume("orders", { from: "earliest", until: "end" })))).toEqual([]);
@@ -120,7 +120,7 @@ test("reading to the end leaves out what is written meanwhile, and ends in an em
   }));
 
 test("a consumer that follows gets a record as soon as it is written, without waiting for its poll to end", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
     const consumer = varve.consume("orders", { maxWaitMs: 30_000 });
@@ -134,7 +134,7 @@ test("a consumer that follows gets a record as soon as it is written, without wa
   }));
 
 test("batches tell where they stand, and give their records three ways", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     await write(made, 6, 3);
@@ -153,7 +153,7 @@ test("batches tell where they stand, and give their records three ways", () =>
   }));
 
 test("control batches take offsets and are not shown", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     const partition = cluster.create("orders").partitions[0]!;
     await write(made, 2, 2);
@@ -173,7 +173,7 @@ test("control batches take offsets and are not shown", () =>
   }));
 
 test("calls of next that overlap get one record after the other", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     const consumer = varve.consume("orders", { from: "earliest", until: { offset: 5 } });
@@ -185,7 +185,7 @@ test("calls of next that overlap get one record after the other", () =>
   }));
 
 test("batches that are asked for at the same time come one after the other, and the earlier ones are done with", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     const consumer = varve.consume("orders", { from: "earliest", partitionMaxBytes: 1 });
@@ -197,8 +197,8 @@ test("batches that are asked for at the same time come one after the other, and 
     consumer.close();
   }));
 
-test("a second loop over a consumer is refused, and the first one misses nothing", () =>
-  onStage(async (made) => {
+test("a second loop over a consumer is rejected, and the first one misses nothing", () =>
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     const consumer = varve.consume("orders", { from: "earliest", until: { offset: 6 } });
@@ -212,7 +212,7 @@ test("a second loop over a consumer is refused, and the first one misses nothing
   }));
 
 test("position and lag follow what is done with", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     await write(made, 6, 3);
@@ -223,12 +223,12 @@ test("position and lag follow what is done with", () =>
     expect([consumer.position(0), consumer.lag(0)]).toEqual([1, 5]);
     await run(records.next());
     expect([consumer.position({ topic: "orders", partition: 0 }), consumer.lag(0)]).toEqual([2, 4]);
-    expect(() => consumer.position(7)).toThrowError("partition 7 is not read here");
+    expect(() => consumer.position(7)).toThrowError("partition 7 is not assigned to this consumer");
     consumer.close();
   }));
 
 test("several topics, or single partitions, are read by one consumer", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("a", 2);
     cluster.create("b", 1);

@@ -1,8 +1,8 @@
-// What the tests do with a client again and again: write, read, and see what a promise rejects with.
+// Produce and consume steps shared by the client tests.
 
 import type { ProduceResult } from "@varve/api";
 import type { ConsumerRecord, Producer } from "../src/index.ts";
-import type { Stage } from "./stage.ts";
+import type { BrokerFixture } from "./broker-fixture.ts";
 
 /** What `promise` rejects with. */
 export async function rejection(promise: Promise<unknown>): Promise<unknown> {
@@ -12,16 +12,19 @@ export async function rejection(promise: Promise<unknown>): Promise<unknown> {
   );
 }
 
-/** What a broker answers that never does. */
+/** A response that never arrives. */
 export const never: Promise<ProduceResult> = new Promise(() => {});
 
-/** Posts records until the producer says that there is no room. @returns how many it took. */
+/**
+ * Posts records until the buffer is full.
+ * @returns how many were accepted.
+ */
 export function postUntilFull(producer: Producer, size: number): number {
   for (let posted = 1; ; posted += 1) if (!producer.post("orders", { value: new Uint8Array(size) })) return posted;
 }
 
 /** Writes `count` records `v0`, `v1`, … in batches of `perBatch`, at the times 0, 10, 20, … */
-export async function write({ run, varve }: Stage, count: number, perBatch = 1, topic = "orders", first = 0): Promise<void> {
+export async function write({ run, varve }: BrokerFixture, count: number, perBatch = 1, topic = "orders", first = 0): Promise<void> {
   for (let at = first; at < first + count; at += perBatch) {
     const records = Array.from({ length: perBatch }, (_, index) => ({
       value: `v${at + index}`,
@@ -39,7 +42,7 @@ export async function texts(consumer: AsyncIterable<ConsumerRecord>): Promise<re
   return seen;
 }
 
-/** Reads so many records, and leaves. */
+/** Reads a given number of records, then leaves the loop. */
 export async function take(consumer: AsyncIterable<ConsumerRecord>, count: number): Promise<readonly string[]> {
   const seen: string[] = [];
   for await (const record of consumer) {

@@ -1,9 +1,9 @@
-// Shows what a producer notices when a broker of its cluster dies, stands still, vanishes or hands a partition over: how long it takes,
-// that others are not disturbed, and what is said when it takes too long.
+// Producer failover: its duration, its effect on other partitions, and the errors when it takes too
+// long.
 
 import { expect, test } from "vitest";
 import type { Producer } from "../src/index.ts";
-import { type ClusterStage, onCluster } from "./cluster-stage.ts";
+import { type ClusterFixture, onCluster } from "./cluster-fixture.ts";
 import { rejection } from "./driving.ts";
 import { failed } from "./fake-partition.ts";
 
@@ -13,8 +13,8 @@ const partitionCount = 6;
  * Sends to every partition every few milliseconds, while `act` does something to the cluster.
  * @returns of each partition the longest time between two acknowledgements.
  */
-async function gapsMs(stage: ClusterStage, durationMs: number, act: () => void): Promise<readonly number[]> {
-  const { cluster, varve, world } = stage;
+async function gapsMs(fixture: ClusterFixture, durationMs: number, act: () => void): Promise<readonly number[]> {
+  const { cluster, varve, world } = fixture;
   cluster.create("orders", partitionCount);
   const producer = varve.producer();
   const lastMs = new Array<number>(partitionCount).fill(0);
@@ -29,14 +29,14 @@ async function gapsMs(stage: ClusterStage, durationMs: number, act: () => void):
     }
   };
   sendToAll();
-  await stage.run(producer.flush());
+  await fixture.run(producer.flush());
   longestMs.fill(0);
   act();
   for (let atMs = 0; atMs < durationMs; atMs += 5) {
     sendToAll();
     await world.runFor(5);
   }
-  await stage.run(producer.flush());
+  await fixture.run(producer.flush());
   return longestMs;
 }
 
@@ -50,8 +50,8 @@ test("after a broker's death its partitions go on within 200 ms of the election,
   const lostMs: number[] = [];
   for (let seed = 1; seed <= 9; seed += 1) {
     await onCluster(
-      async (stage) => {
-        const { lost, others } = byLeader(await gapsMs(stage, 1_500, () => stage.kill(1)));
+      async (fixture) => {
+        const { lost, others } = byLeader(await gapsMs(fixture, 1_500, () => fixture.kill(1)));
         lostMs.push(Math.max(...lost));
         expect(Math.max(...others)).toBeLessThan(15);
       },
@@ -59,7 +59,7 @@ test("after a broker's death its partitions go on within 200 ms of the election,
     );
   }
   lostMs.sort((one, other) => one - other);
-  // 400 ms are the cluster's: it notices, and elects.
+  // The cluster takes 400 ms to detect the failure and elect.
   expect(lostMs[4]).toBeLessThan(500);
   expect(lostMs[8]).toBeLessThan(600);
 });
@@ -67,31 +67,31 @@ test("after a broker's death its partitions go on within 200 ms of the election,
 test.each(["hang", "vanish"] as const)(
   "a broker that goes without a word (%s) is left as soon as others lead, and blocks nobody else",
   (kind) =>
-    onCluster(async (stage) => {
-      const act = () => (kind === "hang" ? stage.hang(1, 60_000) : stage.vanish(1));
-      const { lost, others } = byLeader(await gapsMs(stage, 8_000, act));
-      // 6,100 ms are the cluster's.
+    onCluster(async (fixture) => {
+      const act = () => (kind === "hang" ? fixture.hang(1, 60_000) : fixture.vanish(1));
+      const { lost, others } = byLeader(await gapsMs(fixture, 8_000, act));
+      // The cluster accounts for 6,100 ms.
       expect(Math.max(...lost)).toBeLessThan(6_600);
       expect(Math.max(...others)).toBeLessThan(15);
     }),
 );
 
 test("a partition that is handed over goes on at its new leader, and the old one's other partitions notice nothing", () =>
-  onCluster(async (stage) => {
-    const longestMs = await gapsMs(stage, 500, () => stage.move(stage.cluster.partition("orders", 0), 2));
+  onCluster(async (fixture) => {
+    const longestMs = await gapsMs(fixture, 500, () => fixture.move(fixture.cluster.partition("orders", 0), 2));
     expect(longestMs[0]).toBeLessThan(150);
     expect(Math.max(...longestMs.slice(1))).toBeLessThan(15);
   }));
 
 test("a connection that is dead without knowing it is left once the broker answers on another one", () =>
-  onCluster(async (stage) => {
-    const longestMs = await gapsMs(stage, 8_000, () => stage.world.network.breakConnections("silent", "client"));
+  onCluster(async (fixture) => {
+    const longestMs = await gapsMs(fixture, 8_000, () => fixture.world.network.breakConnections("silent", "client"));
     expect(Math.max(...longestMs)).toBeLessThan(6_000);
   }));
 
 test("a leader that is slow to answer, and there, keeps its connection", () =>
-  onCluster(async (stage) => {
-    const { cluster, run, varve } = stage;
+  onCluster(async (fixture) => {
+    const { cluster, run, varve } = fixture;
     cluster.create("orders");
     cluster.produceDelayMs = 9_000;
     expect(await run(varve.send("orders", { value: "x" }))).toMatchObject({ offset: 0 });
@@ -99,12 +99,12 @@ test("a leader that is slow to answer, and there, keeps its connection", () =>
   }));
 
 test("records without a key go where they can be written", () =>
-  onCluster(async (stage) => {
-    const { cluster, run, varve, world } = stage;
+  onCluster(async (fixture) => {
+    const { cluster, run, varve, world } = fixture;
     cluster.create("orders", partitionCount);
     const producer = varve.producer({ batchBytes: 1_024 });
     await run(Promise.all(Array.from({ length: 60 }, () => producer.send("orders", { value: "x".repeat(100) }))));
-    stage.kill(1);
+    fixture.kill(1);
     const stuck = Array.from({ length: 60 }, () => producer.send("orders", { value: "x".repeat(100) }));
     await world.runFor(50);
     const beforeMs = world.nowMs;
@@ -115,28 +115,28 @@ test("records without a key go where they can be written", () =>
   }));
 
 test("a producer that asks for no answers finds the new leader too", () =>
-  onCluster(async (stage) => {
-    const { cluster, run, varve, world } = stage;
+  onCluster(async (fixture) => {
+    const { cluster, run, varve, world } = fixture;
     cluster.create("orders");
     const producer = varve.producer({ acks: "none" });
     await run(producer.send("orders", { value: "first" }));
     await world.runFor(10);
-    stage.kill(1);
+    fixture.kill(1);
     await world.runFor(10);
     producer.post("orders", { value: "second" });
     await world.runFor(1_000);
     expect(cluster.values("orders")).toEqual(["first", "second"]);
   }));
 
-/** What a record is told that cannot be written in its time. */
-async function lateError(stage: ClusterStage, producer: Producer): Promise<readonly unknown[]> {
+/** The error of a record that times out. */
+async function lateError(fixture: ClusterFixture, producer: Producer): Promise<readonly unknown[]> {
   const sends = [producer.send("orders", { value: "a" }), producer.send("orders", { value: "b".repeat(2_000) })];
-  return stage.run(Promise.all(sends.map(rejection)));
+  return fixture.run(Promise.all(sends.map(rejection)));
 }
 
 test("a partition without a leader is waited for; when nobody comes to lead it, the error says so, and that nothing was written", () =>
-  onCluster(async (stage) => {
-    const { cluster, run, varve, world } = stage;
+  onCluster(async (fixture) => {
+    const { cluster, run, varve, world } = fixture;
     const log = cluster.create("orders").partitions[0]!;
     cluster.elect(log, undefined);
     const waiting = varve.send("orders", { value: "x" });
@@ -148,14 +148,14 @@ test("a partition without a leader is waited for; when nobody comes to lead it, 
 
     cluster.delete("orders");
     cluster.elect(cluster.create("orders").partitions[0]!, undefined);
-    for (const error of await lateError(stage, varve.producer({ deliveryTimeoutMs: 3_000, batchBytes: 1_024 })))
+    for (const error of await lateError(fixture, varve.producer({ deliveryTimeoutMs: 3_000, batchBytes: 1_024 })))
       expect(error).toMatchObject({ code: "LEADER_NOT_AVAILABLE", outcome: "refused", help: expect.stringContaining("election") });
     expect(cluster.values("orders")).toEqual([]);
   }));
 
 test("too few replicas in sync are waited for; when that lasts the error says so, what to do, and that nothing was written", () =>
-  onCluster(async (stage) => {
-    const { cluster, run, varve, world } = stage;
+  onCluster(async (fixture) => {
+    const { cluster, run, varve, world } = fixture;
     cluster.create("orders");
     cluster.onProduce = () => failed("NOT_ENOUGH_REPLICAS", "1 of at least 2 replicas are in sync");
     const waiting = varve.send("orders", { value: "x" });
@@ -164,7 +164,7 @@ test("too few replicas in sync are waited for; when that lasts the error says so
     expect(await run(waiting)).toMatchObject({ offset: 0 });
 
     cluster.onProduce = () => failed("NOT_ENOUGH_REPLICAS", "1 of at least 2 replicas are in sync");
-    for (const error of await lateError(stage, varve.producer({ deliveryTimeoutMs: 3_000, batchBytes: 1_024 })))
+    for (const error of await lateError(fixture, varve.producer({ deliveryTimeoutMs: 3_000, batchBytes: 1_024 })))
       expect(error).toMatchObject({
         code: "NOT_ENOUGH_REPLICAS",
         outcome: "refused",
@@ -174,8 +174,8 @@ test("too few replicas in sync are waited for; when that lasts the error says so
   }));
 
 test("a record whose leader fell silent fails as unknown, one behind it that was never sent as refused", () =>
-  onCluster(async (stage) => {
-    const { cluster, varve, run } = stage;
+  onCluster(async (fixture) => {
+    const { cluster, varve, run } = fixture;
     cluster.create("orders");
     const producer = varve.producer({ deliveryTimeoutMs: 2_000, batchBytes: 1_024 });
     await run(producer.send("orders", { value: "warm" }));

@@ -1,5 +1,5 @@
-// One broker of a fake cluster: it answers from what it knows of the metadata, which may be old, and takes itself for a leader as long as
-// nobody has told it otherwise.
+// One broker of a fake cluster. Its metadata may be stale, so it can act as leader after being
+// deposed.
 
 import type {
   BrokerDescription,
@@ -34,7 +34,7 @@ const bounds = {
 export class FakeBroker {
   readonly id: number;
   address: string;
-  /** Of its registration. */
+  /** The broker epoch. */
   epoch: number;
   readonly produceRequests: ProduceRequest[] = [];
   readonly fetchRequests: FetchRequest[] = [];
@@ -42,7 +42,7 @@ export class FakeBroker {
   readonly api: ClusterApi;
   readonly #cluster: FakeCluster;
   #oldView: View | undefined;
-  /** Logs that it believes to lead, and that have gone another way since. */
+  /** Diverged copies of the logs that it wrongly believes it leads. */
   readonly #forks = new Map<FakePartition, FakePartition>();
 
   constructor(id: number, address: string, epoch: number, cluster: FakeCluster) {
@@ -57,12 +57,12 @@ export class FakeBroker {
     return this.#oldView ?? this.#cluster.view;
   }
 
-  /** From now on it hears nothing of what changes. */
+  /** Stops metadata updates to this broker. */
   cutOff(): void {
     this.#oldView ??= structuredClone(this.#cluster.view);
   }
 
-  /** It has caught up with the metadata, and cuts its logs back to what their leaders have. */
+  /** Catches up with the metadata and drops diverged records. */
   catchUp(): void {
     this.#oldView = undefined;
     this.#forks.clear();
@@ -98,7 +98,7 @@ export class FakeBroker {
       value: { offset: offset as Offset | undefined, timestampMs, leaderEpoch },
     });
     if (position.kind === "earliest") return listed(log.logStart);
-    // A leader that does not know yet how far the one before it had come says so.
+    // A new leader returns an error until its high watermark has caught up.
     if (log.highWatermark < log.promisedEnd) return failed("OFFSET_NOT_AVAILABLE");
     if (position.kind === "latest") return listed(log.highWatermark);
     for (const { bytes } of log.batches) {
@@ -112,7 +112,7 @@ export class FakeBroker {
     const cluster = this.#cluster;
     this.produceRequests.push(request);
     cluster.produceRequests.push(request);
-    // Appends are made in the turn of the call; only the answers wait.
+    // Appends are synchronous; only the responses are delayed.
     const results = request.entries.map((entry) => cluster.onProduce(entry, () => this.#store(entry), this));
     const settled = results.map(async (result, at) => {
       const known = await result;
@@ -133,7 +133,7 @@ export class FakeBroker {
     return result;
   }
 
-  /** Resolves when the batch is replicated, or when this broker learns that it leads no more: then nobody knows. */
+  /** Resolves when the batch is replicated, or with an unknown outcome when this broker is deposed. */
   async #whenPromised({ id, batch }: ProduceEntry, stored: ProduceResult & { kind: "stored" }): Promise<ProduceResult> {
     const epoch = this.#epochOf(id);
     const end = stored.baseOffset + recordCountOf(batch, 0);
@@ -194,7 +194,7 @@ export class FakeBroker {
     return this.view.topics.find((topic) => topic.topicId === topicId)?.partitions[partition]?.leaderEpoch;
   }
 
-  /** The log that this broker takes for the partition's, as far as it knows; or why it does not lead. */
+  /** This broker's view of the partition's log, or why it is not the leader. */
   #led(id: PartitionId, leaderEpoch: number | undefined): Led | ReturnType<typeof failed> {
     const known = this.view.topics.find(({ topicId }) => topicId === id.topicId)?.partitions[id.partition];
     const truth = this.#cluster.log(id);
@@ -210,7 +210,7 @@ export class FakeBroker {
 interface Led {
   readonly kind: "leads";
   readonly log: FakePartition;
-  /** What the cluster holds for the partition's log. */
+  /** The authoritative log of the partition. */
   readonly truth: FakePartition;
   readonly isFork: boolean;
 }

@@ -1,5 +1,5 @@
-// A cluster of memory behind the api: brokers that share topics, and the elections between them. A test decides what goes wrong:
-// `onProduce` and `onFetch` may answer in a broker's place, before or after it has done its work.
+// An in-memory cluster with topics and elections. Tests inject faults through `onProduce` and
+// `onFetch`, which can replace a broker's response before or after it does the work.
 
 import type {
   ClusterApi,
@@ -38,9 +38,9 @@ export class FakeCluster {
   readonly fetchRequests: FetchRequest[] = [];
   /** How long a write takes. */
   produceDelayMs = 0;
-  /** How long a batch takes to the followers, and a new leader until it knows what is replicated. */
+  /** The replication delay, which also delays a new leader's high watermark. */
   replicationMs = 0;
-  /** Whether a fetch from above the high watermark is refused; else it waits. */
+  /** Whether a fetch above the high watermark fails instead of waiting. */
   refusesAboveWatermark = false;
   onProduce: ProduceHook = (_entry, store) => store();
   onFetch: FetchHook = (_entry, read) => read();
@@ -62,7 +62,7 @@ export class FakeCluster {
     return this.brokers[0]!.api;
   }
 
-  /** A broker begins, or begins again: what it leads, it leads in a new epoch. */
+  /** Starts or restarts a broker, and bumps the epochs of the partitions that it leads. */
   register(id: number, address: string): FakeBroker {
     const epoch = Math.max(0, ...this.brokers.map((broker) => broker.epoch)) + 1;
     const known = this.brokers.find((broker) => broker.id === id);
@@ -82,7 +82,7 @@ export class FakeCluster {
     return this.brokers.find((broker) => broker.id === id)!;
   }
 
-  /** What is true now. */
+  /** The current metadata. */
   get view(): View {
     return {
       brokers: this.brokers.map(({ address, epoch, id }) => ({ address, epoch, id })),
@@ -117,8 +117,8 @@ export class FakeCluster {
   }
 
   /**
-   * Gives a partition another leader, or none.
-   * @param keptEnd how much of the log the new leader has; never less than was promised.
+   * Changes or removes a partition's leader.
+   * @param keptEnd the new leader's log end; never below acked records.
    */
   elect(log: FakePartition, leader: number | undefined, keptEnd: number = log.end): void {
     for (const broker of this.brokers) broker.keepFork(log);
@@ -136,7 +136,7 @@ export class FakeCluster {
     log.wake();
   }
 
-  /** What is in the log now reaches the followers. */
+  /** Replicates the log up to its current end. */
   replicate(log: FakePartition): void {
     const { end, leaderEpoch } = log;
     if (this.replicationMs === 0) {
@@ -178,7 +178,7 @@ export class FakeCluster {
     return new Promise((resolve) => this.after(delayMs, resolve));
   }
 
-  /** What `broker` answers beside data. Changes are true at once, whoever was asked. */
+  /** The admin API of `broker`. Changes take effect immediately. */
   adminOf(broker: FakeBroker): Omit<ClusterApi, keyof FakeBroker["data"]> {
     return {
       describeCluster: async () => ({ clusterId: this.clusterId, controllerId: broker.id, brokers: broker.view.brokers }),

@@ -1,4 +1,4 @@
-// The log of one partition in memory, and the rules by which its leader takes an idempotent producer's batches.
+// An in-memory partition log with a leader's idempotence checks.
 
 import type { ProduceResult } from "@varve/api";
 import type { Failure, Offset } from "@varve/model";
@@ -35,18 +35,18 @@ export function failed(code: Failure["code"], message: string = code): { readonl
 }
 
 export class FakePartition {
-  /** Undefined while nobody may lead. */
+  /** Undefined if the partition has no leader. */
   leader: number | undefined;
   leaderEpoch = 1;
   batches: StoredBatch[] = [];
   logStart = 0;
   end = 0;
   producers: Map<number, ProducerState> = new Map();
-  /** How far the leader knows that everything is replicated; undefined where everything is at once. */
+  /** The replicated end offset; undefined if replication is instant. */
   replicatedEnd: number | undefined;
   /** Below it writes were acknowledged to acks "all": no election may lose them. */
   promisedEnd = 0;
-  /** Called when something was appended or committed, or the partition is led in another way. */
+  /** Called on an append, a commit or a leader change. */
   readonly wakers: Set<() => void> = new Set();
 
   constructor(leader: number | undefined = 1) {
@@ -62,7 +62,7 @@ export class FakePartition {
     for (const waker of [...this.wakers]) waker();
   }
 
-  /** As a leader does it: refuses gaps and old epochs, knows the last five batches again. */
+  /** Rejects sequence gaps and old epochs, and deduplicates the last five batches. */
   append(batch: Uint8Array, leaderEpoch: number = this.leaderEpoch): ProduceResult {
     const producerId = producerIdOf(batch, 0);
     const count = recordCountOf(batch, 0);
@@ -80,7 +80,7 @@ export class FakePartition {
     return this.#stored(baseOffset);
   }
 
-  /** Keeps the batches that end below `offset`, and what they say of their producers. */
+  /** Truncates to the batches below `offset`, along with the producer state. */
   cutTo(offset: number): void {
     if (offset >= this.end) return;
     const kept = this.batches.filter(({ lastOffset }) => lastOffset < offset);

@@ -1,10 +1,10 @@
-// Shows that producers and consumers keep their promises over a network that loses, delays, repeats and breaks, and brokers that die.
+// Delivery guarantees hold through packet loss, delay, duplication, resets and broker crashes.
 
 import { drawFaults, noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { type ConsumerRecord, DeliveryError, type Receipt } from "../src/index.ts";
+import { type BrokerFixture, fixture } from "./broker-fixture.ts";
 import { failed } from "./fake-partition.ts";
-import { type Stage, stage } from "./stage.ts";
 
 const partitionCount = 3;
 
@@ -15,8 +15,11 @@ interface Sent {
   error: unknown;
 }
 
-/** Sends in bursts while everything may go wrong, and reads along. */
-async function play(made: Stage, seed: number): Promise<{ readonly sent: readonly Sent[]; readonly read: readonly ConsumerRecord[] }> {
+/** Produces in bursts under faults, while consuming. */
+async function play(
+  made: BrokerFixture,
+  seed: number,
+): Promise<{ readonly sent: readonly Sent[]; readonly read: readonly ConsumerRecord[] }> {
   const { world, cluster, broker, varve, run } = made;
   const random = world.random.stream("test");
   cluster.create("orders", partitionCount);
@@ -98,7 +101,7 @@ const firstSeed = Number(process.env.VARVE_FIRST_SEED ?? 1);
 test.each(Array.from({ length: seeds }, (_, at) => firstSeed + at))(
   "seed %i: each record once, in order, and what was acknowledged is true",
   async (seed) => {
-    const made = await stage({ seed });
+    const made = await fixture({ seed });
     const { sent, read } = await play(made, seed);
     for (let partition = 0; partition < partitionCount; partition += 1) {
       const values = made.cluster.values("orders", partition).map((value) => value.split(".")[0]!);

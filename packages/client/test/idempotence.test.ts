@@ -1,10 +1,10 @@
-// Shows the promise of the idempotent producer: whatever happens to streams, answers and the leader, the log holds the records in the order
-// in which they were sent, none twice, and what the user was told is true. The rules: docs/decisions/0008-idempotent-producer.md.
+// Under any stream or leader fault, the idempotent producer stores records in order and at most
+// once, and reports true outcomes. See docs/decisions/0008-idempotent-producer.md.
 
 import type { TopicId } from "@varve/model";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { producerEpochMax, Run, sparingEpochMin } from "../src/producer/idempotence.ts";
+import { conservingEpochMin, producerEpochMax, SequenceRun } from "../src/producer/idempotence.ts";
 import type { PendingBatch } from "../src/producer/pending-batch.ts";
 import { disorder, type LeaderMood, numbersIn, QueueDriver, violation } from "./queue-driver.ts";
 
@@ -69,7 +69,7 @@ function act(driver: QueueDriver, one: Step, mayLose: boolean): void {
 }
 
 const steps = fc.array(step, { minLength: 20, maxLength: 150, size: "max" });
-const firstEpochs = fc.constantFrom(0, sparingEpochMin);
+const firstEpochs = fc.constantFrom(0, conservingEpochMin);
 const runs = Number(process.env.VARVE_PROPERTY_RUNS ?? 1_000);
 
 test("with stopOnError, any faults leave a prefix of the records in the log", () => {
@@ -138,7 +138,7 @@ test("a producer that is not idempotent keeps the order, but for what it had to 
   fc.assert(
     fc.property(steps, (played) => {
       const driver = new QueueDriver({ isIdempotent: false });
-      // Nothing comes late: without numbers nobody can tell an old attempt from a new one.
+      // No late deliveries: without sequence numbers, a broker cannot recognize an old attempt.
       play(
         driver,
         played.map((one) => (one.act === "cut" || one.act === "move" ? { act: "cut", isEmptied: true } : one)),
@@ -187,7 +187,7 @@ test("until a partition has acknowledged something only one batch is in flight",
     driver.send();
     driver.pump();
   }
-  // A leader that knows nothing of the producer takes any number for its first: v1 before v0 would have been stored.
+  // A leader without producer state accepts any first sequence, so v1 could be stored before v0.
   driver.leaderReads(0, "throttle");
   driver.leaderReads(0, "store");
   driver.answerArrives(0);
@@ -210,7 +210,7 @@ test("a batch whose answer is long in coming is known again, however many behind
   const driver = new QueueDriver();
   inFlight(driver, 5);
   for (let at = 0; at < 5; at += 1) driver.leaderReads(0, "store");
-  // The answers of all but the first, and of what is sent behind them.
+  // Deliver every response but the first.
   for (let at = 0; at < 12; at += 1) {
     driver.answerArrives(1);
     driver.send();
@@ -302,7 +302,7 @@ test("what a leader has not answered goes to the next one under its numbers, and
   inFlight(driver, 3);
   driver.move(true, 0);
   driver.pump();
-  // The old leader refuses for good what the new one stores.
+  // The old leader permanently rejects a batch that the new one stores.
   driver.leaderReads(0, "too-large");
   driver.answerArrives(0);
   driver.heal();
@@ -329,7 +329,7 @@ test("bytes that a stream may send yet stay as they are, whatever becomes of the
     inFlight(driver, 5);
     const lent = driver.underWay.map((bytes) => ({ bytes, before: bytes.slice() }));
     driver.move(true, 0);
-    // There they get other numbers; here they are stored, and their memory is free for other batches.
+    // The batches are either resequenced, or acked so that their buffers could be recycled.
     if (isOtherLog) driver.log = "AAAAAAAAAAAAAAAAAAAAAg" as TopicId;
     for (let at = 0; at < 12; at += 1) {
       driver.send();
@@ -342,7 +342,7 @@ test("bytes that a stream may send yet stay as they are, whatever becomes of the
   }
 });
 
-/** So many batches are sent, one after the other, and given up without an answer. They may come yet. */
+/** Sends batches one by one and lets each expire without a response. They may still arrive. */
 function unanswered(driver: QueueDriver, count: number): void {
   for (let at = 0; at < count; at += 1) {
     driver.send();
@@ -363,7 +363,7 @@ test("a producer outlasts an outage of more batches than it has epochs", () => {
 });
 
 test.each([0, 1, 2, 3])("where epochs are spared, %i of three batches in doubt come in time, and the others are kept out", (count) => {
-  const driver = new QueueDriver({ firstEpoch: sparingEpochMin });
+  const driver = new QueueDriver({ firstEpoch: conservingEpochMin });
   inFlight(driver, 0);
   unanswered(driver, 3);
   driver.cut(false);
@@ -380,7 +380,7 @@ test.each([0, 1, 2, 3])("where epochs are spared, %i of three batches in doubt c
 });
 
 test("once a batch is stored behind those in doubt, a log that loses it is told of", () => {
-  const driver = new QueueDriver({ firstEpoch: sparingEpochMin });
+  const driver = new QueueDriver({ firstEpoch: conservingEpochMin });
   unanswered(driver, 1);
   driver.send();
   driver.heal();
@@ -392,10 +392,10 @@ test("once a batch is stored behind those in doubt, a log that loses it is told 
 
 test("numbers behind batches in doubt never come round to those that the log knows", () => {
   const { log } = new QueueDriver();
-  const run = new Run(log, 7, sparingEpochMin, 2 ** 30);
-  run.number(1);
-  run.giveUp({ ordinal: 0 } as PendingBatch, false);
-  expect(run.successor(log, 7)?.number(1)).toEqual({ id: 7, epoch: sparingEpochMin + 1, sequence: 0 });
+  const run = new SequenceRun(log, 7, conservingEpochMin, 2 ** 30);
+  run.allocate(1);
+  run.abandon({ ordinal: 0 } as PendingBatch, false);
+  expect(run.successor(log, 7)?.allocate(1)).toEqual({ id: 7, epoch: conservingEpochMin + 1, sequence: 0 });
 });
 
 test("a producer that needs an epoch behind its last one fails", () => {
@@ -404,5 +404,5 @@ test("a producer that needs an epoch behind its last one fails", () => {
   unanswered(driver, 1);
   driver.cut(true);
   inFlight(driver, 1);
-  expect(driver.failure).toBe("orders-0: the producer's epochs are used up");
+  expect(driver.failure).toBe("orders-0: producer epochs are exhausted; create a new producer");
 });

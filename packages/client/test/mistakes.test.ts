@@ -3,7 +3,7 @@
 import { ClusterError } from "@varve/model";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { connect, type Varve } from "../src/index.ts";
-import { compression, onStage } from "./stage.ts";
+import { compression, withBroker } from "./broker-fixture.ts";
 
 test.each<[string, (varve: Varve) => unknown]>([
   ['"numPartitions" is ignored; use partitions', ({ admin }) => admin.createTopics([{ name: "new", numPartitions: 6 } as never])],
@@ -13,7 +13,7 @@ test.each<[string, (varve: Varve) => unknown]>([
   ['"header" is ignored; use headers', (varve) => varve.send("t", { value: "x", header: {} } as never)],
   ["the options are acks, compression, signal", (varve) => varve.send("t", { value: "x" }, { timeout: 1 } as never)],
 ])("warns once: %s", (text, act) =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     const emit = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
     onTestFinished(() => emit.mockRestore());
     cluster.create("t");
@@ -31,10 +31,10 @@ test.each<[string, (varve: Varve) => unknown]>([
   ['partition is the string "0"', (varve) => varve.send("t", { value: "x", partition: "0" as never })],
   ['timestamp is the string "17"', (varve) => varve.send("t", { value: "x", timestamp: "17" as never })],
   ['lingerMs is the string "5"', (varve) => varve.producer({ lingerMs: "5" as never })],
-])("names the type: %s", (text, act) => onStage(({ varve }) => expect(async () => act(varve)).rejects.toThrow(text)));
+])("names the type: %s", (text, act) => withBroker(({ varve }) => expect(async () => act(varve)).rejects.toThrow(text)));
 
 test("deleteRecords with offset instead of before deletes nothing", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("t");
     await run(varve.send("t", [{ value: "a" }, { value: "b" }]));
     await run(expect(varve.admin.deleteRecords("t", [{ partition: 0, offset: "1" } as never])).rejects.toThrow("use before"));
@@ -42,7 +42,7 @@ test("deleteRecords with offset instead of before deletes nothing", () =>
   }));
 
 test("a codec that cannot be loaded fails the send, and is not skipped as corruption", () =>
-  onStage(async ({ client, cluster, run, varve }) => {
+  withBroker(async ({ client, cluster, run, varve }) => {
     const missing = () => {
       throw new ClusterError("UNSUPPORTED_COMPRESSION_TYPE", "no lz4");
     };
@@ -57,7 +57,7 @@ test("a codec that cannot be loaded fails the send, and is not skipped as corrup
 
 test("onUnreachable names a broker once per outage", () => {
   const addresses: string[] = [];
-  return onStage(
+  return withBroker(
     async ({ cluster, varve, world }) => {
       cluster.create("t");
       varve.consume("t");

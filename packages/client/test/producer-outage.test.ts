@@ -1,11 +1,12 @@
-// Shows a producer in an outage that outlasts its delivery time-out: each record has its own time, and the producer goes on afterwards.
+// In an outage longer than the delivery timeout, each record gets its own timeout and the producer
+// recovers.
 
 import { expect, test } from "vitest";
+import { withBroker } from "./broker-fixture.ts";
 import { never, rejection } from "./driving.ts";
-import { onStage } from "./stage.ts";
 
 test("a record that is sent late in an outage has nine tenths of its time at least", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     cluster.onProduce = () => never;
     const producer = varve.producer({ deliveryTimeoutMs: 1_000 });
@@ -19,7 +20,7 @@ test("a record that is sent late in an outage has nine tenths of its time at lea
   }));
 
 test.each(["none", "gzip"] as const)("a trickle in an outage holds little of the buffer, and is stored afterwards (%s)", (compression) =>
-  onStage(async ({ broker, cluster, run, serveAgain, varve, world }) => {
+  withBroker(async ({ broker, cluster, run, serveAgain, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer({ compression });
     await run(producer.send("orders", { value: "warm" }));

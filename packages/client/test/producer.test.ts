@@ -1,15 +1,15 @@
-// Shows what a producer does for its user: records in order, in batches, where they belong, once.
+// Producer basics: receipts, ordering, batching, partitioning and idempotence.
 
 import type { ProduceResult } from "@varve/api";
 import { type Codec, codecs, type Offset } from "@varve/model";
 import { attributesOf, codecOf, producerIdOf } from "@varve/record";
 import { expect, test } from "vitest";
 import { connect } from "../src/index.ts";
+import { withBroker } from "./broker-fixture.ts";
 import { never } from "./driving.ts";
-import { onStage } from "./stage.ts";
 
 test("a record is acknowledged with its topic, partition, offset and time", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const receipt = await run(varve.send("orders", { key: "c42", value: "first", timestamp: 1_000 }));
     expect(receipt).toEqual({ topic: "orders", partition: 0, offset: 0, timestamp: 1_000 });
@@ -17,7 +17,7 @@ test("a record is acknowledged with its topic, partition, offset and time", () =
   }));
 
 test("records that are sent together arrive in one batch, in their order", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const values = Array.from({ length: 100 }, (_, at) => `v${at}`);
     const records = values.map((value) => ({ value }));
@@ -28,14 +28,14 @@ test("records that are sent together arrive in one batch, in their order", () =>
   }));
 
 test("a topic with the time of the append tells that time", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     cluster.onProduce = (_entry, store) => ({ ...(store() as ProduceResult & { kind: "stored" }), appendTimeMs: 77_000 });
     expect(await run(varve.send("orders", { value: "x", timestamp: 1 }))).toMatchObject({ timestamp: 77_000 });
   }));
 
 test("a topic that is created while a record waits for it gets the record", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     const sent = varve.send("orders", { value: "x" });
     await world.runFor(1_000);
     cluster.create("orders");
@@ -43,7 +43,7 @@ test("a topic that is created while a record waits for it gets the record", () =
   }));
 
 test("an open batch is sent when its linger is over, or by a flush", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer({ lingerMs: 50 });
     await run(producer.send("orders", { value: "warm" }));
@@ -63,7 +63,7 @@ test("an open batch is sent when its linger is over, or by a flush", () =>
   }));
 
 test("without linger records gather while five batches are in flight", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer();
     await run(producer.send("orders", { value: "warm" }));
@@ -78,7 +78,7 @@ test("without linger records gather while five batches are in flight", () =>
   }));
 
 test.each(codecs)("records travel with the codec %s", (codec: Codec) =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const producer = varve.producer({ compression: codec });
     const value = "compressible ".repeat(200);
@@ -89,7 +89,7 @@ test.each(codecs)("records travel with the codec %s", (codec: Codec) =>
 );
 
 test("acks none neither waits for an answer nor bears a producer id", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     cluster.onProduce = (_entry, store) => {
       store();
@@ -104,7 +104,7 @@ test("acks none neither waits for an answer nor bears a producer id", () =>
   }));
 
 test("a producer that is not idempotent has one batch of a partition in flight, and asks for no id", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     cluster.produceDelayMs = 10;
     const producer = varve.producer({ idempotent: false, acks: "leader" });
@@ -119,7 +119,7 @@ test("a producer that is not idempotent has one batch of a partition in flight, 
   }));
 
 test("a leader of a newer epoch is found, and gets the records in order", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     await run(varve.send("orders", { value: "a" }));
     cluster.partition("orders").leaderEpoch = 9;
@@ -128,7 +128,7 @@ test("a leader of a newer epoch is found, and gets the records in order", () =>
   }));
 
 test("in a topic that was deleted and created again the numbers start over", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     for (let at = 0; at < 10; at += 1) await run(varve.send("orders", { value: `old${at}` }));
     cluster.delete("orders");
@@ -144,7 +144,7 @@ test("in a topic that was deleted and created again the numbers start over", () 
   }));
 
 test("in another cluster at the same address, whose ids begin anew, a producer asks for one there", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     await run(varve.send("orders", { value: "before" }));
     cluster.delete("orders");
@@ -159,7 +159,7 @@ test("in another cluster at the same address, whose ids begin anew, a producer a
   }));
 
 test("keys go where Kafka's clients send them, records without one everywhere in turn", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders", 4);
     // murmur2 of these keys, as Kafka's UtilsTest has it.
     const hashes = { "21": -973932308, foobar: -790332482, "a-little-bit-long-string": -985981536, abc: 479470107 };
@@ -176,7 +176,7 @@ test("keys go where Kafka's clients send them, records without one everywhere in
   }));
 
 test("answers that come after many more batches than a broker remembers keep their offsets", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders", 2);
     const producer = varve.producer();
     cluster.produceDelayMs = 1;
@@ -189,7 +189,7 @@ test("answers that come after many more batches than a broker remembers keep the
   }));
 
 test("an idle producer leaves no timer behind", () =>
-  onStage(async ({ cluster, client, run, varve, world }) => {
+  withBroker(async ({ cluster, client, run, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer({ lingerMs: 5 });
     await run(producer.send("orders", { value: "x" }));

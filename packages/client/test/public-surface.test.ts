@@ -1,4 +1,4 @@
-// Shows what the types promise: what a call takes and gives, checked when this file is compiled, and once at run time for the overloads.
+// Compile-time checks of the public types, and a runtime check of the `send` overloads.
 
 import { expect, expectTypeOf, test } from "vitest";
 import {
@@ -17,10 +17,10 @@ import {
   toOffset,
   type Varve,
 } from "../src/index.ts";
-import { onStage } from "./stage.ts";
+import { withBroker } from "./broker-fixture.ts";
 
 test("one record gives one receipt, a list gives a list", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const one = varve.send("orders", { value: "x" });
     const list = varve.send("orders", [{ value: "x" }]);

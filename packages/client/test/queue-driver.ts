@@ -1,5 +1,5 @@
-// Drives one partition's queue against a leader through a network that keeps nothing but the order of a stream: streams end at any moment
-// for the producer, and what was sent on them may reach the leader much later, or never.
+// Drives one batch queue against a model leader. The network guarantees only order within a stream:
+// streams can close at any time, and their messages may arrive much later or never.
 
 import type { ProduceResult } from "@varve/api";
 import type { Offset, TopicId } from "@varve/model";
@@ -9,8 +9,8 @@ import type { DeliveryError } from "../src/index.ts";
 import { BatchQueue } from "../src/producer/batch-queue.ts";
 import { BuilderPool } from "../src/producer/builder-pool.ts";
 import type { Attempt, PendingBatch, Receipt } from "../src/producer/pending-batch.ts";
+import { compression } from "./broker-fixture.ts";
 import { FakePartition, failed } from "./fake-partition.ts";
-import { compression } from "./stage.ts";
 
 /** What the leader does with a message. */
 export type LeaderMood = "store" | "throttle" | "evicted" | "too-large" | "store-late" | "fail-stored" | "fail-unstored";
@@ -18,9 +18,9 @@ export type LeaderMood = "store" | "throttle" | "evicted" | "too-large" | "store
 interface Message {
   readonly batch: PendingBatch;
   readonly attempt: Attempt;
-  /** The queue's own for as long as the stream is open: the transport may read them late. */
+  /** Shared with the queue while the stream is open, since the transport may read the bytes late. */
   bytes: Uint8Array;
-  /** It names a leader epoch that is over. */
+  /** It carries a stale leader epoch. */
   isFenced: boolean;
 }
 
@@ -30,7 +30,7 @@ interface Stream {
   readonly toLeader: Message[];
   /** Sent and not answered, as far as the producer knows. */
   readonly unanswered: Set<Message>;
-  /** Answers on their way. */
+  /** Responses in transit. */
   readonly toProducer: { readonly message: Message; readonly result: ProduceResult }[];
 }
 
@@ -52,7 +52,7 @@ export class QueueDriver {
   readonly outcomes = new Map<string, Outcome>();
   readonly queue: BatchQueue;
   nowMs = 0;
-  /** Another one says that the topic was created anew. */
+  /** Changing it simulates a recreated topic. */
   log = "AAAAAAAAAAAAAAAAAAAAAQ" as TopicId;
   failure: string | undefined;
   readonly #isIdempotent: boolean;
@@ -85,7 +85,7 @@ export class QueueDriver {
       split: () => {},
       charged: () => {},
       settled: () => {},
-      troubled: () => {},
+      leaderSuspected: () => {},
       failed: (failure) => {
         this.failure = failure.message;
       },
@@ -106,7 +106,7 @@ export class QueueDriver {
     );
   }
 
-  /** What streams have taken and no leader has read. */
+  /** Batches written to streams but not yet read by a leader. */
   get underWay(): readonly Uint8Array[] {
     return this.#streams.flatMap(({ toLeader }) => toLeader.map(({ bytes }) => bytes));
   }
@@ -120,7 +120,7 @@ export class QueueDriver {
     });
   }
 
-  /** So many batches are sent and answered, one after the other, while the answer to the oldest does not come. */
+  /** Sends and acks batches one by one, while withholding the oldest response. */
   starveOldest(count: number): void {
     for (let at = 0; at < count; at += 1) {
       if (this.#stream.toProducer.length > 1) this.#answer(this.#stream, 1);
@@ -130,7 +130,7 @@ export class QueueDriver {
     }
   }
 
-  /** Sends what the queue lets go. */
+  /** Sends every sendable batch. */
   pump(): void {
     for (;;) {
       const producer = this.#isIdempotent ? { producerId: 7, producerEpoch: this.#firstEpoch } : undefined;
@@ -153,7 +153,7 @@ export class QueueDriver {
     if (stream.isOpen) stream.toProducer.push({ message, result });
   }
 
-  /** An answer arrives, not always the oldest. */
+  /** Delivers a response, not necessarily the oldest. */
   answerArrives(which: number): void {
     const answering = this.#streams.filter(({ isOpen, toProducer }) => isOpen && toProducer.length > 0);
     const stream = answering[which % answering.length];
@@ -165,10 +165,13 @@ export class QueueDriver {
     const [answer] = stream.toProducer.splice(at, 1);
     const { message, result } = answer!;
     stream.unanswered.delete(message);
-    this.queue.answered(this.nowMs, message.batch, result, message.attempt);
+    this.queue.onResponse(this.nowMs, message.batch, result, message.attempt);
   }
 
-  /** The stream ends for the producer. @param isEmptied what the leader has not read is gone; else it may come yet. */
+  /**
+   * Closes the producer's stream.
+   * @param isEmptied drops unread messages, which otherwise may still arrive.
+   */
   cut(isEmptied: boolean): void {
     const stream = this.#stream;
     stream.isOpen = false;
@@ -183,8 +186,9 @@ export class QueueDriver {
   }
 
   /**
-   * The producer hears of another leader. What it had sent may be read yet, and answered.
-   * @param isElsewhere it is reached by another stream; else the leader is the same in a newer epoch. @param lostBatches that it lacks.
+   * Tells the producer of an election. Earlier requests may still be processed.
+   * @param isElsewhere a new leader on another stream, rather than only a new epoch.
+   * @param lostBatches how many batches the new leader lacks.
    */
   move(isElsewhere: boolean, lostBatches: number): void {
     if (lostBatches > 0) {
@@ -195,7 +199,7 @@ export class QueueDriver {
       this.#stream = { isOpen: true, toLeader: [], unanswered: new Set(), toProducer: [] };
       this.#streams.push(this.#stream);
     }
-    this.queue.moved(this.nowMs);
+    this.queue.leaderChanged(this.nowMs);
   }
 
   /** The leader's machine dies, and with it the newest batches of a log that had not been synced. */
@@ -210,7 +214,7 @@ export class QueueDriver {
     this.queue.expire(this.nowMs);
   }
 
-  /** Nothing goes wrong any more, until every record has its outcome and every late message has come. */
+  /** Runs without faults until every record is settled and every late message has arrived. */
   heal(): void {
     for (let round = 0; this.outcomes.size < this.#sent; round += 1) {
       if (round > 10_000) throw new Error(`after ${round} rounds ${this.#sent - this.outcomes.size} records have no outcome`);
@@ -256,7 +260,7 @@ export function numbersIn(driver: QueueDriver): readonly number[] {
   return driver.values.map((value) => Number(value.slice(1).split(".")[0]));
 }
 
-/** @returns two records that stand in another order than they were sent in, or one that stands there twice. */
+/** @returns a reordered pair or a duplicate, if any. */
 export function disorder(driver: QueueDriver): string | undefined {
   const numbers = numbersIn(driver);
   for (let at = 1; at < numbers.length; at += 1) {
@@ -265,7 +269,7 @@ export function disorder(driver: QueueDriver): string | undefined {
   return undefined;
 }
 
-/** @returns what is wrong with what the log holds and the user was told; undefined when nothing is. */
+/** @returns a contradiction between the log and the reported outcomes, if any. */
 export function violation(driver: QueueDriver): string | undefined {
   const wrongOrder = disorder(driver);
   if (wrongOrder !== undefined) return wrongOrder;

@@ -1,41 +1,41 @@
-// Shows which of a topic's ids a client takes for the present one, when brokers name several.
+// Choosing the current topic id when brokers disagree.
 
 import type { TopicId } from "@varve/model";
 import { expect, test } from "vitest";
-import { overMsMax, TopicIds, topicIdsMax } from "../src/topic-ids.ts";
+import { retiredMsMax, TopicIds, topicIdsMax } from "../src/topic-ids.ts";
 
 const [first, second] = ["AAAAAAAAAAAAAAAAAAAAAQ", "AAAAAAAAAAAAAAAAAAAAAg"] as [TopicId, TopicId];
 
 test("an id that was replaced is over, and so is one that this client has deleted", () => {
   const ids = new TopicIds();
   ids.found("orders", first, "b1", 0);
-  expect(ids.isBehind("b3", first, 0)).toBe(false);
+  expect(ids.isStale("b3", first, 0)).toBe(false);
   ids.found("orders", second, "b2", 1);
-  expect(ids.isBehind("b3", first, 1)).toBe(true);
-  expect(ids.isBehind("b3", second, 1)).toBe(false);
+  expect(ids.isStale("b3", first, 1)).toBe(true);
+  expect(ids.isStale("b3", second, 1)).toBe(false);
   ids.deleted(second, 2);
-  expect(ids.isBehind("b2", second, 2)).toBe(true);
+  expect(ids.isStale("b2", second, 2)).toBe(true);
 });
 
 test("an id that was taken for the older one is back when the broker that named the other one names it", () => {
   const ids = new TopicIds();
   ids.found("orders", second, "b2", 0);
   ids.found("orders", first, "b1", 1);
-  expect(ids.isBehind("b2", second, 2)).toBe(true);
-  expect(ids.isBehind("b1", second, 3)).toBe(false);
-  expect(ids.isBehind("b2", second, 4)).toBe(false);
+  expect(ids.isStale("b2", second, 2)).toBe(true);
+  expect(ids.isStale("b1", second, 3)).toBe(false);
+  expect(ids.isStale("b2", second, 4)).toBe(false);
   ids.found("orders", second, "b2", 5);
-  expect(ids.isBehind("b3", first, 6)).toBe(true);
+  expect(ids.isStale("b3", first, 6)).toBe(true);
 });
 
 test("ids are over for ten minutes, and 10,000 of them are remembered", () => {
   const ids = new TopicIds();
   ids.deleted(first, 0);
-  expect(ids.isBehind("b1", first, overMsMax - 1)).toBe(true);
-  expect(ids.isBehind("b1", first, overMsMax)).toBe(false);
+  expect(ids.isStale("b1", first, retiredMsMax - 1)).toBe(true);
+  expect(ids.isStale("b1", first, retiredMsMax)).toBe(false);
   ids.deleted(first, 0);
   for (let at = 1; at < topicIdsMax; at += 1) ids.deleted(`id ${at}` as TopicId, 0);
-  expect(ids.isBehind("b1", first, 0)).toBe(true);
+  expect(ids.isStale("b1", first, 0)).toBe(true);
   ids.deleted(second, 0);
-  expect(ids.isBehind("b1", first, 0)).toBe(false);
+  expect(ids.isStale("b1", first, 0)).toBe(false);
 });

@@ -1,10 +1,10 @@
-// Shows what the client believes of a topic when brokers whose metadata is of different age answer in any order.
+// Merging topic metadata from stale and current brokers in any order.
 
 import type { Outcome, TopicDescription } from "@varve/api";
 import type { TopicId } from "@varve/model";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { learn, type MissingTopic, type TopicMetadata } from "../src/topic-metadata.ts";
+import { type MissingTopic, mergeTopic, type TopicMetadata } from "../src/topic-metadata.ts";
 
 const oldId = "AAAAAAAAAAAAAAAAAAAAAQ" as TopicId;
 const newId = "AAAAAAAAAAAAAAAAAAAAAg" as TopicId;
@@ -25,11 +25,11 @@ function answer(
   return { kind: "ok", value: { name: "orders", topicId, partitions: described } };
 }
 
-/** What is known after these answers, a second apart. */
+/** The cached metadata after these responses, one second apart. */
 function after(...answers: readonly Outcome<TopicDescription>[]): TopicMetadata | MissingTopic {
   let known: TopicMetadata | MissingTopic | undefined;
   answers.forEach((one, at) => {
-    known = learn(known, "orders", one, at * 1_000, 3_000).topic;
+    known = mergeTopic(known, "orders", one, at * 1_000, 3_000).topic;
   });
   return known!;
 }
@@ -57,8 +57,8 @@ test("in whatever order answers come, each partition keeps its newest leader", (
 
 test("an answer without news leaves the partitions as they are, and says so", () => {
   const known = after(answer(oldId, [[1, 5]])) as TopicMetadata;
-  const { isNews, topic } = learn(known, "orders", answer(oldId, [[2, 4]]), 9_000, 3_000);
-  expect(isNews).toBe(false);
+  const { hasChanged, topic } = mergeTopic(known, "orders", answer(oldId, [[2, 4]]), 9_000, 3_000);
+  expect(hasChanged).toBe(false);
   expect((topic as TopicMetadata).partitions).toBe(known.partitions);
 });
 

@@ -1,21 +1,23 @@
-// Record batches that are made before the clock runs, so that what is measured is not their making.
+// Builds record batches ahead of time, to keep encoding out of the measurement.
 
 import type { Compression } from "@varve/model";
 import { BatchBuilder, batchHeaderBytes } from "@varve/record";
 
-/** A batch of `recordCount` records with values of `valueBytes` and no keys. @param nowMs their time. */
+/** A batch of keyless records with values of `valueBytes` and the timestamp `nowMs`. */
 export function batchOfRecords(recordCount: number, valueBytes: number, nowMs: number, compression: Compression): Uint8Array {
   return build(new Array<number>(recordCount).fill(valueBytes), nowMs, compression);
 }
 
-/** The largest that a record of n value bytes is beyond them. */
 const recordOverheadBytesMax = 24;
 
-/** A batch of exactly `sizeBytes`, of records with about `valueBytes` each. @throws {RangeError} when there is none. */
+/**
+ * A batch of exactly `sizeBytes`, with values of about `valueBytes`.
+ * @throws {RangeError} if impossible.
+ */
 export function batchOfSize(sizeBytes: number, valueBytes: number, nowMs: number, compression: Compression): Uint8Array {
   const count = Math.max(1, Math.floor((sizeBytes - batchHeaderBytes) / (valueBytes + recordOverheadBytesMax)));
   const values = new Array<number>(count).fill(valueBytes);
-  // The last value takes up what is missing; its own length field may grow on the way, hence more than one step.
+  // Pad the last value to fit. Its length varint may grow too, so this can take several steps.
   for (let step = 0; step < 4; step++) {
     const batch = build(values, nowMs, compression);
     if (batch.length === sizeBytes) return batch;

@@ -1,13 +1,11 @@
-// A fetch stream under load: every partition is read from one offset to another over and over, one request of each unanswered, as a consumer
-// does that must see where an answer ends before it can ask for what follows.
+// Fetch load generator. Reads each partition in a loop with one request in flight, like a consumer.
 
 import type { FetchRequest, FetchResult } from "@varve/api";
 import { type ClusterError, type Offset, offsetZero, type PartitionId, toOffset } from "@varve/model";
 import { batchSize, lastOffsetOf, recordCountOf } from "@varve/record";
 import type { LoadCounts } from "./measure-load.ts";
 
-/** What a transport offers for it: one fetch stream. */
-export interface FetchLine {
+export interface FetchStream {
   readonly isReady: boolean;
   send(request: FetchRequest, done: (outcome: readonly FetchResult[] | ClusterError, heldBytes: number) => void): void;
   release(heldBytes: number): void;
@@ -15,24 +13,24 @@ export interface FetchLine {
 
 export interface FetchLoadOptions {
   readonly partitions: readonly PartitionId[];
-  /** Reading begins again at 0 when it has come this far. */
+  /** Reading restarts from 0 at this offset. */
   readonly endOffset: Offset;
-  /** Of one answer. */
+  /** Per response. */
   readonly maxBytes: number;
 }
 
 const maxWaitMs = 500;
 
 export class FetchLoad {
-  readonly #line: FetchLine;
+  readonly #stream: FetchStream;
   readonly #options: FetchLoadOptions;
   readonly #counts: LoadCounts;
-  /** Partitions whose turn it is to ask, and from where. */
+  /** Partitions without a fetch in flight, and their next offsets. */
   readonly #waiting: { readonly id: PartitionId; readonly from: Offset }[];
   #isRunning = false;
 
-  constructor(line: FetchLine, options: FetchLoadOptions, counts: LoadCounts) {
-    this.#line = line;
+  constructor(stream: FetchStream, options: FetchLoadOptions, counts: LoadCounts) {
+    this.#stream = stream;
     this.#options = options;
     this.#counts = counts;
     this.#waiting = options.partitions.map((id) => ({ id, from: offsetZero }));
@@ -47,20 +45,20 @@ export class FetchLoad {
     this.#isRunning = false;
   }
 
-  /** Also to be called when the stream has become ready. */
+  /** Sends pending fetches. The owner must call this when the stream becomes ready. */
   pump(): void {
-    while (this.#isRunning && this.#line.isReady) {
+    while (this.#isRunning && this.#stream.isReady) {
       const next = this.#waiting.shift();
       if (next === undefined) return;
-      this.#ask(next.id, next.from);
+      this.#fetch(next.id, next.from);
     }
   }
 
-  #ask(id: PartitionId, from: Offset): void {
+  #fetch(id: PartitionId, from: Offset): void {
     const { maxBytes } = this.#options;
     const entry = { id, from, maxBytes, leaderEpoch: undefined };
     const sinceMs = performance.now();
-    this.#line.send({ maxWaitMs, minBytes: 1, maxBytes, entries: [entry] }, (outcome, heldBytes) => {
+    this.#stream.send({ maxWaitMs, minBytes: 1, maxBytes, entries: [entry] }, (outcome, heldBytes) => {
       if (!this.#isRunning) return;
       const result = outcome instanceof Error ? outcome : outcome[0]!;
       if (result instanceof Error || result.kind === "failed") {
@@ -70,13 +68,13 @@ export class FetchLoad {
       }
       this.#counts.latencies.record((performance.now() - sinceMs) * 1_000);
       const nextOffset = this.#count(result.chunks, from);
-      this.#line.release(heldBytes);
+      this.#stream.release(heldBytes);
       this.#waiting.push({ id, from: nextOffset >= this.#options.endOffset ? offsetZero : nextOffset });
       this.pump();
     });
   }
 
-  /** @returns the offset behind the answer. */
+  /** @returns the next fetch offset. */
   #count(chunks: readonly Uint8Array[], from: Offset): Offset {
     const counts = this.#counts;
     let next: number = from;

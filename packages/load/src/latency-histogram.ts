@@ -1,4 +1,4 @@
-// Latencies in microseconds, each kept to three digits, in a memory that does not grow with their number (HdrHistogram).
+// A fixed-size HdrHistogram of latencies in microseconds, with three significant digits.
 
 import { build, type Histogram } from "hdr-histogram-js";
 
@@ -12,7 +12,7 @@ export interface LatencySummary {
   readonly max: number;
 }
 
-/** Longer waits count as this. */
+/** Longer latencies are clamped to this. */
 const microsMax = 600_000_000;
 
 export class LatencyHistogram {
@@ -27,7 +27,6 @@ export class LatencyHistogram {
     return this.#histogram.totalCount;
   }
 
-  /** @param micros below one counts as one. */
   record(micros: number): void {
     this.#histogram.recordValue(Math.min(microsMax, Math.max(1, Math.round(micros))));
   }
@@ -36,7 +35,7 @@ export class LatencyHistogram {
     this.#histogram.reset();
   }
 
-  /** Of at least one latency. */
+  /** Requires at least one sample. */
   summary(): LatencySummary {
     const at = (percentile: number) => this.#histogram.getValueAtPercentile(percentile);
     return { count: this.count, p50: at(50), p90: at(90), p99: at(99), p999: at(99.9), max: this.#histogram.maxValue };

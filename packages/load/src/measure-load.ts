@@ -1,15 +1,14 @@
-// What came of a load between two moments while it ran by itself: operations, bytes and records, the processor time of both sides, latencies.
+// Measures a running load over an interval: throughput, latency, and client and server CPU time.
 
 import { setTimeout as delay } from "node:timers/promises";
 import { LatencyHistogram, type LatencySummary } from "./latency-histogram.ts";
 import { cpuSeconds } from "./proc.ts";
 
-/** What a load counts as it goes. */
+/** Counters that a load generator updates. */
 export class LoadCounts {
   ops = 0;
   bytes = 0;
   records = 0;
-  /** Operations that failed; the first of them. */
   failures = 0;
   firstFailure: string | undefined;
   readonly latencies: LatencyHistogram = new LatencyHistogram();
@@ -23,12 +22,12 @@ export class LoadCounts {
 export interface MeasureOptions {
   readonly warmupSeconds: number;
   readonly seconds: number;
-  /** The processes that are measured, all together; the load generator is this one. */
+  /** Their CPU times are summed. The current process counts as the client. */
   readonly serverPids: readonly number[];
 }
 
 export interface LoadFigures {
-  /** Length of the counted time. */
+  /** The length of the measured interval. */
   readonly seconds: number;
   readonly ops: number;
   readonly opsPerSecond: number;
@@ -39,16 +38,16 @@ export interface LoadFigures {
   readonly serverCpuSecondsPerMillionRecords: number;
   readonly clientCpuSeconds: number;
   readonly clientCpuSecondsPerGb: number;
-  /** Absent when the load times nothing. */
+  /** Absent if the load records no latencies. */
   readonly latencyMicros?: LatencySummary;
 }
 
-/** How often a load that ends with its bytes is looked at. */
+/** How often `bytesMax` is checked. */
 const pollMs = 20;
 
 /**
- * @param bytesMax the counted time ends when so much has been done, if that comes first.
- * @throws {Error} when an operation failed, or none was done.
+ * @param bytesMax ends the measurement early once the load has transferred this much.
+ * @throws {Error} if an operation failed or none completed.
  */
 export async function measureLoad(
   counts: LoadCounts,

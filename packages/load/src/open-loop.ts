@@ -1,5 +1,5 @@
-// When the operations of an open loop are due: at a fixed rate, whatever becomes of them. A latency that is counted from the moment an
-// operation was due holds the wait that a slow server caused before it could be sent at all; one counted from its sending hides that.
+// Schedules operations at a fixed rate, regardless of responses. Measuring latency from the
+// scheduled time rather than the send time avoids coordinated omission.
 
 export class OpenLoop {
   readonly #startMs: number;
@@ -12,12 +12,15 @@ export class OpenLoop {
     this.#intervalMs = 1_000 / perSecond;
   }
 
-  /** When the next operation that nobody has taken is due. */
+  /** When the next operation is due. */
   get nextMs(): number {
     return this.#startMs + this.#taken * this.#intervalMs;
   }
 
-  /** @returns when the operation was due that is taken with this call; undefined when none is due at `nowMs`. */
+  /**
+   * Claims the next operation.
+   * @returns its scheduled time, or undefined if it is not due yet.
+   */
   take(nowMs: number): number | undefined {
     const dueMs = this.nextMs;
     if (dueMs > nowMs) return undefined;

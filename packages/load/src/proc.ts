@@ -1,23 +1,26 @@
-// What Linux tells of processes and of the machine: processor time, resident memory. Read synchronously, between two operations.
+// Reads CPU time and resident memory synchronously from Linux's /proc.
 
 import { readdirSync, readFileSync } from "node:fs";
 
-/** The kernel's clock ticks per second in /proc: USER_HZ, 100 on every Linux of today. */
+/** USER_HZ, the unit of times in /proc. */
 export const ticksPerSecond = 100;
 
-/** Fields of /proc/PID/stat behind the program's name, which may hold blanks: [1] is the parent, [11] user time, [12] system time. */
+/** Fields after the command name, which may contain spaces: [1] is ppid, [11] utime, [12] stime. */
 function statFields(pid: number | "self"): readonly string[] {
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
   return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
 }
 
-/** User and system time of a process, all threads, in hundredths. @throws when there is no such process. */
+/**
+ * User plus system time of all threads, at 10 ms resolution.
+ * @throws if the process does not exist.
+ */
 export function cpuSeconds(pid: number): number {
   const fields = statFields(pid);
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
 }
 
-/** Of this process and of all its children that have ended. */
+/** CPU time of this process and its exited children. */
 export function ownCpuSeconds(): number {
   const fields = statFields("self");
   return [11, 12, 13, 14].reduce((sum, at) => sum + Number(fields[at]), 0) / ticksPerSecond;
@@ -25,7 +28,7 @@ export function ownCpuSeconds(): number {
 
 const kernelParent = "2";
 
-/** Of the kernel's own threads: what it writes back for us, among others. */
+/** CPU time of kernel threads, which includes page cache writeback. */
 export function kernelCpuSeconds(): number {
   let ticks = 0;
   for (const name of readdirSync("/proc")) {
@@ -34,7 +37,7 @@ export function kernelCpuSeconds(): number {
       const fields = statFields(Number(name));
       if (fields[1] === kernelParent) ticks += Number(fields[11]) + Number(fields[12]);
     } catch {
-      // It has ended since the listing.
+      // The process exited after the listing.
     }
   }
   return ticks / ticksPerSecond;
@@ -46,12 +49,12 @@ export function residentBytes(pid: number): number {
   return Number(match?.[1]) * 1_024;
 }
 
-/** Since the machine's start, all processors together. */
+/** Ticks since boot, summed over all CPUs. */
 export interface MachineTicks {
   readonly all: number;
-  /** Waiting for a disk is idle. */
+  /** Includes iowait. */
   readonly idle: number;
-  /** Taken by the host for others. */
+  /** Time that the hypervisor gave to other guests. */
   readonly steal: number;
 }
 

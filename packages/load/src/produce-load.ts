@@ -1,36 +1,34 @@
-// A produce stream under load with batches that were made before: closed (a fixed number of requests unanswered) or open (a fixed
-// rate, latencies from the moment a request was due).
+// Produce load generator with prebuilt batches: closed loop (fixed concurrency) or open loop (fixed
+// rate).
 
 import type { Acks, ProduceRequest, ProduceResult } from "@varve/api";
 import type { ClusterError, PartitionId } from "@varve/model";
 import type { LoadCounts } from "./measure-load.ts";
 import { OpenLoop } from "./open-loop.ts";
 
-/** What a transport offers for it: one produce stream. */
-export interface ProduceLine {
+export interface ProduceStream {
   readonly isReady: boolean;
-  /** `done` is called once, with one result for each entry or with why there is none. */
+  /** `done` is called once, with a result per entry or an error. */
   send(request: ProduceRequest, done: (outcome: readonly ProduceResult[] | ClusterError) => void): void;
 }
 
 export interface ProduceLoadOptions {
-  /** Requests go to one after the other in turn. */
+  /** Written round-robin. */
   readonly partitions: readonly PartitionId[];
   readonly batch: Uint8Array;
   readonly recordCount: number;
   readonly acks: Acks;
   readonly timeoutMs: number;
-  /** Requests that are unanswered at most. */
+  /** The maximum number of requests in flight. */
   readonly depth: number;
-  /** Absent: as fast as answers come. */
+  /** The open-loop request rate. Omit for a closed loop. */
   readonly perSecond?: number;
 }
 
-/** How often an open loop looks for what is due. */
 const openLoopTickMs = 1;
 
 export class ProduceLoad {
-  readonly #line: ProduceLine;
+  readonly #stream: ProduceStream;
   readonly #options: ProduceLoadOptions;
   readonly #counts: LoadCounts;
   readonly #requests: readonly ProduceRequest[];
@@ -40,8 +38,8 @@ export class ProduceLoad {
   #ticks: NodeJS.Timeout | undefined;
   #isRunning = false;
 
-  constructor(line: ProduceLine, options: ProduceLoadOptions, counts: LoadCounts) {
-    this.#line = line;
+  constructor(stream: ProduceStream, options: ProduceLoadOptions, counts: LoadCounts) {
+    this.#stream = stream;
     this.#options = options;
     this.#counts = counts;
     const { acks, timeoutMs, batch } = options;
@@ -63,9 +61,9 @@ export class ProduceLoad {
     clearInterval(this.#ticks);
   }
 
-  /** Also to be called when the stream has become ready. */
+  /** Sends due requests. The owner must call this when the stream becomes ready. */
   pump(): void {
-    while (this.#isRunning && this.#inFlight < this.#options.depth && this.#line.isReady) {
+    while (this.#isRunning && this.#inFlight < this.#options.depth && this.#stream.isReady) {
       const sinceMs = this.#schedule === undefined ? performance.now() : this.#schedule.take(performance.now());
       if (sinceMs === undefined) return;
       this.#send(sinceMs);
@@ -76,15 +74,15 @@ export class ProduceLoad {
     const request = this.#requests[this.#next]!;
     this.#next = (this.#next + 1) % this.#requests.length;
     this.#inFlight += 1;
-    this.#line.send(request, (outcome) => {
+    this.#stream.send(request, (outcome) => {
       this.#inFlight -= 1;
-      this.#answered(sinceMs, outcome);
+      this.#onResponse(sinceMs, outcome);
       this.pump();
     });
   }
 
-  #answered(sinceMs: number, outcome: readonly ProduceResult[] | ClusterError): void {
-    // The stream's end when the load stops is no failure of the server.
+  #onResponse(sinceMs: number, outcome: readonly ProduceResult[] | ClusterError): void {
+    // Errors from closing the stream after `stop` are not server failures.
     if (!this.#isRunning) return;
     const counts = this.#counts;
     const failure = outcome instanceof Error ? outcome : outcome.find((result) => result.kind === "failed")?.failure;

@@ -1,4 +1,4 @@
-// The SDK's producer under load: a fixed number of records unanswered, each timed from its `send` to its receipt.
+// Closed-loop load on the SDK's producer. Times each record from `send` to its receipt.
 
 import type { Producer } from "@varve/client";
 import type { LoadCounts } from "./measure-load.ts";
@@ -6,7 +6,7 @@ import type { LoadCounts } from "./measure-load.ts";
 export interface SendLoadOptions {
   readonly topic: string;
   readonly value: Uint8Array;
-  /** Records that are unanswered. */
+  /** The number of records in flight. */
   readonly depth: number;
 }
 

@@ -1,4 +1,4 @@
-// What the loads show: how many requests are unanswered, what is counted, when an operation was due, and how a latency is kept.
+// The load generators' concurrency, counters, schedule and latency histogram.
 
 import type { FetchRequest, FetchResult, ProduceRequest, ProduceResult } from "@varve/api";
 import { type ClusterError, offsetZero, toOffset, toTopicId, uuidToText } from "@varve/model";
@@ -16,7 +16,7 @@ interface Asked<Request, Result> {
   readonly done: (outcome: readonly Result[] | ClusterError, heldBytes: number) => void;
 }
 
-/** A stream that answers when the test says so. */
+/** A stream whose responses the test controls. */
 function line<Request, Result>() {
   const asked: Asked<Request, Result>[] = [];
   const released: number[] = [];

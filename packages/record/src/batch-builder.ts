@@ -1,15 +1,15 @@
-// Builds a record batch: records are written one behind the other into a growing array, the header in front of them at the end.
-// One pass, no object for a record. When a batch is full or due is the caller's decision; offsets and leader epoch are the leader's.
+// Encodes a record batch in one pass, without allocating per record. Records are appended to a
+// growing buffer, and the header is filled in last.
 
 import { ClusterError, type Codec, type Compression, codecs, invariant } from "@varve/model";
 import { decompressedBytesCap } from "./decompressed-size.ts";
 import { type BatchProducer, stampBatch, stampChecksum, writeProducer } from "./header.ts";
 import { writeInt16, writeInt32, writeInt64 } from "./integers.ts";
 import * as layout from "./layout.ts";
-import { Stage, utf8BytesPerUnitMax } from "./text.ts";
+import { ScratchBuffer, utf8BytesPerUnitMax } from "./text.ts";
 import { varintSize, varlongSize, writeVarint, writeVarlong } from "./varint.ts";
 
-/** A key or a value: bytes as they are, text as UTF-8, or null for none. */
+/** A key or value. Strings are encoded as UTF-8. */
 export type RecordField = Uint8Array | string | null;
 
 /** One header of a record to be written. Keys may repeat; their order is kept. */
@@ -19,9 +19,9 @@ export interface HeaderField {
 }
 
 export interface BatchLimits {
-  /** A batch that holds a record takes no further one that would bring it past this size. Before compression, header included. */
+  /** A non-empty batch does not grow past this size (uncompressed, including the header). */
   readonly bytesTarget: number;
-  /** No record may bring a batch past this size, also not as its only one. At least `bytesTarget`. */
+  /** The hard limit, which also applies to a batch of one record. At least `bytesTarget`. */
   readonly bytesMax: number;
 }
 
@@ -34,16 +34,16 @@ export interface FinishOptions {
   readonly isTransactional?: boolean;
 }
 
-/** First allocation of a batch whose target is larger; it doubles from there. */
+/** Caps the initial buffer, which doubles as needed. */
 const initialBytesMax = 65_536;
-/** Up to here a loop costs less than `Uint8Array.set`. */
+/** Up to this size, a loop is faster than `Uint8Array.set`. */
 const loopCopyBytesMax = 16;
 const varintBytesMax = 5;
 const varlongBytesMax = 8;
 const noHeaders: readonly HeaderField[] = [];
 
-/** One for all builders: what is on it is of use only within one call of `append`. */
-const stage = new Stage();
+/** Shared by all builders. Its contents are valid only within one `append`. */
+const scratch = new ScratchBuffer();
 
 export class BatchBuilder {
   readonly #limits: BatchLimits;
@@ -69,8 +69,8 @@ export class BatchBuilder {
   }
 
   /**
-   * Gives the builder an array to write in, in place of a new one: that of a batch which nobody reads any more.
-   * @returns false, and the array is not used, when it has one.
+   * Offers a recycled buffer, which nothing else may still use.
+   * @returns false if the builder already has one.
    */
   provide(bytes: Uint8Array): boolean {
     if (this.#bytes.length > 0) return false;
@@ -79,13 +79,12 @@ export class BatchBuilder {
   }
 
   /**
-   * Copies a record into the batch.
-   *
-   * @param timestampMs a safe integer; -1 is "no time".
-   * @returns false, and the batch is as it was, when the record would bring a batch that is not empty past `bytesTarget`,
-   *   or its timestamp is 2^53 ms or more from the first record's.
-   * @throws {ClusterError} MESSAGE_TOO_LARGE when the record alone would bring an empty batch past `bytesMax`; INVALID_TIMESTAMP when
-   *   the time is no safe integer. The batch is as it was.
+   * Copies a record into the batch. On failure the batch is unchanged.
+   * @param timestampMs a safe integer, or -1 for none.
+   * @returns false if a non-empty batch would exceed `bytesTarget`, or the timestamp delta is not a
+   * safe integer.
+   * @throws {ClusterError} MESSAGE_TOO_LARGE if a first record exceeds `bytesMax`;
+   * INVALID_TIMESTAMP.
    */
   append(timestampMs: number, key: RecordField, value: RecordField, headers: readonly HeaderField[] = noHeaders): boolean {
     const isFirst = this.#recordCount === 0;
@@ -94,12 +93,12 @@ export class BatchBuilder {
     if (!Number.isSafeInteger(delta)) return false;
     if (!this.#fits(this.#at + fieldUnits(key) + fieldUnits(value))) return false;
 
-    stage.clear();
+    scratch.clear();
     const keyLength = stageField(key);
     const valueLength = stageField(value);
-    const textBytes = stage.at;
+    const textBytes = scratch.at;
     if (headers.length > 0) stageHeaders(headers);
-    const headersBytes = headers.length > 0 ? stage.at - textBytes : 1;
+    const headersBytes = headers.length > 0 ? scratch.at - textBytes : 1;
 
     const start = this.#at;
     const length = 1 + varlongSize(delta) + varintSize(this.#recordCount) + fieldBytes(keyLength) + fieldBytes(valueLength) + headersBytes;
@@ -113,7 +112,7 @@ export class BatchBuilder {
     at = writeVarint(bytes, at, this.#recordCount);
     at = writeField(bytes, at, key, keyLength, 0);
     at = writeField(bytes, at, value, valueLength, typeof key === "string" ? keyLength : 0);
-    if (headers.length > 0) copy(bytes, at, stage.bytes, textBytes, stage.at);
+    if (headers.length > 0) copy(bytes, at, scratch.bytes, textBytes, scratch.at);
     else bytes[at] = 0;
 
     this.#at = end;
@@ -126,7 +125,7 @@ export class BatchBuilder {
   /**
    * Completes the batch; the builder is empty afterwards and ready for the next one.
    *
-   * @returns the batch with its checksum, base offset 0 and leader epoch -1. The bytes are the caller's.
+   * @returns the batch with its checksum, base offset 0 and leader epoch -1. The caller owns the bytes.
    * @throws {InvariantError} when the batch holds no record, or is transactional without a producer.
    */
   finish(options: FinishOptions = {}): Uint8Array {
@@ -152,16 +151,19 @@ export class BatchBuilder {
     return batch;
   }
 
-  /** @returns whether a batch of `end` bytes is within the limits. @throws {ClusterError} MESSAGE_TOO_LARGE when none could be. */
+  /**
+   * Whether the batch may grow to `end` bytes.
+   * @throws {ClusterError} MESSAGE_TOO_LARGE for an oversized first record.
+   */
   #fits(end: number): boolean {
     if (this.#recordCount > 0) return end <= this.#limits.bytesTarget;
     if (end <= this.#limits.bytesMax) return true;
-    const what = `a record that makes its batch ${end} bytes or more; the limit is ${this.#limits.bytesMax} (the producer's batchBytesMax)`;
+    const what = `the record would make its batch ${end} bytes or more; the limit is ${this.#limits.bytesMax} (the producer's batchBytesMax)`;
     throw new ClusterError("MESSAGE_TOO_LARGE", what);
   }
 
   #badTimestamp(timestampMs: number): ClusterError {
-    return new ClusterError("INVALID_TIMESTAMP", `a record with the time ${timestampMs}; times are integers of at most ±(2^53 - 1) ms`);
+    return new ClusterError("INVALID_TIMESTAMP", `timestamp is ${timestampMs}; it must be an integer within ±(2^53 - 1) ms`);
   }
 
   #grow(neededBytes: number): void {
@@ -173,8 +175,8 @@ export class BatchBuilder {
   }
 
   /**
-   * @returns a fresh array with room for the header and the compressed records behind it, unless that saves nothing, or so much that nobody would
-   * open it.
+   * @returns a new buffer with a blank header and the compressed records; undefined if they do not
+   * shrink, or exceed the compression ratio that readers accept.
    */
   #compressRecords(codec: Exclude<Codec, "none">): Uint8Array | undefined {
     const records = this.#bytes.subarray(layout.recordsAt, this.#at);
@@ -185,7 +187,10 @@ export class BatchBuilder {
     return batch;
   }
 
-  /** @returns the header's room and the records: the array itself when it is well filled, else a copy, and the array stays here. */
+  /**
+   * Hands over the buffer if it is at least half full. Otherwise returns a copy and keeps it for
+   * reuse.
+   */
   #takeRecords(): Uint8Array {
     if (this.#at * 2 < this.#bytes.length) return this.#bytes.slice(0, this.#at);
     const batch = this.#bytes.subarray(0, this.#at);
@@ -194,9 +199,7 @@ export class BatchBuilder {
   }
 }
 
-/**
- * How many bytes a record adds to a batch at most, to account for it before it is encoded. Text counts with three bytes a unit.
- */
+/** An upper bound on a record's encoded size. Strings count three bytes per UTF-16 code unit. */
 export function recordBytesBound(key: RecordField, value: RecordField, headers: readonly HeaderField[] = noHeaders): number {
   let bound = varintBytesMax + 1 + varlongBytesMax + varintBytesMax + fieldBound(key) + fieldBound(value) + varintBytesMax;
   for (const header of headers) bound += fieldBound(header.key) + fieldBound(header.value);
@@ -207,23 +210,26 @@ function fieldBound(field: RecordField): number {
   return varintBytesMax + (typeof field === "string" ? field.length * utf8BytesPerUnitMax : fieldUnits(field));
 }
 
-/** A field's size, for text at the least. */
+/** A field's size in bytes; a lower bound for a string. */
 function fieldUnits(field: RecordField): number {
   return field === null ? 0 : field.length;
 }
 
-/** What a field of this length takes with its length in front; -1 is null. */
+/** A field's size including its length prefix. A length of -1 means null. */
 function fieldBytes(length: number): number {
   return length < 0 ? 1 : varintSize(length) + length;
 }
 
-/** Encodes a text on the stage; bytes stay where they are. @returns the field's length, -1 for null. */
+/**
+ * Encodes a string field into the scratch buffer.
+ * @returns any field's byte length, or -1 for null.
+ */
 function stageField(field: RecordField): number {
   if (field === null) return -1;
-  return typeof field === "string" ? stage.putText(field) : field.length;
+  return typeof field === "string" ? scratch.putText(field) : field.length;
 }
 
-/** Writes the whole headers section on the stage. */
+/** Encodes the headers section into the scratch buffer. */
 function stageHeaders(headers: readonly HeaderField[]): void {
   stageVarint(headers.length);
   for (const { key, value } of headers) {
@@ -233,8 +239,8 @@ function stageHeaders(headers: readonly HeaderField[]): void {
 }
 
 function stageVarint(value: number): void {
-  stage.reserve(varintBytesMax);
-  stage.at = writeVarint(stage.bytes, stage.at, value);
+  scratch.reserve(varintBytesMax);
+  scratch.at = writeVarint(scratch.bytes, scratch.at, value);
 }
 
 function stageHeaderPart(field: RecordField): void {
@@ -244,28 +250,32 @@ function stageHeaderPart(field: RecordField): void {
   }
   if (typeof field !== "string") {
     stageVarint(field.length);
-    stage.reserve(field.length);
-    stage.bytes.set(field, stage.at);
-    stage.at += field.length;
+    scratch.reserve(field.length);
+    scratch.bytes.set(field, scratch.at);
+    scratch.at += field.length;
     return;
   }
-  // The text's size in bytes is known behind it: leave room for what its length takes if it is ASCII, and move it if it is not.
-  const lengthAt = stage.at;
+  // The byte length is known only after encoding. Size the prefix for ASCII, and move the text if
+  // it needs more.
+  const lengthAt = scratch.at;
   const guess = varintSize(field.length);
-  stage.reserve(varintBytesMax + field.length * utf8BytesPerUnitMax);
-  stage.at += guess;
-  const written = stage.putText(field);
+  scratch.reserve(varintBytesMax + field.length * utf8BytesPerUnitMax);
+  scratch.at += guess;
+  const written = scratch.putText(field);
   const textAt = lengthAt + varintSize(written);
-  if (textAt !== lengthAt + guess) stage.bytes.copyWithin(textAt, lengthAt + guess, lengthAt + guess + written);
-  writeVarint(stage.bytes, lengthAt, written);
-  stage.at = textAt + written;
+  if (textAt !== lengthAt + guess) scratch.bytes.copyWithin(textAt, lengthAt + guess, lengthAt + guess + written);
+  writeVarint(scratch.bytes, lengthAt, written);
+  scratch.at = textAt + written;
 }
 
-/** Writes length and bytes of a field; a text is taken from the stage. @returns the position behind it. */
+/**
+ * Writes a length-prefixed field, taking a string from the scratch buffer.
+ * @returns the next position.
+ */
 function writeField(into: Uint8Array, at: number, field: RecordField, length: number, stagedAt: number): number {
   const next = writeVarint(into, at, length);
   if (length <= 0) return next;
-  if (typeof field === "string") copy(into, next, stage.bytes, stagedAt, stagedAt + length);
+  if (typeof field === "string") copy(into, next, scratch.bytes, stagedAt, stagedAt + length);
   else if (field !== null) copy(into, next, field, 0, length);
   return next + length;
 }

@@ -1,8 +1,8 @@
-// Control batches: what a cluster writes into a partition for itself, such as the end of a transaction. They take offsets like any
-// other batch and are shown to no application. When one is due is decided elsewhere.
+// Encodes and decodes control batches, such as transaction markers. They occupy offsets but are
+// hidden from applications.
 //
-//  key    version int16 (0) | type int16
-//  value  of ABORT and COMMIT: version int16 (0) | coordinatorEpoch int32; of the others a message of its own
+//   key    version int16 (0) | type int16
+//   value  ABORT and COMMIT: version int16 (0) | coordinatorEpoch int32; otherwise type-specific
 
 import { ClusterError, type Compression } from "@varve/model";
 import { BatchBuilder } from "./batch-builder.ts";
@@ -11,7 +11,7 @@ import { readInt16, readInt32, writeInt16, writeInt32 } from "./integers.ts";
 import { attributesAt, batchHeaderBytes, controlBit, none } from "./layout.ts";
 import { type LogRecord, readRecords } from "./record-reader.ts";
 
-/** By their number in a control record's key. */
+/** Indexed by the type field of a control record's key. */
 export const controlTypes = [
   "ABORT",
   "COMMIT",
@@ -41,7 +41,7 @@ export interface EndTransactionMarker {
 export type ControlRecord =
   | { readonly type: TransactionOutcome; readonly offset: number; readonly timestamp: number; readonly coordinatorEpoch: number }
   | {
-      /** UNKNOWN is one of a later version: skip it. */
+      /** UNKNOWN is a type from a later version, which readers should skip. */
       readonly type: Exclude<ControlType, TransactionOutcome> | "UNKNOWN";
       readonly offset: number;
       readonly timestamp: number;
@@ -89,13 +89,14 @@ function build(
 }
 
 /**
- * @returns what the control batch at `at` says; one record as a rule.
- * @throws {ClusterError} INVALID_RECORD when it is no control batch or a record's key or value is too short; others as `RecordReader`.
+ * Decodes the control batch at `at`, which normally has one record.
+ * @throws {ClusterError} INVALID_RECORD if it is not a control batch or a key or value is too
+ * short; otherwise as `RecordReader`.
  */
 export function readControlBatch(bytes: Uint8Array, at: number, compression: Compression): readonly ControlRecord[] {
   const records = [...readRecords(bytes, at, compression)];
   if (!isControl(attributesOf(bytes, at))) {
-    throw new ClusterError("INVALID_RECORD", `the batch at offset ${baseOffsetOf(bytes, at)} is no control batch`);
+    throw new ClusterError("INVALID_RECORD", `the batch at offset ${baseOffsetOf(bytes, at)} is not a control batch`);
   }
   return records.map(readControlRecord);
 }
@@ -103,7 +104,7 @@ export function readControlBatch(bytes: Uint8Array, at: number, compression: Com
 function readControlRecord(record: LogRecord): ControlRecord {
   const { offset, timestamp, key, value } = record;
   if (key === null || key.length < keyBytes || readInt16(key, 0) < 0) {
-    throw new ClusterError("INVALID_RECORD", `the control record at offset ${offset} has no key of version and type`);
+    throw new ClusterError("INVALID_RECORD", `the control record at offset ${offset} has no version and type in its key`);
   }
   const type = controlTypes[readInt16(key, 2)] ?? "UNKNOWN";
   if (type !== "ABORT" && type !== "COMMIT") return { type, offset, timestamp, value };

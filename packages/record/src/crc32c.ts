@@ -5,15 +5,15 @@ import { type Compression, crc32cInScript, crc32cPolynomial } from "@varve/model
 
 export { crc32cInScript };
 
-/** From this size on a native call pays for itself, the view of the bytes that it needs included. */
+/** From this size on, the native call is faster, including the subarray that it needs. */
 export const nativeCrcBytesMin = 256;
 
-/** @returns the checksum of `bytes[from, to)`, unsigned, by whichever way is the faster for its size. */
+/** The unsigned checksum of `bytes[from, to)`. */
 export function crc32c(bytes: Uint8Array, from: number, to: number, compression: Compression): number {
   return to - from < nativeCrcBytesMin ? crc32cInScript(bytes, from, to) : compression.crc32c(bytes.subarray(from, to));
 }
 
-/** Of polynomials over GF(2), modulo that of the checksum; bit 31 is the coefficient of x^0. */
+/** Multiplies polynomials over GF(2), modulo the CRC polynomial. Bit 31 is the coefficient of x^0. */
 function product(one: number, other: number): number {
   let result = 0;
   let shifted = other;
@@ -37,11 +37,11 @@ function buildPowers(): Int32Array {
 }
 
 /**
- * The checksum of two pieces, one behind the other, without a look at their bytes: in half a microsecond, whatever their length.
- * @param secondBytes length of the second, below 2^32. @returns unsigned.
+ * Computes the unsigned checksum of a concatenation from the checksums of its two parts.
+ * @param secondBytes the length of the second part, below 2^32.
  */
 export function joinedCrc32c(first: number, second: number, secondBytes: number): number {
-  // As it is of nothing.
+  // Shifting zero, the checksum of empty input, yields zero.
   if (first === 0) return second;
   let shifted = first;
   for (let bits = secondBytes, at = 0; bits !== 0; bits >>>= 1, at++) if ((bits & 1) !== 0) shifted = product(powers[at]!, shifted);

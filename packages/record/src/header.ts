@@ -1,15 +1,14 @@
-// Reading and stamping a batch's header in place. Nothing here looks at the records, or checks what it reads: see validate.ts.
-// Every function takes the bytes and the position of the batch in them. For batches that a check of validate.ts has passed all
-// numbers are exact; for others an int64 outside ±(2^53 - 1) comes back rounded from the single-field readers.
+// Reads and writes batch header fields in place, given a buffer and the batch's position in it. The
+// single-field readers do not validate (see validate.ts), and round an int64 outside ±(2^53 - 1).
 
 import { ClusterError, type Codec, type Compression, codecs } from "@varve/model";
 import { crc32c } from "./crc32c.ts";
 import { readInt16, readInt32, readInt64, readUint32, writeInt16, writeInt32, writeInt64 } from "./integers.ts";
 import * as layout from "./layout.ts";
 
-/** A header as the bytes say it, `-1` for none where Kafka's format says so; `codecOf` and its neighbours read the attributes. */
+/** Raw header fields, with -1 for absent values as in Kafka's format. */
 export interface BatchHeader {
-  /** Where the batch begins in its bytes. */
+  /** The batch's byte position in its buffer. */
   readonly at: number;
   /** Header and records. */
   readonly sizeBytes: number;
@@ -76,7 +75,7 @@ function firstUnsafeField(header: BatchHeader): string | undefined {
   return Number.isSafeInteger(header.producerId) ? undefined : "producerId";
 }
 
-/** Header and records: `batchLength + 12`. Whatever the bytes say: may be negative, or larger than what is there. */
+/** `batchLength + 12`. Not validated: it may be negative or exceed the buffer. */
 export function batchSize(bytes: Uint8Array, at: number): number {
   return readInt32(bytes, at + layout.batchLengthAt) + layout.batchLengthOffsetBytes;
 }
@@ -110,7 +109,7 @@ export function attributesOf(bytes: Uint8Array, at: number): number {
   return readInt16(bytes, at + layout.attributesAt);
 }
 
-/** The first record's time, or with the delete-horizon bit that horizon. */
+/** The first record's timestamp, or the delete horizon if that attribute is set. */
 export function baseTimestampOf(bytes: Uint8Array, at: number): number {
   return readInt64(bytes, at + layout.baseTimestampAt);
 }
@@ -135,14 +134,14 @@ export function recordCountOf(bytes: Uint8Array, at: number): number {
   return readInt32(bytes, at + layout.recordCountAt);
 }
 
-/** @throws {ClusterError} UNSUPPORTED_COMPRESSION_TYPE for the numbers 5 to 7, which mean nothing. */
+/** @throws {ClusterError} UNSUPPORTED_COMPRESSION_TYPE for the unassigned ids 5 to 7. */
 export function codecOf(attributes: number): Codec {
   const codec = codecs[attributes & layout.codecMask];
   if (codec !== undefined) return codec;
   throw new ClusterError("UNSUPPORTED_COMPRESSION_TYPE", `codec ${attributes & layout.codecMask} is not one of ${codecs.join(", ")}`);
 }
 
-/** The records bear the time of the append, which is `maxTimestamp`. */
+/** If set, `maxTimestamp` is the append time and applies to every record. */
 export function isLogAppendTime(attributes: number): boolean {
   return (attributes & layout.logAppendTimeBit) !== 0;
 }
@@ -151,23 +150,23 @@ export function isTransactional(attributes: number): boolean {
   return (attributes & layout.transactionalBit) !== 0;
 }
 
-/** The batch is the cluster's own and is shown to no application: see control-batch.ts. */
+/** See control-batch.ts. */
 export function isControl(attributes: number): boolean {
   return (attributes & layout.controlBit) !== 0;
 }
 
-/** Compaction has set a time from which on it may drop the batch's tombstones; `baseTimestamp` holds it. */
+/** If set, `baseTimestamp` is the time from which compaction may drop the batch's tombstones. */
 export function hasDeleteHorizon(attributes: number): boolean {
   return (attributes & layout.deleteHorizonBit) !== 0;
 }
 
-/** Writes what a leader assigns: both fields lie outside the checksum, so nothing else changes. */
+/** Sets the leader-assigned fields. The checksum does not cover them. */
 export function stampBatch(bytes: Uint8Array, at: number, baseOffset: number, leaderEpoch: number): void {
   writeInt64(bytes, at + layout.baseOffsetAt, baseOffset);
   writeInt32(bytes, at + layout.partitionLeaderEpochAt, leaderEpoch);
 }
 
-/** Gives all records the time of the append: `maxTimestamp`, its bit, and a new checksum over the whole batch. */
+/** Sets `maxTimestamp` and the LogAppendTime bit, and recomputes the checksum. */
 export function stampLogAppendTime(bytes: Uint8Array, at: number, timeMs: number, compression: Compression): void {
   writeInt16(bytes, at + layout.attributesAt, attributesOf(bytes, at) | layout.logAppendTimeBit);
   stampMaxTimestamp(bytes, at, timeMs, compression);
@@ -179,7 +178,7 @@ export function stampMaxTimestamp(bytes: Uint8Array, at: number, timeMs: number,
   stampChecksum(bytes, at, compression);
 }
 
-/** Who sent a batch, and as his how-manieth record: what an idempotent producer's batch bears. */
+/** The header fields of an idempotent producer. */
 export interface BatchProducer {
   /** At least 0. */
   readonly id: number;
@@ -189,13 +188,13 @@ export interface BatchProducer {
   readonly baseSequence: number;
 }
 
-/** Gives a finished batch another producer id, epoch and sequence, and a new checksum: for one whose producer had to begin anew. */
+/** Resequences a finished batch and recomputes its checksum. */
 export function stampProducer(bytes: Uint8Array, at: number, producer: BatchProducer, compression: Compression): void {
   writeProducer(bytes, at, producer);
   stampChecksum(bytes, at, compression);
 }
 
-/** Writes the three fields of a producer, without the checksum that covers them. */
+/** Writes the producer fields without updating the checksum. */
 export function writeProducer(bytes: Uint8Array, at: number, producer: BatchProducer | undefined): void {
   writeInt64(bytes, at + layout.producerIdAt, producer?.id ?? layout.none);
   writeInt16(bytes, at + layout.producerEpochAt, producer?.epoch ?? layout.none);
@@ -207,7 +206,7 @@ export function stampChecksum(bytes: Uint8Array, at: number, compression: Compre
   writeInt32(bytes, at + layout.crcAt, crc32c(bytes, at + layout.checksummedAt, at + batchSize(bytes, at), compression));
 }
 
-/** @returns whether a batch that lies wholly in `bytes` matches its checksum. */
+/** `bytes` must contain the whole batch. */
 export function hasValidChecksum(bytes: Uint8Array, at: number, compression: Compression): boolean {
   return crc32c(bytes, at + layout.checksummedAt, at + batchSize(bytes, at), compression) === crcOf(bytes, at);
 }

@@ -1,4 +1,5 @@
-// Record batches as bytes: build, check, stamp, walk, read. Codecs and checksums come in through the compression port of the model.
+// Encodes, validates and decodes Kafka v2 record batches. The `Compression` port supplies the
+// codecs.
 
 export {
   BatchBuilder,

@@ -1,4 +1,4 @@
-// Big-endian integers in bytes, by shifts: a DataView for each batch would cost more than the fields it reads.
+// Reads and writes big-endian integers with shifts, which is cheaper than a DataView per batch.
 
 /** 2^32, the weight of an int64's upper half. */
 const high = 4_294_967_296;
@@ -15,7 +15,7 @@ export function readUint32(bytes: Uint8Array, at: number): number {
   return readInt32(bytes, at) >>> 0;
 }
 
-/** @returns an int64; outside ±(2^53 - 1) it is rounded and no safe integer, for which callers test. */
+/** Values outside ±(2^53 - 1) are rounded. Callers check with `Number.isSafeInteger`. */
 export function readInt64(bytes: Uint8Array, at: number): number {
   return readInt32(bytes, at) * high + readUint32(bytes, at + 4);
 }

@@ -1,20 +1,20 @@
-// Where each field of a record batch's header stands, and what its attribute bits mean. Reading and writing the fields is header.ts.
-// All numbers are big-endian. A test reads the drawing and holds it against the constants below.
+// Field positions and attribute bits of the record batch header. The accessors are in header.ts.
+// All numbers are big-endian. A test checks this table against the constants below.
 //
 //  byte  field                 type    meaning
 //     0  baseOffset            int64   offset of the first record; stamped by the leader, outside the checksum
-//     8  batchLength           int32   bytes behind this field: the size of the batch minus 12
+//     8  batchLength           int32   bytes after this field: the size of the batch minus 12
 //    12  partitionLeaderEpoch  int32   epoch of the leader that appended it; stamped by the leader, outside the checksum
 //    16  magic                 int8    2
 //    17  crc                   uint32  CRC-32C of everything from byte 21 to the end
 //    21  attributes            int16   bits 0-2 codec, 3 LogAppendTime, 4 transactional, 5 control, 6 delete horizon
-//    23  lastOffsetDelta       int32   last offset minus base offset; compaction leaves it as it was
-//    27  baseTimestamp         int64   what the records' timestamp deltas count from; with bit 6 the delete horizon
+//    23  lastOffsetDelta       int32   last offset minus base offset; compaction preserves it
+//    27  baseTimestamp         int64   base of the records' timestamp deltas; with bit 6 the delete horizon
 //    35  maxTimestamp          int64   the latest timestamp; with bit 3 the time of the append, and every record's time
 //    43  producerId            int64   -1 is none
 //    51  producerEpoch         int16   -1 is none
 //    53  baseSequence          int32   sequence of the first record, -1 is none
-//    57  recordCount           int32   records behind the header; 0 once compaction has emptied the batch
+//    57  recordCount           int32   records after the header; 0 once compaction has emptied the batch
 //    61  records               bytes   the records, or one compressed blob of them
 
 export const baseOffsetAt = 0;
@@ -34,7 +34,7 @@ export const recordsAt = 61;
 
 /** Size of a batch's header, and of the smallest batch. */
 export const batchHeaderBytes = 61;
-/** `batchLength` counts from behind itself. */
+/** `batchLength` excludes itself and `baseOffset`. */
 export const batchLengthOffsetBytes = 12;
 /** The checksum covers a batch from here to its end. */
 export const checksummedAt = 21;
@@ -50,5 +50,5 @@ export const controlBit = 0x20;
 export const deleteHorizonBit = 0x40;
 export const unknownAttributeBits = 0xff80;
 
-/** What "none" is in `producerId`, `producerEpoch`, `baseSequence`, and a record without a time. */
+/** An absent producer id, producer epoch, base sequence or timestamp. */
 export const none = -1;

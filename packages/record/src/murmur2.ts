@@ -1,5 +1,4 @@
-// Which partition a keyed record belongs to: murmur2 as Kafka's clients compute it, so that a key lands alike whoever sends it.
-// Records without a key are the producer's own affair.
+// Kafka's murmur2 key hash, so that a key maps to the same partition as with its Java client.
 
 const seed = 0x9747b28c;
 const multiplier = 0x5bd1e995;

@@ -7,13 +7,13 @@ import * as layout from "./layout.ts";
 import { RecordReader } from "./record-reader.ts";
 import { checkFrame, hasSafeTimes, hex, invalid, wrongChecksum } from "./validate.ts";
 
-/** What a topic allows a producer to send. */
+/** A topic's limits on produced batches. */
 export interface ProduceBounds {
   /** `max.message.bytes` */
   readonly batchBytesMax: number;
   /** `segment.bytes` */
   readonly segmentBytesMax: number;
-  /** `message.timestamp.type`; with LogAppendTime the producer's times are replaced, and not held against the bounds. */
+  /** `message.timestamp.type`. LogAppendTime replaces the producer's timestamps, so no bounds apply. */
   readonly timestampType: "CreateTime" | "LogAppendTime";
   /** `message.timestamp.before.max.ms` */
   readonly timestampBeforeMaxMs: number;
@@ -38,7 +38,7 @@ export function checkProducedBatch(bytes: Uint8Array, bounds: ProduceBounds, now
   if (!header.hasValidChecksum(bytes, 0, compression)) return wrongChecksum(bytes, 0);
   if (sizeBytes !== bytes.length) {
     return invalid(
-      `one batch is expected for each partition of a request; behind its ${sizeBytes} bytes are ${bytes.length - sizeBytes} more`,
+      `one batch is expected for each partition of a request; its ${sizeBytes} bytes are followed by ${bytes.length - sizeBytes} more`,
     );
   }
   return (
@@ -51,13 +51,13 @@ export function checkProducedBatch(bytes: Uint8Array, bounds: ProduceBounds, now
 
 function checkAttributes(attributes: number): Failure | undefined {
   if ((attributes & layout.unknownAttributeBits) !== 0) {
-    return invalid(`attributes 0x${hex(attributes & 0xffff)} set bits that mean nothing`);
+    return invalid(`attributes 0x${hex(attributes & 0xffff)} set unknown bits`);
   }
-  if (header.isControl(attributes)) return invalid("a control batch is the cluster's own; no client may send one");
+  if (header.isControl(attributes)) return invalid("clients may not send a control batch");
   if (header.isTransactional(attributes)) return invalid("transactions are not supported; send the batch without the transactional bit");
-  if (header.hasDeleteHorizon(attributes)) return invalid("the delete-horizon bit is compaction's own; no client may set it");
+  if (header.hasDeleteHorizon(attributes)) return invalid("clients may not set the delete-horizon bit");
   if (header.isLogAppendTime(attributes)) {
-    return { code: "INVALID_TIMESTAMP", message: "the LogAppendTime bit is the broker's own; no client may set it" };
+    return { code: "INVALID_TIMESTAMP", message: "clients may not set the LogAppendTime bit" };
   }
   const codec = attributes & layout.codecMask;
   if (codec >= codecs.length) {
@@ -81,7 +81,7 @@ function checkOffsets(bytes: Uint8Array): Failure | undefined {
   return checkCount(bytes, recordCount);
 }
 
-/** Every record takes an offset: a count that cannot be true would use them up, and segments with them. */
+/** Each record takes an offset, so an inflated count would waste offsets and force segment rolls. */
 function checkCount(bytes: Uint8Array, recordCount: number): Failure | undefined {
   const sectionBytes = bytes.length - layout.recordsAt;
   const isCompressed = (header.attributesOf(bytes, 0) & layout.codecMask) !== 0;
@@ -93,9 +93,9 @@ function checkCount(bytes: Uint8Array, recordCount: number): Failure | undefined
 
 function checkProducer(bytes: Uint8Array): Failure | undefined {
   const id = header.producerIdOf(bytes, 0);
-  // Epoch and sequence mean nothing then; widespread clients leave 0 in them.
+  // Without a producer id, epoch and sequence are ignored. Common clients leave them at 0.
   if (id === layout.none) return undefined;
-  if (!Number.isSafeInteger(id) || id < 0) return invalid(`producerId is ${id}; it is -1 or 0 to 2^53 - 1`);
+  if (!Number.isSafeInteger(id) || id < 0) return invalid(`producerId is ${id}; it must be -1 or 0 to 2^53 - 1`);
   const epoch = header.producerEpochOf(bytes, 0);
   if (epoch < 0) return invalid(`producerEpoch is ${epoch} with producerId ${id}; it must be at least 0`);
   const sequence = header.baseSequenceOf(bytes, 0);
@@ -103,7 +103,7 @@ function checkProducer(bytes: Uint8Array): Failure | undefined {
 }
 
 function checkTimes(bytes: Uint8Array, bounds: ProduceBounds, nowMs: number, compression: Compression): Failure | undefined {
-  if (!hasSafeTimes(bytes, 0)) return badTime("a time lies outside ±(2^53 - 1) ms");
+  if (!hasSafeTimes(bytes, 0)) return badTime("a timestamp is outside ±(2^53 - 1) ms");
   if (bounds.timestampType === "LogAppendTime") return undefined;
   const failure = checkTime("maxTimestamp", header.maxTimestampOf(bytes, 0), bounds, nowMs);
   if (failure !== undefined || bounds.timestampBeforeMaxMs >= Number.MAX_SAFE_INTEGER) return failure;

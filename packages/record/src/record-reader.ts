@@ -1,5 +1,5 @@
-// Reads the records of a batch one after the other, without an object for each: the reader's own fields are the current record.
-// It believes nothing: counts and lengths are held against the bytes that are there, and compressed records are opened under a cap.
+// A cursor over a batch's records that allocates no record objects. Input is untrusted: counts and
+// lengths are bounds-checked, and decompression is capped.
 
 import { ClusterError, type Compression, DecompressionError } from "@varve/model";
 import { decompressedBytesCap } from "./decompressed-size.ts";
@@ -14,10 +14,10 @@ export interface RecordHeader {
   readonly value: Uint8Array | null;
 }
 
-/** A record by itself. Key, value and header values are views of the bytes that were read: copy what must outlive them. */
+/** A decoded record. Its key, value and header values are views into the source buffer. */
 export interface LogRecord {
   readonly offset: number;
-  /** Milliseconds; -1 is "no time". */
+  /** Milliseconds, or -1 for none. */
   readonly timestamp: number;
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
@@ -25,19 +25,19 @@ export interface LogRecord {
 }
 
 export interface OpenOptions {
-  /** Default true; false when the caller has passed this very batch through `checkStoredBatch`. */
+  /** Default true. Pass false only if the batch has passed `checkStoredBatch`. */
   readonly verify?: boolean;
 }
 
 const noBytes = new Uint8Array(0);
 const noHeaders: readonly RecordHeader[] = [];
-/** A record's header is at least the lengths of its key and of its value. */
+/** One byte each for the key length and the value length. */
 const recordHeaderBytesMin = 2;
 
 export class RecordReader {
-  /** Offset of the current record. Valid, as all about a record, once `next` has returned true. */
+  /** The current record's offset. Like its other fields, valid once `next` has returned true. */
   offset = 0;
-  /** Its time: its own, or in a batch with LogAppendTime that of the append. Milliseconds; -1 is "no time". */
+  /** Milliseconds, or -1 for none. With LogAppendTime, the batch's append time. */
   timestamp = 0;
   readonly #compression: Compression;
   readonly #cursor = { bytes: noBytes as Uint8Array, at: 0, end: 0 };
@@ -104,11 +104,12 @@ export class RecordReader {
   }
 
   /**
-   * Turns to the batch at `at`; the first `next` goes to its first record. A batch that compaction has emptied has none.
-   *
-   * @param bytes may go on behind the batch; they must not change while it is read.
-   * @throws {ClusterError} CORRUPT_MESSAGE, INVALID_RECORD, UNSUPPORTED_FOR_MESSAGE_FORMAT or UNSUPPORTED_COMPRESSION_TYPE: the batch
-   *   is damaged, its count cannot be true, or its records do not decompress, or not within the cap. The reader then holds no record.
+   * Positions the reader before the first record of the batch at `at`. A compacted batch may be
+   * empty.
+   * @param bytes may extend past the batch, and must not change during reading.
+   * @throws {ClusterError} CORRUPT_MESSAGE, INVALID_RECORD, UNSUPPORTED_FOR_MESSAGE_FORMAT or
+   * UNSUPPORTED_COMPRESSION_TYPE if the batch is corrupt, has an impossible record count or does
+   * not decompress within the cap. The reader is then empty.
    */
   open(bytes: Uint8Array, at = 0, options: OpenOptions = {}): void {
     this.#recordCount = 0;
@@ -160,18 +161,18 @@ export class RecordReader {
   }
 
   /**
-   * Goes to the next record.
-   *
-   * @returns false when there is none.
-   * @throws {ClusterError} INVALID_RECORD when the record is broken, its offset or time cannot be, or bytes are left behind the last.
+   * Advances to the next record.
+   * @returns false at the end.
+   * @throws {ClusterError} INVALID_RECORD for a malformed record, an invalid offset or timestamp,
+   * or trailing bytes.
    */
   next(): boolean {
     if (this.#read === this.#recordCount) return false;
     try {
       this.#advance();
     } catch (error) {
-      const named = error instanceof VarintError ? this.#broken(error.message, error) : error;
-      // There is no way to find the next record behind a broken one.
+      const named = error instanceof VarintError ? this.#malformed(error.message, error) : error;
+      // The records after a malformed one cannot be located.
       this.#recordCount = this.#read;
       throw named;
     }
@@ -185,18 +186,18 @@ export class RecordReader {
     const length = readVarint(cursor);
     const end = cursor.at + length;
     if (length < recordBytesMin - 1 || end > bytes.length) {
-      throw this.#broken(`its length is ${length}, ${bytes.length - cursor.at} bytes are left`);
+      throw this.#malformed(`its length is ${length}, ${bytes.length - cursor.at} bytes are left`);
     }
     cursor.end = end;
-    cursor.at += 1; // the attributes: no bit of theirs has a meaning
+    cursor.at += 1; // record attributes, unused
     const timestampDelta = readVarlong(cursor);
     this.#fieldsAt = cursor.at;
     const offset = this.#baseOffset + readVarint(cursor);
     if (offset <= this.offset || offset > this.#lastOffset) {
-      throw this.#broken(`its offset is ${offset}; it must lie behind ${this.offset} and not behind ${this.#lastOffset}`);
+      throw this.#malformed(`its offset is ${offset}; it must be above ${this.offset} and at most ${this.#lastOffset}`);
     }
     const timestamp = this.#appendTime ?? this.#baseTimestamp + timestampDelta;
-    if (!Number.isSafeInteger(timestamp)) throw this.#broken("its time lies outside ±(2^53 - 1) ms");
+    if (!Number.isSafeInteger(timestamp)) throw this.#malformed("its timestamp is outside ±(2^53 - 1) ms");
     this.#keyLength = readVarint(cursor);
     this.#keyAt = cursor.at;
     this.#skip(this.#keyLength, -1, "key");
@@ -206,9 +207,9 @@ export class RecordReader {
     this.#headerCount = readVarint(cursor);
     this.#headersAt = cursor.at;
     if (this.#headerCount !== 0) this.#skipHeaders();
-    if (cursor.at !== end) throw this.#broken(`its fields end ${end - cursor.at} bytes before its length says`);
+    if (cursor.at !== end) throw this.#malformed(`its fields end ${end - cursor.at} bytes before its length says`);
     if (this.#read + 1 === this.#recordCount && end < bytes.length) {
-      throw this.#invalid(`${bytes.length - end} bytes are left behind its last record`);
+      throw this.#invalid(`${bytes.length - end} bytes remain after its last record`);
     }
     this.#read += 1;
     this.offset = offset;
@@ -219,7 +220,7 @@ export class RecordReader {
     const cursor = this.#cursor;
     const left = cursor.end - cursor.at;
     if (this.#headerCount < 0 || this.#headerCount * recordHeaderBytesMin > left) {
-      throw this.#broken(`it claims ${this.#headerCount} headers in ${left} bytes`);
+      throw this.#malformed(`it claims ${this.#headerCount} headers in ${left} bytes`);
     }
     for (let index = 0; index < this.#headerCount; index++) {
       this.#skip(readVarint(cursor), 0, "header key");
@@ -227,11 +228,11 @@ export class RecordReader {
     }
   }
 
-  /** Steps over a field. @param lengthMin -1 where null is legal, else 0. */
+  /** @param lengthMin -1 if the field is nullable, otherwise 0. */
   #skip(length: number, lengthMin: number, what: string): void {
     const cursor = this.#cursor;
     if (length < lengthMin || length > cursor.end - cursor.at) {
-      throw this.#broken(`its ${what} has the length ${length}, ${cursor.end - cursor.at} bytes are left`);
+      throw this.#malformed(`its ${what} has length ${length}, ${cursor.end - cursor.at} bytes are left`);
     }
     if (length > 0) cursor.at += length;
   }
@@ -250,18 +251,17 @@ export class RecordReader {
   }
 
   #invalid(what: string, cause?: unknown): ClusterError {
-    return new ClusterError("INVALID_RECORD", `the batch of the offsets ${this.#baseOffset} to ${this.#lastOffset}: ${what}`, { cause });
+    return new ClusterError("INVALID_RECORD", `the batch at offsets ${this.#baseOffset} to ${this.#lastOffset}: ${what}`, { cause });
   }
 
-  #broken(what: string, cause?: unknown): ClusterError {
-    return this.#invalid(`record ${this.#read + 1} of ${this.#recordCount} is broken: ${what}`, cause);
+  #malformed(what: string, cause?: unknown): ClusterError {
+    return this.#invalid(`record ${this.#read + 1} of ${this.#recordCount} is malformed: ${what}`, cause);
   }
 }
 
 /**
- * The records of one batch as objects of their own: for tools, tests and wherever a handful of records is read.
- *
- * @throws {ClusterError} as `RecordReader`; the records before the damage come first.
+ * Yields a batch's records as objects. Use `RecordReader` on hot paths.
+ * @throws {ClusterError} as `RecordReader`, after yielding the records before the corruption.
  */
 export function* readRecords(bytes: Uint8Array, at: number, compression: Compression): Generator<LogRecord, void, undefined> {
   const reader = new RecordReader(compression);

@@ -1,4 +1,4 @@
-// Sequence numbers of an idempotent producer: they count from 0 to 2^31 - 1 and then from 0 again.
+// Arithmetic on producer sequence numbers, which wrap from 2^31 - 1 to 0.
 
 const sequences = 2 ** 31;
 

@@ -1,29 +1,28 @@
-// Text as UTF-8 without an array for each piece: a stage on which it is encoded before its place and size are known, and the way back.
-// Short text goes letter by letter, the rest through the platform.
+// UTF-8 encoding into a reusable buffer, and decoding. Both have a fast path for short ASCII
+// strings.
 
 const encoder = new TextEncoder();
-// A byte order mark at the front of a name belongs to the name.
+// Preserves a leading byte order mark.
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Up to here a loop over the letters costs less than a call of the platform. */
+/** Up to this length, a loop is faster than TextEncoder or TextDecoder. */
 const loopLengthMax = 16;
 export const utf8BytesPerUnitMax = 3;
-/** What a stage keeps between uses; a longer text makes it grow for the moment. */
-const stageKeptBytesMax = 65_536;
+const retainedBytesMax = 65_536;
 
-/** Scratch memory: filled from the front, then copied elsewhere, within one call of its owner. */
-export class Stage {
+/** Holds encoded text until its size and final position are known. */
+export class ScratchBuffer {
   bytes: Uint8Array = new Uint8Array(0);
-  /** Everything before it is filled. */
+  /** The write position. */
   at = 0;
 
-  /** Empties the stage, and lets go of what an unusually long text had made it take. */
+  /** Empties the buffer, and frees it if a long string made it grow. */
   clear(): void {
     this.at = 0;
-    if (this.bytes.length > stageKeptBytesMax) this.bytes = new Uint8Array(0);
+    if (this.bytes.length > retainedBytesMax) this.bytes = new Uint8Array(0);
   }
 
-  /** Makes room for `more` bytes behind `at`. */
+  /** Ensures capacity for `more` bytes after `at`. */
   reserve(more: number): void {
     if (this.at + more <= this.bytes.length) return;
     const grown = new Uint8Array(Math.max(4096, 2 * this.bytes.length, this.at + more));
@@ -54,7 +53,7 @@ export class Stage {
   }
 }
 
-/** @returns `bytes[from, to)` as text; what is no UTF-8 becomes U+FFFD. */
+/** Decodes `bytes[from, to)`. Invalid UTF-8 becomes U+FFFD. */
 export function readUtf8(bytes: Uint8Array, from: number, to: number): string {
   if (to - from <= loopLengthMax) {
     let text = "";

@@ -1,15 +1,14 @@
-// What is checked of a batch before anyone relies on it: all of the header and the checksum, never the records behind it.
-// Batches from clients pass the further checks in produced-batch.ts.
+// Validates a batch's header and checksum without parsing its records. produced-batch.ts has
+// further checks for batches from clients.
 
 import type { Compression, Failure } from "@varve/model";
 import * as header from "./header.ts";
 import * as layout from "./layout.ts";
 
 /**
- * Checks that a whole, undamaged batch stands at `at`: size, magic, checksum, and numbers that can be relied on from here.
- *
- * @param bytes may go on behind the batch.
- * @returns undefined when it does; a batch that is cut off is a CORRUPT_MESSAGE like any other damage.
+ * Checks the size, magic, checksum and numeric ranges of the batch at `at`.
+ * @param bytes may extend past the batch.
+ * @returns undefined if it is valid. A truncated batch is a CORRUPT_MESSAGE.
  */
 export function checkStoredBatch(bytes: Uint8Array, at: number, compression: Compression): Failure | undefined {
   const frame = checkFrame(bytes, at, "CORRUPT_MESSAGE");
@@ -18,52 +17,51 @@ export function checkStoredBatch(bytes: Uint8Array, at: number, compression: Com
   const baseOffset = header.baseOffsetOf(bytes, at);
   const lastOffset = header.lastOffsetOf(bytes, at);
   if (!(baseOffset >= 0 && lastOffset >= baseOffset && Number.isSafeInteger(lastOffset))) {
-    return invalid(
-      `the batch at byte ${at} has the offsets ${baseOffset} to ${lastOffset}, which do not lie in order within 0 to 2^53 - 1`,
-    );
+    return invalid(`the batch at byte ${at} has offsets ${baseOffset} to ${lastOffset}, which are out of order or outside 0 to 2^53 - 1`);
   }
-  if (!hasSafeTimes(bytes, at)) return invalid(`the batch at byte ${at} has a time outside ±(2^53 - 1) ms`);
+  if (!hasSafeTimes(bytes, at)) return invalid(`the batch at byte ${at} has a timestamp outside ±(2^53 - 1) ms`);
   if (!Number.isSafeInteger(header.producerIdOf(bytes, at))) return invalid(`the batch at byte ${at} has a producer id above 2^53 - 1`);
   return undefined;
 }
 
 /** Where a walk over back-to-back batches ended, and why. */
 export interface WalkEnd {
-  /** Behind the last whole batch. */
+  /** The position after the last complete batch. */
   readonly at: number;
-  /** `end`: nothing is left. `cut`: what is left is the front of a batch. `damaged`: what is left is no batch. */
+  /** What remains: nothing (`end`), a truncated batch (`cut`) or corrupt data (`damaged`). */
   readonly kind: "end" | "cut" | "damaged";
-  /** A sentence for people. */
   readonly message: string;
 }
 
 /**
- * Goes from batch to batch by their lengths and magic, without their checksums.
- *
- * @param visit is called with position and size of every batch that lies wholly in `bytes`.
+ * Iterates over concatenated batches, checking length and magic but not checksums.
+ * @param visit called for each complete batch.
  */
 export function walkBatches(bytes: Uint8Array, visit: (at: number, sizeBytes: number) => void): WalkEnd {
   let at = 0;
   for (;;) {
     const left = bytes.length - at;
     if (left === 0) return { at, kind: "end", message: `${at} bytes of whole batches` };
-    if (left <= layout.magicAt) return { at, kind: "cut", message: `the batch at byte ${at} is cut within its header` };
+    if (left <= layout.magicAt) return { at, kind: "cut", message: `the batch at byte ${at} is truncated within its header` };
     const sizeBytes = header.batchSize(bytes, at);
-    const damage = checkLengthAndMagic(sizeBytes, header.magicOf(bytes, at), at);
-    if (damage !== undefined) return { at, kind: "damaged", message: damage.message };
-    if (sizeBytes > left) return { at, kind: "cut", message: `the batch at byte ${at} is cut: ${left} of ${sizeBytes} bytes are there` };
+    const failure = checkLengthAndMagic(sizeBytes, header.magicOf(bytes, at), at);
+    if (failure !== undefined) return { at, kind: "damaged", message: failure.message };
+    if (sizeBytes > left)
+      return { at, kind: "cut", message: `the batch at byte ${at} is truncated: ${left} of ${sizeBytes} bytes are present` };
     visit(at, sizeBytes);
     at += sizeBytes;
   }
 }
 
-export function checkFrame(bytes: Uint8Array, at: number, whenCut: "CORRUPT_MESSAGE" | "INVALID_RECORD"): Failure | undefined {
+export function checkFrame(bytes: Uint8Array, at: number, truncatedCode: "CORRUPT_MESSAGE" | "INVALID_RECORD"): Failure | undefined {
   const left = bytes.length - at;
-  if (left <= layout.magicAt) return { code: whenCut, message: `the batch at byte ${at} is cut: ${left} bytes are less than a header` };
+  if (left <= layout.magicAt)
+    return { code: truncatedCode, message: `the batch at byte ${at} is truncated: ${left} bytes are less than a header` };
   const sizeBytes = header.batchSize(bytes, at);
-  const damage = checkLengthAndMagic(sizeBytes, header.magicOf(bytes, at), at);
-  if (damage !== undefined) return damage;
-  if (sizeBytes > left) return { code: whenCut, message: `the batch at byte ${at} is cut: ${left} of ${sizeBytes} bytes are there` };
+  const failure = checkLengthAndMagic(sizeBytes, header.magicOf(bytes, at), at);
+  if (failure !== undefined) return failure;
+  if (sizeBytes > left)
+    return { code: truncatedCode, message: `the batch at byte ${at} is truncated: ${left} of ${sizeBytes} bytes are present` };
   return undefined;
 }
 
@@ -75,7 +73,7 @@ function checkLengthAndMagic(sizeBytes: number, magic: number, at: number): Fail
     };
   }
   if (magic !== layout.magicValue) {
-    return { code: "CORRUPT_MESSAGE", message: `the batch at byte ${at} has magic ${magic}, which no version knows` };
+    return { code: "CORRUPT_MESSAGE", message: `the batch at byte ${at} has magic ${magic}, which is not a known format` };
   }
   if (sizeBytes < layout.batchHeaderBytes) {
     return {

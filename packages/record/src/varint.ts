@@ -1,14 +1,14 @@
-// Zig-zag varints, as records use them: small numbers of either sign in few bytes. Neither side allocates.
-// int64 is a JavaScript number here; what lies outside ±(2^53 - 1) is never passed on as if it were exact.
+// Allocation-free zigzag varints, as used in records. An int64 is a JavaScript number, exact only
+// within ±(2^53 - 1).
 
-/** Bytes that are being read: `at` moves, `end` (exclusive) bounds it. */
+/** Reads advance `at` up to `end`, exclusive. */
 export interface Cursor {
   readonly bytes: Uint8Array;
   at: number;
   readonly end: number;
 }
 
-/** The bytes are no varint: cut off, or longer than its type allows. The caller knows where it was reading, and says so. */
+/** A truncated or overlong varint. The caller adds context. */
 export class VarintError extends Error {
   override readonly name = "VarintError";
 }
@@ -16,7 +16,7 @@ export class VarintError extends Error {
 const varintBytesMax = 5;
 const varlongBytesMax = 10;
 
-/** @returns bytes that `value`, an int32, takes: 1 to 5. */
+/** The encoded size of an int32: 1 to 5 bytes. */
 export function varintSize(value: number): number {
   const zigzag = ((value << 1) ^ (value >> 31)) >>> 0;
   if (zigzag < 0x80) return 1;
@@ -25,7 +25,7 @@ export function varintSize(value: number): number {
   return zigzag < 0x1000_0000 ? 4 : 5;
 }
 
-/** @returns bytes that `value`, a safe integer, takes: 1 to 8. */
+/** The encoded size of a safe integer: 1 to 8 bytes. */
 export function varlongSize(value: number): number {
   if (value === (value | 0)) return varintSize(value);
   // The zig-zag number is twice this and a sign bit; halving first keeps it exact.
@@ -38,7 +38,7 @@ export function varlongSize(value: number): number {
   return size;
 }
 
-/** Writes the int32 `value` at `at`. @returns the position behind it. */
+/** Writes the int32 `value` at `at`. @returns the next position. */
 export function writeVarint(into: Uint8Array, at: number, value: number): number {
   let zigzag = ((value << 1) ^ (value >> 31)) >>> 0;
   while (zigzag > 0x7f) {
@@ -49,7 +49,7 @@ export function writeVarint(into: Uint8Array, at: number, value: number): number
   return at;
 }
 
-/** Writes the safe integer `value` at `at`. @returns the position behind it. */
+/** Writes the safe integer `value` at `at`. @returns the next position. */
 export function writeVarlong(into: Uint8Array, at: number, value: number): number {
   if (value === (value | 0)) return writeVarint(into, at, value);
   const negative = value < 0;
@@ -83,7 +83,7 @@ export function readVarint(cursor: Cursor): number {
 }
 
 /**
- * @returns an int64. Outside ±(2^53 - 1) the result is rounded and no safe integer: callers test it with `Number.isSafeInteger`.
+ * @returns an int64. Outside ±(2^53 - 1) the result is rounded; callers check it with `Number.isSafeInteger`.
  * @throws {VarintError} past 10 bytes, or at the end.
  */
 export function readVarlong(cursor: Cursor): number {

@@ -139,9 +139,9 @@ describe("the limits", () => {
     ["bytes", value],
     ["letters", "v".repeat(100)],
     ["more bytes than letters", "é".repeat(50)],
-  ])("a record over the maximum is refused by name, as %s, and the batch goes on", (_what, field) => {
+  ])("a record over the maximum is rejected by name, as %s, and the batch goes on", (_what, field) => {
     const batch = builder({ bytesTarget: 80, bytesMax: sizeOf(1) - 1 });
-    expect(() => batch.append(now, null, field)).toThrow(/a record that makes its batch \d+ bytes or more; the limit is 169/);
+    expect(() => batch.append(now, null, field)).toThrow(/the record would make its batch \d+ bytes or more; the limit is 169/);
     expect(batch.append(now, "k", "v")).toBe(true);
     expect(toHex(batch.finish())).toBe(toHex(single("k", "v")));
   });
@@ -176,7 +176,7 @@ describe("times", () => {
     expect(readBatchHeader(batch.finish())).toMatchObject({ baseTimestamp: -1, maxTimestamp: -1 });
   });
 
-  test.each([Number.NaN, Number.POSITIVE_INFINITY, 0.5, 2 ** 53])("the time %d is refused and the batch goes on", (time) => {
+  test.each([Number.NaN, Number.POSITIVE_INFINITY, 0.5, 2 ** 53])("the time %d is rejected and the batch goes on", (time) => {
     const batch = builder();
     batch.append(now, null, "v");
     expect(() => batch.append(time, null, "v")).toThrow(ClusterError);

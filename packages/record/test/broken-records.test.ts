@@ -1,4 +1,4 @@
-// What a reader says of broken bytes, line by line beside what Kafka says. Where we differ, the tables here say why.
+// Compares the reader with Kafka's on malformed batches. The tables explain each difference.
 
 import { ClusterError, type Compression, DecompressionError } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
@@ -9,26 +9,26 @@ import { fromHex, type InvalidLine, lines } from "./golden.ts";
 
 const invalid = lines<InvalidLine>("invalid");
 
-/** What Kafka reads and we refuse: our words, and why. A star stands for any end. */
+/** Cases that only Varve rejects: the message and the reason. `*` matches any suffix. */
 const stricter: ReadonlyMap<string, readonly [message: RegExp, why: string]> = new Map([
   ["magic/real-*", [/has magic [01]; only 2 is stored/, "formats before magic 2 are not read"]],
   ["count/0", [/it claims no record in 63 bytes/, "the records would vanish without a word"]],
-  ["last-offset-delta/-1", [/has the offsets 0 to -1/, "the batch would end before it begins"]],
-  ["last-offset-delta/0", [/record 2 of 3 is broken: its offset is 1/, "the record lies behind the batch's last offset"]],
-  ["last-offset-delta/1", [/record 3 of 3 is broken: its offset is 2/, "the record lies behind the batch's last offset"]],
-  ["offset-delta/wrong-order-*", [/record 3 of 3 is broken: its offset is 1/, "a consumer's position must never go back"]],
-  ["offset-delta/all-zero-*", [/record 2 of 3 is broken: its offset is 0/, "a consumer's position must never stand still"]],
-  ["offset-delta/negative-*", [/record 2 of 3 is broken: its offset is -1/, "a consumer's position must never go back"]],
-  ["record/key-minus-two-*", [/its key has the length -2/, "-1 is the only length that means null"]],
-  ["record/value-minus-two-*", [/its value has the length -2/, "-1 is the only length that means null"]],
-  ["time/delta-overflow-*", [/its time lies outside ±\(2\^53 - 1\) ms/, "Kafka lets the sum wrap around"]],
+  ["last-offset-delta/-1", [/has offsets 0 to -1/, "the batch would end before it begins"]],
+  ["last-offset-delta/0", [/record 2 of 3 is malformed: its offset is 1/, "the record lies past the batch's last offset"]],
+  ["last-offset-delta/1", [/record 3 of 3 is malformed: its offset is 2/, "the record lies past the batch's last offset"]],
+  ["offset-delta/wrong-order-*", [/record 3 of 3 is malformed: its offset is 1/, "a consumer's position must never go back"]],
+  ["offset-delta/all-zero-*", [/record 2 of 3 is malformed: its offset is 0/, "a consumer's position must never stand still"]],
+  ["offset-delta/negative-*", [/record 2 of 3 is malformed: its offset is -1/, "a consumer's position must never go back"]],
+  ["record/key-minus-two-*", [/its key has length -2/, "-1 is the only length that means null"]],
+  ["record/value-minus-two-*", [/its value has length -2/, "-1 is the only length that means null"]],
+  ["time/delta-overflow-*", [/its timestamp is outside ±\(2\^53 - 1\) ms/, "Kafka lets the sum wrap around"]],
   ["payload/garbage-behind-gzip", [/do not decompress: gzip/, "the payload is one stream and nothing else"]],
   ["payload/garbage-behind-lz4", [/do not decompress: lz4 frame: 5 bytes are left behind it/, "the payload is one frame and nothing else"]],
   ["bomb/zstd", [/2080 bytes of zstd hold more than 1081856/, "memory is bounded"]],
   ["bomb/gzip", [/65261 bytes of gzip hold more than 2092752/, "memory is bounded"]],
 ]);
 
-/** What Kafka refuses and we do not, and why. */
+/** Cases that only Kafka rejects, and the reason. */
 const laxer: ReadonlyMap<string, string> = new Map([
   ["length/2147483647", "a claimed length behind the end is a batch that is cut, whatever the length; Kafka's walk stumbles over this one"],
 ]);
@@ -76,10 +76,10 @@ describe("broken bytes", () => {
 describe("what is said of damage", () => {
   test.each([
     ["crc/flip-byte-30", "CORRUPT_MESSAGE", "the batch at byte 0 does not match its checksum 0x59d19c05"],
-    ["count/2147483647", "INVALID_RECORD", "the batch of the offsets 0 to 2: it claims 2147483647 records in 63 bytes"],
-    ["count/2", "INVALID_RECORD", "the batch of the offsets 0 to 2: 21 bytes are left behind its last record"],
-    ["record/headers-huge-gzip", "INVALID_RECORD", "record 1 of 1 is broken: it claims 2147483647 headers in 0 bytes"],
-    ["record/length-too-long-none", "INVALID_RECORD", "record 1 of 1 is broken: its length is 9, 8 bytes are left"],
+    ["count/2147483647", "INVALID_RECORD", "the batch at offsets 0 to 2: it claims 2147483647 records in 63 bytes"],
+    ["count/2", "INVALID_RECORD", "the batch at offsets 0 to 2: 21 bytes remain after its last record"],
+    ["record/headers-huge-gzip", "INVALID_RECORD", "record 1 of 1 is malformed: it claims 2147483647 headers in 0 bytes"],
+    ["record/length-too-long-none", "INVALID_RECORD", "record 1 of 1 is malformed: its length is 9, 8 bytes are left"],
     ["attributes/codec-6", "UNSUPPORTED_COMPRESSION_TYPE", "codec 6 is not one of none, gzip, snappy, lz4, zstd"],
     ["payload/cut-one-zstd", "INVALID_RECORD", "its records do not decompress: zstd: unexpected end of file"],
     ["buffer/second-crc", "CORRUPT_MESSAGE", "the batch at byte 124 does not match its checksum 0x59d19c05"],

@@ -1,4 +1,4 @@
-// The drawing of the batch header and the constants that the code uses say the same.
+// The header table in layout.ts matches its constants.
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// What a broker says to a client's batch, line by line beside what Kafka says. Where we differ, the tables here say why.
+// Compares validation of produced batches with Kafka's. The tables explain each difference.
 
 import { type ErrorCode, type Failure, parseTopicConfig, topicConfigTable } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
@@ -19,7 +19,7 @@ const defaults: ProduceBounds = {
 /** When the corpus was appended. */
 const nowMs = 1_760_000_100_000;
 
-/** Kafka's answer as one error code; undefined when it takes the batch. A request is checked first, then the append. */
+/** Kafka's error code from the request check or else the append; undefined if it accepts the batch. */
 function kafkaCode(steps: { readonly produceRequest?: Answer; readonly append: Answer }): string | undefined {
   const refusal = [steps.produceRequest, steps.append].find((answer) => answer?.ok === false);
   if (refusal === undefined) return undefined;
@@ -33,14 +33,14 @@ const ours = (code: ErrorCode, why: string): Difference => ({ code, why });
 const passes = (why: string): Difference => ({ code: undefined, why });
 
 interface Difference {
-  /** What we answer; undefined is "taken". */
+  /** Varve's error code; undefined if it accepts the batch. */
   readonly code: ErrorCode | undefined;
   readonly why: string;
 }
 
-/** Every line of invalid.jsonl that we answer otherwise than Kafka, by its id; a star stands for any end. */
+/** The cases of invalid.jsonl where Varve differs from Kafka, by id. `*` matches any suffix. */
 const differences: ReadonlyMap<string, Difference> = new Map([
-  // Kafka takes these, or answers them with an accident.
+  // Kafka accepts these, or fails with an incidental error.
   [
     "length/2147483647",
     ours("INVALID_RECORD", "Kafka stumbles over the length (IllegalArgumentException); it is a cut batch like any other"),
@@ -58,7 +58,7 @@ const differences: ReadonlyMap<string, Difference> = new Map([
   ["attributes/transactional*", ours("INVALID_RECORD", "nobody could ever end that transaction")],
   ["producer/id-without-epoch", ours("INVALID_RECORD", "without an epoch an older instance of the producer cannot be fenced")],
   ["producer/id-minus-two", ours("INVALID_RECORD", "-1 is the only id that means none")],
-  // Kafka refuses these with another code.
+  // Kafka rejects these with another code.
   ["magic/0", ours("UNSUPPORTED_FOR_MESSAGE_FORMAT", "the error table has a code that says just this")],
   ["magic/1", ours("UNSUPPORTED_FOR_MESSAGE_FORMAT", "the error table has a code that says just this")],
   ["magic/real-*", ours("UNSUPPORTED_FOR_MESSAGE_FORMAT", "the error table has a code that says just this")],
@@ -68,7 +68,7 @@ const differences: ReadonlyMap<string, Difference> = new Map([
     "record/length-overlong-varint-none",
     ours("INVALID_RECORD", "Kafka stumbles over the varint (IllegalArgumentException); its bytes are too few for a record"),
   ],
-  // Kafka opens the records.
+  // Kafka parses the records.
   ["offset-delta/wrong-order-gzip", passes(insideRecords)],
   ["offset-delta/all-zero-gzip", passes(insideRecords)],
   ["offset-delta/negative-gzip", passes(insideRecords)],
@@ -81,7 +81,7 @@ const differences: ReadonlyMap<string, Difference> = new Map([
   ["bomb/length-lie-zstd", passes(payload)],
 ]);
 
-/** Fewer bytes than so many records have at least: seen without opening them, and answered as Kafka does. */
+/** Too few bytes for the record count: detected without parsing, with Kafka's code. */
 const tooFewBytes: ReadonlySet<string> = new Set(["record/length-zero-none", "record/length-negative-none", "record/cut-in-body-none"]);
 
 const matches = (pattern: string, id: string): boolean => (pattern.endsWith("*") ? id.startsWith(pattern.slice(0, -1)) : id === pattern);
@@ -95,7 +95,7 @@ const check = (hex: string, bounds: ProduceBounds = defaults): Failure | undefin
   checkProducedBatch(fromHex(hex), bounds, nowMs, nodeCompression);
 
 describe("a damaged or forbidden batch", () => {
-  test("the corpus is whole", () => {
+  test("the corpus is complete", () => {
     expect(invalid).toHaveLength(157);
   });
 
@@ -123,7 +123,7 @@ describe("a damaged or forbidden batch", () => {
 });
 
 describe("an append under a topic's configuration", () => {
-  /** Lines that we answer otherwise, and why. Those of other codecs are not ours: the broker never compresses. */
+  /** Cases where Varve differs, and why. Recompression cases do not apply to it. */
   const differs: ReadonlyMap<string, Difference> = new Map([
     [
       "time/log-append-from-client-at-1760000000000-to-CreateTime",
@@ -151,17 +151,17 @@ describe("an append under a topic's configuration", () => {
     };
   }
 
-  test("the corpus is whole", () => {
+  test("the corpus is complete", () => {
     expect(append).toHaveLength(122);
   });
 
-  test.each(append)("$id is taken or refused as Kafka does", (line) => {
+  test.each(append)("$id is taken or rejected as Kafka does", (line) => {
     const expected = find(differs, line.id);
     const answer = checkProducedBatch(fromHex(line.hex), bounds(line.config), Number(line.nowMs), nodeCompression);
     expect(answer?.code).toBe(expected === undefined ? kafkaCode({ append: line.kafka }) : expected.code);
   });
 
-  // Kafka writes these anew: another codec than the producer's, or a maxTimestamp that is not that of the records.
+  // Kafka rewrites these, to change the codec or correct maxTimestamp.
   const isRewritten = ({ id, config }: AppendLine): boolean => {
     const codec = config["compression.type"] ?? "producer";
     const sent = id.match(/^codec\/(\w+)-to-/)?.[1] ?? id.match(/-(none|gzip)-to-/)?.[1] ?? "none";
@@ -187,7 +187,7 @@ describe("an append under a topic's configuration", () => {
 describe("a count of records that cannot be true", () => {
   const recordCountMax = 2_147_483_647;
 
-  /** A header alone, then so many zeros. */
+  /** A header followed by zeros. */
   function claiming(recordCount: number, sectionBytes: number, codec = 0): Failure | undefined {
     const batch = new Uint8Array(61 + sectionBytes);
     batch.set(fromHex(invalid[0]!.hex).subarray(0, 61));
@@ -200,13 +200,13 @@ describe("a count of records that cannot be true", () => {
     return checkProducedBatch(batch, defaults, nowMs, nodeCompression);
   }
 
-  test("is refused where the bytes are fewer than seven for each record", () => {
+  test("is rejected where the bytes are fewer than seven for each record", () => {
     expect(claiming(3, 21)).toBeUndefined();
     expect(claiming(3, 20)).toEqual({ code: "INVALID_RECORD", message: "recordCount is 3; 20 bytes hold 2 records at most" });
     expect(claiming(recordCountMax, 12)?.code).toBe("INVALID_RECORD");
   });
 
-  test("is refused of a compressed batch where no reader would open so many", () => {
+  test("is rejected of a compressed batch where no reader would open so many", () => {
     const most = Math.floor((1_048_576 + 16 * 12) / 7);
     expect(claiming(most, 12, 4)).toBeUndefined();
     expect(claiming(most + 1, 12, 4)).toEqual({
@@ -221,15 +221,15 @@ describe("what the answer says", () => {
   test.each([
     ["crc/zero", "the batch at byte 0 does not match its checksum 0x0"],
     ["count/2", "lastOffsetDelta is 2, recordCount 2: it must be one less"],
-    ["length/113", "the batch at byte 0 is cut: 124 of 125 bytes are there"],
-    ["attributes/unused-bits", /^attributes 0x[0-9a-f]{1,4} set bits that mean nothing$/],
+    ["length/113", "the batch at byte 0 is truncated: 124 of 125 bytes are present"],
+    ["attributes/unused-bits", /^attributes 0x[0-9a-f]{1,4} set unknown bits$/],
     ["producer/id-without-sequence", "baseSequence is -1 with producerId 5; it must be at least 0"],
-    ["buffer/two-valid", "one batch is expected for each partition of a request; behind its 124 bytes are 124 more"],
+    ["buffer/two-valid", "one batch is expected for each partition of a request; its 124 bytes are followed by 124 more"],
   ])("%s", (id, message) => {
     expect(check(invalid.find((line) => line.id === id)!.hex)?.message).toMatch(message);
   });
 
-  test("a batch over the topic's limit is refused before its checksum is computed", () => {
+  test("a batch over the topic's limit is rejected before its checksum is computed", () => {
     const line = append.find(({ id }) => id === "size/one-over-max-none")!;
     const spy = { ...nodeCompression, crc32c: () => expect.unreachable() };
     expect(checkProducedBatch(fromHex(line.hex), { ...defaults, batchBytesMax: 1069 }, nowMs, spy)).toEqual({

@@ -1,4 +1,5 @@
-// Whatever is written is read back, for every codec; and no damage makes a reader crash, hang or open more than its cap.
+// Records round-trip with every codec, and no corruption makes a reader crash, hang or exceed its
+// cap.
 
 import { ClusterError, type Codec, type Compression, codecs } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
@@ -69,7 +70,7 @@ describe("written and read", () => {
 });
 
 describe("damage", () => {
-  /** Opens everything that a walk finds. The port is watched: no call may be allowed more than the cap. */
+  /** Reads every batch found, and checks that no decompression is allowed more than the cap. */
   function readAll(damaged: Uint8Array, verify: boolean): number {
     const watched: Compression = {
       ...nodeCompression,
@@ -108,7 +109,7 @@ describe("damage", () => {
     return damaged;
   };
 
-  test("anywhere in a batch is refused by its checksum or leaves the records as they were", () => {
+  test("anywhere in a batch is rejected by its checksum or leaves the records as they were", () => {
     fc.assert(
       fc.property(records, codec, flips, (written, codec, where) => {
         const batch = build(written, codec);

@@ -1,4 +1,4 @@
-// What is checked of batches that come back from a disk or another broker, and the walk over many of them.
+// Validating, stamping and iterating over batches from disk or another broker.
 
 import { nodeCompression } from "@varve/runtime/node";
 import { describe, expect, test } from "vitest";
@@ -24,7 +24,7 @@ const positions = [0, 93, 245, 468, 723];
 const sound = fromHex(invalid[0]!.hex);
 
 describe("a stored batch", () => {
-  test("that Kafka's check refuses is refused", () => {
+  test("that Kafka's check refuses is rejected", () => {
     const refused = invalid.filter((line) => line.kafka.iterate.ok && line.kafka.iterate.batches === 1 && !line.kafka.ensureValid.ok);
     expect(refused.length).toBeGreaterThan(10);
     for (const line of refused)
@@ -42,7 +42,7 @@ describe("a stored batch", () => {
     }
   });
 
-  test("with any one bit flipped behind its stamped fields is refused", () => {
+  test("with any one bit flipped behind its stamped fields is rejected", () => {
     for (let bit = 8 * 8; bit < 8 * sound.length; bit++) {
       const byte = bit >> 3;
       if (byte >= 12 && byte < 16) continue; // the leader epoch, which the checksum does not cover
@@ -52,7 +52,7 @@ describe("a stored batch", () => {
     }
   });
 
-  test("whose offsets leave the safe range is refused, though its checksum holds", () => {
+  test("whose offsets leave the safe range is rejected, though its checksum holds", () => {
     const batch = sound.slice();
     stampBatch(batch, 0, Number.MAX_SAFE_INTEGER - 2, 0);
     expect(checkStoredBatch(batch, 0, nodeCompression)).toBeUndefined();
@@ -115,7 +115,7 @@ describe("a walk", () => {
   test.each([
     ["a length below a header", 8, "0000002f", "claims 59 bytes, its header alone has 61"],
     ["a negative length", 8, "ffffffff", "claims 11 bytes, its header alone has 61"],
-    ["an unknown magic", 16, "03", "has magic 3, which no version knows"],
+    ["an unknown magic", 16, "03", "has magic 3, which is not a known format"],
     ["an old magic", 16, "01", "has magic 1; only 2 is stored"],
   ])("stops at %s and says so", (_what, field, hex, message) => {
     const bytes = five.slice();

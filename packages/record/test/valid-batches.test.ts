@@ -1,4 +1,4 @@
-// Every sound batch of Kafka's is read as Kafka reads it, and what the builder makes of the same records has Kafka's bytes.
+// Kafka's valid batches decode as in Kafka, and the builder reproduces their bytes.
 
 import { ClusterError } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
@@ -27,7 +27,7 @@ import { bytesOf, described, fromHex, type GoldenBatch, type GoldenRecord, lines
 
 const valid = lines<ValidLine>("valid");
 
-/** What Kafka reads and we refuse: an int64 that no JavaScript number holds exactly. Kafka itself hands out ids and offsets from 0 up. */
+/** Varve rejects these for an int64 outside the safe range. Kafka assigns ids and offsets from 0 up. */
 const beyondSafeIntegers = [
   ["time/create-4", "baseTimestamp and maxTimestamp are 2^63 - 1"],
   ["time/create-7", "maxTimestamp is 2^63 - 1"],
@@ -72,7 +72,7 @@ function describeHeader(header: BatchHeader): Omit<GoldenBatch, "records"> {
   };
 }
 
-test("the corpus is whole", () => {
+test("the corpus is complete", () => {
   expect(valid).toHaveLength(203);
   expect(read).toHaveLength(203 - 4 - beyondSafeIntegers.length);
 });
@@ -180,7 +180,7 @@ describe("control batches", () => {
     expect(readControlBatch(bytesOf(line), 0, nodeCompression)).toEqual([expected]);
   });
 
-  // What compaction did to a marker, only compaction does.
+  // The builder cannot reproduce markers that compaction has rewritten.
   test.each(control.filter((line) => line.batches[0]!.deleteHorizonMs === null))("$id is built with Kafka's bytes", (line) => {
     const batch = line.batches[0]!;
     const record = batch.records[0]!;
@@ -206,8 +206,8 @@ describe("control batches", () => {
     expect(toHex(built)).toBe(line.hex);
   });
 
-  test("a batch of records is no control batch", () => {
+  test("a batch of records is not a control batch", () => {
     const plain = valid.find((line) => line.id === "size/none-1")!;
-    expect(() => readControlBatch(bytesOf(plain), 0, nodeCompression)).toThrow("the batch at offset 358515 is no control batch");
+    expect(() => readControlBatch(bytesOf(plain), 0, nodeCompression)).toThrow("the batch at offset 358515 is not a control batch");
   });
 });

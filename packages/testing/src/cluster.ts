@@ -1,5 +1,4 @@
-// The cluster that a test holds: nodes that are started, killed, cut off and brought back, and clients that are connected to them. What it promises is
-// test-cluster.ts.
+// Implements `TestCluster`: runs nodes and clients in one simulated world and injects faults.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -13,39 +12,38 @@ import { loadGrpcNetwork } from "@varve/transport-grpc";
 import { Gateway } from "./gateway.ts";
 import { TestNode } from "./node.ts";
 import { configOf, hostOf, insideAddress } from "./node-config.ts";
-import { Bell, type Pace, realPace, virtualPace } from "./pace.ts";
+import { type Pace, realPace, virtualPace, Wakeup } from "./pace.ts";
 import { realTimers } from "./real-timers.ts";
 import type { ClusterOptions, TestCluster } from "./test-cluster.ts";
 
 const nodesMax = 9;
-/** The host of all clients. */
+/** All clients share one simulated host. */
 const clientHost = "client";
 
-/** Disks and wires that take next to no time: what a test waits for is work. */
-const swift: WorldFaults = {
+/** Near-zero disk and network latency, so that tests wait only for CPU work. */
+const lowLatency: WorldFaults = {
   ...noFaults,
   disk: { ...soundDisk, readMs: 0.01, writeMs: 0.01, syncMs: 0.01, nameMs: 0.01 },
   network: { ...soundNetwork, delayMsMin: 0.01, delayMsMean: 0.01 },
 };
 
 /**
- * Resolves when every node serves.
+ * Starts an in-process cluster, and resolves when every node is serving.
  *
  * ```ts
  * await using cluster = await startCluster({ brokers: 3 });
  * const varve = await cluster.connect();
  * ```
  *
- * @throws {RangeError} for a number of brokers that is none from 1 to 9, and for a virtual clock with a real disk or real ports.
+ * @throws {RangeError} if `brokers` is not 1 to 9, or a virtual clock is combined with a real disk or ports.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   const { brokers = 3, clock = "real", disk = "memory", ports = false } = options;
   if (!Number.isInteger(brokers) || brokers < 1 || brokers > nodesMax)
-    throw new RangeError(`a test has 1 to ${nodesMax} brokers, not ${brokers}`);
-  if (clock === "virtual" && (disk === "folder" || ports))
-    throw new RangeError("a real disk and real ports take real time: they need the real clock");
-  const folder = disk === "folder" ? await mkdtemp(join(tmpdir(), "varve-")) : undefined;
-  const cluster = new ClusterInProcess(options, { folder, network: ports ? await loadGrpcNetwork() : undefined });
+    throw new RangeError(`a test cluster has 1 to ${nodesMax} brokers, not ${brokers}`);
+  if (clock === "virtual" && (disk === "folder" || ports)) throw new RangeError('disk: "folder" and ports: true need the real clock');
+  const directory = disk === "folder" ? await mkdtemp(join(tmpdir(), "varve-")) : undefined;
+  const cluster = new ClusterInProcess(options, { directory, network: ports ? await loadGrpcNetwork() : undefined });
   try {
     await cluster.start();
     return cluster;
@@ -55,56 +53,56 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   }
 }
 
-/** What of the cluster is real, as far as anything is. */
-interface Outside {
-  /** For the nodes' disks. */
-  readonly folder: string | undefined;
+/** The real resources that the cluster uses, if any. */
+interface RealResources {
+  /** The parent of the nodes' data directories. */
+  readonly directory: string | undefined;
   readonly network: MessageNetwork | undefined;
 }
 
 class ClusterInProcess implements TestCluster {
   readonly clusterId: string;
   readonly #options: ClusterOptions;
-  readonly #outside: Outside;
+  readonly #real: RealResources;
   readonly #world: World;
-  readonly #bell: Bell = new Bell();
+  readonly #wakeup: Wakeup = new Wakeup();
   readonly #gateway: Gateway | undefined;
   readonly #nodes: readonly TestNode[];
   readonly #clients = new Set<Varve>();
   #pace: Pace;
   #bootstrap: readonly string[] = [];
   readonly #failures: Error[] = [];
-  /** Rejects with the first of them. */
+  /** Rejects with the first failure. */
   readonly #failed: PromiseWithResolvers<never> = Promise.withResolvers();
   #ending: Promise<void> | undefined;
 
-  constructor(options: ClusterOptions, outside: Outside) {
+  constructor(options: ClusterOptions, real: RealResources) {
     const { brokers = 3, clock = "real", seed = 1, config = {} } = options;
     this.#options = options;
-    this.#outside = outside;
+    this.#real = real;
     this.#world = createWorld({
       seed,
       compression: nodeCompression,
-      faults: swift,
+      faults: lowLatency,
       turn: () => new Promise((resolve) => realTimers.setImmediate(resolve)),
       failed: (host, error) => this.#fail(host, error),
-      planned: () => this.#bell.ring(),
+      planned: () => this.#wakeup.notify(),
     });
-    const isInMemory = outside.folder === undefined && outside.network === undefined;
-    // In memory no start need wait for the real clock.
-    this.#pace = isInMemory ? virtualPace(this.#world) : realPace(this.#world, this.#bell);
+    const isInMemory = real.directory === undefined && real.network === undefined;
+    // An in-memory cluster always boots in virtual time, which is faster.
+    this.#pace = isInMemory ? virtualPace(this.#world) : realPace(this.#world, this.#wakeup);
     this.#failed.promise.catch(() => {});
     const random = this.#world.random.stream("cluster");
     this.clusterId = uuidToText(Uint8Array.from({ length: 16 }, () => random.integer(0, 255)));
     const clients = this.#machine(clientHost);
-    this.#gateway = outside.network && new Gateway(outside.network, clients.ports.network);
+    this.#gateway = real.network && new Gateway(real.network, clients.ports.network);
     const nodes = Array.from({ length: brokers }, (_, at) => at + 1);
     this.#nodes = nodes.map((node) => {
-      const place = { node, nodes, clusterId: this.clusterId, clock, isReachedFromOutside: outside.network !== undefined };
+      const topology = { node, nodes, clusterId: this.clusterId, clock, isReachedFromOutside: real.network !== undefined };
       return new TestNode({
         machine: this.#machine(hostOf(node)),
-        config: configOf(place, config),
-        folder: outside.folder,
+        config: configOf(topology, config),
+        directory: real.directory,
         gateway: this.#gateway,
         failed: (error) => this.#fail(hostOf(node), error),
       });
@@ -114,9 +112,9 @@ class ClusterInProcess implements TestCluster {
   async start(): Promise<void> {
     await this.run(Promise.all(this.#nodes.map((node) => node.start())));
     this.#bootstrap = this.#nodes.flatMap(({ address }) => address ?? []);
-    if (this.#options.clock === "virtual" || this.#bootstrap.length > 0 || this.#outside.folder !== undefined) return;
+    if (this.#options.clock === "virtual" || this.#bootstrap.length > 0 || this.#real.directory !== undefined) return;
     await this.#pace.stop();
-    this.#pace = realPace(this.#world, this.#bell);
+    this.#pace = realPace(this.#world, this.#wakeup);
   }
 
   get bootstrap(): readonly string[] {
@@ -124,7 +122,7 @@ class ClusterInProcess implements TestCluster {
   }
 
   async connect(options: Omit<ConnectOptions, "ports"> = {}): Promise<Varve> {
-    this.#assertThere();
+    this.#assertNotDisposed();
     const { ports } = this.#world.node(clientHost);
     const varve = await this.run(
       connect(
@@ -134,7 +132,7 @@ class ClusterInProcess implements TestCluster {
     );
     this.#clients.add(varve);
     const close = varve.close.bind(varve);
-    // With a virtual clock it would wait for ever where nobody lets the time go on, and after the cluster's end with any.
+    // A plain `close` would hang while virtual time is stopped, or after the cluster is disposed.
     varve.close = async (closing) => {
       this.#clients.delete(varve);
       if (this.#ending === undefined) await this.run(close(closing));
@@ -151,7 +149,7 @@ class ClusterInProcess implements TestCluster {
   }
 
   async restart(node: number): Promise<void> {
-    this.#assertThere();
+    this.#assertNotDisposed();
     const found = this.#node(node);
     found.kill("process");
     await this.run(found.start());
@@ -171,7 +169,7 @@ class ClusterInProcess implements TestCluster {
   }
 
   async run<Value>(promise: Promise<Value>): Promise<Value> {
-    this.#assertThere();
+    this.#assertNotDisposed();
     return this.#pace.run(Promise.race([promise, this.#failed.promise]));
   }
 
@@ -195,14 +193,14 @@ class ClusterInProcess implements TestCluster {
     const clients = this.#world.node(clientHost);
     if (clients.alive) clients.kill("process");
     await Promise.all(this.#nodes.map((node) => node.end()));
-    const { folder } = this.#outside;
-    if (folder !== undefined) await rm(folder, { recursive: true, force: true });
+    const { directory } = this.#real;
+    if (directory !== undefined) await rm(directory, { recursive: true, force: true });
     this.#world[Symbol.dispose]();
     if (this.#failures.length > 1) throw new AggregateError(this.#failures, this.#failures[0]!.message);
     if (this.#failures.length > 0) throw this.#failures[0];
   }
 
-  /** With Node a process would have ended: whoever waits for the cluster hears why, and so does whoever ends it. */
+  /** Handles an error that would crash a real process. Both `run` and disposal rethrow it. */
   #fail(host: string, cause: unknown): void {
     const what = cause instanceof Error ? `${cause.name}: ${cause.message}` : String(cause);
     const failure = new Error(`${host} failed: ${what}`, { cause });
@@ -212,20 +210,20 @@ class ClusterInProcess implements TestCluster {
     for (const varve of [...this.#clients]) varve.close({ signal: AbortSignal.abort(failure) }).catch(() => {});
   }
 
-  /** Made here, once. With a virtual clock the date is a fixed one. */
+  /** Creates a host; call once per name. A virtual clock starts at a fixed date. */
   #machine(host: string): SimNode {
     const machine = this.#world.node(host);
     if (this.#options.clock !== "virtual") machine.clock.jump(Date.now() - simulationStartMs);
     return machine;
   }
 
-  #assertThere(): void {
-    if (this.#ending !== undefined) throw new Error("the cluster has ended");
+  #assertNotDisposed(): void {
+    if (this.#ending !== undefined) throw new Error("the cluster has been disposed");
   }
 
   #node(id: number): TestNode {
     const found = this.#nodes[id - 1];
-    if (found === undefined) throw new RangeError(`there is no node ${id}: they are 1 to ${this.#nodes.length}`);
+    if (found === undefined) throw new RangeError(`there is no node ${id}; node ids are 1 to ${this.#nodes.length}`);
     return found;
   }
 }

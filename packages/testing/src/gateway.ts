@@ -1,5 +1,5 @@
-// The way into a cluster from outside of its process: for each node a real listener on loopback, whose streams are carried on to the node through
-// the network in memory. So cuts, pauses and deaths of nodes reach those who come from outside, too.
+// Proxies a real loopback port per node into the simulated network, so that external clients also
+// see network partitions, pauses and crashes.
 
 import type {
   ConnectOptions,
@@ -12,10 +12,9 @@ import type {
   StreamEvents,
 } from "@varve/runtime";
 
-/** How long streams may go on when the gateway closes. */
 const closeGraceMs = 0;
 
-/** One connection from outside, and the one in memory that its streams go on by. */
+/** The simulated connection that carries one external connection's streams. */
 interface Link {
   readonly connection: MessageConnection;
   streams: number;
@@ -24,44 +23,44 @@ interface Link {
 export class Gateway {
   readonly #outside: MessageNetwork;
   readonly #inside: MessageNetwork;
-  /** By the address that they lead to. */
-  readonly #doors = new Map<string, MessageListener>();
+  /** Real listeners, keyed by the simulated address that they forward to. */
+  readonly #proxies = new Map<string, MessageListener>();
 
   /**
-   * @param outside the platform's network.
-   * @param inside the network in memory, of a host that is there as long as the gateway.
+   * @param outside the real network.
+   * @param inside the simulated network of a host that outlives the gateway.
    */
   constructor(outside: MessageNetwork, inside: MessageNetwork) {
     this.#outside = outside;
     this.#inside = inside;
   }
 
-  /** A node's network, in which whoever listens on `address` is also reached from outside, and is told that address as its own. */
+  /** Wraps a node's network so that a listener on `address` also gets, and reports, a real address. */
   networkOf(network: MessageNetwork, address: string): MessageNetwork {
     return {
       connect: (to: string, options: ConnectOptions) => network.connect(to, options),
       listen: async (options, accept) => {
         const listener = await network.listen(options, accept);
         if (options.address !== address) return listener;
-        const door = this.#doors.get(address) ?? (await this.#open(options));
-        return { address: door.address, close: (graceMs) => listener.close(graceMs) };
+        const proxy = this.#proxies.get(address) ?? (await this.#open(options));
+        return { address: proxy.address, close: (graceMs) => listener.close(graceMs) };
       },
     };
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#doors.values()].map((door) => door.close(closeGraceMs)));
+    await Promise.all([...this.#proxies.values()].map((proxy) => proxy.close(closeGraceMs)));
   }
 
-  /** It stays open while its node is dead: the port is the node's for as long as there is the cluster. */
+  /** The listener stays open while its node is down, so the port survives restarts. */
   async #open(options: ListenOptions): Promise<MessageListener> {
     const links = new Map<string, Link>();
-    const door = await this.#outside.listen({ ...options, address: "127.0.0.1:0" }, (stream) => this.#carry(stream, options, links));
-    this.#doors.set(options.address, door);
-    return door;
+    const proxy = await this.#outside.listen({ ...options, address: "127.0.0.1:0" }, (stream) => this.#forward(stream, options, links));
+    this.#proxies.set(options.address, proxy);
+    return proxy;
   }
 
-  #carry(incoming: IncomingStream, { address, messageBytesMax }: ListenOptions, links: Map<string, Link>): StreamEvents {
+  #forward(incoming: IncomingStream, { address, messageBytesMax }: ListenOptions, links: Map<string, Link>): StreamEvents {
     const { peer } = incoming;
     const link = links.get(peer) ?? { connection: this.#inside.connect(address, { messageBytesMax }), streams: 0 };
     links.set(peer, link);
@@ -71,7 +70,7 @@ export class Gateway {
         if (!incoming.write(bytes)) outgoing.pause();
       },
       room: () => incoming.resume(),
-      // The status follows, and says more.
+      // `closed` follows and forwards the status.
       ended: () => {},
       closed: (status) => {
         incoming.finish(status);

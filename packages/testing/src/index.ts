@@ -1,10 +1,10 @@
-// A whole cluster inside a test: the servers that production runs, over disks, a network and a clock made of memory. See docs/testing.md.
+// Runs production servers inside a test, on a simulated disk, network and clock. See docs/testing.md.
 //
 //     await using cluster = await startCluster({ brokers: 3 });
 //     const varve = await cluster.connect();
 //     await varve.admin.createTopic({ name: "orders", partitions: 3 });
-//     cluster.kill(2);                             // as kill -9 does it; restart(2) brings it back with its disk
-//     await varve.send("orders", { value: "still taken" });
+//     cluster.kill(2);                             // like kill -9; restart(2) brings it back with its disk
+//     await varve.send("orders", { value: "still accepted" });
 
 export { startCluster } from "./cluster.ts";
 export type { NodeSettings } from "./node-config.ts";

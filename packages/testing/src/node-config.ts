@@ -1,9 +1,9 @@
-// What each node of a test's cluster is told: production's defaults, but for sizes and times that suit a test, and its place among the others.
+// Builds a test node's config: production defaults, test-sized limits and timeouts, and addresses.
 
 import { defaults, type ServerConfig, serverConfigTable } from "@varve/model";
 
-/** The cluster sets them by itself. */
-type Placed =
+/** Settings that the cluster assigns itself. */
+type ManagedSetting =
   | "node.id"
   | "cluster.id"
   | "roles"
@@ -16,11 +16,14 @@ type Placed =
   | "http.listener"
   | "insecure";
 
-/** "real": time goes on as outside. "virtual": only while somebody waits for the cluster, as fast as the machine can. */
+/**
+ * "real" follows the wall clock. "virtual" advances at full speed, only while the test waits for
+ * the cluster.
+ */
 export type Clock = "real" | "virtual";
 
-/** Settings of the nodes, under the names that they have everywhere (docs/operations.md); sizes in bytes, times in milliseconds. */
-export type NodeSettings = Partial<Omit<ServerConfig, Placed>>;
+/** Server settings, as in docs/settings.md. Sizes are in bytes and times in milliseconds. */
+export type NodeSettings = Partial<Omit<ServerConfig, ManagedSetting>>;
 
 const clientPort = 7070;
 const clusterPort = 7071;
@@ -28,10 +31,11 @@ const outsidePort = 7072;
 
 const small: NodeSettings = { "journal.file.bytes": 1_048_576, "disk.free.bytes": 0, "shutdown.grace.ms": 5_000 };
 
-const suited: Readonly<Record<Clock, NodeSettings>> = {
-  // A test waits for them. The cluster's time passes only as fast as its nodes keep up: however busy the machine is, they are long enough.
+const testDefaults: Readonly<Record<Clock, NodeSettings>> = {
+  // Short, since tests wait for them. That is safe on a busy machine, where cluster time slows
+  // down.
   real: { ...small, "broker.session.timeout.ms": 1_500, "broker.heartbeat.interval.ms": 300, "replica.lag.time.max.ms": 2_000 },
-  // Nobody waits for them, but each sign of life is work: with these an hour of three nodes takes two seconds.
+  // Long, since virtual waiting is free but every heartbeat costs CPU.
   virtual: {
     ...small,
     "broker.session.timeout.ms": 10_000,
@@ -44,17 +48,17 @@ export function hostOf(node: number): string {
   return `node-${node}`;
 }
 
-/** Where the clients in the cluster's own process connect. */
+/** The address for in-process clients. */
 export function insideAddress(node: number): string {
   return `${hostOf(node)}:${clientPort}`;
 }
 
-/** What stands for the node's real port in the network in memory. */
+/** The simulated address to which the gateway forwards the node's real port. */
 export function outsideAddress(node: number): string {
   return `${hostOf(node)}:${outsidePort}`;
 }
 
-export interface Place {
+export interface NodeTopology {
   readonly node: number;
   readonly nodes: readonly number[];
   readonly clusterId: string;
@@ -62,10 +66,10 @@ export interface Place {
   readonly isReachedFromOutside: boolean;
 }
 
-export function configOf({ node, nodes, clusterId, clock, isReachedFromOutside }: Place, settings: NodeSettings): ServerConfig {
+export function configOf({ node, nodes, clusterId, clock, isReachedFromOutside }: NodeTopology, settings: NodeSettings): ServerConfig {
   return {
     ...defaults(serverConfigTable),
-    ...suited[clock],
+    ...testDefaults[clock],
     ...settings,
     "node.id": node,
     "cluster.id": clusterId,

@@ -1,4 +1,5 @@
-// One node of a test's cluster, life after life: the server that production runs, over a simulated machine or with a folder of the real disk.
+// One node of a test cluster across restarts: the production server on a simulated machine,
+// optionally with a real data directory.
 
 import { join } from "node:path";
 import type { ServerConfig } from "@varve/model";
@@ -12,18 +13,17 @@ import { RealDisk } from "./real-disk.ts";
 export interface NodeOptions {
   readonly machine: SimNode;
   readonly config: ServerConfig;
-  /** Holds the nodes' folders; undefined where the disks are in memory. */
-  readonly folder: string | undefined;
-  /** Undefined where nobody comes from outside. */
+  /** The parent of the nodes' data directories; undefined for in-memory disks. */
+  readonly directory: string | undefined;
+  /** Undefined without real ports. */
   readonly gateway: Gateway | undefined;
-  /** Told of what would have ended the node's process. */
+  /** Called with an error that would crash a real process. */
   readonly failed: (error: unknown) => void;
 }
 
-/** What the present life has; another one begins with nothing of it. */
-interface Life {
+interface Incarnation {
   running: RunningServer | undefined;
-  /** Rejects when the life ends: whoever waits for its start waits in vain. */
+  /** Rejects when the node is killed, to release a pending `start` or `stop`. */
   readonly ended: PromiseWithResolvers<never>;
   readonly disk: RealDisk | undefined;
 }
@@ -31,8 +31,8 @@ interface Life {
 export class TestNode {
   readonly machine: SimNode;
   readonly #options: NodeOptions;
-  #life: Life | undefined;
-  /** The folder is free when it resolves. */
+  #incarnation: Incarnation | undefined;
+  /** Resolves when the previous incarnation has released the data directory. */
   #freed: Promise<void> = Promise.resolve();
 
   constructor(options: NodeOptions) {
@@ -41,50 +41,52 @@ export class TestNode {
   }
 
   get isAlive(): boolean {
-    return this.#life !== undefined;
+    return this.#incarnation !== undefined;
   }
 
-  /** Where clients of other processes connect, once the node has served; undefined without a gateway. */
+  /** The address for external clients. Undefined unless the node is running behind a gateway. */
   get address(): string | undefined {
-    return this.#life?.running?.addresses[1];
+    return this.#incarnation?.running?.addresses[1];
   }
 
-  /** Starts the next life over what the disk holds; resolves when it serves. @throws as `startServer`. */
+  /**
+   * Starts a new incarnation on the existing disk.
+   * @throws as `startServer`.
+   */
   async start(): Promise<void> {
-    const { config, folder, gateway, failed } = this.#options;
+    const { config, directory, gateway, failed } = this.#options;
     await this.#freed;
     const ports = this.machine.boot();
-    const disk = folder === undefined ? undefined : new RealDisk(join(folder, this.machine.name));
-    const life: Life = { running: undefined, ended: Promise.withResolvers(), disk };
-    life.ended.promise.catch(() => {});
-    this.#life = life;
+    const disk = directory === undefined ? undefined : new RealDisk(join(directory, this.machine.name));
+    const incarnation: Incarnation = { running: undefined, ended: Promise.withResolvers(), disk };
+    incarnation.ended.promise.catch(() => {});
+    this.#incarnation = incarnation;
     const network: MessageNetwork = gateway?.networkOf(ports.network, outsideAddress(config["node.id"])) ?? ports.network;
     const storage: { readonly disk: Disk; readonly openStore: OpenKeyValueStore } = disk ?? ports;
     const { signal } = new AbortController();
     const hooks = { fatal: (_: unknown, error: Error) => failed(error) };
     const serverPorts = { ...ports, disk: storage.disk, openStore: storage.openStore, loadNetwork: async () => network };
-    life.running = await Promise.race([startServer(config, serverPorts, hooks, signal), life.ended.promise]);
+    incarnation.running = await Promise.race([startServer(config, serverPorts, hooks, signal), incarnation.ended.promise]);
   }
 
-  /** Ends the life as it is. */
   kill(death: Death): void {
-    const life = this.#life;
-    this.#life = undefined;
-    if (life !== undefined || death === "power") this.machine.kill(death);
-    if (life === undefined) return;
-    life.ended.reject(new Error(`${this.machine.name} was killed`));
-    this.#freed = life.disk?.end() ?? Promise.resolve();
+    const incarnation = this.#incarnation;
+    this.#incarnation = undefined;
+    if (incarnation !== undefined || death === "power") this.machine.kill(death);
+    if (incarnation === undefined) return;
+    incarnation.ended.reject(new Error(`${this.machine.name} was killed`));
+    this.#freed = incarnation.disk?.end() ?? Promise.resolve();
   }
 
-  /** Ends the life in good order. */
+  /** Shuts down gracefully. */
   async stop(): Promise<void> {
-    const life = this.#life;
-    if (life?.running === undefined) return;
-    await Promise.race([life.running.stop(), life.ended.promise]);
-    if (this.#life === life) this.kill("process");
+    const incarnation = this.#incarnation;
+    if (incarnation?.running === undefined) return;
+    await Promise.race([incarnation.running.stop(), incarnation.ended.promise]);
+    if (this.#incarnation === incarnation) this.kill("process");
   }
 
-  /** Kills it, and resolves when nothing of it is left. */
+  /** Kills the node and waits until its files are closed. */
   async end(): Promise<void> {
     this.kill("process");
     await this.#freed;

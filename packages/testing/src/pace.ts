@@ -1,34 +1,33 @@
-// How the time of a simulated world goes on inside a test: with the real clock, so that a test waits as it would for a real cluster, or only while
-// the test waits for something, as fast as the machine can.
+// Advances simulated time, either with the real clock or at full speed while the test waits.
 
 import type { World } from "@varve/sim";
 import { realTimers } from "./real-timers.ts";
 
-/** What the process stood still for beyond this, or could not keep up with, does not pass in the world either: nobody there times out for it. */
-const leapMsMax = 20;
-/** The world is so much ahead of the real clock: a chain of short delays is run through at once and not with a timer for each. */
+/** Caps each step, so that a stalled or overloaded test process causes no timeouts in the cluster. */
+const stepMsMax = 20;
+/** Simulated time runs this far ahead, so that a chain of short delays needs no real timers. */
 const leadMs = 1;
-/** A world where nothing happens looks at the real clock this often: what is asked of it from outside is timed from its last look. */
-const lookMsMax = 10;
+/** How often an idle world reads the real clock. External calls are timed from the last reading. */
+const pollMsMax = 10;
 
 export interface Pace {
-  /** Lets the world go on until `promise` is settled. */
+  /** Advances time until `promise` settles. */
   run<Value>(promise: Promise<Value>): Promise<Value>;
-  /** Lets so much time pass in the world. */
+  /** Advances time by `durationMs`. */
   pass(durationMs: number): Promise<void>;
-  /** Nothing happens in the world any more when it resolves. */
+  /** Resolves when no more events will run. */
   stop(): Promise<void>;
 }
 
-/** Wakes the one who waits for it. */
-export class Bell {
+/** An interruptible sleep for a single waiter. */
+export class Wakeup {
   #wake: () => void = () => {};
 
-  ring(): void {
+  notify(): void {
     this.#wake();
   }
 
-  /** Resolves when it rings, at the latest after `durationMs`. */
+  /** Resolves on `notify`, or after `durationMs`. */
   wait(durationMs: number): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = () => {
@@ -41,66 +40,66 @@ export class Bell {
   }
 }
 
-/** Time stands still while nobody waits in `run` or `pass`. */
+/** Time advances only during `run` and `pass`. */
 export function virtualPace(world: World): Pace {
   let waiting = 0;
-  let going: Promise<void> | undefined;
+  let loop: Promise<void> | undefined;
   const run = <Value>(promise: Promise<Value>): Promise<Value> => {
     waiting += 1;
     const settle = () => {
       waiting -= 1;
     };
     promise.then(settle, settle);
-    // One loop for all who wait: two would run the same events at once.
-    going ??= world
+    // All waiters share one loop, since two would run the same events concurrently.
+    loop ??= world
       .runUntil(() => waiting === 0)
       .finally(() => {
-        going = undefined;
+        loop = undefined;
       });
-    return Promise.race([promise, going.then(() => promise)]);
+    return Promise.race([promise, loop.then(() => promise)]);
   };
   return {
     run,
-    pass: (durationMs) => run(passed(world, durationMs)),
+    pass: (durationMs) => run(delay(world, durationMs)),
     async stop() {
       waiting = 0;
-      await going?.catch(() => {});
+      await loop?.catch(() => {});
     },
   };
 }
 
-/** @param bell rung when something is planned in the world. */
-export function realPace(world: World, bell: Bell): Pace {
+/** @param wakeup notified when an event is scheduled in the world. */
+export function realPace(world: World, wakeup: Wakeup): Pace {
   let isStopped = false;
-  const going = follow(world, bell, () => isStopped);
-  // Heard of by whoever waits, and by `stop`.
-  going.catch(() => {});
-  const run = <Value>(promise: Promise<Value>): Promise<Value> => Promise.race([promise, going.then(() => promise)]);
+  const loop = followRealClock(world, wakeup, () => isStopped);
+  // `run` and `stop` report the error.
+  loop.catch(() => {});
+  const run = <Value>(promise: Promise<Value>): Promise<Value> => Promise.race([promise, loop.then(() => promise)]);
   return {
     run,
-    pass: (durationMs) => run(passed(world, durationMs)),
+    pass: (durationMs) => run(delay(world, durationMs)),
     stop() {
       isStopped = true;
-      bell.ring();
-      return going;
+      wakeup.notify();
+      return loop;
     },
   };
 }
 
-async function follow(world: World, bell: Bell, isStopped: () => boolean): Promise<void> {
-  let lookedMs = realTimers.now();
+async function followRealClock(world: World, wakeup: Wakeup, isStopped: () => boolean): Promise<void> {
+  let polledMs = realTimers.now();
   let dueMs = world.nowMs + leadMs;
   while (!isStopped()) {
     const nowMs = realTimers.now();
-    dueMs += Math.min(nowMs - lookedMs, leapMsMax);
-    lookedMs = nowMs;
+    dueMs += Math.min(nowMs - polledMs, stepMsMax);
+    polledMs = nowMs;
     await world.runFor(Math.max(0, dueMs - world.nowMs));
-    const idleMs = (world.scheduler.nextMs ?? Number.POSITIVE_INFINITY) - dueMs - (realTimers.now() - lookedMs);
-    if (idleMs > 0 && !isStopped()) await bell.wait(Math.min(idleMs, lookMsMax));
+    const idleMs = (world.scheduler.nextMs ?? Number.POSITIVE_INFINITY) - dueMs - (realTimers.now() - polledMs);
+    if (idleMs > 0 && !isStopped()) await wakeup.wait(Math.min(idleMs, pollMsMax));
   }
 }
 
-function passed(world: World, durationMs: number): Promise<void> {
+function delay(world: World, durationMs: number): Promise<void> {
   return new Promise((resolve) => {
     world.after(durationMs, resolve);
   });

@@ -1,10 +1,10 @@
-// A data directory on the real disk for one life of a node: what its process calls after its death changes nothing and is never answered, as where a
-// process has really ended. What was under way at that moment may still reach the disk.
+// A real data directory for one incarnation of a node. After a kill, calls do nothing and never
+// settle, as if the process had died. I/O already in flight may still reach the disk.
 
 import type { Disk, DiskFile, DiskLock, KeyValueStore, OpenKeyValueStore } from "@varve/runtime";
 import { nodeDisk, nodeStores } from "@varve/runtime/node";
 
-/** What was opened, and must be closed by the life's end: the system does it only when the whole process ends. */
+/** A handle to close on a kill. The OS will not do so, since the test process keeps running. */
 type Opened = { close(): Promise<void> };
 
 export class RealDisk {
@@ -14,42 +14,42 @@ export class RealDisk {
   readonly #running = new Set<Promise<unknown>>();
   #isAlive = true;
 
-  /** @param folder absolute; made when missing. */
-  constructor(folder: string) {
-    const disk = nodeDisk(folder);
-    const openStore = nodeStores(folder);
-    const live = <Value>(call: () => Promise<Value>) => this.#live(call);
+  /** @param directory an absolute path, created if missing. */
+  constructor(directory: string) {
+    const disk = nodeDisk(directory);
+    const openStore = nodeStores(directory);
+    const ifAlive = <Value>(call: () => Promise<Value>) => this.#ifAlive(call);
     this.disk = {
-      open: (path, mode) => live(async () => this.#file(await disk.open(path, mode))),
-      rename: (from, to) => live(() => disk.rename(from, to)),
-      unlink: (path) => live(() => disk.unlink(path)),
-      list: (path) => live(() => disk.list(path)),
-      makeFolder: (path) => live(() => disk.makeFolder(path)),
-      removeFolder: (path) => live(() => disk.removeFolder(path)),
-      syncFolder: (path) => live(() => disk.syncFolder(path)),
-      modifiedMs: (path) => live(() => disk.modifiedMs(path)),
-      space: () => live(() => disk.space()),
-      lock: () => live(async () => this.#lock(await disk.lock())),
+      open: (path, mode) => ifAlive(async () => this.#file(await disk.open(path, mode))),
+      rename: (from, to) => ifAlive(() => disk.rename(from, to)),
+      unlink: (path) => ifAlive(() => disk.unlink(path)),
+      list: (path) => ifAlive(() => disk.list(path)),
+      makeFolder: (path) => ifAlive(() => disk.makeFolder(path)),
+      removeFolder: (path) => ifAlive(() => disk.removeFolder(path)),
+      syncFolder: (path) => ifAlive(() => disk.syncFolder(path)),
+      modifiedMs: (path) => ifAlive(() => disk.modifiedMs(path)),
+      space: () => ifAlive(() => disk.space()),
+      lock: () => ifAlive(async () => this.#lock(await disk.lock())),
     };
-    this.openStore = (path) => live(async () => this.#store(await openStore(path)));
+    this.openStore = (path) => ifAlive(async () => this.#store(await openStore(path)));
   }
 
-  /** The process has died. Resolves when the next one may have the folder. */
+  /** Simulates process death. Resolves when the next incarnation can use the directory. */
   async end(): Promise<void> {
     this.#isAlive = false;
-    // What is being opened is opened, and then closed with the rest.
+    // Wait for pending opens, so that their handles are closed too.
     while (this.#running.size > 0) await Promise.allSettled(this.#running);
     await Promise.allSettled([...this.#opened].map((opened) => opened.close()));
   }
 
-  #live<Value>(call: () => Promise<Value>): Promise<Value> {
+  #ifAlive<Value>(call: () => Promise<Value>): Promise<Value> {
     if (!this.#isAlive) return new Promise(() => {});
     const running = call();
     this.#running.add(running);
     return new Promise((resolve, reject) => {
-      const settle = (tell: () => void) => {
+      const settle = (complete: () => void) => {
         this.#running.delete(running);
-        if (this.#isAlive) tell();
+        if (this.#isAlive) complete();
       };
       running.then(
         (value) => settle(() => resolve(value)),
@@ -58,18 +58,21 @@ export class RealDisk {
     });
   }
 
-  /** @returns how its owner closes it. */
-  #closing(opened: Opened): () => Promise<void> {
+  /**
+   * Registers a handle for cleanup.
+   * @returns its close function.
+   */
+  #track(opened: Opened): () => Promise<void> {
     this.#opened.add(opened);
     return () =>
-      this.#live(() => {
+      this.#ifAlive(() => {
         this.#opened.delete(opened);
         return opened.close();
       });
   }
 
   #file(file: DiskFile): DiskFile {
-    const live = <Value>(call: () => Promise<Value>) => this.#live(call);
+    const ifAlive = <Value>(call: () => Promise<Value>) => this.#ifAlive(call);
     return {
       path: file.path,
       get size() {
@@ -78,28 +81,28 @@ export class RealDisk {
       writeSync: (bytes, position) => {
         if (this.#isAlive) file.writeSync(bytes, position);
       },
-      write: (bytes, position) => live(() => file.write(bytes, position)),
-      read: (into, position) => live(() => file.read(into, position)),
-      truncate: (length) => live(() => file.truncate(length)),
-      sync: () => live(() => file.sync()),
-      close: this.#closing(file),
+      write: (bytes, position) => ifAlive(() => file.write(bytes, position)),
+      read: (into, position) => ifAlive(() => file.read(into, position)),
+      truncate: (length) => ifAlive(() => file.truncate(length)),
+      sync: () => ifAlive(() => file.sync()),
+      close: this.#track(file),
     };
   }
 
   #lock(lock: DiskLock): DiskLock {
-    return { release: this.#closing({ close: () => lock.release() }) };
+    return { release: this.#track({ close: () => lock.release() }) };
   }
 
   #store(store: KeyValueStore): KeyValueStore {
     return {
-      get: (key) => this.#live(() => store.get(key)),
-      write: (operations) => this.#live(() => store.write(operations)),
+      get: (key) => this.#ifAlive(() => store.get(key)),
+      write: (operations) => this.#ifAlive(() => store.write(operations)),
       entries: (from, to) => this.#entries(store, from, to),
-      close: this.#closing(store),
+      close: this.#track(store),
     };
   }
 
   async *#entries(store: KeyValueStore, from: string, to: string): AsyncGenerator<readonly [key: string, value: Uint8Array]> {
-    for await (const pair of store.entries(from, to)) yield await this.#live(async () => pair);
+    for await (const pair of store.entries(from, to)) yield await this.#ifAlive(async () => pair);
   }
 }

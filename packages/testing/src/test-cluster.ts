@@ -1,51 +1,57 @@
-// What a test says of the cluster that it wants, and what it can do with it.
+// The public options and interface of a test cluster.
 
 import type { ConnectOptions, Varve } from "@varve/client";
 import type { Clock, NodeSettings } from "./node-config.ts";
 
 export interface ClusterOptions {
-  /** Nodes, each a broker and a controller: 1 to 9, 3 when it is not given. */
+  /** The number of nodes, 1 to 9. Each is both broker and controller. Default 3. */
   readonly brokers?: number | undefined;
   /**
-   * "real": time goes on as outside. "virtual": it stands still but for what waits in `cluster.run` and `cluster.pass`, and takes no longer than the
-   * work in it: an hour passes in a moment. "real" when it is not given.
+   * "real" (default) follows the wall clock. "virtual" advances only while the test waits for the
+   * cluster, as in `run` and `pass`, and skips idle time.
    */
   readonly clock?: Clock | undefined;
-  /** "memory", or "folder": a temporary one on the real disk, removed with the cluster. "memory" when it is not given. */
+  /** "memory" (default), or "folder" for a temporary directory that is removed with the cluster. */
   readonly disk?: "memory" | "folder" | undefined;
-  /** Each node listens on a free port of 127.0.0.1, too, for clients that are not from `cluster.connect`: see `cluster.bootstrap`. */
+  /** Also listens on free ports of 127.0.0.1, for external clients. See `TestCluster.bootstrap`. */
   readonly ports?: boolean | undefined;
-  /** Settings of every node, over defaults that suit a test. */
+  /** Overrides server settings on every node. */
   readonly config?: NodeSettings | undefined;
-  /** Draws every chance of the cluster: with a virtual clock the same seed gives the same run. */
+  /** Seeds all randomness. With a virtual clock, the same seed gives the same run. Default 1. */
   readonly seed?: number | undefined;
 }
 
-/** Nodes are numbered from 1. What concerns a node that there is not is a RangeError. */
+/** An in-process cluster. Node ids start at 1; an unknown id throws a RangeError. */
 export interface TestCluster extends AsyncDisposable {
   readonly clusterId: string;
   /** `host:port` of every node, for clients of any process; empty unless the cluster was started with `ports: true`. */
   readonly bootstrap: readonly string[];
-  /** A client in this process, over the cluster's own network and clock. It ends with the cluster, or by its own `close`. */
+  /** Connects a client over the cluster's network and clock. It is stopped with the cluster. */
   connect(options?: Omit<ConnectOptions, "ports">): Promise<Varve>;
-  /** Ends a node's process as `kill -9` does; "power" takes what it had not synced, too. */
+  /**
+   * Kills a node like `kill -9`. "power" simulates a power failure, which can also lose unsynced
+   * writes.
+   */
   kill(node: number, how?: "process" | "power"): void;
-  /** Stops a node in good order: others take over first. */
+  /** Shuts a node down gracefully, handing off its leaderships first. */
   stop(node: number): Promise<void>;
-  /** Starts a node over its disk; one that runs is killed first. Resolves when it serves. */
+  /** Restarts a node with its data, killing it first if it is running. Resolves when it is serving. */
   restart(node: number): Promise<void>;
-  /** A node's process stands still for so long, and knows nothing of it. */
+  /** Freezes a node for `durationMs`, like a long GC pause. */
   pause(node: number, durationMs: number): void;
-  /** Cuts the network between the groups. Clients belong to the first. */
+  /** Partitions the network between groups of nodes. Clients are in the first group. */
   partition(...groups: readonly (readonly number[])[]): void;
-  /** Mends the network. */
+  /** Removes all network partitions. */
   heal(): void;
-  /** Lets the cluster's time go on until `promise` is settled. With a real clock it goes on anyway. */
+  /** Advances cluster time until `promise` settles. A real clock advances without this. */
   run<Value>(promise: Promise<Value>): Promise<Value>;
-  /** Lets so much of the cluster's time pass. */
+  /** Waits for `durationMs` of cluster time. */
   pass(durationMs: number): Promise<void>;
-  /** What a node has logged in all its lives: its last 1,000 lines. */
+  /** The node's last 1,000 log lines, across restarts. */
   log(node: number): string;
-  /** @throws what failed inside of a node, where something did. */
+  /**
+   * Stops the cluster.
+   * @throws any error that crashed a node.
+   */
   [Symbol.asyncDispose](): Promise<void>;
 }

@@ -1,4 +1,4 @@
-// What a test may expect of the cluster that it starts: real elections and a real log, whatever is done to its nodes.
+// The test cluster under faults, with virtual time, real ports and a real disk.
 
 import { readdirSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -14,7 +14,10 @@ async function valuesOf(varve: Varve, topic: string): Promise<readonly string[]>
   return values;
 }
 
-/** Sends so many records, one after the other. @returns the values that were acknowledged. */
+/**
+ * Sends records one at a time.
+ * @returns the acknowledged values.
+ */
 async function sendAll(varve: Varve, topic: string, name: string, count: number): Promise<readonly string[]> {
   const values = Array.from({ length: count }, (_, at) => `${name}-${at}`);
   for (const value of values) await varve.send(topic, { value });
@@ -168,7 +171,7 @@ test("with real ports a client over the platform's network reaches every node, b
 });
 
 describe("with a folder of the real disk", () => {
-  /** Where temporary folders are made while the test runs. */
+  /** The parent of temporary directories during the test. */
   async function temporaryFolder(): Promise<string> {
     const before = process.env.TMPDIR;
     const folder = await mkdtemp(join(tmpdir(), "testing-"));
@@ -216,13 +219,13 @@ test("a client may be closed after its cluster, and whoever asks more of the clu
   const varve = await cluster.connect();
   await cluster[Symbol.asyncDispose]();
   await varve.close();
-  await expect(cluster.connect()).rejects.toThrow("the cluster has ended");
+  await expect(cluster.connect()).rejects.toThrow("the cluster has been disposed");
 });
 
 test("a number of brokers, or a node, that there cannot be is named", async () => {
   await expect(startCluster({ brokers: 10 })).rejects.toThrow("1 to 9 brokers, not 10");
   await using cluster = await startCluster({ brokers: 1 });
-  expect(() => cluster.kill(2)).toThrow("there is no node 2: they are 1 to 1");
+  expect(() => cluster.kill(2)).toThrow("there is no node 2; node ids are 1 to 1");
 });
 
 test.each([{ clock: "real" }, { clock: "virtual" }, { disk: "folder" }] as const)(

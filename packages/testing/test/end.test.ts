@@ -1,4 +1,4 @@
-// What a cluster leaves behind in the process that had it: nothing.
+// A disposed cluster leaves no handles or listeners in its process.
 
 import { spawnSync } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 
 const options = ["{}", '{ clock: "virtual" }', '{ disk: "folder" }', "{ ports: true }"];
 
-/** A process of its own: what keeps it up, or listens to it, is the cluster's. */
+/** Runs in a separate process, so that any leftover handle or listener is the cluster's. */
 function script(given: string): string {
   return `
     import { connect } from "@varve/client";
@@ -34,7 +34,7 @@ function script(given: string): string {
 }
 
 test.each(options)("a process whose cluster has ended, started with %s, ends by itself", (given) => {
-  // Below the package, so that it finds the others as the package does.
+  // Inside the package, so that workspace imports resolve.
   const folder = join(import.meta.dirname, ".cache", String(options.indexOf(given)));
   mkdirSync(folder, { recursive: true });
   onTestFinished(() => rmSync(folder, { recursive: true }));

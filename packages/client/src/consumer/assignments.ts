@@ -1,48 +1,51 @@
-// Which partitions a consumer is to read, from what its user has named: topics, or single partitions with places of their own.
+// Expands the topics or assignments passed to `consume` into partitions with start positions.
 
 import { ClusterError, type NodeId } from "@varve/model";
 import type { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { TopicPartition } from "../leader-calls.ts";
 import type { Assignment, ConsumerOptions } from "./consumer-options.ts";
-import { type PlacedPartition, persist } from "./locator.ts";
+import { type PlacedPartition, retryIndefinitely } from "./locator.ts";
 
 export interface Assigned {
-  /** At least one. */
+  /** Never empty. */
   readonly partitions: readonly PlacedPartition[];
-  /** Topics whose later partitions are to be read too. */
+  /** Topics whose new partitions are picked up automatically. */
   readonly followed: readonly string[];
 }
 
-/** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST when nothing is named; the signal's reason. */
+/**
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST if no partition is selected;
+ * the signal's reason.
+ */
 export async function assign(
   context: ClientContext,
   backoff: Backoff,
   what: readonly string[] | readonly Assignment[],
-  { from = "latest", partitions: asked, until = "never" }: ConsumerOptions,
+  { from = "latest", partitions: requested, until = "never" }: ConsumerOptions,
   signal: AbortSignal,
 ): Promise<Assigned> {
   const partitions: PlacedPartition[] = [];
   const followed: string[] = [];
   for (const item of what) {
     const topic = typeof item === "string" ? item : item.topic;
-    // Who follows a topic hears of its later partitions anyway.
-    const wantsAll = typeof item === "string" && asked === undefined && until !== "never";
-    const { partitions: known } = await persist(context, backoff, signal, () =>
-      wantsAll ? context.metadata.resolveAnew(topic, signal) : context.metadata.resolve(topic, signal),
+    // Only a bounded read needs fresh metadata. An unbounded one discovers new partitions later.
+    const needsFreshMetadata = typeof item === "string" && requested === undefined && until !== "never";
+    const { partitions: known } = await retryIndefinitely(context, backoff, signal, () =>
+      needsFreshMetadata ? context.metadata.resolveFresh(topic, signal) : context.metadata.resolve(topic, signal),
     );
     if (typeof item !== "string") {
       partitions.push({ topic, partition: item.partition, place: item.from ?? from });
       continue;
     }
-    if (asked === undefined && until === "never") followed.push(topic);
-    for (const partition of asked ?? known.keys()) partitions.push({ topic, partition, place: from });
+    if (requested === undefined && until === "never") followed.push(topic);
+    for (const partition of requested ?? known.keys()) partitions.push({ topic, partition, place: from });
   }
-  if (partitions.length === 0) throw new ClusterError("INVALID_REQUEST", "no partition is named that could be read");
+  if (partitions.length === 0) throw new ClusterError("INVALID_REQUEST", "consume() needs at least one topic or partition");
   return { partitions, followed };
 }
 
-/** Partitions of one leader together, as far as it is known. */
+/** Groups partitions by their cached leader. */
 export function byLeader<Item extends TopicPartition>({ metadata }: ClientContext, items: readonly Item[]): Iterable<readonly Item[]> {
   const groups = new Map<NodeId | undefined, Item[]>();
   for (const item of items) {
@@ -62,6 +65,6 @@ export function findPartition<Item extends TopicPartition>(items: readonly Item[
   const found = items.filter(isThis);
   if (found.length === 1) return found[0]!;
   const what = typeof partition === "number" ? `partition ${partition}` : `partition ${partition.topic}-${partition.partition}`;
-  const why = found.length === 0 ? "is not read here" : "is one of several topics: name the topic too";
+  const why = found.length === 0 ? "is not assigned to this consumer" : "is ambiguous between topics; pass { topic, partition }";
   throw new ClusterError("INVALID_REQUEST", `${what} ${why}`);
 }

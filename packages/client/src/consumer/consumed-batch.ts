@@ -1,44 +1,44 @@
-// What was fetched of one partition at a time: record batches whose checksums hold, and their records when somebody asks for them.
-// Opening a batch is where lying counts and decompression bombs show; what is done about damage is the consumer's choice.
+// One partition's part of a fetch response, with verified checksums. Records are decoded lazily, so
+// false record counts and decompression bombs surface during iteration.
 
 import { ClusterError, type Compression, codecs, type Offset } from "@varve/model";
 import { attributesOf, baseOffsetOf, batchSize, isControl, lastOffsetOf, leaderEpochOf, RecordReader } from "@varve/record";
 import { DamagedRecordsError } from "../errors.ts";
-import { epochAt } from "./answered.ts";
+import { epochAt } from "./checked-batches.ts";
 import { ConsumerRecord } from "./consumer-record.ts";
 
-/** Of a batch's attributes. */
+/** The codec bits of a batch's attributes. */
 const codecMask = 0b111;
 
-/** Told of damage inside a batch: returns to step over it, or throws. */
+/** Called for a corrupt batch. Returns to skip the rest of it, or throws. */
 export type OnDamage = (error: DamagedRecordsError) => void;
 
 export interface ConsumedBatchFields {
   readonly topic: string;
   readonly partition: number;
-  /** The first record that is wanted: those before it are left out. */
+  /** Records below this offset are skipped. */
   readonly from: Offset;
-  /** Behind the last one. */
+  /** Records at or above this offset are skipped. */
   readonly nextOffset: Offset;
   readonly highWatermark: Offset;
   readonly logStart: Offset;
-  /** Whole batches back to back, checked. */
+  /** Complete, verified batches. */
   readonly bytes: Uint8Array;
   readonly compression: Compression;
   readonly onDamage: OnDamage;
 }
 
-/** The current record of `forEach`: valid only during the call that it is given to. */
+/** The record passed to a `forEach` callback. Valid only during that call. */
 export type RecordView = Pick<RecordReader, "offset" | "timestamp" | "key" | "value" | "headers">;
 
 export class ConsumedBatch implements Iterable<ConsumerRecord> {
   readonly topic: string;
   readonly partition: number;
-  /** The first record that was wanted. */
+  /** The offset at which this batch starts. */
   readonly from: Offset;
-  /** Where the next batch begins: behind the last record, also where the last offsets hold none. */
+  /** The offset at which the next batch starts. Compaction may leave a gap before it. */
   readonly nextOffset: Offset;
-  /** Records below it are committed, as of the answer. */
+  /** The partition's high watermark at the time of the fetch. */
   readonly highWatermark: Offset;
   readonly logStart: Offset;
   readonly #fields: ConsumedBatchFields;
@@ -73,49 +73,55 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
     return new ConsumedBatch({ ...this.#fields, bytes: new Uint8Array(this.#fields.bytes) });
   }
 
-  /** All records, decoded at the first call. @throws {DamagedRecordsError} when the consumer does not step over damage. */
+  /**
+   * All records, decoded on first access.
+   * @throws {DamagedRecordsError} unless `onDamaged` skips corrupt records.
+   */
   get records(): readonly ConsumerRecord[] {
     this.#records ??= [...this];
     return this.#records;
   }
 
   /**
-   * The fast way through: calls `visit` for each record, without an object for any.
-   * @throws {DamagedRecordsError} as `records`; what `visit` throws.
+   * Calls `visit` for each record. Faster than iterating, since it allocates no record objects.
+   * @throws {DamagedRecordsError} as `records`; any error from `visit`.
    */
   forEach(visit: (record: RecordView) => void): void {
-    const walk = new RecordWalk(this.#fields);
-    while (walk.next()) visit(walk.reader);
+    const cursor = new RecordCursor(this.#fields);
+    while (cursor.next()) visit(cursor.reader);
   }
 
-  /** One record after the other. @throws {DamagedRecordsError} as `records`. */
+  /**
+   * Decodes records one at a time.
+   * @throws {DamagedRecordsError} as `records`.
+   */
   [Symbol.iterator](): Iterator<ConsumerRecord> {
-    const walk = new RecordWalk(this.#fields);
+    const cursor = new RecordCursor(this.#fields);
     const { topic, partition } = this;
     return {
       next: () => {
-        if (!walk.next()) return { done: true, value: undefined };
-        const { offset, timestamp, key, value } = walk.reader;
+        if (!cursor.next()) return { done: true, value: undefined };
+        const { offset, timestamp, key, value } = cursor.reader;
         return {
           done: false,
-          value: new ConsumerRecord(topic, partition, offset as Offset, timestamp, key, value, walk.reader.headers(), walk.leaderEpoch),
+          value: new ConsumerRecord(topic, partition, offset as Offset, timestamp, key, value, cursor.reader.headers(), cursor.leaderEpoch),
         };
       },
     };
   }
 }
 
-/** Goes from record to record over all batches, leaving out what was not asked for. */
-class RecordWalk {
+/** Iterates over the records of all batches, within `from` and `nextOffset`. */
+class RecordCursor {
   readonly reader: RecordReader;
-  /** Of the open batch. */
+  /** The leader epoch of the open batch. */
   leaderEpoch: number | undefined;
   readonly #fields: ConsumedBatchFields;
-  /** Of the batch that is open, and of the one behind it. */
+  /** Byte positions of the open batch and the next one. */
   #at = 0;
   #nextAt = 0;
   #isOpen = false;
-  /** The first record that is not read yet. */
+  /** The first unread offset. */
   #first = 0;
 
   constructor(fields: ConsumedBatchFields) {
@@ -134,9 +140,9 @@ class RecordWalk {
           if (offset >= from && offset < nextOffset) return true;
         }
       } catch (error) {
-        // A codec that this process cannot load says nothing about the records.
+        // A codec that this process cannot load is not corruption.
         if (!(error instanceof ClusterError) || (error.code === "UNSUPPORTED_COMPRESSION_TYPE" && this.#hasKnownCodec())) throw error;
-        this.#damaged(error);
+        this.#reportCorruption(error);
       }
       this.#isOpen = false;
     }
@@ -162,7 +168,7 @@ class RecordWalk {
     return false;
   }
 
-  #damaged(cause: ClusterError): void {
+  #reportCorruption(cause: ClusterError): void {
     const { bytes, topic, partition, from, onDamage } = this.#fields;
     const first = Math.max(from, this.#first) as Offset;
     const resumeAt = (lastOffsetOf(bytes, this.#at) + 1) as Offset;

@@ -1,4 +1,4 @@
-// What a consumer is told: what to read, from where to where, and what to do when that cannot be done.
+// Consumer options, and validation of start and end positions.
 
 import { ClusterError, type Offset, toOffset } from "@varve/model";
 import { describeValue } from "../describe-value.ts";
@@ -6,27 +6,30 @@ import type { DamagedRecordsError } from "../errors.ts";
 import type { TopicPartition } from "../leader-calls.ts";
 import type { Place } from "./locator.ts";
 
-/** A partition to be read, and where from when it is not where the others begin. */
+/** A partition to read. Its `from` overrides the consumer's. */
 export interface Assignment extends TopicPartition {
   readonly from?: Place | undefined;
 }
 
-/** Where reading ends: never, at what is committed when it begins, or before an offset or a time. */
+/** Where reading stops: never, at the initial high watermark, or before an offset or timestamp. */
 export type Until = "never" | "end" | { readonly offset: Offset | number } | { readonly timestamp: number };
 
 /** Defaults and bounds of the numbers are in `consumerBounds`. */
 export interface ConsumerOptions {
-  /** Default "latest": what is written from now on. */
+  /** Where to start. Default "latest": only new records. */
   readonly from?: Place | undefined;
-  /** Default "never". */
+  /** Where to stop. Default "never". */
   readonly until?: Until | undefined;
-  /** Of each named topic; all, and those that are added later, when they are not given. */
+  /** The partitions to read in each topic. Default: all, including new ones if `until` is "never". */
   readonly partitions?: readonly number[] | undefined;
-  /** Ends the consumer at once: whoever waits gets its reason. */
+  /** Closes the consumer immediately. Pending reads reject with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** The log does not hold what is to be read next, or was deleted and created again. Default "throw". */
+  /**
+   * What to do if the position is outside the log or the topic was recreated, like Kafka's
+   * `auto.offset.reset`. Default "throw".
+   */
   readonly onOutOfRange?: "throw" | "earliest" | "latest" | undefined;
-  /** Records that cannot be read. Default "throw"; a function is told, and chooses. */
+  /** What to do with corrupt records. A function decides per error. Default "throw". */
   readonly onDamaged?: "throw" | "skip" | ((error: DamagedRecordsError) => "throw" | "skip") | undefined;
   readonly maxWaitMs?: number | undefined;
   readonly minBytes?: number | undefined;
@@ -44,8 +47,9 @@ export function checkPlaces(what: readonly string[] | readonly Assignment[], { f
 }
 
 /**
- * @param name what the place is for.
- * @throws {ClusterError} INVALID_CONFIG when it is no place. @throws {RangeError} when it is an offset that cannot be.
+ * @param name names the option in the error.
+ * @throws {ClusterError} INVALID_CONFIG for a malformed position.
+ * @throws {RangeError} for an invalid offset.
  */
 export function checkPlace(name: string, place: Place | Until, words: readonly string[] = ["earliest", "latest"]): void {
   if (words.includes(place as string)) return;
@@ -57,6 +61,6 @@ export function checkPlace(name: string, place: Place | Until, words: readonly s
   } else if (!isObject || !Number.isSafeInteger(place.timestamp)) {
     const given = isObject && "timestamp" in place ? `{ timestamp: ${describeValue(place.timestamp)} }` : describeValue(place);
     const places = `${words.map((word) => `"${word}"`).join(", ")}, { offset } or { timestamp } in milliseconds`;
-    throw new ClusterError("INVALID_CONFIG", `${name} is ${given}; it is ${places}`);
+    throw new ClusterError("INVALID_CONFIG", `${name} is ${given}; expected ${places}`);
   }
 }

@@ -1,4 +1,4 @@
-// One record as a consumer sees it. Key, value and header values are views of the answer that brought them, until somebody wants text.
+// A consumed record. Its key, value and header values are views into the fetch response.
 
 import type { Offset } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
@@ -9,13 +9,13 @@ export class ConsumerRecord {
   readonly topic: string;
   readonly partition: number;
   readonly offset: Offset;
-  /** Milliseconds since the Unix epoch; -1 is "no time". */
+  /** Milliseconds since the Unix epoch, or -1 if the record has no timestamp. */
   readonly timestamp: number;
-  /** A view: it keeps the whole answer in memory as long as it is held. Copy what must outlive the loop. */
+  /** A view that keeps the whole fetch response in memory. Copy it if it must outlive the loop. */
   readonly key: Uint8Array | null;
-  /** As `key`. `null` is a deletion in a compacted topic. */
+  /** A view, like `key`. `null` is a tombstone in a compacted topic. */
   readonly value: Uint8Array | null;
-  /** In their order; keys may repeat. */
+  /** In the order sent. Keys may repeat. */
   readonly headers: readonly RecordHeader[];
   readonly #leaderEpoch: number | undefined;
 
@@ -54,7 +54,10 @@ export class ConsumerRecord {
     return this.key === null ? undefined : decoder.decode(this.key);
   }
 
-  /** The value as JSON. @throws {SyntaxError} when it is none. */
+  /**
+   * Parses the value as JSON.
+   * @throws {SyntaxError} if it is not valid JSON.
+   */
   json<T = unknown>(): T {
     return JSON.parse(this.text()) as T;
   }

@@ -1,5 +1,4 @@
-// The consumer as users see it: partitions that are read from somewhere to somewhere, as batches or records, with pause and seek. How they
-// are read is reading.ts's.
+// The public API of a consumer without a group. The work is done in partition-reader.ts.
 
 import { ClusterError, type Offset } from "@varve/model";
 import type { CallOptions } from "../admin.ts";
@@ -11,12 +10,12 @@ import type { ConsumedBatch } from "./consumed-batch.ts";
 import type { Assignment, ConsumerOptions } from "./consumer-options.ts";
 import type { ConsumerRecord } from "./consumer-record.ts";
 import type { Place } from "./locator.ts";
+import { PartitionReader } from "./partition-reader.ts";
 import type { PartitionPosition } from "./position.ts";
-import { Reading } from "./reading.ts";
 import { BatchStream, RecordStream } from "./record-stream.ts";
 
 export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable {
-  readonly #reading: Reading;
+  readonly #reader: PartitionReader;
 
   /** Made by `varve.consume`. @throws {ClusterError} INVALID_CONFIG. */
   constructor(
@@ -25,74 +24,82 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     options: ConsumerOptions,
     onClosed: (consumer: Consumer) => void,
   ) {
-    this.#reading = new Reading(context, typeof what === "string" ? [what] : what, options, () => onClosed(this));
-  }
-
-  /** Resolves when every partition knows where it begins: with "latest", records that are written from then on are read. */
-  ready(options: CallOptions = {}): Promise<void> {
-    return abandonable(this.#reading.started, options.signal);
-  }
-
-  /** Record by record. Leaving the loop closes the consumer. While it runs, another loop and `take` are refused with INVALID_REQUEST. */
-  [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord, undefined> {
-    return new RecordStream(this.#reading);
-  }
-
-  /** Batch by batch, as they were fetched: the fast way. Otherwise as record by record. */
-  batches(): AsyncIterableIterator<ConsumedBatch, undefined> {
-    return new BatchStream(this.#reading);
+    this.#reader = new PartitionReader(context, typeof what === "string" ? [what] : what, options, () => onClosed(this));
   }
 
   /**
-   * The next batch, for a loop of one's own; undefined at the end. The one before is done with.
-   * @throws what the consumer fails with; the signal's reason: then the next call gets what this one has waited for.
+   * Resolves when all start offsets are known. With "latest", every record produced after that is
+   * read.
+   */
+  ready(options: CallOptions = {}): Promise<void> {
+    return abandonable(this.#reader.started, options.signal);
+  }
+
+  /**
+   * Iterates over records. Leaving the loop closes the consumer. While it runs, a second loop or
+   * `take` fails with INVALID_REQUEST.
+   */
+  [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord, undefined> {
+    return new RecordStream(this.#reader);
+  }
+
+  /** Iterates over batches as fetched, which is faster. The rules of the record iterator apply. */
+  batches(): AsyncIterableIterator<ConsumedBatch, undefined> {
+    return new BatchStream(this.#reader);
+  }
+
+  /**
+   * Marks the previous batch as consumed and returns the next, or undefined at the end.
+   * @throws the consumer's error; the signal's reason, in which case no batch is lost.
    */
   take(options: CallOptions = {}): Promise<ConsumedBatch | undefined> {
-    return this.#reading.take(undefined, options.signal);
+    return this.#reader.take(undefined, options.signal);
   }
 
-  /** The partitions that are read. */
+  /** The partitions that this consumer reads. */
   get assignment(): readonly TopicPartition[] {
-    return this.#reading.positions.map(({ topic, partition }) => ({ topic, partition }));
+    return this.#reader.positions.map(({ topic, partition }) => ({ topic, partition }));
   }
 
   /**
-   * @param partition its number is enough when one topic is read. @returns the first record that is not done with.
-   * @throws {ClusterError} INVALID_REQUEST when it is not read here, or not known yet where reading begins: `ready` waits for that.
+   * The offset of the first unconsumed record.
+   * @param partition a number suffices if the consumer reads one topic.
+   * @throws {ClusterError} INVALID_REQUEST if the partition is not assigned, or its start offset is
+   * not known yet; await `ready` first.
    */
   position(partition: number | TopicPartition): Offset {
-    const { hasBegun, name, next } = this.#position(partition);
-    if (!hasBegun) throw new ClusterError("INVALID_REQUEST", `${name}: where reading begins is not known yet: await ready()`);
+    const { hasStarted: hasBegun, name, next } = this.#position(partition);
+    if (!hasBegun) throw new ClusterError("INVALID_REQUEST", `${name}: the start offset is not known yet; await ready()`);
     return next;
   }
 
-  /** How many records are committed and not done with, as of the last answer; undefined before there was one. */
+  /** The last fetched high watermark minus the position. Undefined before the first fetch response. */
   lag(partition: number | TopicPartition): number | undefined {
     const { highWatermark, next } = this.#position(partition);
     return highWatermark === undefined ? undefined : Math.max(0, highWatermark - next);
   }
 
-  /** Hands out nothing more of the partition beyond the present batch; all partitions when none is named. */
+  /** Stops delivering these partitions after the current batch. Without arguments, pauses all. */
   pause(...partitions: readonly (number | TopicPartition)[]): void {
-    for (const position of this.#named(partitions)) this.#reading.pause(position);
+    for (const position of this.#named(partitions)) this.#reader.pause(position);
   }
 
   resume(...partitions: readonly (number | TopicPartition)[]): void {
-    for (const position of this.#named(partitions)) this.#reading.resume(position);
+    for (const position of this.#named(partitions)) this.#reader.resume(position);
   }
 
   /**
-   * Hands out the partition's records from `place` on. Resolves when it is known where that is; an offset is at once.
-   * @param options the signal ends the wait, not the seek.
+   * Moves the partition's position. Resolves when the target offset is known.
+   * @param options the signal aborts the wait, not the seek.
    */
   async seek(partition: number | TopicPartition, place: Place | number, options: CallOptions = {}): Promise<void> {
-    const arrived = this.#reading.seek(this.#position(partition), typeof place === "number" ? { offset: place } : place);
+    const arrived = this.#reader.seek(this.#position(partition), typeof place === "number" ? { offset: place } : place);
     await abandonable(arrived, options.signal);
   }
 
-  /** Ends the loops over it and what waits. */
+  /** Stops fetching, and ends any loop or pending `take`. */
   close(): void {
-    this.#reading.close();
+    this.#reader.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -101,10 +108,10 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   }
 
   #named(partitions: readonly (number | TopicPartition)[]): readonly PartitionPosition[] {
-    return partitions.length === 0 ? this.#reading.positions : partitions.map((partition) => this.#position(partition));
+    return partitions.length === 0 ? this.#reader.positions : partitions.map((partition) => this.#position(partition));
   }
 
   #position(partition: number | TopicPartition): PartitionPosition {
-    return findPartition(this.#reading.positions, partition);
+    return findPartition(this.#reader.positions, partition);
   }
 }

@@ -1,24 +1,23 @@
-// What was fetched and is not done with: the batch that the user has, those behind it in the order of their arrival, and who waits for more.
-// Its bound is the fetcher's.
+// Queues fetched batches in arrival order until the application has consumed them. The fetcher
+// bounds the queue's size.
 
 import type { ClusterError } from "@varve/model";
 import type { ConsumedBatch } from "./consumed-batch.ts";
-import type { HeldAnswer } from "./fetch-outcomes.ts";
-import type { PartitionPosition, ReadEnd } from "./position.ts";
+import type { ResponseLease } from "./fetch-outcomes.ts";
+import type { OffsetAndEpoch, PartitionPosition } from "./position.ts";
 
 interface BatchDelivery {
   readonly kind: "batch";
   readonly position: PartitionPosition;
   readonly batch: ConsumedBatch;
-  readonly held: HeldAnswer;
-  /** `position.readEnd` before it was fetched. */
-  readonly readBefore: ReadEnd | undefined;
+  readonly held: ResponseLease;
+  /** `position.lastFetched` before this batch. */
+  readonly fetchedBefore: OffsetAndEpoch | undefined;
 }
 
-/** A step of the consumer: batches, or why a partition does not go on. The error is the last of its partition. */
+/** A batch, or the error that stopped a partition. An error is that partition's last delivery. */
 export type Delivery = BatchDelivery | { readonly kind: "error"; readonly position: PartitionPosition; readonly error: ClusterError };
 
-/** How it ended: nothing more will come, or nothing more can. */
 export type Ending = { readonly kind: "done" } | { readonly kind: "failed"; readonly error: unknown };
 
 interface Waiter {
@@ -31,22 +30,21 @@ export class DeliveryQueue {
   #deliveries: Delivery[] = [];
   #waiters: Waiter[] = [];
   #ending: Ending | undefined;
-  /** What was handed out last. */
+  /** The batch delivered last. */
   #taken: BatchDelivery | undefined;
-  /** Whether the partition of `#taken` was sent elsewhere. */
+  /** Whether the partition of `#taken` has been repositioned since. */
   #isStale = false;
 
-  /** @param freed told when a batch is done with. */
+  /** @param freed called when a batch has been consumed. */
   constructor(freed: () => void) {
     this.#freed = freed;
   }
 
-  /** Whether nothing waits to be handed out. */
   get isEmpty(): boolean {
     return this.#deliveries.length === 0;
   }
 
-  /** Whether somebody waits for the next one. */
+  /** Whether a `take` is pending. */
   get isAwaited(): boolean {
     return this.#waiters.length > 0;
   }
@@ -58,27 +56,28 @@ export class DeliveryQueue {
   }
 
   /**
-   * Hands out the next batch; undefined when nothing more will come.
-   * @throws why a partition does not go on; what the consumer failed with, once all that came before was taken; the signal's reason.
+   * Returns the next batch, or undefined at the end.
+   * @throws a partition's error; the consumer's error once the queue has drained; the signal's
+   * reason.
    */
   async take(signal: AbortSignal | undefined): Promise<ConsumedBatch | undefined> {
     const delivery = await this.#next(signal);
     if (delivery === undefined) return undefined;
     if (delivery.kind === "error") throw delivery.error;
-    // Calls may overlap: then each batch is done with as soon as there is another one, or somebody waits for it.
-    this.doneWithTaken();
+    // With overlapping calls, a batch counts as consumed as soon as a later one is requested.
+    this.releaseTaken();
     this.#taken = delivery;
     this.#isStale = false;
-    if (this.isAwaited) this.doneWithTaken();
+    if (this.isAwaited) this.releaseTaken();
     return delivery.batch;
   }
 
-  /** Where the batch is from; undefined when it is not the one that was handed out last, or its partition was sent elsewhere. */
+  /** Undefined unless `batch` was delivered last and its partition has not been repositioned. */
   positionOf(batch: ConsumedBatch): PartitionPosition | undefined {
     return this.#taken?.batch === batch && !this.#isStale ? this.#taken.position : undefined;
   }
 
-  doneWithTaken(): void {
+  releaseTaken(): void {
     const taken = this.#taken;
     if (taken === undefined) return;
     this.#taken = undefined;
@@ -87,37 +86,40 @@ export class DeliveryQueue {
     this.#freed();
   }
 
-  /** The partition is sent elsewhere: nothing that is here of it is wanted. */
+  /** Discards the deliveries of a partition that is being repositioned. */
   drop(position: PartitionPosition): void {
     if (this.#taken?.position === position) this.#isStale = true;
     this.#dropWaiting(position);
   }
 
-  /** What was not handed out is dropped, to be fetched again. An error behind it will be met again; one that is alone stays. */
-  giveBack(position: PartitionPosition): void {
+  /**
+   * Discards undelivered batches, to be fetched again. An error queued after them will recur, so it
+   * is discarded too. An error on its own is kept.
+   */
+  rewind(position: PartitionPosition): void {
     const next = this.#deliveries.find((delivery) => delivery.position === position);
     if (next?.kind !== "batch") {
       position.abandonFetch();
       return;
     }
     this.#dropWaiting(position);
-    position.restartAt(next.batch.from, next.readBefore);
+    position.restartAt(next.batch.from, next.fetchedBefore);
     position.state = "reading";
   }
 
-  /** Tells those who wait that nothing more will come. */
-  tellDone(): void {
+  /** Resolves pending takes with undefined. */
+  notifyDone(): void {
     const waiters = this.#waiters;
     this.#waiters = [];
     for (const { resolve } of waiters) resolve(undefined);
   }
 
-  /** The first ending counts. */
+  /** Only the first call has an effect. */
   end(ending: Ending): void {
     if (this.#ending !== undefined) return;
     this.#ending = ending;
     if (ending.kind === "done") {
-      this.tellDone();
+      this.notifyDone();
       return;
     }
     const waiters = this.#waiters;
@@ -125,7 +127,7 @@ export class DeliveryQueue {
     for (const { reject } of waiters) reject(ending.error);
   }
 
-  /** Ends at once: what is here is not given out any more. */
+  /** Like `end`, but discards queued deliveries. */
   abandon(ending: Ending): void {
     this.#deliveries = [];
     this.end(ending);
@@ -139,7 +141,7 @@ export class DeliveryQueue {
     const { promise, resolve, reject } = Promise.withResolvers<Delivery | undefined>();
     const waiter = { resolve, reject };
     const leave = () => {
-      // What was given to it already is not lost.
+      // The waiter already has a delivery, which must not be lost.
       if (!this.#waiters.includes(waiter)) return;
       this.#waiters = this.#waiters.filter((other) => other !== waiter);
       reject(signal?.reason);

@@ -1,37 +1,35 @@
-// What an answer means to the partition that it is for: batches that continue what was read, damage, an offset that the log does not hold,
-// or a leader that is none. What is done about each of them is the owner's.
+// Classifies a partition's fetch result: new batches, corruption, offset out of range, truncation
+// or a stale leader. The owner applies the user's policies.
 
 import type { FetchEntry, FetchResult } from "@varve/api";
 import { ClusterError, type Compression, type Failure, type Offset } from "@varve/model";
-import { mayPass } from "../brokers.ts";
-import { saysStaleMetadata } from "../stale-metadata.ts";
-import { type CheckedBatches, checkBatches, epochAt } from "./answered.ts";
+import { isTransient } from "../brokers.ts";
+import { isStaleMetadataError } from "../stale-metadata.ts";
+import { type CheckedBatches, checkBatches, epochAt } from "./checked-batches.ts";
 import type { PartitionPosition } from "./position.ts";
 
-/** What one answer holds of its stream's window. */
-export interface HeldAnswer {
-  /** One part more of it is in use. */
+/** A reference count on the bytes that a response occupies in its stream's flow control window. */
+export interface ResponseLease {
   hold(): void;
-  /** A part of it is done with. */
   release(): void;
 }
 
-/** What a log holds for consumers; undefined where that was not said. */
-export interface HeldRange {
+/** The log's offset range, as far as the broker reported it. */
+export interface LogRange {
   readonly logStart?: Offset;
   readonly highWatermark?: Offset;
 }
 
 export interface OutcomeOwner {
-  /** Batches that continue at `position.fetchFrom`, which moves on when this returns. `held` is to be released once. */
-  fetched(position: PartitionPosition, batches: CheckedBatches, held: HeldAnswer): void;
-  /** What stands at `position.fetchFrom` cannot be read. */
-  damaged(position: PartitionPosition, message: string, resumeAt: Offset): void;
-  /** The leader does not have `position.fetchFrom`: it is deleted, or not committed as far as this leader knows. */
-  outOfRange(position: PartitionPosition, failure: Failure, range: HeldRange): void;
-  /** Records that were read are not in the log any more. */
-  truncated(position: PartitionPosition, range: HeldRange): void;
-  /** A failure that will not pass. */
+  /** New batches at `position.fetchFrom`, which advances afterwards. The owner releases `held` once. */
+  fetched(position: PartitionPosition, batches: CheckedBatches, held: ResponseLease): void;
+  /** The data at `position.fetchFrom` is corrupt. */
+  corrupt(position: PartitionPosition, message: string, resumeAt: Offset): void;
+  /** `position.fetchFrom` is below the log start offset or above this leader's high watermark. */
+  outOfRange(position: PartitionPosition, failure: Failure, range: LogRange): void;
+  /** Records already fetched are no longer in the log. */
+  truncated(position: PartitionPosition, range: LogRange): void;
+  /** A non-retriable error. */
   failed(error: ClusterError): void;
 }
 
@@ -44,77 +42,78 @@ export class FetchOutcomes {
     this.#owner = owner;
   }
 
-  /** @param entry what was asked. It began before `position.fetchFrom` where the last record that was read was to be looked at again. */
-  take(position: PartitionPosition, entry: FetchEntry, result: FetchResult, held: HeldAnswer, nowMs: number): void {
-    const isLookingBack = entry.from < position.fetchFrom;
+  /** @param entry the request. It starts before `position.fetchFrom` when checking for truncation. */
+  handle(position: PartitionPosition, entry: FetchEntry, result: FetchResult, held: ResponseLease, nowMs: number): void {
+    const isValidating = entry.from < position.fetchFrom;
     if (result.kind === "failed") {
-      if (isLookingBack && isAboutWhatWasRead(result, entry)) position.continuedIn = entry.leaderEpoch;
-      else this.#refused(position, result, nowMs);
+      if (isValidating && affectsOnlyValidation(result, entry)) position.validatedEpoch = entry.leaderEpoch;
+      else this.#onError(position, result, nowMs);
       return;
     }
-    position.trouble.end();
+    position.retry.reset();
     position.highWatermark = result.highWatermark;
     position.logStart = result.logStart;
     if (result.byteLength === 0) return;
     const { fetchFrom } = position;
-    const checked = checkBatches(joined(result.chunks), fetchFrom, result.highWatermark, this.#compression);
-    if (isLookingBack && !this.#isContinued(position, entry, checked, result)) return;
+    const checked = checkBatches(concat(result.chunks), fetchFrom, result.highWatermark, this.#compression);
+    if (isValidating && !this.#validatePosition(position, entry, checked, result)) return;
     if (checked.nextOffset > fetchFrom) {
-      position.newsMs = nowMs;
+      position.lastRecordsMs = nowMs;
       held.hold();
       this.#owner.fetched(position, checked, held);
       position.fetchFrom = checked.nextOffset;
-      position.readEnd = { offset: (checked.nextOffset - 1) as Offset, leaderEpoch: checked.leaderEpoch! };
-      position.continuedIn = entry.leaderEpoch;
+      position.lastFetched = { offset: (checked.nextOffset - 1) as Offset, leaderEpoch: checked.leaderEpoch! };
+      position.validatedEpoch = entry.leaderEpoch;
     }
-    const { damage } = checked;
-    if (damage !== undefined) this.#suspect(position, damage.message, damage.resumeAt);
-    // Nothing that was wanted, and no damage: asking again would bring the same.
-    else if (checked.nextOffset === fetchFrom && !isLookingBack)
-      this.#suspect(position, "the batches end before the offset that was asked for", (fetchFrom + 1) as Offset);
+    const { corruption: damage } = checked;
+    if (damage !== undefined) this.#onCorruption(position, damage.message, damage.resumeAt);
+    // The response is valid but makes no progress, so refetching could loop forever.
+    else if (checked.nextOffset === fetchFrom && !isValidating)
+      this.#onCorruption(position, "the batches end before the fetch offset", (fetchFrom + 1) as Offset);
   }
 
   /**
-   * Where the record that was read last stands in the same epoch, the new leader's log is the old one's up to there. Else records that were
-   * read are gone, and those that came in their place would be missed.
+   * Checks for truncation. If the last fetched record has the same epoch on the new leader, the
+   * logs match up to it. Otherwise the consumer would miss the records that replaced truncated
+   * ones.
    */
-  #isContinued(position: PartitionPosition, entry: FetchEntry, { bytes }: CheckedBatches, range: HeldRange): boolean {
+  #validatePosition(position: PartitionPosition, entry: FetchEntry, { bytes }: CheckedBatches, range: LogRange): boolean {
     const leaderEpoch = epochAt(bytes, entry.from);
-    // Compaction, deletion or damage may have taken it: then nobody can say.
-    if (leaderEpoch === undefined || leaderEpoch === position.readEnd?.leaderEpoch) {
-      position.continuedIn = entry.leaderEpoch;
+    // If compaction, deletion or corruption removed the record, assume that the logs match.
+    if (leaderEpoch === undefined || leaderEpoch === position.lastFetched?.leaderEpoch) {
+      position.validatedEpoch = entry.leaderEpoch;
       return bytes.length > 0;
     }
     this.#owner.truncated(position, range);
     return false;
   }
 
-  /** The first time it may have happened on the way, so it is fetched again; the second time it is what stands there. */
-  #suspect(position: PartitionPosition, message: string, resumeAt: Offset): void {
-    if (position.suspectAt === position.fetchFrom) this.#owner.damaged(position, message, resumeAt);
+  /** Refetches once, in case the data was corrupted in transit. */
+  #onCorruption(position: PartitionPosition, message: string, resumeAt: Offset): void {
+    if (position.suspectAt === position.fetchFrom) this.#owner.corrupt(position, message, resumeAt);
     else position.suspectAt = position.fetchFrom;
   }
 
-  #refused(position: PartitionPosition, result: FetchResult & { kind: "failed" }, nowMs: number): void {
+  #onError(position: PartitionPosition, result: FetchResult & { kind: "failed" }, nowMs: number): void {
     const { failure, resumeAt } = result;
     const { code, message } = failure;
     const error = new ClusterError(code, `${position.name}: ${message}`);
     if (code === "OFFSET_OUT_OF_RANGE") this.#owner.outOfRange(position, failure, result);
-    else if (code === "CORRUPT_MESSAGE") this.#owner.damaged(position, message, resumeAt ?? ((position.fetchFrom + 1) as Offset));
-    else if (mayPass(error) || code === "UNKNOWN_SERVER_ERROR") {
-      // Tried again after a pause, as often as it takes.
-      position.trouble.holdBack(nowMs);
-      if (saysStaleMetadata(code)) position.trouble.begin(nowMs);
+    else if (code === "CORRUPT_MESSAGE") this.#owner.corrupt(position, message, resumeAt ?? ((position.fetchFrom + 1) as Offset));
+    else if (isTransient(error) || code === "UNKNOWN_SERVER_ERROR") {
+      // Retried indefinitely, with backoff.
+      position.retry.backOff(nowMs);
+      if (isStaleMetadataError(code)) position.retry.suspectLeader(nowMs);
     } else this.#owner.failed(error);
   }
 }
 
-/** Whether the failure is about the record that was to be looked at again, and says nothing of those that are wanted. */
-function isAboutWhatWasRead({ failure, logStart }: FetchResult & { kind: "failed" }, { from }: FetchEntry): boolean {
+/** Whether the failure concerns only the record that was refetched to check for truncation. */
+function affectsOnlyValidation({ failure, logStart }: FetchResult & { kind: "failed" }, { from }: FetchEntry): boolean {
   return failure.code === "CORRUPT_MESSAGE" || (failure.code === "OFFSET_OUT_OF_RANGE" && logStart !== undefined && logStart > from);
 }
 
-function joined(chunks: readonly Uint8Array[]): Uint8Array {
+function concat(chunks: readonly Uint8Array[]): Uint8Array {
   if (chunks.length === 1) return chunks[0]!;
   const bytes = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
   let at = 0;

@@ -1,5 +1,5 @@
-// Keeps fetches on their way for the partitions that want some, on one stream for each leader, and sorts the answers. What is held ahead of
-// the user is bounded by the stream's window: an answer counts until all that it brought is done with.
+// Sends fetches on one stream per leader and dispatches the responses. The stream's window bounds
+// prefetching: a response counts against it until all its batches are consumed.
 
 import type { FetchEntry, FetchResult } from "@varve/api";
 import { ClusterError } from "@varve/model";
@@ -8,33 +8,31 @@ import { Alarm } from "../alarm.ts";
 import type { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { consumerBounds, Values } from "../options.ts";
+import { silentMsMax } from "../retry-state.ts";
 import { StreamRoute } from "../stream-route.ts";
 import type { TopicMetadata } from "../topic-metadata.ts";
-import { silentMsMax } from "../trouble.ts";
-import { FetchOutcomes, type HeldAnswer, type OutcomeOwner } from "./fetch-outcomes.ts";
+import { FetchOutcomes, type OutcomeOwner, type ResponseLease } from "./fetch-outcomes.ts";
 import { FetchSize } from "./fetch-size.ts";
 import type { PartitionPosition } from "./position.ts";
 
 /**
- * A leader that has had nothing for so long may be cut off from the cluster, and not from here: others may have led since. A topic in which nothing
- * happens is looked up as often.
+ * Metadata of an idle partition is refreshed this often. Its leader may have been partitioned from
+ * the cluster and replaced, while still reachable from this client.
  */
 export const quietMsMax = 10_000;
 
 export interface FetcherOwner extends OutcomeOwner {
-  /** All partitions that are read. */
   readonly positions: readonly PartitionPosition[];
 }
 
 interface Route {
   readonly stream: StreamRoute<FetchCall>;
   readonly size: FetchSize;
-  /** Answers that have come and are not done with. */
+  /** Bytes received but not yet consumed. */
   heldBytes: number;
 }
 
-/** One entry of a request on its way. */
-interface Asked {
+interface PartitionFetch {
   readonly position: PartitionPosition;
   readonly entry: FetchEntry;
 }
@@ -47,11 +45,11 @@ export class Fetcher {
   readonly #outcomes: FetchOutcomes;
   readonly #alarm: Alarm;
   readonly #routes = new Map<string, Route>();
-  #isPlanned = false;
-  #isResting = false;
+  #isScheduled = false;
+  #isSuspended = false;
   #isClosed = false;
-  /** The partition that comes first in the next request: an answer fills up from its front. */
-  #turn = 0;
+  /** Rotates the partition order for fairness, since brokers fill a response in request order. */
+  #rotation = 0;
 
   constructor(context: ClientContext, settings: Values<typeof consumerBounds>, backoff: Backoff, owner: FetcherOwner) {
     this.#context = context;
@@ -59,215 +57,218 @@ export class Fetcher {
     this.#backoff = backoff;
     this.#owner = owner;
     this.#outcomes = new FetchOutcomes(context.ports.compression, owner);
-    this.#alarm = new Alarm(context.ports.clock, () => this.kick());
+    this.#alarm = new Alarm(context.ports.clock, () => this.schedule());
   }
 
-  /** Some partition may want a fetch. */
-  kick(): void {
-    if (this.#isPlanned || this.#isResting) return;
-    this.#isPlanned = true;
+  /** Schedules fetches for the partitions that need one. */
+  schedule(): void {
+    if (this.#isScheduled || this.#isSuspended) return;
+    this.#isScheduled = true;
     this.#context.ports.clock.defer(() => {
-      this.#isPlanned = false;
-      if (!this.#isResting) this.#ask();
+      this.#isScheduled = false;
+      if (!this.#isSuspended) this.#sendFetches();
     });
   }
 
-  /** The topic was looked up: a partition that has another leader, or the same in a newer epoch, is asked for there. */
-  lookedUp(topic: TopicMetadata): void {
+  /** Abandons in-flight fetches of partitions whose leader or leader epoch has changed. */
+  onMetadata(topic: TopicMetadata): void {
     for (const position of this.#owner.positions) {
-      if (position.topic !== topic.name || position.askedBy === undefined) continue;
+      if (position.topic !== topic.name || position.sentTo === undefined) continue;
       const partition = topic.partitions[position.partition];
-      if (partition === position.askedBy) continue;
-      position.askedBy = undefined;
+      if (partition === position.sentTo) continue;
+      position.sentTo = undefined;
       position.abandonFetch();
       const address = partition?.leader === undefined ? undefined : this.#context.brokers.addressOf(partition.leader);
-      if (address !== undefined) this.#routes.get(address)?.stream.revive();
+      if (address !== undefined) this.#routes.get(address)?.stream.skipBackoff();
     }
   }
 
-  /** Nothing is asked, and no stream is held, until `wake`. The caller has abandoned what is on its way. */
-  rest(): void {
-    this.#isResting = true;
+  /**
+   * Closes all streams and stops fetching until `wake`. The caller abandons in-flight fetches
+   * first.
+   */
+  suspend(): void {
+    this.#isSuspended = true;
     this.#alarm.cancel();
     for (const { stream } of this.#routes.values()) stream.close();
     this.#routes.clear();
   }
 
   wake(): void {
-    if (!this.#isResting || this.#isClosed) return;
-    this.#isResting = false;
-    this.kick();
+    if (!this.#isSuspended || this.#isClosed) return;
+    this.#isSuspended = false;
+    this.schedule();
   }
 
   close(): void {
     this.#isClosed = true;
-    this.rest();
+    this.suspend();
   }
 
-  #ask(): void {
+  #sendFetches(): void {
     const nowMs = this.#context.ports.clock.monotonicMs();
     const { positions } = this.#owner;
-    const byLeader = new Map<string, Asked[]>();
+    const byLeader = new Map<string, PartitionFetch[]>();
     for (let count = 0; count < positions.length; count += 1) {
-      const position = positions[(this.#turn + count) % positions.length]!;
-      if (position.fetching !== undefined) this.#watch(position, nowMs);
-      else if (position.trouble.retryAtMs > nowMs) this.#alarm.at(position.trouble.retryAtMs);
-      if (position.trouble.sinceMs !== undefined) this.#lookUp(position, nowMs);
+      const position = positions[(this.#rotation + count) % positions.length]!;
+      if (position.fetching !== undefined) this.#checkOverdue(position, nowMs);
+      else if (position.retry.retryAtMs > nowMs) this.#alarm.at(position.retry.retryAtMs);
+      if (position.retry.suspectSinceMs !== undefined) this.#refreshMetadata(position, nowMs);
       if (!position.wantsFetch(nowMs, this.#settings.partitionMaxBytes)) continue;
-      const place = this.#placeOf(position);
-      if (place === undefined) {
-        position.trouble.begin(nowMs);
-        this.#lookUp(position, nowMs);
+      const prepared = this.#prepareFetch(position);
+      if (prepared === undefined) {
+        position.retry.suspectLeader(nowMs);
+        this.#refreshMetadata(position, nowMs);
         continue;
       }
-      const asked = byLeader.get(place.leader);
-      if (asked === undefined) byLeader.set(place.leader, [place.asked]);
-      else if (asked.length < entriesMax) asked.push(place.asked);
+      const requested = byLeader.get(prepared.leader);
+      if (requested === undefined) byLeader.set(prepared.leader, [prepared.requested]);
+      else if (requested.length < entriesMax) requested.push(prepared.requested);
     }
-    this.#turn = positions.length === 0 ? 0 : (this.#turn + 1) % positions.length;
-    for (const [leader, asked] of byLeader) this.#send(leader, asked, nowMs);
+    this.#rotation = positions.length === 0 ? 0 : (this.#rotation + 1) % positions.length;
+    for (const [leader, requested] of byLeader) this.#send(leader, requested, nowMs);
   }
 
-  /** Who leads is looked up until all is well: every look-up is followed by another kick. */
-  #lookUp({ topic, trouble }: PartitionPosition, nowMs: number): void {
-    void this.#context.metadata.refresh(topic, nowMs - (trouble.sinceMs ?? nowMs));
+  /** Each refresh triggers `schedule`, so this repeats until the partition recovers. */
+  #refreshMetadata({ topic, retry: trouble }: PartitionPosition, nowMs: number): void {
+    void this.#context.metadata.refresh(topic, nowMs - (trouble.suspectSinceMs ?? nowMs));
   }
 
-  #doubt({ topic, newsMs }: PartitionPosition, nowMs: number): void {
+  #refreshIfIdle({ topic, lastRecordsMs: newsMs }: PartitionPosition, nowMs: number): void {
     const known = nowMs - newsMs > quietMsMax ? this.#context.metadata.get(topic) : undefined;
-    if (known !== undefined) this.#context.metadata.used(known, quietMsMax);
+    if (known !== undefined) this.#context.metadata.refreshIfExpired(known, quietMsMax);
   }
 
-  /** An answer that is long overdue: the leader may be gone without a word. */
-  #watch(position: PartitionPosition, nowMs: number): void {
-    const dueMs = position.askedMs + this.#settings.maxWaitMs;
+  /** Suspects the leader if a fetch response is long overdue. */
+  #checkOverdue(position: PartitionPosition, nowMs: number): void {
+    const dueMs = position.sentMs + this.#settings.maxWaitMs;
     if (nowMs < dueMs + silentMsMax) {
       this.#alarm.at(dueMs + silentMsMax);
       return;
     }
     const route = this.#routeOf(position);
-    // While much is held here the broker may have nothing to send with.
+    // The broker may only be blocked by flow control.
     if (route === undefined || route.heldBytes * 2 > this.#settings.prefetchBytes) return;
-    position.trouble.begin(nowMs);
-    route.stream.missed(dueMs);
+    position.retry.suspectLeader(nowMs);
+    route.stream.onOverdue(dueMs);
   }
 
-  /** @returns undefined while nobody is known to lead the partition. */
-  #placeOf(position: PartitionPosition): { readonly leader: string; readonly asked: Asked } | undefined {
+  /** @returns undefined if the leader is unknown. */
+  #prepareFetch(position: PartitionPosition): { readonly leader: string; readonly requested: PartitionFetch } | undefined {
     const topic = this.#context.metadata.get(position.topic);
     const partition = topic?.kind === "known" ? topic.partitions[position.partition] : undefined;
     if (topic?.kind !== "known" || partition?.leader === undefined) return undefined;
-    // An offset that the user has named is one of the log that is there now.
+    // An explicit offset refers to the current incarnation of the topic.
     position.topicId ??= topic.topicId;
     if (position.topicId !== topic.topicId) return undefined;
     const leader = this.#context.brokers.addressOf(partition.leader);
     if (leader === undefined) return undefined;
-    position.askedBy = partition;
+    position.sentTo = partition;
     const { leaderEpoch } = partition;
-    const from = position.isContinuedIn(leaderEpoch) ? position.fetchFrom : position.readEnd!.offset;
+    const from = position.isValidatedIn(leaderEpoch) ? position.fetchFrom : position.lastFetched!.offset;
     const id = { topicId: topic.topicId, partition: position.partition };
     const entry: FetchEntry = { id, from, maxBytes: this.#settings.partitionMaxBytes, leaderEpoch };
-    return { leader, asked: { position, entry } };
+    return { leader, requested: { position, entry } };
   }
 
-  #routeOf({ askedBy }: PartitionPosition): Route | undefined {
+  #routeOf({ sentTo: askedBy }: PartitionPosition): Route | undefined {
     const address = askedBy?.leader === undefined ? undefined : this.#context.brokers.addressOf(askedBy.leader);
     return address === undefined ? undefined : this.#routes.get(address);
   }
 
-  #send(address: string, asked: readonly Asked[], nowMs: number): void {
+  #send(address: string, requested: readonly PartitionFetch[], nowMs: number): void {
     const { maxWaitMs, minBytes } = this.#settings;
     const route = this.#routes.get(address) ?? this.#newRoute(address, nowMs);
     const call = route.stream.call(nowMs);
     if (call === undefined) {
-      // The broker cannot be reached for the moment; another one may lead by now.
+      // The broker is unreachable, and leadership may have moved.
       this.#alarm.at(route.stream.retryAtMs);
-      for (const { position } of asked) {
-        if (position.trouble.sinceMs !== undefined) continue;
-        position.trouble.begin(nowMs);
-        this.#lookUp(position, nowMs);
+      for (const { position } of requested) {
+        if (position.retry.suspectSinceMs !== undefined) continue;
+        position.retry.suspectLeader(nowMs);
+        this.#refreshMetadata(position, nowMs);
       }
       return;
     }
     if (!call.isReady) return;
-    for (const { entry, position } of asked) {
+    for (const { entry, position } of requested) {
       position.fetching = entry;
-      position.askedMs = nowMs;
+      position.sentMs = nowMs;
     }
-    const entries = asked.map(({ entry }) => entry);
+    const entries = requested.map(({ entry }) => entry);
     const maxBytes = Math.min(this.#settings.maxBytes, Math.max(2 * minBytes, route.size.bytes));
     call.send({ maxWaitMs, minBytes, maxBytes, entries }, (outcome, heldBytes) => {
       route.size.observe(heldBytes, this.#context.ports.clock.monotonicMs() - nowMs);
-      if (!this.#isClosed) this.#answered(route, call, asked, outcome, heldBytes);
+      if (!this.#isClosed) this.#onResponse(route, call, requested, outcome, heldBytes);
     });
   }
 
   #newRoute(address: string, nowMs: number): Route {
-    for (const [other, { stream }] of this.#routes) if (stream.isAtRest(nowMs)) this.#routes.delete(other);
+    for (const [other, { stream }] of this.#routes) if (stream.isIdle(nowMs)) this.#routes.delete(other);
     const { brokers, ports } = this.#context;
     const stream = new StreamRoute<FetchCall>(address, {
       brokers,
       backoff: this.#backoff,
       now: () => ports.clock.monotonicMs(),
-      isBlind: false,
+      needsProbe: false,
       open: (to, events) => brokers.openFetch(to, events, this.#settings.prefetchBytes),
-      ready: () => this.kick(),
-      lost: () => this.kick(),
+      ready: () => this.schedule(),
+      lost: () => this.schedule(),
     });
     const route: Route = { stream, size: new FetchSize(), heldBytes: 0 };
     this.#routes.set(address, route);
     return route;
   }
 
-  #answered(
+  #onResponse(
     route: Route,
     call: FetchCall,
-    asked: readonly Asked[],
+    requested: readonly PartitionFetch[],
     outcome: readonly FetchResult[] | ClusterError,
     heldBytes: number,
   ): void {
     const nowMs = this.#context.ports.clock.monotonicMs();
     route.heldBytes += heldBytes;
-    const held = new CountedAnswer(() => {
+    const held = new CountedLease(() => {
       route.heldBytes -= heldBytes;
       call.release(heldBytes);
     });
-    if (!(outcome instanceof ClusterError)) route.stream.heard();
-    asked.forEach(({ entry, position }, at) => {
+    if (!(outcome instanceof ClusterError)) route.stream.onResponse();
+    requested.forEach(({ entry, position }, at) => {
       if (position.fetching !== entry) return;
       position.fetching = undefined;
-      // The way has a pause of its own.
-      if (outcome instanceof ClusterError) position.trouble.begin(nowMs);
+      // The route backs off, so the partition need not.
+      if (outcome instanceof ClusterError) position.retry.suspectLeader(nowMs);
       else {
-        this.#outcomes.take(position, entry, outcome[at]!, held, nowMs);
-        this.#doubt(position, nowMs);
+        this.#outcomes.handle(position, entry, outcome[at]!, held, nowMs);
+        this.#refreshIfIdle(position, nowMs);
       }
     });
-    held.begun();
-    this.kick();
+    held.dispatched();
+    this.schedule();
   }
 }
 
-/** Gives an answer's bytes back once all its parts are done with. */
-class CountedAnswer implements HeldAnswer {
+/** Returns a response's bytes to the window once all its batches are released. */
+class CountedLease implements ResponseLease {
   readonly #done: () => void;
-  #open = 1;
+  #references = 1;
 
   constructor(done: () => void) {
     this.#done = done;
   }
 
   hold(): void {
-    this.#open += 1;
+    this.#references += 1;
   }
 
   release(): void {
-    this.#open -= 1;
-    if (this.#open === 0) this.#done();
+    this.#references -= 1;
+    if (this.#references === 0) this.#done();
   }
 
-  /** All parts are known. */
-  begun(): void {
+  /** Drops the initial reference, after every batch has taken its own. */
+  dispatched(): void {
     this.release();
   }
 }

@@ -1,19 +1,19 @@
-// Where reading begins and ends: from words and times to offsets, by asking the leaders, for as long as it takes.
+// Resolves a consumer's start, end and seek positions to offsets, retrying indefinitely.
 
 import type { Offset, TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Backoff } from "../backoff.ts";
-import { FinalError, mayPass } from "../brokers.ts";
+import { FinalError, isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
 import { knownTopic, type TopicPartition } from "../leader-calls.ts";
 import { listPositions, type Position } from "../list-positions.ts";
 
-/** A place in a partition. A time beyond the newest record is "latest". */
+/** A position in a partition. A timestamp after the newest record resolves to "latest". */
 export type Place = Position | { readonly offset: Offset | number };
 
 export interface Located {
   readonly offset: Offset;
-  /** The log that it is an offset of. */
+  /** The incarnation of the topic that the offset belongs to. */
   readonly topicId: TopicId;
 }
 
@@ -21,8 +21,8 @@ export interface PlacedPartition extends TopicPartition {
   readonly place: Place;
 }
 
-/** Repeats `work` until it succeeds, fails in a way that will not pass, or nobody waits any more: a reader has no deadline of its own. */
-export async function persist<T>(
+/** Retries `work` until it returns a value, fails permanently or is aborted. */
+export async function retryIndefinitely<T>(
   context: ClientContext,
   backoff: Backoff,
   signal: AbortSignal,
@@ -33,17 +33,17 @@ export async function persist<T>(
       const result = await work();
       if (result !== undefined) return result;
     } catch (error) {
-      // What is final for a call with a deadline may pass for a reader, who has none.
+      // A consumer has no deadline, so it retries errors that are final for other calls.
       const failure = error instanceof FinalError ? error.cause : error;
-      if (signal.aborted || !mayPass(failure) || failure.code === "UNKNOWN_TOPIC_OR_PARTITION") throw failure;
+      if (signal.aborted || !isTransient(failure) || failure.code === "UNKNOWN_TOPIC_OR_PARTITION") throw failure;
     }
     await sleep(context.ports.clock, backoff.delayMs(failures), signal);
   }
 }
 
 /**
- * @returns one for each item, in their order.
- * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION and what else will not pass; the signal's reason.
+ * @returns one result per item, in order.
+ * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION or a non-retriable error; the signal's reason.
  */
 export function locate(
   context: ClientContext,
@@ -51,10 +51,10 @@ export function locate(
   items: readonly PlacedPartition[],
   signal: AbortSignal,
 ): Promise<readonly Located[]> {
-  return persist(context, backoff, signal, () => attempt(context, items, signal));
+  return retryIndefinitely(context, backoff, signal, () => attempt(context, items, signal));
 }
 
-/** @returns undefined when a topic was created again while it was asked about. */
+/** @returns undefined if a topic was recreated during the lookup. */
 async function attempt(
   context: ClientContext,
   items: readonly PlacedPartition[],
@@ -73,21 +73,22 @@ function topicIds(context: ClientContext, items: readonly TopicPartition[], sign
 
 async function offsetsOf(context: ClientContext, items: readonly PlacedPartition[], signal: AbortSignal): Promise<readonly Offset[]> {
   const offsets = new Map<PlacedPartition, Offset>();
-  const asked: (TopicPartition & { readonly item: PlacedPartition; readonly position: Position })[] = [];
+  const lookups: (TopicPartition & { readonly item: PlacedPartition; readonly position: Position })[] = [];
   for (const item of items) {
     const { place, topic, partition } = item;
     if (typeof place === "object" && "offset" in place) offsets.set(item, place.offset as Offset);
-    else asked.push({ topic, partition, item, position: place });
+    else lookups.push({ topic, partition, item, position: place });
   }
-  // First where the log ends: a record that is written while its time is looked up is not behind the place where reading begins.
-  const timed = asked.filter(({ position }) => typeof position === "object").map((entry) => ({ ...entry, position: "latest" }) as const);
+  // List the end offsets first, so that falling back to them skips no record produced during the
+  // timestamp lookup.
+  const timed = lookups.filter(({ position }) => typeof position === "object").map((entry) => ({ ...entry, position: "latest" }) as const);
   const ends = await listPositions(context, timed, signal);
   ends.forEach(({ offset }, at) => {
     offsets.set(timed[at]!.item, offset!);
   });
-  const listed = await listPositions(context, asked, signal);
+  const listed = await listPositions(context, lookups, signal);
   listed.forEach(({ offset }, at) => {
-    if (offset !== undefined) offsets.set(asked[at]!.item, offset);
+    if (offset !== undefined) offsets.set(lookups[at]!.item, offset);
   });
   return items.map((item) => offsets.get(item)!);
 }

@@ -1,19 +1,19 @@
-// Where a consumer stands in one partition: what was handed out, what was fetched ahead of it, what keeps it from fetching more.
+// A consumer's state for one partition: consumed offset, fetch offset and in-flight fetch.
 
 import type { FetchEntry } from "@varve/api";
 import { type Offset, offsetZero, type TopicId } from "@varve/model";
+import type { RetryState } from "../retry-state.ts";
 import type { PartitionMetadata } from "../topic-metadata.ts";
-import type { Trouble } from "../trouble.ts";
 
 /**
- * - locating: where to read from is being looked up.
- * - reading: from `fetchFrom` on.
- * - stopped: at damage or out of the log's range, which the user was told; `seek` goes on.
+ * - locating: the offset is being looked up.
+ * - reading: fetching from `fetchFrom`.
+ * - stopped: an error was queued for the application. `seek` resumes.
  */
 export type PositionState = "locating" | "reading" | "stopped";
 
-/** A record's place in the history of a log: two logs that have it in the same epoch are the same up to there. Source: KIP-101. */
-export interface ReadEnd {
+/** Two logs with the same epoch at an offset are identical up to that offset (KIP-101). */
+export interface OffsetAndEpoch {
   readonly offset: Offset;
   readonly leaderEpoch: number;
 }
@@ -21,50 +21,50 @@ export interface ReadEnd {
 export class PartitionPosition {
   readonly topic: string;
   readonly partition: number;
-  readonly trouble: Trouble;
-  /** Of the log that is being read; undefined until it was looked up, and after it was replaced. */
+  readonly retry: RetryState;
+  /** Undefined before the first lookup, and after the topic was recreated. */
   topicId: TopicId | undefined;
   state: PositionState = "locating";
   isPaused = false;
-  /** The fetch that is on its way; the answer to any other is of no interest. */
+  /** The fetch in flight. Responses to any other are ignored. */
   fetching: FetchEntry | undefined;
-  /** When the last fetch was sent, monotonic, and by which metadata. */
-  askedMs: number = Number.NEGATIVE_INFINITY;
-  askedBy: PartitionMetadata | undefined;
-  /** When an answer last brought something, monotonic. */
-  newsMs: number = Number.NEGATIVE_INFINITY;
-  /** Rises whenever reading starts over elsewhere: a place that was looked up before is of no interest. */
+  /** When the last fetch was sent (monotonic). */
+  sentMs: number = Number.NEGATIVE_INFINITY;
+  sentTo: PartitionMetadata | undefined;
+  /** When a fetch last returned records (monotonic). */
+  lastRecordsMs: number = Number.NEGATIVE_INFINITY;
+  /** Incremented on every reposition, to invalidate pending offset lookups. */
   generation = 0;
-  /** Everything below it was handed out and is done with. */
+  /** The first unconsumed offset. */
   next: Offset = offsetZero;
-  /** Everything below it was fetched. */
+  /** The next offset to fetch. */
   fetchFrom: Offset = offsetZero;
-  /** Nothing at or above it is read; undefined when reading follows the log. */
+  /** The exclusive end offset, if `until` sets one. */
   end: Offset | undefined;
-  /** Fetched and not done with. */
+  /** Fetched but not yet consumed. */
   bufferedBytes = 0;
-  /** As of the last answer. */
+  /** From the last fetch response. */
   highWatermark: Offset | undefined;
   logStart: Offset | undefined;
-  /** The last record that was fetched; undefined where there was none, or something was stepped over behind it. */
-  readEnd: ReadEnd | undefined;
-  /** The epoch whose leader is known to have that record too. */
-  continuedIn: number | undefined;
-  /** An answer was damaged here: if the next one is too, it is no accident of the way. */
+  /** The last record fetched, for truncation checks. Undefined at the start and after a reset. */
+  lastFetched: OffsetAndEpoch | undefined;
+  /** The leader epoch in which `lastFetched` was confirmed to be in the log. */
+  validatedEpoch: number | undefined;
+  /** The offset of a corrupt response. A second one here rules out corruption in transit. */
   suspectAt: Offset | undefined;
 
-  constructor(topic: string, partition: number, trouble: Trouble) {
+  constructor(topic: string, partition: number, retry: RetryState) {
     this.topic = topic;
     this.partition = partition;
-    this.trouble = trouble;
+    this.retry = retry;
   }
 
   get name(): string {
     return `${this.topic}-${this.partition}`;
   }
 
-  /** Whether it was ever said where to read. */
-  get hasBegun(): boolean {
+  /** Whether a start offset has been set. */
+  get hasStarted(): boolean {
     return this.generation > 0;
   }
 
@@ -76,34 +76,37 @@ export class PartitionPosition {
   /** @param bufferedBytesMax no fetch while more is buffered. */
   wantsFetch(nowMs: number, bufferedBytesMax: number): boolean {
     const isFree = this.state === "reading" && !this.isPaused && this.fetching === undefined && !this.isAtEnd;
-    return isFree && nowMs >= this.trouble.retryAtMs && this.bufferedBytes <= bufferedBytesMax;
+    return isFree && nowMs >= this.retry.retryAtMs && this.bufferedBytes <= bufferedBytesMax;
   }
 
-  /** Whether what was read is known to stand in the log of this epoch's leader too. */
-  isContinuedIn(leaderEpoch: number): boolean {
-    return this.readEnd === undefined || this.readEnd.offset + 1 !== this.fetchFrom || this.continuedIn === leaderEpoch;
+  /** False if the next fetch from this epoch's leader must check for truncation. */
+  isValidatedIn(leaderEpoch: number): boolean {
+    return this.lastFetched === undefined || this.lastFetched.offset + 1 !== this.fetchFrom || this.validatedEpoch === leaderEpoch;
   }
 
-  /** Reading starts over at `offset`: what was fetched or asked for ahead of it is dropped. Its buffered bytes are the caller's to free. */
+  /** Moves both the consumed and the fetch offset. The caller frees buffered batches. */
   startAt(offset: Offset): void {
     this.state = "reading";
     this.next = offset;
     this.restartAt(offset);
   }
 
-  /** Fetching starts over at `offset`. @param readEnd the last record before it, if that was read from this log. */
-  restartAt(offset: Offset, readEnd?: ReadEnd): void {
+  /**
+   * Moves the fetch offset.
+   * @param lastFetched the preceding record, if it was read from this log.
+   */
+  restartAt(offset: Offset, lastFetched?: OffsetAndEpoch): void {
     this.generation += 1;
     this.abandonFetch();
     this.fetchFrom = offset;
-    this.readEnd = readEnd;
-    this.continuedIn = undefined;
+    this.lastFetched = lastFetched;
+    this.validatedEpoch = undefined;
     this.suspectAt = undefined;
   }
 
-  /** What is on its way is not waited for any more: somebody else is asked for the same. */
+  /** Ignores the fetch in flight, so that a new one can be sent. */
   abandonFetch(): void {
     this.fetching = undefined;
-    this.trouble.end();
+    this.retry.reset();
   }
 }

@@ -1,22 +1,22 @@
-// The two ways through a consumer: batch by batch, and record by record. What was handed out last is done with when the next is asked for,
-// or when the loop is left.
+// A consumer's batch and record iterators. An item counts as consumed when the next is requested; a
+// record also when the loop exits.
 
 import type { ConsumedBatch } from "./consumed-batch.ts";
 import type { ConsumerRecord } from "./consumer-record.ts";
 
-/** Where batches come from. */
 export interface BatchSource {
   /**
-   * The next batch, undefined at the end. What was taken before is done with.
-   * @param loop who asks. @throws what the consumer fails with; INVALID_REQUEST while another loop reads.
+   * Marks the previous batch as consumed and returns the next, or undefined at the end.
+   * @param loop identifies the calling iterator.
+   * @throws the consumer's error; INVALID_REQUEST while another loop is active.
    */
   take(loop: object): Promise<ConsumedBatch | undefined>;
-  /** False once its partition was sent elsewhere: then nothing more of it is wanted. */
-  isWanted(batch: ConsumedBatch): boolean;
-  /** Everything below `offset` of the batch that was taken last is done with. */
-  passed(batch: ConsumedBatch, offset: number): void;
-  /** The batch turned out to be damaged: its partition stops there. */
-  stopped(batch: ConsumedBatch, error: unknown): void;
+  /** False once the batch's partition has been repositioned. */
+  isCurrent(batch: ConsumedBatch): boolean;
+  /** Marks the current batch as consumed up to `offset`, exclusive. */
+  markConsumed(batch: ConsumedBatch, offset: number): void;
+  /** Stops the batch's partition after a decoding error. */
+  onDecodeError(batch: ConsumedBatch, error: unknown): void;
   close(): void;
 }
 
@@ -47,7 +47,7 @@ export class RecordStream implements AsyncIterableIterator<ConsumerRecord> {
   #batch: ConsumedBatch | undefined;
   #records: Iterator<ConsumerRecord> | undefined;
   #last: ConsumerRecord | undefined;
-  /** Calls that overlap wait for the same batch, and share its records in their order. */
+  /** Overlapping `next` calls wait for the same batch and take its records in call order. */
   #taking: Promise<void> | undefined;
 
   constructor(source: BatchSource) {
@@ -65,7 +65,7 @@ export class RecordStream implements AsyncIterableIterator<ConsumerRecord> {
   }
 
   return(): Promise<IteratorResult<ConsumerRecord, undefined>> {
-    if (this.#batch !== undefined && this.#last !== undefined) this.#source.passed(this.#batch, this.#last.offset + 1);
+    if (this.#batch !== undefined && this.#last !== undefined) this.#source.markConsumed(this.#batch, this.#last.offset + 1);
     this.#source.close();
     return Promise.resolve({ done: true, value: undefined });
   }
@@ -86,8 +86,8 @@ export class RecordStream implements AsyncIterableIterator<ConsumerRecord> {
 
   #nextOfBatch(): ConsumerRecord | undefined {
     const batch = this.#batch;
-    if (batch === undefined || this.#records === undefined || !this.#source.isWanted(batch)) return undefined;
-    if (this.#last !== undefined) this.#source.passed(batch, this.#last.offset + 1);
+    if (batch === undefined || this.#records === undefined || !this.#source.isCurrent(batch)) return undefined;
+    if (this.#last !== undefined) this.#source.markConsumed(batch, this.#last.offset + 1);
     try {
       const { done, value } = this.#records.next();
       if (done !== true) {
@@ -96,7 +96,7 @@ export class RecordStream implements AsyncIterableIterator<ConsumerRecord> {
       }
     } catch (error) {
       this.#records = undefined;
-      this.#source.stopped(batch, error);
+      this.#source.onDecodeError(batch, error);
       throw error;
     }
     this.#records = undefined;

@@ -1,4 +1,4 @@
-// The public face of a group member that is read with `for await`.
+// The public API of a group member that is read with `for await`.
 
 import { ClusterError, type Offset, offsetMetadataBytesMax, toOffset } from "@varve/model";
 import type { CallOptions } from "../admin.ts";
@@ -44,7 +44,7 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
 
   /**
    * Record by record. Leaving the loop by `break`, `return` or an exception closes the consumer
-   * without committing the record in hand; `close` stops after it.
+   * without committing the current record; `close` stops after it.
    */
   [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord, undefined> {
     return this.#loop(byRecord);
@@ -83,7 +83,7 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
 
   /**
    * Commits now and resolves on the coordinator's ack.
-   * @param what By default every record whose loop body has completed, so not the one in hand.
+   * @param what By default every record whose loop body has completed, so not the current one.
    * @throws {ClusterError} STALE_MEMBER_EPOCH or UNKNOWN_MEMBER_ID if a partition is no longer
    * assigned to this member; OFFSET_METADATA_TOO_LARGE.
    */
@@ -125,13 +125,13 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   /** Continues an assigned partition at `place`, which is committed like any other progress. */
   async seek(partition: number | TopicPartition, place: Place | number, options: CallOptions = {}): Promise<void> {
     const target = typeof place === "number" ? { offset: place } : place;
-    checkPlace("the place", target);
+    checkPlace("the seek position", target);
     const owned = findPartition(this.#member.partitions, partition);
     await abandonable(this.#member.ownership!.seek(owned, target), options.signal);
   }
 
   /**
-   * Ends the loop after the record in hand; the consumer then commits and leaves the group. It
+   * Ends the loop after the current record; the consumer then commits and leaves the group. It
    * returns at once, so the loop body may call it. Elsewhere, await the loop or `closed`.
    */
   close(): void {
@@ -163,7 +163,7 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   }
 
   #setPaused(named: readonly (number | TopicPartition)[], isPaused: boolean): void {
-    const { partitions, reading } = this.#member;
+    const { partitions, reader: reading } = this.#member;
     if (named.length === 0) this.#member.isPaused = isPaused;
     for (const owned of named.length === 0 ? partitions : named.map((partition) => findPartition(partitions, partition))) {
       owned.isPaused = isPaused;

@@ -179,7 +179,7 @@ export class GroupLoop<Item extends ConsumerRecord | ConsumedBatch> implements A
     const taken = await this.#member.take();
     if (taken === undefined) return false;
     const { batch, partition } = taken;
-    if (!this.#member.reading.isWanted(batch)) return true;
+    if (!this.#member.reader.isCurrent(batch)) return true;
     this.#open = { batch, partition, items: this.#granularity.itemsOf(batch), seekCount: partition.seekCount };
     if (this.#commitsBefore) await this.#commitAhead(taken);
     return true;

@@ -7,8 +7,8 @@ import { sleep, type Timer, turn } from "@varve/runtime";
 import { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumedBatch } from "../consumer/consumed-batch.ts";
-import { persist } from "../consumer/locator.ts";
-import { type GroupControl, Reading } from "../consumer/reading.ts";
+import { retryIndefinitely } from "../consumer/locator.ts";
+import { type GroupControl, PartitionReader } from "../consumer/partition-reader.ts";
 import { abandonable, withGrace } from "../deadline.ts";
 import { ProcessingTimeoutError } from "../errors.ts";
 import { groupBounds, withDefaults } from "../options.ts";
@@ -34,7 +34,7 @@ export class Member implements OwnershipHost {
   readonly options: GroupConsumerOptions;
   readonly settings: MemberSettings;
   readonly timeouts: GroupTimeouts;
-  readonly reading: Reading;
+  readonly reader: PartitionReader;
   /** Settles after the member has left. Rejects with its first failure. */
   readonly closed: Promise<void>;
   /** Of the current session. */
@@ -68,7 +68,7 @@ export class Member implements OwnershipHost {
     const control: GroupControl = {
       reset: ({ topic, partition, fetchFrom: from }, to) => void this.notify(() => options.onReset?.({ topic, partition, from, to })),
     };
-    this.reading = new Reading(context, control, { ...options, signal: undefined }, () => {});
+    this.reader = new PartitionReader(context, control, { ...options, signal: undefined }, () => {});
     members.add(this);
     this.closed = this.#run(prepare).finally(() => members.delete(this));
     this.closed.then(this.#ready.resolve, this.#ready.reject);
@@ -99,7 +99,7 @@ export class Member implements OwnershipHost {
   async take(): Promise<AssignedBatch | undefined> {
     try {
       for (;;) {
-        const batch = await this.reading.take(undefined);
+        const batch = await this.reader.take(undefined);
         if (batch === undefined) return undefined;
         const partition = this.ownership?.get(batch);
         if (partition?.state === "active") return { batch, partition };
@@ -137,7 +137,7 @@ export class Member implements OwnershipHost {
     this.#closing.abort(reason);
     this.#closeTimer = this.context.ports.clock.setTimer(this.timeouts.closeTimeoutMs, () => this.#abandoned.abort(reason));
     void this.ownership?.stop();
-    this.reading.close();
+    this.reader.close();
   }
 
   /** As `close`, but aborts the handlers' signals, and `closed` rejects. */
@@ -163,7 +163,7 @@ export class Member implements OwnershipHost {
       signal?.throwIfAborted();
       // The coordinator accepts unknown topics, so a mistyped name would wait silently forever.
       await Promise.all(
-        this.settings.topicNames.map((name) => persist(context, backoff, closing, () => context.metadata.resolve(name, closing))),
+        this.settings.topicNames.map((name) => retryIndefinitely(context, backoff, closing, () => context.metadata.resolve(name, closing))),
       );
       await prepare?.(closing);
       while (!closing.aborted) {

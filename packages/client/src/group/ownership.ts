@@ -5,7 +5,7 @@ import type { AssignedTopic, MemberSettings } from "@varve/api";
 import { ClusterError, type Offset, type PartitionId, partitionKey } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { Place } from "../consumer/locator.ts";
-import type { Reading } from "../consumer/reading.ts";
+import type { PartitionReader } from "../consumer/partition-reader.ts";
 import { abandonable, withDeadline, withGrace } from "../deadline.ts";
 import { ProcessingTimeoutError } from "../errors.ts";
 import type { TopicPartition } from "../leader-calls.ts";
@@ -26,7 +26,7 @@ export interface OwnershipHost {
   readonly options: GroupConsumerOptions;
   readonly settings: MemberSettings;
   readonly timeouts: GroupTimeouts;
-  readonly reading: Reading;
+  readonly reader: PartitionReader;
   /** Whether newly assigned partitions start paused. */
   readonly isPaused: boolean;
   readonly closing: AbortSignal;
@@ -92,7 +92,7 @@ export class Ownership {
     }
     const seekCount = ++partition.seekCount;
     if (partition.state !== "active") return;
-    const seeking = this.#host.reading.seek(position, place);
+    const seeking = this.#host.reader.seek(position, place);
     // A seek to an offset takes effect at once, also if the caller does not await it.
     if (position.state === "locating") await seeking;
     if (partition.state !== "active" || partition.seekCount !== seekCount) return;
@@ -166,7 +166,7 @@ export class Ownership {
 
   #read(partition: OwnedPartition, end: Offset | undefined): void {
     if (partition.state !== "active") return;
-    const { reading } = this.#host;
+    const { reader: reading } = this.#host;
     const { id, topic, next, leaderEpoch, pendingSeek } = partition;
     partition.position = reading.add({ ...id, topic, offset: next!, leaderEpoch, end });
     if (partition.isPaused) reading.pause(partition.position);
@@ -180,7 +180,7 @@ export class Ownership {
     if (partitions.length === 0) return;
     for (const partition of partitions) {
       partition.state = "draining";
-      if (partition.position !== undefined) this.#host.reading.remove(partition.position);
+      if (partition.position !== undefined) this.#host.reader.remove(partition.position);
     }
     this.#track(this.#drainAndCommit(partitions));
   }

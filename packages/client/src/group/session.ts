@@ -16,9 +16,9 @@ import { ClusterError, type ErrorCode, uuidToText } from "@varve/model";
 import type { Timer } from "@varve/runtime";
 import { Alarm } from "../alarm.ts";
 import { Backoff } from "../backoff.ts";
-import { mayPass } from "../brokers.ts";
+import { isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
-import { persist } from "../consumer/locator.ts";
+import { retryIndefinitely } from "../consumer/locator.ts";
 import type { MemberIdentity } from "./group-options.ts";
 import type { HeartbeatLease } from "./heartbeat-connections.ts";
 
@@ -105,7 +105,9 @@ export class Session {
     work: (groups: GroupApi, signal: AbortSignal) => Promise<T>,
     signal: AbortSignal = this.signal,
   ): Promise<T> {
-    return persist(this.#context, this.backoff, signal, () => this.#context.coordinators.call(this.groupId, what, work, { signal }));
+    return retryIndefinitely(this.#context, this.backoff, signal, () =>
+      this.#context.coordinators.call(this.groupId, what, work, { signal }),
+    );
   }
 
   /** Stops heartbeats. `leave` must follow. */
@@ -188,7 +190,7 @@ export class Session {
 
   #failed(error: unknown): void {
     const { coordinators, ports } = this.#context;
-    if (!this.#awaitsPredecessor(error) && !mayPass(error)) return this.end(error);
+    if (!this.#awaitsPredecessor(error) && !isTransient(error)) return this.end(error);
     if (this.#lease !== undefined) coordinators.forget(this.groupId, this.#lease.connection.address);
     if (error.code === "NETWORK_EXCEPTION" || error.code === "REQUEST_TIMED_OUT") this.#lease?.retire();
     this.#failures += 1;

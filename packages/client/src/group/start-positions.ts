@@ -3,7 +3,7 @@
 
 import { ClusterError, type Offset, partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import { mayPass } from "../brokers.ts";
+import { isTransient } from "../brokers.ts";
 import type { ClientContext } from "../client-context.ts";
 import { byLeader } from "../consumer/assignments.ts";
 import { locate, type Place } from "../consumer/locator.ts";
@@ -48,7 +48,7 @@ async function locateWithRetry(start: StartContext, partitions: readonly OwnedPa
         partitions.filter(({ state }) => state !== "released"),
       );
     } catch (error) {
-      if (!mayPass(error)) throw error;
+      if (!isTransient(error)) throw error;
     }
     await sleep(context.ports.clock, session.backoff.delayMs(failures), session.signal);
   }

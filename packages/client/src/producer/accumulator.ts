@@ -1,10 +1,10 @@
-// Gathers records into the batches of their partitions, and counts what they hold. Records of a topic or partition that is not known yet wait
-// here until it has been looked up. When a batch leaves is the sender's decision.
+// Collects records into per-partition batches and accounts for buffer memory. Records whose topic
+// or partition is unknown are held until metadata arrives.
 
 import { ClusterError, type Failure, type TopicId, validateTopicName } from "@varve/model";
 import { type HeaderField, type RecordField, recordBytesBound } from "@varve/record";
 import type { Clock, Entropy } from "@varve/runtime";
-import { type Brokers, mayPass } from "../brokers.ts";
+import { type Brokers, isTransient } from "../brokers.ts";
 import type { DeliveryError } from "../errors.ts";
 import type { MetadataCache } from "../metadata-cache.ts";
 import type { TopicMetadata } from "../topic-metadata.ts";
@@ -17,7 +17,7 @@ import { checkFields, checkNumbers, copyOf, headerFields, type ProducerRecord } 
 import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
 import { type PartitionName, skippedError, unplacedError } from "./settlement.ts";
 
-/** Topics that one producer may write to: it must remember its numbers in each of them. */
+/** Bounds memory, since sequence numbers must be kept for every topic ever written. */
 export const producerTopicsMax = 10_000;
 
 export interface AccumulatorOptions {
@@ -28,31 +28,31 @@ export interface AccumulatorOptions {
   readonly bufferBytes: number;
   readonly batchBytes: number;
   readonly deliveryTimeoutMs: number;
-  /** How long a partition is waited for that no broker knows. */
+  /** How long to wait for an unknown partition to appear. */
   readonly unknownTopicMs: number;
   readonly queue: QueueOptions;
 }
 
 export interface AccumulatorOwner {
-  /** The queue has a batch that it did not have. */
+  /** The queue may have a batch to send. */
   ready(queue: BatchQueue): void;
-  /** The queue's partition has another leader, or the same in a newer epoch. */
-  moved(queue: BatchQueue): void;
-  /** Whether the broker there was lost and has not answered since. */
-  isAway(address: string): boolean;
+  /** The partition's leader or leader epoch changed. */
+  leaderChanged(queue: BatchQueue): void;
+  /** Whether the stream to this broker was lost and it has not responded since. */
+  isDisconnected(address: string): boolean;
   /** A batch was acknowledged. */
   stored(): void;
-  /** Memory has become free. */
+  /** Buffer space was freed. */
   released(): void;
-  /** A record that nobody waits for has failed. */
-  untold(error: DeliveryError, recordCount: number): void;
-  /** The producer cannot go on. */
+  /** Records posted without a callback have failed. */
+  unreported(error: DeliveryError, recordCount: number): void;
+  /** A fatal error. */
   failed(failure: Failure): void;
 }
 
-/** A record whose partition cannot be told yet. */
+/** A record that is waiting for metadata. */
 interface HeldRecord {
-  /** A copy. */
+  /** A copy, since the caller may reuse its buffers. */
   readonly record: ProducerRecord;
   readonly timestamp: number;
   readonly settled: Settled | undefined;
@@ -61,30 +61,29 @@ interface HeldRecord {
   readonly bytes: number;
   readonly sinceMs: number;
   readonly deadlineMs: number;
-  /** Of the batch that it was taken from; see `PendingBatch`. */
-  readonly doubtfulIn?: readonly TopicId[] | undefined;
+  /** Inherited from the record's previous batch; see `PendingBatch`. */
+  readonly inDoubtTopicIds?: readonly TopicId[] | undefined;
 }
 
 interface Topic {
   readonly name: string;
   readonly queues: BatchQueue[];
   readonly sticky: StickyPartition;
-  /** Whether the partition can be written now, as far as anybody has noticed. */
-  readonly isWell: (partition: number) => boolean;
+  /** Whether the partition appears writable. */
+  readonly isAvailable: (partition: number) => boolean;
   metadata: TopicMetadata | undefined;
-  /** What the queued records were placed by. Unlike `metadata`, it outlives the topic's deletion. */
+  /** The metadata used to partition the queued records. Unlike `metadata`, it outlives the topic. */
   placedBy: TopicMetadata | undefined;
   /** With `stopOnError`: a record failed before it had a partition, so no further one is taken. */
   stoppedBy?: Failure;
   /** In order. While the topic is known: those whose partition is not, and with `stopOnError` all later ones. */
   held: HeldRecord[];
-  /** Taken so far. */
+  /** Records accepted so far. */
   recordCount: number;
 }
 
-/** Where a partition's batches go now. */
-export interface Place {
-  readonly log: TopicId;
+export interface Destination {
+  readonly topicId: TopicId;
   readonly leader: string;
   readonly leaderEpoch: number;
 }
@@ -102,9 +101,9 @@ export class Accumulator implements QueueOwner {
     this.#owner = owner;
     this.#stopListening = [
       options.metadata.onLookUp((names) => {
-        for (const name of names) this.#lookedUp(name);
+        for (const name of names) this.#onMetadata(name);
       }),
-      options.metadata.onForget((name) => {
+      options.metadata.onInvalidate((name) => {
         const topic = this.#topics.get(name);
         if (topic !== undefined) topic.metadata = undefined;
       }),
@@ -115,14 +114,16 @@ export class Accumulator implements QueueOwner {
     return this.#usedBytes;
   }
 
-  get hasRoom(): boolean {
+  get hasSpace(): boolean {
     return this.#usedBytes < this.#options.bufferBytes;
   }
 
   /**
-   * Takes a record, whatever the room. @param generation of the call that brought it. @param deadlineMs of one that has waited for room.
-   * @throws {ClusterError} INVALID_RECORD, INVALID_TOPIC_EXCEPTION, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP, POLICY_VIOLATION: it was not
-   *   taken.
+   * Adds a record, even if the buffer is full.
+   * @param generation the flush generation of the `send` or `post` call.
+   * @param deadlineMs set if the record has already waited for buffer space.
+   * @throws {ClusterError} INVALID_RECORD, INVALID_TOPIC_EXCEPTION, MESSAGE_TOO_LARGE,
+   * INVALID_TIMESTAMP, POLICY_VIOLATION. The record is then not added.
    */
   add(topicName: string, record: ProducerRecord, settled: Settled | undefined, generation: number, deadlineMs?: number): void {
     const topic = this.#topics.get(topicName) ?? this.#newTopic(topicName);
@@ -139,7 +140,7 @@ export class Accumulator implements QueueOwner {
     else this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, ticket);
   }
 
-  /** A record was not taken. With `stopOnError`, no further record of its topic is. */
+  /** Reports a rejected record. With `stopOnError`, later records for its topic are rejected too. */
   stop(topicName: string, failure: Failure): void {
     if (!this.#options.queue.stopOnError) return;
     const topic = this.#topics.get(topicName);
@@ -151,28 +152,31 @@ export class Accumulator implements QueueOwner {
     if (!this.#topics.has(topicName)) this.#newTopic(topicName);
   }
 
-  /** @returns undefined while nobody leads the partition, or nobody knows who. */
-  placeOf(queue: BatchQueue): Place | undefined {
+  /** @returns undefined if the partition has no known leader. */
+  destinationOf(queue: BatchQueue): Destination | undefined {
     const metadata = this.#topics.get(queue.topic)?.metadata;
     const partition = metadata?.partitions[queue.partition];
     if (metadata === undefined || partition?.leader === undefined) return undefined;
     const leader = this.#options.brokers.addressOf(partition.leader);
-    return leader === undefined ? undefined : { log: metadata.topicId, leader, leaderEpoch: partition.leaderEpoch };
+    return leader === undefined ? undefined : { topicId: metadata.topicId, leader, leaderEpoch: partition.leaderEpoch };
   }
 
-  /** A flush has made due what is here. */
+  /** Wakes every non-empty queue, for a flush. */
   wakeAll(): void {
     for (const queue of this.#queues()) if (queue.isActive) this.#owner.ready(queue);
   }
 
-  /** Fails records that have waited for their topic for too long. @returns when the next of those that still wait will have. */
+  /**
+   * Fails records that timed out waiting for metadata.
+   * @returns the next deadline, if any.
+   */
   expireHeld(nowMs: number): number | undefined {
     let nextMs: number | undefined;
     for (const topic of this.#topics.values()) {
       const late = topic.held.filter(({ deadlineMs }) => deadlineMs <= nowMs);
       if (late.length > 0) {
         const why = this.#options.metadata.lastError;
-        const last = why instanceof ClusterError ? `; the last look-up ended with ${why.code}: ${why.message}` : "";
+        const last = why instanceof ClusterError ? `; the last metadata lookup failed with ${why.code}: ${why.message}` : "";
         topic.held = topic.held.filter(({ deadlineMs }) => deadlineMs > nowMs);
         const what = topic.metadata === undefined ? "topic" : "a partition of topic";
         const message = `${what} ${topic.name} was not found in ${this.#options.deliveryTimeoutMs} ms${last}`;
@@ -186,7 +190,7 @@ export class Accumulator implements QueueOwner {
     return nextMs;
   }
 
-  /** Fails everything that has no outcome. */
+  /** Fails every unsettled record. */
   failAll(failure: Failure): void {
     for (const queue of this.#queues()) queue.failAll(failure);
     for (const topic of this.#topics.values()) this.#failHeld(topic, topic.held.splice(0), failure);
@@ -215,11 +219,11 @@ export class Accumulator implements QueueOwner {
     this.#usedBytes -= batch.chargedBytes;
     batch.chargedBytes = 0;
     this.flushes.leave(batch.generation);
-    if (error !== undefined && batch.untoldCount > 0) this.#owner.untold(error, batch.untoldCount);
+    if (error !== undefined && batch.noCallbackCount > 0) this.#owner.unreported(error, batch.noCallbackCount);
     this.#owner.released();
   }
 
-  troubled({ topic, partition }: PartitionName): void {
+  leaderSuspected({ topic, partition }: PartitionName): void {
     this.#topics.get(topic)?.sticky.leave(partition);
   }
 
@@ -242,7 +246,7 @@ export class Accumulator implements QueueOwner {
       name,
       queues: [],
       sticky: new StickyPartition(entropy, batchBytes),
-      isWell: (partition) => this.#isWell(topic, partition),
+      isAvailable: (partition) => this.#isAvailable(topic, partition),
       metadata: known?.kind === "known" ? known : undefined,
       placedBy: known?.kind === "known" ? known : undefined,
       held: [],
@@ -252,19 +256,19 @@ export class Accumulator implements QueueOwner {
     return topic;
   }
 
-  #isWell({ metadata, queues }: Topic, partition: number): boolean {
+  #isAvailable({ metadata, queues }: Topic, partition: number): boolean {
     const leader = metadata?.partitions[partition]?.leader;
     const address = leader === undefined ? undefined : this.#options.brokers.addressOf(leader);
-    return address !== undefined && queues[partition]?.isTroubled !== true && !this.#owner.isAway(address);
+    return address !== undefined && queues[partition]?.isLeaderSuspect !== true && !this.#owner.isDisconnected(address);
   }
 
-  /** @returns undefined when the metadata cannot tell. */
-  #partitionOf(topic: Topic, asked: number | undefined, key: RecordField, value: RecordField): number | undefined {
+  /** @returns undefined if the topic or the requested partition is unknown. */
+  #partitionOf(topic: Topic, requested: number | undefined, key: RecordField, value: RecordField): number | undefined {
     if (topic.metadata === undefined) return undefined;
     const { partitions } = topic.metadata;
-    if (asked !== undefined) return asked < partitions.length ? asked : undefined;
+    if (requested !== undefined) return requested < partitions.length ? requested : undefined;
     if (key !== null) return partitionOfKey(key, partitions.length);
-    return topic.sticky.choose(value === null ? 0 : value.length, partitions.length, topic.isWell);
+    return topic.sticky.choose(value === null ? 0 : value.length, partitions.length, topic.isAvailable);
   }
 
   #append(
@@ -285,7 +289,7 @@ export class Accumulator implements QueueOwner {
       topic.queues[partition] = queue;
     }
     if (queue.append(generation, timestamp, key, value, headers, settled, deadlineMs, ticket)) {
-      if (topic.metadata !== undefined) this.#options.metadata.used(topic.metadata);
+      if (topic.metadata !== undefined) this.#options.metadata.refreshIfExpired(topic.metadata);
       this.flushes.enter(generation);
       this.#owner.ready(queue);
       return;
@@ -313,7 +317,7 @@ export class Accumulator implements QueueOwner {
     if (topic.held.length === 1) void this.#options.metadata.refresh(topic.name);
   }
 
-  #lookedUp(name: string): void {
+  #onMetadata(name: string): void {
     const topic = this.#topics.get(name);
     if (topic === undefined) return;
     const { metadata } = this.#options;
@@ -321,16 +325,16 @@ export class Accumulator implements QueueOwner {
     const { lastError } = metadata;
     if (found?.kind === "known") {
       const before = topic.placedBy;
-      if (before?.topicId !== found.topicId && before?.partitions.length !== found.partitions.length) this.#unplace(topic, found);
+      if (before?.topicId !== found.topicId && before?.partitions.length !== found.partitions.length) this.#repartition(topic, found);
       topic.metadata = found;
       topic.placedBy = found;
       this.#placeHeld(topic, found);
-      this.#failWhatHasNoPartition(topic, found);
-      this.#tellMoved(topic.queues, before, found);
+      this.#failRemovedPartitions(topic, found);
+      this.#notifyLeaderChanges(topic.queues, before, found);
     } else if (found?.kind === "missing" && metadata.isGone(found)) {
       this.#failHeld(topic, topic.held.splice(0), found.failure);
       for (const queue of topic.queues) queue?.failAll(found.failure);
-    } else if (lastError instanceof ClusterError && !mayPass(lastError)) {
+    } else if (lastError instanceof ClusterError && !isTransient(lastError)) {
       this.#failHeld(topic, topic.held.splice(0), lastError);
     }
     if (found?.kind === "missing") topic.metadata = undefined;
@@ -340,19 +344,19 @@ export class Accumulator implements QueueOwner {
   }
 
   /** Takes the records of a recreated topic out of their batches, since keys now map to other partitions. */
-  #unplace(topic: Topic, found: TopicMetadata): void {
+  #repartition(topic: Topic, found: TopicMetadata): void {
     const { clock, queue: options } = this.#options;
     // Records that callbacks send in the meantime are held behind these.
     topic.metadata = undefined;
     const held: HeldRecord[] = [];
     for (const queue of topic.queues) {
       for (const batch of queue?.evict(clock.monotonicMs(), found.topicId) ?? []) {
-        const { generation, createdMs: sinceMs, deadlineMs, doubtfulIn } = batch;
+        const { generation, createdMs: sinceMs, deadlineMs, inDoubtTopicIds } = batch;
         for (const { timestamp, key, value, headers, settled, ticket } of recordsOf(batch, options.compression)) {
           const pairs = headers.map((header) => [header.key, header.value] as const);
           const record = { key, value, headers: pairs, partition: namesPartition(ticket) ? queue.partition : undefined };
           const bytes = recordBytesBound(key, value, headers);
-          held.push({ record, timestamp, settled, generation, bytes, sinceMs, deadlineMs, doubtfulIn, ticket });
+          held.push({ record, timestamp, settled, generation, bytes, sinceMs, deadlineMs, inDoubtTopicIds, ticket });
           this.flushes.enter(generation);
           this.#usedBytes += bytes;
         }
@@ -363,30 +367,31 @@ export class Accumulator implements QueueOwner {
     topic.held = held.concat(topic.held).sort((one, other) => one.ticket - other.ticket);
   }
 
-  #tellMoved(queues: readonly BatchQueue[], before: TopicMetadata | undefined, found: TopicMetadata): void {
+  #notifyLeaderChanges(queues: readonly BatchQueue[], before: TopicMetadata | undefined, found: TopicMetadata): void {
     if (before === undefined || before.partitions === found.partitions) return;
-    const isOtherLog = before.topicId !== found.topicId;
+    const isRecreated = before.topicId !== found.topicId;
     const nowMs = this.#options.clock.monotonicMs();
     for (const queue of queues) {
       if (queue === undefined) continue;
       const [was, is] = [before.partitions[queue.partition], found.partitions[queue.partition]];
-      if (!isOtherLog && was?.leaderEpoch === is?.leaderEpoch && was?.leader === is?.leader) continue;
-      queue.moved(nowMs);
-      this.#owner.moved(queue);
+      if (!isRecreated && was?.leaderEpoch === is?.leaderEpoch && was?.leader === is?.leader) continue;
+      queue.leaderChanged(nowMs);
+      this.#owner.leaderChanged(queue);
     }
   }
 
   #placeHeld(topic: Topic, { partitions }: TopicMetadata): void {
     const { clock, metadata, unknownTopicMs } = this.#options;
     const waitingSinceMs = clock.monotonicMs() - unknownTopicMs;
-    // The partition may have been added a moment ago, and a look-up that has failed says nothing of it.
+    // The partition may have just been added, and a failed lookup does not prove that it is
+    // missing.
     const isAwaited = ({ record: { partition = 0 }, sinceMs }: HeldRecord) =>
       partition >= partitions.length && (sinceMs > waitingSinceMs || metadata.lastError !== undefined);
     const { stopOnError } = this.#options.queue;
     const held: HeldRecord[] = [];
     for (const one of topic.held.splice(0)) (isAwaited(one) || (stopOnError && topic.held.length > 0) ? topic.held : held).push(one);
     let skipped: DeliveryError | undefined;
-    for (const { record, timestamp, settled, generation, bytes, deadlineMs, doubtfulIn, ticket } of held) {
+    for (const { record, timestamp, settled, generation, bytes, deadlineMs, inDoubtTopicIds, ticket } of held) {
       const { key = null, value } = record;
       const headers = record.headers && headerFields(record.headers);
       this.#usedBytes -= bytes;
@@ -396,11 +401,11 @@ export class Accumulator implements QueueOwner {
         if (partition === undefined) throw noPartition(topic.name, record.partition);
         this.#append(topic, partition, timestamp, key, value, headers, settled, generation, deadlineMs, ticket);
         const batch = topic.queues[partition]!.lastBatch!;
-        if (doubtfulIn !== undefined) batch.doubtfulIn = [...new Set([...(batch.doubtfulIn ?? []), ...doubtfulIn])];
+        if (inDoubtTopicIds !== undefined) batch.inDoubtTopicIds = [...new Set([...(batch.inDoubtTopicIds ?? []), ...inDoubtTopicIds])];
       } catch (error) {
         if (!(error instanceof ClusterError)) throw error;
         if (stopOnError) skipped ??= skippedError(topic.name, undefined, error);
-        this.#tellFailed(topic.name, settled, error);
+        this.#notifyFailed(topic.name, settled, error);
       } finally {
         this.flushes.leave(generation);
       }
@@ -409,8 +414,8 @@ export class Accumulator implements QueueOwner {
     if (held.length > 0) this.#owner.released();
   }
 
-  /** The topic was created again with fewer partitions. */
-  #failWhatHasNoPartition(topic: Topic, found: TopicMetadata): void {
+  /** The topic was recreated with fewer partitions. */
+  #failRemovedPartitions(topic: Topic, found: TopicMetadata): void {
     for (const queue of topic.queues.slice(found.partitions.length)) {
       queue?.failAll(noPartition(topic.name, queue.partition));
     }
@@ -419,16 +424,16 @@ export class Accumulator implements QueueOwner {
   #failHeld(topic: Topic, held: readonly HeldRecord[], failure: Failure): void {
     for (const { settled, generation, bytes } of held) {
       this.#usedBytes -= bytes;
-      this.#tellFailed(topic.name, settled, failure);
+      this.#notifyFailed(topic.name, settled, failure);
       this.flushes.leave(generation);
     }
     if (held.length > 0) this.#owner.released();
   }
 
-  #tellFailed(topic: string, settled: Settled | undefined, failure: Failure): void {
+  #notifyFailed(topic: string, settled: Settled | undefined, failure: Failure): void {
     this.stop(topic, failure);
     const error = unplacedError(topic, failure);
-    if (settled === undefined) this.#owner.untold(error, 1);
+    if (settled === undefined) this.#owner.unreported(error, 1);
     else settled(error, undefined);
   }
 }

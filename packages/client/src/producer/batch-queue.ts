@@ -1,21 +1,21 @@
-// The batches of one partition, from the first record to the outcome: which may be sent now, and what an answer does to it and to those
-// behind it. Pure: it is told the time and what was answered. The numbering's rules are in idempotence.ts, sending is sender.ts's.
+// One partition's batches, from append to ack: decides what to send, retry, resequence or fail. It
+// does no I/O. The sequence rules are in idempotence.ts.
 
 import type { ProduceResult, ProducerIdentity } from "@varve/api";
 import { errorTable, type Failure, type TopicId } from "@varve/model";
 import type { HeaderField, RecordField } from "@varve/record";
 import type { DeliveryError, DeliveryOutcome } from "../errors.ts";
-import { saysStaleMetadata } from "../stale-metadata.ts";
-import { silentMsMax, Trouble } from "../trouble.ts";
+import { RetryState, silentMsMax } from "../retry-state.ts";
+import { isStaleMetadataError } from "../stale-metadata.ts";
 import { endsTooSoon, intakeEndMs } from "./batch-intake.ts";
 import { BatchSplitter } from "./batch-splitter.ts";
-import { isNotAppended, Run, saysGap } from "./idempotence.ts";
-import { type Attempt, type BatchNumber, PendingBatch, type Settled } from "./pending-batch.ts";
+import { isNotAppended, isSequenceGap, SequenceRun } from "./idempotence.ts";
+import { type Attempt, type BatchSequence, PendingBatch, type Settled } from "./pending-batch.ts";
 import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
 import { blamesRecords, sizeLimitOf } from "./rejections.ts";
-import { deliveryError, lateness, type StoredPlace, skippedError, tellStored } from "./settlement.ts";
+import { type AppendResult, deliveryError, notifyStored, skippedError, timeoutFailure } from "./settlement.ts";
 
-/** With nothing stored for so long a partition begins again with one batch in flight: its log may have forgotten the producer. */
+/** After this long without an ack, only one batch is sent: the broker may have expired the producer. */
 export const quietMsMax = 60_000;
 
 export class BatchQueue {
@@ -24,17 +24,17 @@ export class BatchQueue {
   readonly splitter: BatchSplitter;
   readonly #options: QueueOptions;
   readonly #owner: QueueOwner;
-  /** Sent under the present run's numbers and not settled, in their order. At most `inFlightMax`. */
+  /** Unsettled batches sent in the current sequence run, in order. At most `inFlightMax`. */
   #sent: PendingBatch[] = [];
-  /** To be numbered, in order; the last one may take more records. */
+  /** Batches awaiting a sequence number, in order. The last may still be open. */
   #waiting: PendingBatch[] = [];
-  #run: Run | undefined;
+  #run: SequenceRun | undefined;
   #ordinal = 0;
   #inFlight = 0;
-  readonly #trouble: Trouble;
-  /** What last kept a batch from being stored; undefined once one was. */
-  #hindrance: Failure | undefined;
-  /** Where and when a batch was last stored: on that stream the log is known to hold our numbers, so further batches may follow at once. */
+  readonly #retry: RetryState;
+  /** The last retriable failure. An ack clears it. */
+  #lastFailure: Failure | undefined;
+  /** The stream of the last ack. Its broker has this producer's state, so pipelining there is safe. */
   #confirmedOn: object | undefined;
   #confirmedMs = Number.NEGATIVE_INFINITY;
   /** The producer's last ack while this partition was healthy. */
@@ -48,29 +48,29 @@ export class BatchQueue {
     this.#options = options;
     this.#owner = owner;
     this.splitter = new BatchSplitter(options);
-    this.#trouble = new Trouble(options.backoff);
+    this.#retry = new RetryState(options.backoff);
   }
 
-  /** Whether any record has no outcome yet. */
+  /** Whether any batch is unsettled. */
   get isActive(): boolean {
     return this.#sent.length > 0 || this.#waiting.length > 0;
   }
 
-  /** Whether its leader does not do what it should. */
-  get isTroubled(): boolean {
-    return this.#trouble.sinceMs !== undefined;
+  get isLeaderSuspect(): boolean {
+    return this.#retry.suspectSinceMs !== undefined;
   }
 
   /** When the oldest batch in flight was sent. */
-  get unansweredSinceMs(): number | undefined {
+  get inFlightSinceMs(): number | undefined {
     const first = this.#sent[0];
     return first?.state === "in-flight" ? first.sentMs : undefined;
   }
 
   /**
-   * Takes a record. @param settled undefined when nobody waits for it. @param deadlineMs of one that has waited before it came here.
-   * @returns whether a batch was begun for it: it is `lastBatch`.
-   * @throws {ClusterError} MESSAGE_TOO_LARGE, INVALID_TIMESTAMP: it was not taken.
+   * Appends a record.
+   * @param deadlineMs set if the record has already waited elsewhere.
+   * @returns whether it opened a new batch, which is then `lastBatch`.
+   * @throws {ClusterError} MESSAGE_TOO_LARGE, INVALID_TIMESTAMP. The record is then not appended.
    */
   append(
     generation: number,
@@ -84,9 +84,9 @@ export class BatchQueue {
   ): boolean {
     let batch = this.#waiting.at(-1);
     let builder = batch?.builder;
-    let isNews = false;
-    const isOther = batch === undefined || batch.generation < generation || endsTooSoon(batch, deadlineMs, this.#options);
-    if (batch === undefined || builder === undefined || isOther || !builder.append(timestamp, key, value, headers)) {
+    let isNew = false;
+    const needsNewBatch = batch === undefined || batch.generation < generation || endsTooSoon(batch, deadlineMs, this.#options);
+    if (batch === undefined || builder === undefined || needsNewBatch || !builder.append(timestamp, key, value, headers)) {
       batch = this.#open(generation, deadlineMs);
       builder = batch.builder!;
       try {
@@ -99,15 +99,15 @@ export class BatchQueue {
       batch.stoppedBy = this.#stoppedBy;
       this.#waiting.push(batch);
       this.#owner.charged(batch.chargedBytes);
-      isNews = true;
+      isNew = true;
     }
     const neededBytes = this.#options.builders.heldBytes(builder);
     if (neededBytes > batch.chargedBytes) {
       this.#owner.charged(neededBytes - batch.chargedBytes);
       batch.chargedBytes = neededBytes;
     }
-    batch.expect(timestamp, settled, ticket);
-    return isNews;
+    batch.trackRecord(timestamp, settled, ticket);
+    return isNew;
   }
 
   /** The last batch, which holds the record that was appended just now. */
@@ -127,39 +127,40 @@ export class BatchQueue {
   }
 
   /**
-   * The next batch to be sent, which then is in flight; undefined when none may be sent now.
-   * @param attempt of its own for each call that gives a batch; `answered` and `lost` take it back.
-   * @param producer undefined when the producer is not idempotent.
-   * @param log where the partition's records go at present.
+   * Returns the next sendable batch, if any, and marks it in flight.
+   * @param topicId the topic's current id.
+   * @param attempt identifies this send in `onResponse` and `lost`.
+   * @param producer undefined if the producer is not idempotent.
    */
-  next(nowMs: number, log: TopicId, attempt: Attempt, producer: ProducerIdentity | undefined): PendingBatch | undefined {
-    if (nowMs < this.#trouble.retryAtMs) return undefined;
-    if (this.#run !== undefined && this.#run.log !== log) this.#changeLog(this.#run.log, log);
+  next(nowMs: number, topicId: TopicId, attempt: Attempt, producer: ProducerIdentity | undefined): PendingBatch | undefined {
+    if (nowMs < this.#retry.retryAtMs) return undefined;
+    if (this.#run !== undefined && this.#run.topicId !== topicId) this.#changeTopicId(this.#run.topicId, topicId);
     if (this.#inFlight >= this.#window(nowMs, attempt.stream, producer !== undefined)) return undefined;
-    const again = this.#sent.find(({ state }) => state === "resend");
-    if (again !== undefined) return this.#sending(nowMs, again, attempt);
-    if (!this.#hasRun(log, producer)) return undefined;
+    const resend = this.#sent.find(({ state }) => state === "resend");
+    if (resend !== undefined) return this.#startAttempt(nowMs, resend, attempt);
+    if (!this.#ensureRun(topicId, producer)) return undefined;
     const batch = this.#waiting[0];
     if (batch === undefined || isDoomed(batch) || !this.#isDue(batch, nowMs)) return undefined;
     if (this.splitter.mustRebuild(batch)) {
       this.#rebuildFirst(batch);
-      return this.next(nowMs, log, attempt, producer);
+      return this.next(nowMs, topicId, attempt, producer);
     }
-    // The log knows as many as may be in flight: the oldest may have to be sent again, however many behind it are answered.
+    // The broker deduplicates only its latest batches. The oldest unacked one must stay among them,
+    // even if later ones are acked.
     if (batch.ordinal - (this.#sent[0]?.ordinal ?? batch.ordinal) >= this.#options.inFlightMax) return undefined;
     this.#waiting.shift();
-    this.#seal(batch, this.#run!.number(batch.builder?.recordCount ?? batch.recordCount));
+    this.#seal(batch, this.#run!.allocate(batch.builder?.recordCount ?? batch.recordCount));
     if (this.#options.acks !== "none") this.#sent.push(batch);
-    return this.#sending(nowMs, batch, attempt);
+    return this.#startAttempt(nowMs, batch, attempt);
   }
 
-  /** When to ask again although nothing was appended or answered; undefined when nothing is here. */
+  /** When the queue next needs a timer; undefined if it is empty. */
   wakeMs(nowMs: number): number | undefined {
     const first = this.#sent[0] ?? this.#waiting[0];
     if (first === undefined) return undefined;
     const open = this.#waiting[0];
-    const { retryAtMs } = this.#trouble;
-    const sentMs = this.unansweredSinceMs;
+    const { retryAtMs } = this.#retry;
+    const sentMs = this.inFlightSinceMs;
     if (open !== undefined && isDoomed(open)) return nowMs;
     let wakeMs = Math.min(this.#deadlineMs(first), this.#deadlineMs(open ?? first), intakeEndMs(this.lastBatch, this.#options));
     if (retryAtMs > nowMs) wakeMs = Math.min(wakeMs, retryAtMs);
@@ -168,90 +169,92 @@ export class BatchQueue {
     return wakeMs;
   }
 
-  /** Since when another leader is hoped for: this one refuses, is gone, or owes an answer for long. Undefined while all is well. */
-  troubledSinceMs(nowMs: number): number | undefined {
-    const sentMs = this.unansweredSinceMs;
-    if (sentMs !== undefined && nowMs - sentMs >= silentMsMax) this.#lookElsewhere(sentMs);
-    return this.#trouble.sinceMs;
+  /** Since when the leader has been stale, unreachable or silent. Undefined if it is healthy. */
+  suspectSinceMs(nowMs: number): number | undefined {
+    const sentMs = this.inFlightSinceMs;
+    if (sentMs !== undefined && nowMs - sentMs >= silentMsMax) this.#suspectLeader(sentMs);
+    return this.#retry.suspectSinceMs;
   }
 
-  answered(nowMs: number, batch: PendingBatch, result: ProduceResult, attempt: Attempt): void {
-    if (!this.#landed(batch, attempt)) return;
+  onResponse(nowMs: number, batch: PendingBatch, result: ProduceResult, attempt: Attempt): void {
+    if (!this.#endAttempt(batch, attempt)) return;
     if (result.kind === "failed" && result.failure.code !== "DUPLICATE_SEQUENCE_NUMBER") {
-      this.#refused(nowMs, batch, result.failure);
+      this.#onError(nowMs, batch, result.failure);
       return;
     }
     this.#confirmedOn = attempt.stream;
     this.#confirmedMs = nowMs;
     this.#run?.stored(batch);
-    this.#leave(batch);
+    this.#removeSent(batch);
     this.#succeed(batch, result.kind === "stored" ? result : undefined);
   }
 
-  /** The stream ended, or gave the answer up, before it came. */
+  /** The stream closed or the request timed out before a response arrived. */
   lost(nowMs: number, batch: PendingBatch, failure: Failure, attempt: Attempt): void {
-    if (!this.#landed(batch, attempt)) return;
-    batch.isDoubtful = true;
-    this.#lookElsewhere(nowMs);
-    this.#again(nowMs, batch, failure);
+    if (!this.#endAttempt(batch, attempt)) return;
+    batch.isInDoubt = true;
+    this.#suspectLeader(nowMs);
+    this.#retryBatch(nowMs, batch, failure);
   }
 
-  /** Of a batch of acks "none": it was handed over, and that is all there is to know. */
+  /** With acks "none", a batch succeeds once the transport has taken it. */
   handedOver(batch: PendingBatch): void {
     this.#inFlight -= 1;
     this.#succeed(batch, undefined);
   }
 
   /**
-   * The partition has another leader, or the same one in a newer epoch. What the one before has not answered is sent again: it may never
-   * answer, and what it says counts no more.
+   * The leader or leader epoch changed. Resends in-flight batches, since the old leader may never
+   * respond, and ignores its late responses.
    */
-  moved(nowMs: number): void {
-    this.#trouble.end();
+  leaderChanged(nowMs: number): void {
+    this.#retry.reset();
     this.#confirmedOn = undefined;
-    const failure: Failure = { code: "NOT_LEADER_OR_FOLLOWER", message: "another leader was elected before the answer came" };
+    const failure: Failure = { code: "NOT_LEADER_OR_FOLLOWER", message: "the leader changed before the batch was acknowledged" };
     for (const batch of this.#sent.filter(({ state }) => state === "in-flight")) {
-      // Given up meanwhile, with one before it.
-      if (!this.#landed(batch, batch.attempt)) continue;
-      batch.isDoubtful = true;
-      batch.isLent = true;
-      this.#again(nowMs, batch, failure);
+      // The batch may have failed along with an earlier one in this loop.
+      if (!this.#endAttempt(batch, batch.attempt)) continue;
+      batch.isInDoubt = true;
+      batch.isBufferShared = true;
+      this.#retryBatch(nowMs, batch, failure);
     }
   }
 
-  /** Nothing can be sent now, for this reason. @returns whether that is news. */
+  /**
+   * Records why nothing can be sent.
+   * @returns whether the leader was not already suspect.
+   */
   unreachable(nowMs: number, failure: Failure): boolean {
-    const isNews = !this.isTroubled;
-    this.#hindrance = failure;
-    this.#lookElsewhere(nowMs);
-    return isNews;
+    const isNew = !this.isLeaderSuspect;
+    this.#lastFailure = failure;
+    this.#suspectLeader(nowMs);
+    return isNew;
   }
 
-  /** Fails what is past its time or must not be sent, and seals a batch that has taken records for long enough. */
+  /** Fails expired or doomed batches, and seals one that has been open too long. */
   expire(nowMs: number): void {
     if (intakeEndMs(this.lastBatch, this.#options) <= nowMs) this.#seal(this.lastBatch!, undefined);
     for (let first = this.#waiting[0]; first !== undefined && isDoomed(first); first = this.#waiting[0])
-      this.#giveUp(first, first.failure ?? first.stoppedBy!);
+      this.#fail(first, first.failure ?? first.stoppedBy!);
     const isLate = (batch: PendingBatch) => this.#deadlineMs(batch) <= nowMs;
     const late = [...this.#sent.filter(isLate), ...this.#waiting.filter(isLate)];
     if (late.length === 0) return;
-    const failure = lateness(this.#options.deliveryTimeoutMs, this.#hindrance);
-    for (const batch of late) this.#giveUp(batch, failure);
+    const failure = timeoutFailure(this.#options.deliveryTimeoutMs, this.#lastFailure);
+    for (const batch of late) this.#fail(batch, failure);
   }
 
-  /** Fails everything that is here. */
   failAll(failure: Failure): void {
-    for (const batch of [...this.#sent, ...this.#waiting]) this.#giveUp(batch, failure);
+    for (const batch of [...this.#sent, ...this.#waiting]) this.#fail(batch, failure);
   }
 
   /**
    * The topic was recreated with another partition count.
    * @returns the unacknowledged batches, sealed and in order. The caller places their records again.
    */
-  evict(nowMs: number, log: TopicId): readonly PendingBatch[] {
-    this.moved(nowMs);
-    if (this.#run !== undefined && this.#run.log !== log) this.#changeLog(this.#run.log, log);
-    this.#failDoubtfulIn(log);
+  evict(nowMs: number, topicId: TopicId): readonly PendingBatch[] {
+    this.leaderChanged(nowMs);
+    if (this.#run !== undefined && this.#run.topicId !== topicId) this.#changeTopicId(this.#run.topicId, topicId);
+    this.#failInDoubt(topicId);
     const evicted = this.#waiting.filter(({ stoppedBy }) => stoppedBy === undefined);
     this.#waiting = this.#waiting.filter(({ stoppedBy }) => stoppedBy !== undefined);
     for (const batch of evicted) this.#seal(batch, undefined, "none");
@@ -260,7 +263,7 @@ export class BatchQueue {
 
   /** Acks of other partitions extend it only while this one merely waits for its turn. */
   #deadlineMs(batch: PendingBatch): number {
-    if (this.#hindrance === undefined) this.#progressMs = this.#options.progressMs();
+    if (this.#lastFailure === undefined) this.#progressMs = this.#options.progressMs();
     return Math.max(batch.deadlineMs, this.#progressMs + this.#options.deliveryTimeoutMs);
   }
 
@@ -274,11 +277,11 @@ export class BatchQueue {
     this.#owner.split(batch, parts);
   }
 
-  /** Who leads the partition is to be looked up. */
-  #lookElsewhere(sinceMs: number): void {
-    if (this.isTroubled) return;
-    this.#trouble.begin(sinceMs);
-    this.#owner.troubled(this);
+  /** Makes the sender refresh the partition's metadata. */
+  #suspectLeader(sinceMs: number): void {
+    if (this.isLeaderSuspect) return;
+    this.#retry.suspectLeader(sinceMs);
+    this.#owner.leaderSuspected(this);
   }
 
   #open(generation: number, deadlineMs: number | undefined): PendingBatch {
@@ -289,7 +292,7 @@ export class BatchQueue {
     return new PendingBatch(this.#ordinal, nowMs, dueMs, builder, builders.heldBytes(builder), generation);
   }
 
-  /** How many batches may be in flight: one alone until the log has shown on this stream that it holds our numbers. */
+  /** The in-flight limit: one, until an ack on this stream shows that the broker knows the sequence. */
   #window(nowMs: number, stream: object, isIdempotent: boolean): number {
     if (this.#options.acks === "none") return Number.POSITIVE_INFINITY;
     const isConfirmed = this.#confirmedOn === stream && nowMs - this.#confirmedMs <= quietMsMax;
@@ -301,14 +304,20 @@ export class BatchQueue {
     return isClosed || batch.generation < this.#options.generation() || nowMs >= batch.createdMs + this.#options.lingerMs;
   }
 
-  /** Begins a run when there is none, or when the last one is broken and over. */
-  #hasRun(log: TopicId, producer: ProducerIdentity | undefined): boolean {
-    this.#run ??= new Run(log, producer?.producerId, producer?.producerEpoch ?? 0, 0);
-    if (!this.#run.isBroken && this.#run.isOf(log, producer?.producerId)) return true;
+  /**
+   * Starts a sequence run if needed.
+   * @returns false while a broken run drains, or if epochs run out.
+   */
+  #ensureRun(topicId: TopicId, producer: ProducerIdentity | undefined): boolean {
+    this.#run ??= new SequenceRun(topicId, producer?.producerId, producer?.producerEpoch ?? 0, 0);
+    if (!this.#run.isBroken && this.#run.matches(topicId, producer?.producerId)) return true;
     if (this.#sent.length > 0) return false;
-    const next = this.#run.successor(log, producer?.producerId);
+    const next = this.#run.successor(topicId, producer?.producerId);
     if (next === undefined) {
-      this.#owner.failed({ code: "INVALID_PRODUCER_EPOCH", message: `${this.topic}-${this.partition}: the producer's epochs are used up` });
+      this.#owner.failed({
+        code: "INVALID_PRODUCER_EPOCH",
+        message: `${this.topic}-${this.partition}: producer epochs are exhausted; create a new producer`,
+      });
       return false;
     }
     this.#run = next;
@@ -316,7 +325,7 @@ export class BatchQueue {
     return true;
   }
 
-  #seal(batch: PendingBatch, number: BatchNumber | undefined, codec = this.#options.codec): void {
+  #seal(batch: PendingBatch, number: BatchSequence | undefined, codec = this.#options.codec): void {
     const { builders, compression } = this.#options;
     const builder = batch.seal(number, codec, compression);
     if (builder === undefined) return;
@@ -325,120 +334,123 @@ export class BatchQueue {
     batch.chargedBytes = batch.bytes!.length;
   }
 
-  #sending(nowMs: number, batch: PendingBatch, attempt: Attempt): PendingBatch {
-    batch.begin(attempt, nowMs);
+  #startAttempt(nowMs: number, batch: PendingBatch, attempt: Attempt): PendingBatch {
+    batch.startAttempt(attempt, nowMs);
     this.#inFlight += 1;
     return batch;
   }
 
-  /** @returns false when the batch was given up meanwhile, or sent again: what came of that attempt is of no interest any more. */
-  #landed(batch: PendingBatch, attempt: Attempt | undefined): boolean {
+  /** @returns false if the attempt is obsolete, because the batch was settled or resent. */
+  #endAttempt(batch: PendingBatch, attempt: Attempt | undefined): boolean {
     if (batch.state !== "in-flight" || batch.attempt !== attempt) return false;
     batch.state = "resend";
     this.#inFlight -= 1;
     return true;
   }
 
-  /** The topic was deleted and created again: what is not answered yet belongs to the new log, whatever came of it in the old one. */
-  #changeLog(from: TopicId, to: TopicId): void {
+  /** The topic was recreated. Unacked batches go to the new topic, even if the old one stored them. */
+  #changeTopicId(from: TopicId, to: TopicId): void {
     for (const batch of this.#sent.filter(({ state }) => state === "resend")) {
-      if (batch.isDoubtful) batch.doubtfulIn = [...(batch.doubtfulIn ?? []), from];
-      this.#takeBack(batch);
+      if (batch.isInDoubt) batch.inDoubtTopicIds = [...(batch.inDoubtTopicIds ?? []), from];
+      this.#requeue(batch);
     }
-    this.#failDoubtfulIn(to);
+    this.#failInDoubt(to);
   }
 
-  /** A log that was wrongly taken for deleted may hold these batches under numbers that are lost. */
-  #failDoubtfulIn(to: TopicId): void {
-    const failure: Failure = { code: "UNKNOWN_TOPIC_ID", message: "a broker that was behind named another topic before the answer came" };
-    for (const batch of this.#waiting.filter(({ doubtfulIn }) => doubtfulIn?.includes(to))) this.#giveUp(batch, failure);
+  /** A topic wrongly thought deleted may hold these batches under discarded sequence numbers. */
+  #failInDoubt(to: TopicId): void {
+    const failure: Failure = { code: "UNKNOWN_TOPIC_ID", message: "stale metadata changed the topic id before the batch was acknowledged" };
+    for (const batch of this.#waiting.filter(({ inDoubtTopicIds: doubtfulIn }) => doubtfulIn?.includes(to))) this.#fail(batch, failure);
   }
 
-  #refused(nowMs: number, batch: PendingBatch, failure: Failure): void {
+  #onError(nowMs: number, batch: PendingBatch, failure: Failure): void {
     const { code } = failure;
-    if (!isNotAppended(code)) batch.isDoubtful = true;
-    if (saysGap(code)) this.#gap(nowMs, batch, failure);
+    if (!isNotAppended(code)) batch.isInDoubt = true;
+    if (isSequenceGap(code)) this.#onSequenceGap(nowMs, batch, failure);
     else if (code === "INVALID_PRODUCER_EPOCH") this.#owner.failed(failure);
     else if (errorTable[code].retriable) {
-      this.#trouble.holdBack(nowMs);
-      if (saysStaleMetadata(code)) this.#lookElsewhere(nowMs);
-      this.#again(nowMs, batch, failure);
-    } else if (blamesRecords(failure)) this.#rejected(batch, failure);
-    else this.#giveUp(batch, failure);
+      this.#retry.backOff(nowMs);
+      if (isStaleMetadataError(code)) this.#suspectLeader(nowMs);
+      this.#retryBatch(nowMs, batch, failure);
+    } else if (blamesRecords(failure)) this.#onRecordsRejected(batch, failure);
+    else this.#fail(batch, failure);
   }
 
-  #rejected(batch: PendingBatch, failure: Failure): void {
+  #onRecordsRejected(batch: PendingBatch, failure: Failure): void {
     this.splitter.setLimit(sizeLimitOf(failure), batch.sentMs);
-    // An unanswered attempt may have been stored under other topic settings.
-    const mayBeStored = batch.isDoubtful && this.#run!.resumption(batch) === "resend";
-    if (mayBeStored || batch.recordCount === 1) return this.#giveUp(batch, this.splitter.explain(batch, failure));
+    // An attempt with an unknown outcome may have been stored under other topic settings.
+    const mayBeStored = batch.isInDoubt && this.#run!.retryAction(batch) === "resend";
+    if (mayBeStored || batch.recordCount === 1) return this.#fail(batch, this.splitter.explain(batch, failure));
     batch.rejection = failure;
     this.#confirmedOn = undefined;
-    this.#takeBack(batch);
-    this.#takeBackWhatMayNotFollow();
+    this.#requeue(batch);
+    this.#requeueAfterBreak();
   }
 
-  /** The log misses something before this batch. */
-  #gap(nowMs: number, batch: PendingBatch, failure: Failure): void {
+  /** The broker reports a sequence gap before this batch. */
+  #onSequenceGap(nowMs: number, batch: PendingBatch, failure: Failure): void {
     const run = this.#run!;
     const isFirst = this.#sent[0] === batch;
     // A broker that evicted this producer's state has lost no records.
     const showsLoss = this.#options.acks === "all" && !run.followsDoubt && failure.code !== "UNKNOWN_PRODUCER_ID";
-    if (!isFirst || batch.isOvertaken || run.resumption(batch) === "take-back") {
-      // Only the echo of what became of the batch before it: that one is tried again, or was given up and this one gets another number.
-      this.#again(nowMs, batch, failure);
-    } else if (run.isBehindBreak(batch) || batch.isDoubtful || showsLoss) {
-      // Either it is in doubt together with the one before it, or the log has lost what it had acknowledged. Nobody may repeat it unasked.
-      run.disagree(batch);
-      this.#giveUp(batch, failure);
+    if (!isFirst || batch.isOvertaken || run.retryAction(batch) === "resequence") {
+      // An earlier batch explains the gap. Either it is being retried, or it failed and this one is
+      // resequenced.
+      this.#retryBatch(nowMs, batch, failure);
+    } else if (run.isAfterBreak(batch) || batch.isInDoubt || showsLoss) {
+      // Either this batch is in doubt, or the log lost acked records. Only the application may
+      // decide to resend.
+      run.requireEpochBump(batch);
+      this.#fail(batch, failure);
     } else {
-      // What was given up has not come, or a log has lost its newest records, as it may with acks "leader": the rest goes on.
-      run.disagree(batch);
+      // An abandoned batch never arrived, or the log lost its tail, as acks "leader" allows.
+      // Continue in a new epoch.
+      run.requireEpochBump(batch);
       this.#confirmedOn = undefined;
-      this.#takeBack(batch);
-      this.#takeBackWhatMayNotFollow();
+      this.#requeue(batch);
+      this.#requeueAfterBreak();
     }
   }
 
-  #again(nowMs: number, batch: PendingBatch, failure: Failure): void {
-    this.#hindrance = failure;
+  #retryBatch(nowMs: number, batch: PendingBatch, failure: Failure): void {
+    this.#lastFailure = failure;
     this.#confirmedOn = undefined;
-    for (const behind of this.#sent) behind.isOvertaken ||= behind.ordinal > batch.ordinal;
-    this.#takeBackWhatMayNotFollow();
+    for (const other of this.#sent) other.isOvertaken ||= other.ordinal > batch.ordinal;
+    this.#requeueAfterBreak();
     if (batch.deadlineMs <= nowMs) this.expire(nowMs);
   }
 
-  /** Batches behind one that was given up leave the run, unless only their own number is safe. */
-  #takeBackWhatMayNotFollow(): void {
+  /** Requeues the batches after an abandoned one, unless a new sequence number could duplicate them. */
+  #requeueAfterBreak(): void {
     const run = this.#run!;
     for (const batch of this.#sent.filter(({ state }) => state === "resend"))
-      if (run.resumption(batch) === "take-back") this.#takeBack(batch);
+      if (run.retryAction(batch) === "resequence") this.#requeue(batch);
   }
 
-  #takeBack(batch: PendingBatch): void {
-    this.#run!.takeBack(batch);
-    this.#leave(batch);
+  #requeue(batch: PendingBatch): void {
+    this.#run!.requeue(batch);
+    this.#removeSent(batch);
     batch.state = "waiting";
     let at = 0;
     while (at < this.#waiting.length && this.#waiting[at]!.ordinal < batch.ordinal) at += 1;
     this.#waiting.splice(at, 0, batch);
   }
 
-  #leave(batch: PendingBatch): void {
+  #removeSent(batch: PendingBatch): void {
     const at = this.#sent.indexOf(batch);
     if (at >= 0) this.#sent.splice(at, 1);
   }
 
-  #succeed(batch: PendingBatch, stored: StoredPlace): void {
+  #succeed(batch: PendingBatch, stored: AppendResult): void {
     const waiters = batch.waiters ?? [];
-    if (this.#options.acks !== "none" && !batch.isLent) this.#options.builders.recycle(batch.bytes!);
-    this.#trouble.end();
-    this.#hindrance = undefined;
+    if (this.#options.acks !== "none" && !batch.isBufferShared) this.#options.builders.recycle(batch.bytes!);
+    this.#retry.reset();
+    this.#lastFailure = undefined;
     this.#release(batch, undefined);
-    tellStored(waiters, this, stored);
+    notifyStored(waiters, this, stored);
   }
 
-  #giveUp(batch: PendingBatch, failure: Failure): void {
+  #fail(batch: PendingBatch, failure: Failure): void {
     if (batch.state === "settled") return;
     if (this.#options.stopOnError && batch.stoppedBy === undefined) {
       this.#stoppedBy ??= failure;
@@ -446,23 +458,23 @@ export class BatchQueue {
     }
     const isInFlight = batch.state === "in-flight";
     const wasNumbered = this.#sent.includes(batch);
-    const outcome: DeliveryOutcome = batch.isDoubtful || isInFlight || batch.doubtfulIn !== undefined ? "unknown" : "refused";
+    const outcome: DeliveryOutcome = batch.isInDoubt || isInFlight || batch.inDoubtTopicIds !== undefined ? "unknown" : "refused";
     if (isInFlight) this.#inFlight -= 1;
     if (wasNumbered) {
-      this.#run!.giveUp(batch, outcome === "refused");
-      this.#leave(batch);
+      this.#run!.abandon(batch, outcome === "refused");
+      this.#removeSent(batch);
       this.#confirmedOn = undefined;
-      this.#takeBackWhatMayNotFollow();
+      this.#requeueAfterBreak();
     } else {
       const at = this.#waiting.indexOf(batch);
       if (at >= 0) this.#waiting.splice(at, 1);
     }
-    // Nobody tries any more, so nobody would learn that it is over.
-    if (!this.isActive) this.#trouble.end();
+    // With nothing left to send, no ack would ever clear the retry state.
+    if (!this.isActive) this.#retry.reset();
     const error =
       batch.stoppedBy !== undefined && outcome === "refused"
         ? skippedError(this.topic, this.partition, batch.stoppedBy)
-        : deliveryError(this, failure, outcome, this.#hindrance);
+        : deliveryError(this, failure, outcome, this.#lastFailure);
     const waiters = batch.waiters ?? [];
     this.#release(batch, error);
     for (const { settled } of waiters) settled(error, undefined);

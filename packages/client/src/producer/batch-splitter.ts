@@ -75,11 +75,11 @@ export class BatchSplitter {
       for (; at < records.length; at += 1) {
         const { timestamp, key, value, headers, settled, ticket } = records[at]!;
         if (!builder.append(timestamp, key, value, headers)) break;
-        part.expect(timestamp, settled, ticket);
+        part.trackRecord(timestamp, settled, ticket);
       }
       part.seal(undefined, codec, compression);
       part.chargedBytes = part.sizeBytes;
-      part.doubtfulIn = original.doubtfulIn;
+      part.inDoubtTopicIds = original.inDoubtTopicIds;
       part.failure = failure ?? (this.mustRebuild(part) ? oversizedRecord(part.bytes!, this.#limit!, codec) : undefined);
       parts.push(part);
     }

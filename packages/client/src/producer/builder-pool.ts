@@ -1,13 +1,11 @@
-// Batch builders that are not in use: a builder keeps the array that it wrote a small batch in, so the next batch needs no new one.
+// Pools batch builders and their buffers, to avoid an allocation per batch.
 
 import type { Compression } from "@varve/model";
 import { BatchBuilder, type BatchLimits } from "@varve/record";
 
-/** Builders that are kept for later. */
 export const spareBuildersMax = 32;
-/** Arrays that are kept for later. */
 export const spareArraysMax = 64;
-/** A builder's first array has this size, or that of a full batch when it is smaller. */
+/** A builder's initial buffer size, unless the target batch size is smaller. */
 const firstArrayBytesMax = 65_536;
 
 export class BuilderPool {
@@ -30,19 +28,19 @@ export class BuilderPool {
     return builder;
   }
 
-  /** @param batch nobody reads it any more, and nobody will. */
+  /** Reuses the batch's buffer. Nothing may read `batch` afterwards. */
   recycle(batch: Uint8Array): void {
     const { buffer, byteOffset } = batch;
     const fits = byteOffset === 0 && buffer.byteLength === this.#firstArrayBytes;
     if (fits && this.#arrays.length < spareArraysMax) this.#arrays.push(new Uint8Array(buffer));
   }
 
-  /** @param builder nobody uses it any more. One that still holds records is let go. */
+  /** Returns a builder to the pool. One that still holds records is discarded. */
   put(builder: BatchBuilder): void {
     if (builder.recordCount === 0 && this.#spare.length < spareBuildersMax) this.#spare.push(builder);
   }
 
-  /** What an open batch costs in memory: its array, also where it is empty yet. */
+  /** The memory that an open batch occupies, including the unused part of its initial buffer. */
   heldBytes(builder: BatchBuilder): number {
     return Math.max(this.#firstArrayBytes, builder.sizeBytes);
   }

@@ -1,5 +1,5 @@
-// Tells when everything that was taken before a moment has its outcome. Every piece of work (a batch, a record that waits) belongs to the
-// generation in which it began; a flush ends its generation and waits for it and for those before it.
+// Tracks when a flush completes. Each batch or waiting record belongs to a generation. A flush
+// starts a new generation and waits for all earlier ones to drain.
 
 interface Flush {
   readonly generation: number;
@@ -8,11 +8,11 @@ interface Flush {
 
 export class FlushTracker {
   #generation = 0;
-  /** Pieces of work by generation; none has a zero. */
+  /** Unsettled items per generation. Entries are removed at zero. */
   readonly #counts = new Map<number, number>();
   #flushes: Flush[] = [];
 
-  /** What begins now belongs to it. */
+  /** The generation of new items. */
   get generation(): number {
     return this.#generation;
   }
@@ -29,13 +29,16 @@ export class FlushTracker {
     }
     this.#counts.delete(generation);
     this.#flushes = this.#flushes.filter((flush) => {
-      if (!this.#isOver(flush.generation)) return true;
+      if (!this.#isDrained(flush.generation)) return true;
       flush.done();
       return false;
     });
   }
 
-  /** A piece of work takes in one that began earlier. @returns the generation that it belongs to from now on. */
+  /**
+   * Moves a batch to the generation of an older record that joined it.
+   * @returns its new generation.
+   */
   join(generation: number, earlier: number): number {
     if (earlier >= generation) return generation;
     this.enter(earlier);
@@ -43,15 +46,15 @@ export class FlushTracker {
     return earlier;
   }
 
-  /** Calls `done` once everything that has begun is over; at once when it is. */
+  /** Calls `done` when all current items have settled; synchronously if there are none. */
   flush(done: () => void): void {
     const generation = this.#generation;
     this.#generation += 1;
-    if (this.#isOver(generation)) done();
+    if (this.#isDrained(generation)) done();
     else this.#flushes.push({ generation, done });
   }
 
-  #isOver(generation: number): boolean {
+  #isDrained(generation: number): boolean {
     for (const open of this.#counts.keys()) if (open <= generation) return false;
     return true;
   }

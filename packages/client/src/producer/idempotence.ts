@@ -1,20 +1,23 @@
-// What an answer says of a batch, and the numbering that lets a broker recognise a second attempt. The rules, and why they are safe, are in
-// docs/decisions/0008-idempotent-producer.md; batch-queue.ts carries them out.
+// The idempotent producer's sequence and epoch rules, applied by batch-queue.ts. The safety
+// argument is in docs/decisions/0008-idempotent-producer.md.
 
 import type { ErrorCode, TopicId } from "@varve/model";
 import { sequencePlus } from "@varve/record";
-import type { BatchNumber, PendingBatch } from "./pending-batch.ts";
+import type { BatchSequence, PendingBatch } from "./pending-batch.ts";
 
-/** Epochs of a producer id: int16. */
+/** The producer epoch is an int16. */
 export const producerEpochMax = 32_767;
-/** From this epoch on a batch in doubt costs none until the log says that it misses it: an outage gives up batches without end. */
-export const sparingEpochMin = 1_024;
-/** Numbers go on behind batches in doubt up to here, half of all: they must not come round to those that the log knows. */
-const sparingSequenceMax = 2 ** 30;
+/**
+ * From this epoch on, abandoning an in-doubt batch bumps the epoch only if the broker reports a
+ * gap. Otherwise a long outage would exhaust the epochs.
+ */
+export const conservingEpochMin = 1_024;
+/** Half the sequence space, so that skipping in-doubt batches cannot wrap to stored sequences. */
+const conservingSequenceMax = 2 ** 30;
 
 /**
- * Codes that a leader answers before it appends: with one of them this attempt left nothing in the log. After any other failure the batch
- * may be there. NOT_LEADER_OR_FOLLOWER is not among them: a leader that resigns says so of batches that it has appended.
+ * Errors that a leader returns before appending. After any other, the batch may be in the log. That
+ * includes NOT_LEADER_OR_FOLLOWER, which a resigning leader returns for appended batches.
  */
 const notAppendedCodes: ReadonlySet<ErrorCode> = new Set([
   "CORRUPT_MESSAGE",
@@ -43,46 +46,44 @@ const notAppendedCodes: ReadonlySet<ErrorCode> = new Set([
   "DUPLICATE_RESOURCE",
 ]);
 
-/** Whether an attempt that was answered so has left nothing in the log. */
 export function isNotAppended(code: ErrorCode): boolean {
   return notAppendedCodes.has(code);
 }
 
-/** Whether the log says that a batch before this one is missing. */
-export function saysGap(code: ErrorCode): boolean {
+export function isSequenceGap(code: ErrorCode): boolean {
   return code === "OUT_OF_ORDER_SEQUENCE_NUMBER" || code === "UNKNOWN_PRODUCER_ID";
 }
 
-/** What is to be done with a batch that was sent before and is not stored. */
-export type Resumption =
-  /** Send it again under its number. */
+/** How to retry an unacknowledged batch. */
+export type RetryAction =
+  /** With the same sequence number. */
   | "resend"
-  /** It is not in the log and will not come into it: it gets a number of the next run. */
-  | "take-back";
+  /** With a sequence number from the next run, since no earlier attempt can be stored. */
+  | "resequence";
 
 /**
- * Batches of one partition's log that bear one producer epoch and numbers without a gap. It breaks when a batch is given up: then it takes
- * no new batch, and once those it has are settled or taken back the next run follows.
+ * A partition's batches with one producer epoch and consecutive sequence numbers. Abandoning a
+ * batch breaks the run. Its successor starts once the remaining batches are settled or requeued.
  */
-export class Run {
-  readonly log: TopicId;
+export class SequenceRun {
+  readonly topicId: TopicId;
   /** Undefined when the producer is not idempotent. */
   readonly producerId: number | undefined;
   readonly epoch: number;
   #nextSequence: number;
-  /** Behind the last batch that is known to be stored. */
+  /** The last acked batch, and the sequence number after it. */
   #storedEnd: { ordinal: number; sequence: number };
-  /** The first batch that was given up. */
+  /** The ordinal of the first abandoned batch. */
   #brokenAt = Number.POSITIVE_INFINITY;
-  /** The first batch that was given up and is certainly missing: nothing behind it can be in the log. */
+  /** The ordinal of the first batch known not to be stored. No later batch can be stored either. */
   #missingAt = Number.POSITIVE_INFINITY;
-  #needsFence = false;
-  /** A batch was given up that may be in the log, or come into it. */
+  #needsEpochBump = false;
+  /** An abandoned batch may be in the log, or may still arrive. */
   #leavesDoubt = false;
   #followsDoubt = false;
 
-  constructor(log: TopicId, producerId: number | undefined, epoch: number, sequence: number) {
-    this.log = log;
+  constructor(topicId: TopicId, producerId: number | undefined, epoch: number, sequence: number) {
+    this.topicId = topicId;
     this.producerId = producerId;
     this.epoch = epoch;
     this.#nextSequence = sequence;
@@ -93,13 +94,16 @@ export class Run {
     return this.#brokenAt !== Number.POSITIVE_INFINITY;
   }
 
-  /** Whether it is numbered behind batches in doubt and has stored nothing yet: a log that misses something has lost nothing then. */
+  /**
+   * Whether the run follows in-doubt batches and has no ack yet. A gap then does not imply data
+   * loss.
+   */
   get followsDoubt(): boolean {
     return this.#followsDoubt;
   }
 
-  /** Gives out the next number; none to a producer that is not idempotent. @param recordCount of the batch. */
-  number(recordCount: number): BatchNumber | undefined {
+  /** Allocates a batch's sequence numbers. Undefined if the producer is not idempotent. */
+  allocate(recordCount: number): BatchSequence | undefined {
     if (this.producerId === undefined) return undefined;
     const sequence = this.#nextSequence;
     this.#nextSequence = sequencePlus(sequence, recordCount);
@@ -112,60 +116,62 @@ export class Run {
     this.#storedEnd = { ordinal: batch.ordinal, sequence: sequencePlus(batch.number.sequence, batch.recordCount) };
   }
 
-  /** The batch will not be sent any more under its number. @param isMissing no attempt was stored, and none will be. */
-  giveUp(batch: PendingBatch, isMissing: boolean): void {
+  /**
+   * Abandons the batch's sequence number.
+   * @param isMissing no attempt was or will be stored.
+   */
+  abandon(batch: PendingBatch, isMissing: boolean): void {
     this.#brokenAt = Math.min(this.#brokenAt, batch.ordinal);
     if (isMissing) this.#missingAt = Math.min(this.#missingAt, batch.ordinal);
     else this.#leavesDoubt = true;
   }
 
-  /** The log's own count is not ours: only a higher epoch makes it take another batch of ours. */
-  disagree(batch: PendingBatch): void {
+  /** The broker expects another sequence number, so the next run needs a higher epoch. */
+  requireEpochBump(batch: PendingBatch): void {
     this.#brokenAt = Math.min(this.#brokenAt, batch.ordinal);
-    this.#needsFence = true;
+    this.#needsEpochBump = true;
   }
 
-  /** Whether the batch stands behind one that was given up. */
-  isBehindBreak(batch: PendingBatch): boolean {
+  /** Whether the batch follows an abandoned one. */
+  isAfterBreak(batch: PendingBatch): boolean {
     return batch.ordinal > this.#brokenAt;
   }
 
-  /** @param batch sent before, unanswered or refused in a way that may pass. */
-  resumption(batch: PendingBatch): Resumption {
-    if (batch.ordinal > this.#missingAt) return "take-back";
-    // In doubt, and so is the one before it: both may come to the log yet, so only its own number is safe.
-    return this.isBehindBreak(batch) && !batch.isDoubtful ? "take-back" : "resend";
+  /** @param batch its last attempt got no response or a retriable error. */
+  retryAction(batch: PendingBatch): RetryAction {
+    if (batch.ordinal > this.#missingAt) return "resequence";
+    // If it and its predecessor are both in doubt, both may still arrive, so it keeps its sequence.
+    return this.isAfterBreak(batch) && !batch.isInDoubt ? "resequence" : "resend";
   }
 
-  /** The batch leaves the run for the next one: it is certain that it is not in the log, and so is it of those behind it. */
-  takeBack(batch: PendingBatch): void {
+  /** Moves the batch to the next run. Neither it nor any later batch may be in the log. */
+  requeue(batch: PendingBatch): void {
     this.#brokenAt = Math.min(this.#brokenAt, batch.ordinal);
     this.#missingAt = Math.min(this.#missingAt, batch.ordinal);
-    // Old attempts of it must find a higher epoch, else one could be taken for a batch of the next run that bears the same number.
-    if (batch.isDoubtful) this.#needsFence = true;
-    batch.isDoubtful = false;
+    // Fence its old attempts, or one could pass for a new batch with the same sequence number.
+    if (batch.isInDoubt) this.#needsEpochBump = true;
+    batch.isInDoubt = false;
   }
 
-  /** Whether the batches of this producer in this log belong here. */
-  isOf(log: TopicId, producerId: number | undefined): boolean {
-    return this.log === log && this.producerId === producerId;
+  matches(topicId: TopicId, producerId: number | undefined): boolean {
+    return this.topicId === topicId && this.producerId === producerId;
   }
 
   /**
-   * What follows this run on `log`; undefined when the epochs are used up. A run that begins at 0 has an epoch that no run of the partition
-   * has had: whatever a log knows of this producer, it takes no batch for an older one.
+   * The next run, or undefined if epochs are exhausted. A run that restarts at sequence 0 uses a
+   * new epoch, so the broker cannot mistake its batches for duplicates.
    */
-  successor(log: TopicId, producerId: number | undefined): Run | undefined {
-    if (this.isOf(log, producerId) && !this.#needsFence) {
+  successor(topicId: TopicId, producerId: number | undefined): SequenceRun | undefined {
+    if (this.matches(topicId, producerId) && !this.#needsEpochBump) {
       if (!this.#leavesDoubt) return this.#continued(this.#storedEnd.sequence);
-      const isSparing = this.epoch >= sparingEpochMin && this.#nextSequence <= sparingSequenceMax;
-      if (isSparing && this.#missingAt === Number.POSITIVE_INFINITY) return this.#continued(this.#nextSequence);
+      const conservesEpochs = this.epoch >= conservingEpochMin && this.#nextSequence <= conservingSequenceMax;
+      if (conservesEpochs && this.#missingAt === Number.POSITIVE_INFINITY) return this.#continued(this.#nextSequence);
     }
-    return this.epoch === producerEpochMax ? undefined : new Run(log, producerId, this.epoch + 1, 0);
+    return this.epoch === producerEpochMax ? undefined : new SequenceRun(topicId, producerId, this.epoch + 1, 0);
   }
 
-  #continued(sequence: number): Run {
-    const next = new Run(this.log, this.producerId, this.epoch, sequence);
+  #continued(sequence: number): SequenceRun {
+    const next = new SequenceRun(this.topicId, this.producerId, this.epoch, sequence);
     next.#followsDoubt = this.#followsDoubt || this.#leavesDoubt;
     return next;
   }

@@ -1,18 +1,21 @@
-// Which partition a record goes to: murmur2 over its key, as Kafka's clients have it, so that a key lands alike whoever sends it. Records
-// without a key stay on one partition until it has had a batch's worth, and then move to another that can be written.
+// Partitions keyed records by murmur2, like Kafka's Java client. Keyless records stick to one
+// partition for a batch's worth of bytes, then switch to another available one.
 
 import { partitionForKey } from "@varve/record";
 import type { Entropy } from "@varve/runtime";
 
 const encoder = new TextEncoder();
 const utf8BytesPerUnitMax = 3;
-/** Keys up to this size are encoded in place, without an array of their own. */
+/** Keys up to this size are encoded without allocating. */
 const scratchBytes = 256;
 const scratch = new Uint8Array(scratchBytes);
-/** The front of the scratch, by length. */
-const fronts: Uint8Array[] = Array.from({ length: scratchBytes + 1 }, (_, length) => scratch.subarray(0, length));
+/** Preallocated views of `scratch`, indexed by length. */
+const prefixes: Uint8Array[] = Array.from({ length: scratchBytes + 1 }, (_, length) => scratch.subarray(0, length));
 
-/** @param partitionCount at least 1. @returns 0 to partitionCount - 1. Source: Kafka's BuiltInPartitioner. */
+/**
+ * The partition for a key, as Kafka's BuiltInPartitioner computes it.
+ * @param partitionCount at least 1.
+ */
 export function partitionOfKey(key: Uint8Array | string, partitionCount: number): number {
   return partitionForKey(typeof key === "string" ? utf8(key) : key, partitionCount);
 }
@@ -23,46 +26,49 @@ function utf8(text: string): Uint8Array {
   if (length * utf8BytesPerUnitMax > scratchBytes) return encoder.encode(text);
   for (let at = 0; at < length; at += 1) {
     const unit = text.charCodeAt(at);
-    if (unit > 0x7f) return fronts[encoder.encodeInto(text, scratch).written]!;
+    if (unit > 0x7f) return prefixes[encoder.encodeInto(text, scratch).written]!;
     scratch[at] = unit;
   }
-  return fronts[length]!;
+  return prefixes[length]!;
 }
 
-/** Where records without a key go. */
+/** Chooses the partition for records without a key. */
 export class StickyPartition {
   readonly #entropy: Entropy;
   readonly #switchBytes: number;
   #partition: number | undefined;
   #bytes = 0;
 
-  /** @param switchBytes after so many bytes it turns to another partition. */
+  /** @param switchBytes bytes to send to a partition before switching. */
   constructor(entropy: Entropy, switchBytes: number) {
     this.#entropy = entropy;
     this.#switchBytes = switchBytes;
   }
 
-  /** @param recordBytes of the record, about. @param partitionCount at least 1. @param isWell whether a partition can be written now. */
-  choose(recordBytes: number, partitionCount: number, isWell: (partition: number) => boolean): number {
-    const present = this.#partition;
-    if (present !== undefined && present < partitionCount && this.#bytes < this.#switchBytes) {
+  /**
+   * @param recordBytes an estimate.
+   * @param partitionCount at least 1.
+   */
+  choose(recordBytes: number, partitionCount: number, isAvailable: (partition: number) => boolean): number {
+    const current = this.#partition;
+    if (current !== undefined && current < partitionCount && this.#bytes < this.#switchBytes) {
       this.#bytes += recordBytes;
-      return present;
+      return current;
     }
     this.#bytes = recordBytes;
-    this.#partition = this.#another(partitionCount, isWell);
+    this.#partition = this.#pickNext(partitionCount, isAvailable);
     return this.#partition;
   }
 
-  /** The next record goes to another partition than this one, if there is one. */
+  /** Switches away from `partition` at the next record, if another is available. */
   leave(partition: number): void {
     if (this.#partition === partition) this.#bytes = this.#switchBytes;
   }
 
-  #another(partitionCount: number, isWell: (partition: number) => boolean): number {
+  #pickNext(partitionCount: number, isAvailable: (partition: number) => boolean): number {
     const all = Array.from({ length: partitionCount }, (_, partition) => partition);
-    const well = all.filter((partition) => partition !== this.#partition && isWell(partition));
-    if (well.length > 0) return well[this.#entropy.u32() % well.length]!;
+    const available = all.filter((partition) => partition !== this.#partition && isAvailable(partition));
+    if (available.length > 0) return available[this.#entropy.u32() % available.length]!;
     return this.#partition !== undefined && this.#partition < partitionCount ? this.#partition : this.#entropy.u32() % partitionCount;
   }
 }

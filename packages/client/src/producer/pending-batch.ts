@@ -1,80 +1,81 @@
-// One batch on its way to the log: filled, sealed, sent once or several times, settled. When each of these happens is decided in
-// batch-queue.ts.
+// The state of one unsettled batch. batch-queue.ts drives its transitions.
 
 import type { Codec, Compression, Failure, Offset, TopicId } from "@varve/model";
 import { type BatchBuilder, type BatchProducer, stampProducer } from "@varve/record";
 import type { DeliveryError } from "../errors.ts";
 
-/** Where a record went. */
+/** Where a record was stored. */
 export interface Receipt {
   readonly topic: string;
   readonly partition: number;
-  /** Undefined when the log has the record but nobody can say where: with acks "none", or when an early answer was lost for very long. */
+  /**
+   * Undefined with acks "none", or if the broker recognized a duplicate but no longer knows its
+   * offset.
+   */
   readonly offset: Offset | undefined;
-  /** Milliseconds: the record's own time, or that of the append where the topic asks for it. */
+  /** Milliseconds since the Unix epoch: the record's timestamp, or the broker's with LogAppendTime. */
   readonly timestamp: number;
 }
 
-/** Called once: with a receipt, or with the error. */
+/** A delivery callback. Called once, with either an error or a receipt. */
 export type Settled = (error: DeliveryError | undefined, receipt: Receipt | undefined) => void;
 
-/** Whoever waits for one record of a batch. */
+/** The delivery callback of one record. */
 export interface Waiter {
-  /** Of the record within its batch. */
+  /** The record's index in its batch. */
   readonly index: number;
   readonly timestamp: number;
   readonly settled: Settled;
 }
 
-/** Its number in the log's order of this producer: what makes a second attempt recognisable. */
-export interface BatchNumber {
+/** The producer id, epoch and base sequence by which a broker deduplicates a batch. */
+export interface BatchSequence {
   readonly id: number;
   readonly epoch: number;
   readonly sequence: number;
 }
 
-/** One sending of a batch; only compared. */
+/** One send of a batch. Compared by identity. */
 export interface Attempt {
-  /** What it was sent on. */
   readonly stream: object;
 }
 
 /**
- * - waiting: never sent under its present number, or without one.
- * - in-flight: sent, unanswered.
- * - resend: sent before; to be sent again under the same number.
- * - settled: it has its outcome.
+ * - waiting: not yet sent in the current sequence run.
+ * - in-flight: awaiting a response.
+ * - resend: to be retried with the same sequence number.
+ * - settled: acked or failed.
  */
 export type BatchState = "waiting" | "in-flight" | "resend" | "settled";
 
 export class PendingBatch {
-  /** Rises from batch to batch of a partition. */
+  /** The batch's order within its partition. */
   ordinal: number;
   readonly createdMs: number;
   readonly deadlineMs: number;
   state: BatchState = "waiting";
-  number: BatchNumber | undefined;
-  /** An attempt ended without an answer that says whether the batch was stored. */
-  isDoubtful = false;
-  /** Logs that were left while it was in doubt there; undefined when there is none. */
-  doubtfulIn: readonly TopicId[] | undefined;
-  /** The attempt that counts: what becomes of earlier ones is of no interest any more. */
+  number: BatchSequence | undefined;
+  /** An attempt ended with an unknown outcome, so the batch may be stored. */
+  isInDoubt = false;
+  /** Earlier topic ids under which the batch may be stored. */
+  inDoubtTopicIds: readonly TopicId[] | undefined;
+  /** The latest attempt. Results of earlier ones are ignored. */
   attempt: Attempt | undefined;
-  /** Monotonic: when that was. */
+  /** When the latest attempt was sent (monotonic). */
   sentMs: number = Number.NEGATIVE_INFINITY;
-  /** One before it is sent again, behind this attempt: that the log misses something is no news then, whenever it is heard. */
+  /** An earlier batch is being resent after this attempt, so a sequence gap error is expected. */
   isOvertaken = false;
-  /** A stream that is open yet may send its bytes at any time, though nobody waits for that attempt: they must stay as they are. */
-  isLent = false;
-  /** What it holds of the producer's buffer. */
+  /** An abandoned attempt may still be queued on an open stream, so the bytes must not be modified. */
+  isBufferShared = false;
+  /** Bytes counted against the producer's buffer. */
   chargedBytes: number;
-  /** Of the flushes that wait for it; see flush-tracker.ts. */
+  /** See flush-tracker.ts. */
   generation: number;
   waiters: Waiter[] | undefined;
   recordCount = 0;
-  /** Of records that nobody waits for. */
-  untoldCount = 0;
-  /** Of each record; see `ticketOf`. */
+  /** Records without a delivery callback. */
+  noCallbackCount = 0;
+  /** One per record; see `ticketOf`. */
   readonly tickets: number[] = [];
   /** The broker rejected it for some of its records: it is split before the next attempt. */
   rejection: Failure | undefined;
@@ -94,12 +95,12 @@ export class PendingBatch {
     this.#builder = builder;
   }
 
-  /** Takes records while it is not sealed. */
+  /** Undefined once the batch is sealed. */
   get builder(): BatchBuilder | undefined {
     return this.#builder;
   }
 
-  /** Of a sealed batch. The sender's to read, never to change. */
+  /** The encoded batch, once sealed. Callers must not modify it. */
   get bytes(): Uint8Array | undefined {
     return this.#bytes;
   }
@@ -109,11 +110,11 @@ export class PendingBatch {
     return this.#builder?.sizeBytes ?? this.#bytes!.length;
   }
 
-  /** Somebody, or nobody, waits for the record that was appended last. */
-  expect(timestamp: number, settled: Settled | undefined, ticket: number): void {
+  /** Registers the record just appended, and its callback if it has one. */
+  trackRecord(timestamp: number, settled: Settled | undefined, ticket: number): void {
     this.tickets.push(ticket);
     if (settled === undefined) {
-      this.untoldCount += 1;
+      this.noCallbackCount += 1;
       return;
     }
     const waiter = { index: this.#builder!.recordCount - 1, timestamp, settled };
@@ -122,10 +123,10 @@ export class PendingBatch {
   }
 
   /**
-   * Makes the batch ready to be sent under `number`.
-   * @returns the builder, empty, when this was the first time; it is free for another batch.
+   * Encodes the batch, or restamps it if it is already sealed.
+   * @returns on the first call, the emptied builder for reuse.
    */
-  seal(number: BatchNumber | undefined, codec: Codec, compression: Compression): BatchBuilder | undefined {
+  seal(number: BatchSequence | undefined, codec: Codec, compression: Compression): BatchBuilder | undefined {
     const producer: BatchProducer | undefined = number && { id: number.id, epoch: number.epoch, baseSequence: number.sequence };
     this.number = number;
     const builder = this.#builder;
@@ -136,21 +137,20 @@ export class PendingBatch {
       return builder;
     }
     if (producer === undefined) return undefined;
-    if (this.isLent) this.#bytes = this.#bytes!.slice();
-    this.isLent = false;
+    if (this.isBufferShared) this.#bytes = this.#bytes!.slice();
+    this.isBufferShared = false;
     stampProducer(this.#bytes!, 0, producer, compression);
     return undefined;
   }
 
-  /** It is sent, again or for the first time. */
-  begin(attempt: Attempt, nowMs: number): void {
+  startAttempt(attempt: Attempt, nowMs: number): void {
     this.state = "in-flight";
     this.attempt = attempt;
     this.sentMs = nowMs;
     this.isOvertaken = false;
   }
 
-  /** Lets go of the records. */
+  /** Marks the batch settled and drops its buffers. */
   release(): void {
     this.state = "settled";
     this.#builder = undefined;

@@ -1,5 +1,5 @@
-// The id that a producer's batches bear: asked of the cluster when it is first needed, and again until the cluster has given it. Another
-// cluster at the same addresses has ids of its own, which begin anew, so there another one is asked for.
+// Obtains a producer id on first use, retrying indefinitely. Ids are unique only within a cluster,
+// so a new one is requested if the cluster id changes.
 
 import type { ProducerIdentity } from "@varve/api";
 import { ClusterError } from "@varve/model";
@@ -9,11 +9,11 @@ import type { BrokerCall, Brokers } from "../brokers.ts";
 
 export interface ProducerIdOwner {
   known(): void;
-  /** The cluster will not give one. */
-  refused(error: ClusterError): void;
+  /** The request failed with a non-retriable error. */
+  rejected(error: ClusterError): void;
 }
 
-interface Given {
+interface AssignedId {
   readonly clusterId: string;
   readonly identity: ProducerIdentity;
 }
@@ -24,10 +24,10 @@ export class ProducerId {
   readonly #backoff: Backoff;
   readonly #owner: ProducerIdOwner;
   readonly #signal: AbortSignal;
-  #given: Given | undefined;
-  #isAsking = false;
+  #assigned: AssignedId | undefined;
+  #isRequesting = false;
 
-  /** @param signal ends the asking. */
+  /** @param signal stops the retries. */
   constructor(clock: Clock, brokers: Brokers, backoff: Backoff, signal: AbortSignal, owner: ProducerIdOwner) {
     this.#clock = clock;
     this.#brokers = brokers;
@@ -36,34 +36,34 @@ export class ProducerId {
     this.#signal = signal;
   }
 
-  /** Undefined until the present cluster has given one. */
+  /** Undefined until the current cluster has assigned an id. */
   get identity(): ProducerIdentity | undefined {
-    return this.#given?.clusterId === this.#brokers.clusterId ? this.#given?.identity : undefined;
+    return this.#assigned?.clusterId === this.#brokers.clusterId ? this.#assigned?.identity : undefined;
   }
 
-  ask(): void {
-    if (this.#isAsking || this.identity !== undefined) return;
-    this.#isAsking = true;
-    void this.#ask();
+  request(): void {
+    if (this.#isRequesting || this.identity !== undefined) return;
+    this.#isRequesting = true;
+    void this.#requestWithRetry();
   }
 
-  async #ask(): Promise<void> {
-    const lookUp: BrokerCall<Given> = async ({ address, admin }, signal) => {
+  async #requestWithRetry(): Promise<void> {
+    const lookUp: BrokerCall<AssignedId> = async ({ address, admin }, signal) => {
       const [cluster, identity] = await Promise.all([admin.describeCluster(signal), admin.initProducerId(signal)]);
-      this.#brokers.learn(cluster, address);
+      this.#brokers.updateCluster(cluster, address);
       return { clusterId: cluster.clusterId, identity };
     };
     for (let failures = 1; !this.#signal.aborted; failures += 1) {
       try {
-        this.#given = await this.#brokers.lookUp("asking for a producer id", lookUp, this.#signal);
-        this.#isAsking = false;
+        this.#assigned = await this.#brokers.lookUp("requesting a producer id", lookUp, this.#signal);
+        this.#isRequesting = false;
         this.#owner.known();
         return;
       } catch (error) {
         if (this.#signal.aborted || this.#brokers.signal.aborted) return;
         if (!(error instanceof ClusterError)) throw error;
         if (!error.retriable && error.code !== "BROKER_NOT_AVAILABLE") {
-          this.#owner.refused(error);
+          this.#owner.rejected(error);
           return;
         }
         await sleep(this.#clock, this.#backoff.delayMs(failures), this.#signal).catch(() => {});

@@ -1,25 +1,25 @@
-// What a caller gives to be sent, and its shape as the batch builder takes it.
+// The record that applications send, with its validation and conversion for the batch builder.
 
 import { ClusterError } from "@varve/model";
 import type { HeaderField, RecordField } from "@varve/record";
 import { describeValue } from "../describe-value.ts";
 
-/** Headers in their order: as pairs, which may repeat a key, or as an object. */
+/** Headers as an object, or as pairs if a key repeats. Order is preserved. */
 export type HeadersInput = readonly (readonly [key: string, value: RecordField])[] | Readonly<Record<string, RecordField>>;
 
 export interface ProducerRecord {
-  /** Records of one key go to one partition, in the order in which they were sent. */
+  /** Records with the same key go to the same partition, in send order. */
   readonly key?: RecordField | undefined;
   /** Text is sent as UTF-8. `null` deletes the key from a compacted topic. */
   readonly value: RecordField;
   readonly headers?: HeadersInput | undefined;
-  /** Milliseconds since the Unix epoch; now, when it is not given. */
+  /** Milliseconds since the Unix epoch. Defaults to the current time. */
   readonly timestamp?: number | undefined;
-  /** Chosen by key when it is not given, or evenly where there is no key. */
+  /** By default chosen by the key's hash. Records without a key are spread across partitions. */
   readonly partition?: number | undefined;
 }
 
-/** @throws {ClusterError} INVALID_RECORD where a key or value is neither text nor bytes nor null. */
+/** @throws {ClusterError} INVALID_RECORD unless key and value are each a string, bytes or null. */
 export function checkFields(key: unknown, value: unknown): void {
   if (!isField(key)) throw badField("key", key);
   if (!isField(value)) throw badField("value", value);
@@ -37,7 +37,7 @@ export function checkNumbers({ partition, timestamp }: ProducerRecord): void {
 }
 
 /**
- * The record as it is now, for one that cannot be put into a batch yet: its buffers are the caller's, who may use them again.
+ * Deep-copies a record that has to wait, since the caller may reuse its buffers.
  * @throws {ClusterError} as `checkFields`.
  */
 export function copyOf(record: ProducerRecord): ProducerRecord {
@@ -56,7 +56,7 @@ export function headerFields(headers: HeadersInput): readonly HeaderField[] {
   const pairs: Iterable<readonly [string, RecordField]> = isPairs(headers) ? headers : Object.entries(headers);
   const fields: HeaderField[] = [];
   for (const pair of pairs) {
-    // Whoever writes in plain JavaScript may hand over objects.
+    // Untyped callers may pass objects instead of pairs.
     if (!Array.isArray(pair)) throw badField("header", pair);
     const [key, value] = pair as readonly [string, RecordField];
     if (typeof key !== "string") throw badField("header's key", key);
@@ -78,6 +78,6 @@ function badField(what: string, field: unknown): ClusterError {
   const shape = typeof field === "object" ? "an object" : typeof field;
   return new ClusterError(
     "INVALID_RECORD",
-    `a record's ${what} is ${shape}; it is text, a Uint8Array or null (JSON.stringify makes text of an object)`,
+    `a record's ${what} is ${shape}; expected a string, a Uint8Array or null (use JSON.stringify for objects)`,
   );
 }

@@ -1,5 +1,4 @@
-// The producer as users see it: `send` with a promise for each record, `post` without one, `flush`, `close`. It puts the parts together;
-// what happens to a record is in accumulator.ts, batch-queue.ts and sender.ts.
+// The producer's public API. Records flow through accumulator.ts, batch-queue.ts and sender.ts.
 
 import type { Acks } from "@varve/api";
 import { ClusterError, type Codec, codecs, type Failure, toFailure } from "@varve/model";
@@ -10,21 +9,24 @@ import type { DeliveryError } from "../errors.ts";
 import { producerBounds, type Values, withDefaults } from "../options.ts";
 import { Accumulator } from "./accumulator.ts";
 import type { BatchQueue } from "./batch-queue.ts";
+import { BufferWaiters, type WaitingSend } from "./buffer-waiters.ts";
 import { BuilderPool } from "./builder-pool.ts";
 import type { Receipt, Settled } from "./pending-batch.ts";
 import { ProducerId } from "./producer-id.ts";
 import { copyOf, type ProducerRecord } from "./producer-record.ts";
-import { Room, type WaitingSend } from "./room.ts";
 import { Sender } from "./sender.ts";
 import { unplacedError } from "./settlement.ts";
 
 /** Defaults and bounds of the numbers are in `producerBounds`. */
 export interface ProducerOptions {
-  /** When a record counts as written. Default "all": on the disks of all in-sync replicas. */
+  /** When a record is acknowledged. Default "all": once it is on disk on all in-sync replicas. */
   readonly acks?: Acks | undefined;
-  /** Default "none". */
+  /** The codec for record batches. Default "none". */
   readonly compression?: Codec | undefined;
-  /** Default true, but for acks "none": a retry never stores a record twice, and five batches of a partition may be in flight in order. */
+  /**
+   * Prevents duplicates on retry, and allows five ordered batches in flight per partition. Default
+   * true, unless acks is "none".
+   */
   readonly idempotent?: boolean | undefined;
   /**
    * Default false. After a record fails, no later record of its partition is stored: they fail with
@@ -51,7 +53,7 @@ export interface ProducerOptions {
 }
 
 export interface SendOptions {
-  /** Ends the wait. A record that was taken already may still be written. */
+  /** Aborts the wait. A record that is already buffered may still be written. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -69,12 +71,12 @@ export class Producer implements AsyncDisposable {
   readonly #settings: Values<typeof producerBounds>;
   readonly #accumulator: Accumulator;
   readonly #sender: Sender;
-  readonly #room: Room;
+  readonly #waiters: BufferWaiters;
   readonly #ending = new AbortController();
   readonly #onClosed: (producer: Producer) => void;
   #state: State = { kind: "open" };
-  /** The first failure of a posted record that nobody was told of. */
-  #untold: DeliveryError | undefined;
+  /** The first failure of a record posted without a callback, for the next `flush` to throw. */
+  #unreported: DeliveryError | undefined;
   /** See `QueueOptions`. */
   #progressMs = Number.NEGATIVE_INFINITY;
 
@@ -93,7 +95,7 @@ export class Producer implements AsyncDisposable {
       );
     }
     if (settings.lingerMs >= settings.deliveryTimeoutMs) {
-      const message = `lingerMs is ${settings.lingerMs}; it is below deliveryTimeoutMs, which is ${settings.deliveryTimeoutMs}`;
+      const message = `lingerMs is ${settings.lingerMs}; it must be below deliveryTimeoutMs, which is ${settings.deliveryTimeoutMs}`;
       throw new ClusterError("INVALID_CONFIG", message);
     }
     const { brokers, metadata, retryBackoffMs, retryBackoffMsMax, unknownTopicMs } = context;
@@ -103,7 +105,7 @@ export class Producer implements AsyncDisposable {
     this.#context = context;
     this.#settings = settings;
     this.#onClosed = onClosed;
-    this.#room = new Room(settings.waitingSendsMax);
+    this.#waiters = new BufferWaiters(settings.waitingSendsMax);
     const backoff = new Backoff(entropy, retryBackoffMs, retryBackoffMsMax);
     const builders = new BuilderPool({ bytesTarget: settings.batchBytes, bytesMax: settings.batchBytesMax }, compression);
     const { lingerMs, deliveryTimeoutMs, inFlightMax, bufferBytes, batchBytes, requestTimeoutMs, requestBytes } = settings;
@@ -131,12 +133,12 @@ export class Producer implements AsyncDisposable {
       { clock, entropy, brokers, metadata, bufferBytes, batchBytes, deliveryTimeoutMs, unknownTopicMs, queue },
       {
         ready: (ready: BatchQueue) => this.#sender.wake(ready),
-        moved: (moved: BatchQueue) => this.#sender.moved(moved),
-        isAway: (address) => this.#sender.isAway(address),
+        leaderChanged: (moved: BatchQueue) => this.#sender.leaderChanged(moved),
+        isDisconnected: (address) => this.#sender.isDisconnected(address),
         stored: progressed,
         released: () => this.#released(),
-        untold: (error) => {
-          this.#untold ??= error;
+        unreported: (error) => {
+          this.#unreported ??= error;
         },
         failed: (failure) => this.#fail(failure),
       },
@@ -146,10 +148,10 @@ export class Producer implements AsyncDisposable {
         ? undefined
         : new ProducerId(clock, brokers, backoff, this.#ending.signal, {
             known: () => this.#sender.wakeAll(),
-            refused: (error) => this.#fail(error),
+            rejected: (error) => this.#fail(error),
           });
     const accumulator = this.#accumulator;
-    const onTime = (nowMs: number) => this.#onTime(nowMs);
+    const onTimer = (nowMs: number) => this.#onTimer(nowMs);
     this.#sender = new Sender({
       clock,
       backoff,
@@ -160,21 +162,21 @@ export class Producer implements AsyncDisposable {
       requestTimeoutMs,
       requestBytes,
       producerId,
-      onTime,
+      onTimer,
       onUploading: progressed,
     });
   }
 
-  /** What is held of records that have no outcome yet. */
+  /** Buffer memory used by unacknowledged records. */
   get bufferedBytes(): number {
     return this.#accumulator.usedBytes;
   }
 
   /**
-   * Sends a record. Records of one partition are stored in the order of the calls.
-   *
-   * @returns where it was stored, once `acks` is fulfilled.
-   * @throws {DeliveryError} with `outcome`; {ClusterError} INVALID_RECORD and the like for what was not taken; the signal's reason.
+   * Sends a record. Records for the same partition are stored in call order.
+   * @returns its partition and offset, once it is acknowledged according to `acks`.
+   * @throws {DeliveryError} whose `outcome` says whether the record may be stored; {ClusterError}
+   * such as INVALID_RECORD if it fails validation; the signal's reason.
    */
   send(topic: string, record: ProducerRecord, options: SendOptions = {}): Promise<Receipt> {
     const { signal } = options;
@@ -183,7 +185,7 @@ export class Producer implements AsyncDisposable {
       signal?.throwIfAborted();
       let waiting: WaitingSend | undefined;
       const abort = () => {
-        if (waiting !== undefined && this.#room.withdraw(waiting)) {
+        if (waiting !== undefined && this.#waiters.withdraw(waiting)) {
           this.#accumulator.flushes.leave(waiting.generation);
           this.#accumulator.stop(topic, toFailure(signal?.reason));
         }
@@ -195,7 +197,7 @@ export class Producer implements AsyncDisposable {
         else resolve(receipt);
       };
       const { generation } = this.#accumulator.flushes;
-      if (this.#accumulator.hasRoom && !this.#room.hasSends) {
+      if (this.#accumulator.hasSpace && !this.#waiters.hasSends) {
         this.#add(topic, record, settled, generation);
       } else {
         waiting = this.#waitToAdd(topic, record, settled, generation);
@@ -205,46 +207,50 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Takes a record without a promise: the fast path. When it answers false the buffer is full: await `ready` before the next one.
-   *
-   * @param settled is told what came of the record. Without it a failure is thrown by the next `flush` or `close`.
-   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED when the buffer was full already; what `send` throws for what is not taken.
+   * Buffers a record without creating a promise, which is faster than `send`.
+   * @param settled the delivery callback. Without it, the next `flush` or `close` throws any
+   * failure.
+   * @returns false if the buffer is now full; await `ready` before posting again.
+   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED if the buffer was already full; the validation
+   * errors of `send`.
    */
   post(topic: string, record: ProducerRecord, settled?: Settled): boolean {
     this.#assertOpen();
     const accumulator = this.#accumulator;
-    if (!accumulator.hasRoom || this.#room.hasSends) {
-      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `topic ${topic}: the buffer is full: await ready() when post answers false`);
+    if (!accumulator.hasSpace || this.#waiters.hasSends) {
+      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `topic ${topic}: the buffer is full; await ready() when post() returns false`);
     }
     this.#add(topic, record, settled, accumulator.flushes.generation);
-    return accumulator.hasRoom;
+    return accumulator.hasSpace;
   }
 
   /** Resolves when `post` may be called. @throws {ClusterError} when the producer is closed meanwhile; the signal's reason. */
   async ready(options: WaitOptions = {}): Promise<void> {
     this.#assertOpen();
     options.signal?.throwIfAborted();
-    if (this.#accumulator.hasRoom && !this.#room.hasSends) return;
-    await this.#room.waitUntilReady(options.signal);
+    if (this.#accumulator.hasSpace && !this.#waiters.hasSends) return;
+    await this.#waiters.waitUntilReady(options.signal);
   }
 
   /**
-   * Sends at once what waits for its linger, and resolves when everything that was sent or posted before this call has its outcome.
-   *
-   * @throws {DeliveryError} the first failure of a posted record that nobody was told of since the last flush; the signal's reason.
+   * Sends lingering batches now, and resolves when all earlier records are acknowledged or have
+   * failed.
+   * @throws {DeliveryError} the first failure since the last flush of a record posted without a
+   * callback; the signal's reason.
    */
   async flush(options: WaitOptions = {}): Promise<void> {
     const settled = new Promise<void>((resolve) => this.#accumulator.flushes.flush(resolve));
     this.#accumulator.wakeAll();
     await abandonable(settled, options.signal);
-    const untold = this.#untold;
-    this.#untold = undefined;
-    if (untold !== undefined) throw untold;
+    const unreported = this.#unreported;
+    this.#unreported = undefined;
+    if (unreported !== undefined) throw unreported;
   }
 
   /**
-   * Takes no more records, flushes and ends. When the signal aborts, what has no outcome yet fails.
-   * @throws as `flush`. A second call waits for the first, and its signal counts as well.
+   * Stops accepting records, flushes and closes. Aborting the signal fails unacknowledged records.
+   * A second call waits for the first, and its signal has the same effect.
+   * @throws as `flush`.
    */
   close(options: WaitOptions = {}): Promise<void> {
     if (this.#state.kind === "closing") return this.#closed(this.#state.done, options);
@@ -262,7 +268,7 @@ export class Producer implements AsyncDisposable {
     try {
       await this.flush(options);
     } finally {
-      this.#end("the producer was closed before the record had its outcome");
+      this.#end("the producer was closed before the record was acknowledged");
       this.#onClosed(this);
     }
   }
@@ -271,8 +277,8 @@ export class Producer implements AsyncDisposable {
     try {
       await abandonable(done, signal);
     } finally {
-      // Whoever stops waiting may close the connections next: nothing may be sent any more.
-      if (signal?.aborted === true) this.#end("the producer was closed before the record had its outcome");
+      // The caller may close the connections next, so stop sending.
+      if (signal?.aborted === true) this.#end("the producer was closed before the record was acknowledged");
     }
   }
 
@@ -286,8 +292,8 @@ export class Producer implements AsyncDisposable {
       this.#accumulator.stop(topic, toFailure(error));
       throw error;
     }
-    // Records that wait for their topic are in no queue that watches the time.
-    if (wasEmpty) this.#sender.watch(this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs);
+    // Records waiting for metadata are in no batch queue, so they need their own timer.
+    if (wasEmpty) this.#sender.setDeadline(this.#context.ports.clock.monotonicMs() + this.#settings.deliveryTimeoutMs);
   }
 
   #waitToAdd(topic: string, record: ProducerRecord, settled: Settled, generation: number): WaitingSend {
@@ -295,9 +301,9 @@ export class Producer implements AsyncDisposable {
     this.#accumulator.register(topic);
     try {
       const waiting = { topic, record: copyOf(record), settled, generation, deadlineMs };
-      this.#room.waitToSend(waiting);
+      this.#waiters.waitToSend(waiting);
       this.#accumulator.flushes.enter(generation);
-      this.#sender.watch(deadlineMs);
+      this.#sender.setDeadline(deadlineMs);
       return waiting;
     } catch (error) {
       this.#accumulator.stop(topic, toFailure(error));
@@ -305,7 +311,7 @@ export class Producer implements AsyncDisposable {
     }
   }
 
-  #notTaken(topic: string, cause: ClusterError): DeliveryError {
+  #rejectRecord(topic: string, cause: ClusterError): DeliveryError {
     this.#accumulator.stop(topic, cause);
     return unplacedError(topic, cause);
   }
@@ -316,53 +322,53 @@ export class Producer implements AsyncDisposable {
   }
 
   #released(): void {
-    if (this.#accumulator.usedBytes === 0 && !this.#room.hasSends) this.#sender.rest();
-    if (!this.#room.isWanted) return;
-    this.#room.released(
-      () => this.#accumulator.hasRoom,
-      (send) => this.#take(send),
+    if (this.#accumulator.usedBytes === 0 && !this.#waiters.hasSends) this.#sender.cancelTimer();
+    if (!this.#waiters.hasWaiters) return;
+    this.#waiters.released(
+      () => this.#accumulator.hasSpace,
+      (send) => this.#admit(send),
     );
   }
 
-  #take(send: WaitingSend): void {
+  #admit(send: WaitingSend): void {
     const { topic, record, settled, generation, deadlineMs } = send;
     try {
       this.#accumulator.add(topic, record, settled, generation, Math.max(deadlineMs, this.#extendedMs));
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
-      settled(this.#notTaken(topic, error), undefined);
+      settled(this.#rejectRecord(topic, error), undefined);
     } finally {
       this.#accumulator.flushes.leave(generation);
     }
   }
 
-  #onTime(nowMs: number): number | undefined {
-    for (const { topic, settled, generation } of nowMs < this.#extendedMs ? [] : this.#room.late(nowMs)) {
-      const message = `topic ${topic}: the buffer had no room in ${this.#settings.deliveryTimeoutMs} ms`;
-      settled(this.#notTaken(topic, new ClusterError("REQUEST_TIMED_OUT", message)), undefined);
+  #onTimer(nowMs: number): number | undefined {
+    for (const { topic, settled, generation } of nowMs < this.#extendedMs ? [] : this.#waiters.expired(nowMs)) {
+      const message = `topic ${topic}: no buffer space became free within ${this.#settings.deliveryTimeoutMs} ms`;
+      settled(this.#rejectRecord(topic, new ClusterError("REQUEST_TIMED_OUT", message)), undefined);
       this.#accumulator.flushes.leave(generation);
     }
     const heldMs = this.#accumulator.expireHeld(nowMs);
-    const roomMs = this.#room.hasSends ? Math.max(this.#room.deadlineMs!, this.#extendedMs) : undefined;
-    if (heldMs === undefined || roomMs === undefined) return heldMs ?? roomMs;
-    return Math.min(heldMs, roomMs);
+    const waitingMs = this.#waiters.hasSends ? Math.max(this.#waiters.deadlineMs!, this.#extendedMs) : undefined;
+    if (heldMs === undefined || waitingMs === undefined) return heldMs ?? waitingMs;
+    return Math.min(heldMs, waitingMs);
   }
 
-  /** Nothing can be sent any more, and everybody learns why. */
+  /** Fails all pending and future records. */
   #fail(failure: Failure): void {
     if (this.#state.kind === "failed") return;
     this.#state = { kind: "failed", error: new ClusterError(failure.code, `the producer has failed: ${failure.message}`) };
     this.#end(failure.message, failure.code);
-    // Else it is kept until somebody closes it, or all there is: that call tells what was lost.
-    if (this.#untold === undefined) this.#onClosed(this);
+    // With an unreported failure, stay registered so that `Varve.close` throws it.
+    if (this.#unreported === undefined) this.#onClosed(this);
   }
 
   #end(message: string, code: Failure["code"] = "INVALID_REQUEST"): void {
     const error = new ClusterError(code, message);
     this.#ending.abort(error);
     this.#sender.close();
-    for (const { topic, settled, generation } of this.#room.close(error)) {
-      settled(this.#notTaken(topic, error), undefined);
+    for (const { topic, settled, generation } of this.#waiters.close(error)) {
+      settled(this.#rejectRecord(topic, error), undefined);
       this.#accumulator.flushes.leave(generation);
     }
     this.#accumulator.failAll(error);
@@ -378,9 +384,9 @@ export class Producer implements AsyncDisposable {
 }
 
 function checkChoices(acks: Acks, codec: Codec, idempotent: boolean | undefined): void {
-  if (!["none", "leader", "all"].includes(acks)) throw new ClusterError("INVALID_CONFIG", `acks is ${acks}; it is none, leader or all`);
-  if (!codecs.includes(codec)) throw new ClusterError("INVALID_CONFIG", `compression is ${codec}; it is one of ${codecs.join(", ")}`);
+  if (!["none", "leader", "all"].includes(acks)) throw new ClusterError("INVALID_CONFIG", `acks is ${acks}; expected none, leader or all`);
+  if (!codecs.includes(codec)) throw new ClusterError("INVALID_CONFIG", `compression is ${codec}; expected one of ${codecs.join(", ")}`);
   if (acks === "none" && idempotent === true) {
-    throw new ClusterError("INVALID_CONFIG", "an idempotent producer needs answers: acks is leader or all, or idempotent is false");
+    throw new ClusterError("INVALID_CONFIG", "an idempotent producer needs acks; set acks to leader or all, or idempotent to false");
   }
 }

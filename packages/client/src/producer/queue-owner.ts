@@ -1,4 +1,4 @@
-// What a partition's queue is given by its producer, and what it tells it.
+// The options and callbacks that a producer passes to each `BatchQueue`.
 
 import type { Acks } from "@varve/api";
 import type { Codec, Compression, Failure } from "@varve/model";
@@ -9,9 +9,9 @@ import type { PendingBatch } from "./pending-batch.ts";
 import type { PartitionName } from "./settlement.ts";
 
 export interface QueueOptions {
-  /** Monotonic milliseconds; read when a batch begins. */
+  /** Monotonic milliseconds. Read once per new batch. */
   readonly now: () => number;
-  /** The present one of the producer's flushes: a batch of an earlier one is due. */
+  /** The current flush generation. Batches of earlier generations do not linger. */
   readonly generation: () => number;
   readonly acks: Acks;
   readonly codec: Codec;
@@ -26,16 +26,15 @@ export interface QueueOptions {
   readonly builders: BuilderPool;
 }
 
-/** What a queue tells its producer. */
 export interface QueueOwner {
-  /** What the batch holds of the buffer has changed. */
+  /** Buffer usage changed by `bytes`, which may be negative. */
   charged(bytes: number): void;
   /** The batch is replaced by these, which hold its records. */
   split(batch: PendingBatch, parts: readonly PendingBatch[]): void;
-  /** The batch has its outcome; its memory is free. */
+  /** The batch was acked or failed, and its memory is free. */
   settled(batch: PendingBatch, error: DeliveryError | undefined): void;
-  /** Its leader does not do what it should: records that may go elsewhere had better do so. */
-  troubled(partition: PartitionName): void;
-  /** Nothing that this producer sends can be told from older attempts any more. */
+  /** The partition's leader is suspect, so keyless records should go elsewhere. */
+  leaderSuspected(partition: PartitionName): void;
+  /** A fatal error: idempotence can no longer be guaranteed. */
   failed(error: Failure): void;
 }

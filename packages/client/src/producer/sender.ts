@@ -1,5 +1,5 @@
-// Takes the batches that may go from their queues to the leaders of their partitions, several in one request, over one stream for each
-// broker; and brings the answers back. Order, numbers and retries are the queues'; time is watched here.
+// Groups ready batches into produce requests, on one stream per leader, and runs the producer's
+// timer. The batch queues decide ordering, sequence numbers and retries.
 
 import type { Acks, ProduceEntry, ProduceResult } from "@varve/api";
 import { ClusterError } from "@varve/model";
@@ -29,21 +29,23 @@ export interface SenderOptions {
   readonly producerId: ProducerId | undefined;
   /** A large request may still be uploading on a live connection. */
   readonly onUploading: () => void;
-  /** Called when time has passed that somebody may have waited for. @returns when to call it again at the latest. */
-  readonly onTime: (nowMs: number) => number | undefined;
+  /**
+   * Called when the timer fires.
+   * @returns the caller's next deadline, if any.
+   */
+  readonly onTimer: (nowMs: number) => number | undefined;
 }
 
 /** Shorter uploads are not worth extending a delivery timeout for. */
 const longUploadMs = 5_000;
 
-/** The way to one broker. */
 interface Route {
   readonly stream: StreamRoute<ProduceCall>;
-  /** Queues that may have something for it; those that were served last are at the end. */
+  /** Queues that may have a batch for this broker, least recently served first. */
   readonly queues: Set<BatchQueue>;
 }
 
-/** A request on its way: one batch of each queue. */
+/** A request in flight, with one batch per queue. */
 interface Request extends Attempt {
   readonly route: Route;
   readonly queues: BatchQueue[];
@@ -55,54 +57,53 @@ export class Sender {
   readonly #alarm: Alarm;
   readonly #limits: TopicLimits;
   readonly #routes = new Map<string, Route>();
-  /** To be looked at in the next turn. */
+  /** Queues to visit in the next drain. */
   readonly #ready = new Set<BatchQueue>();
-  /** Hold something that has no outcome. */
+  /** Queues with unsettled batches. */
   readonly #active = new Set<BatchQueue>();
-  #isPlanned = false;
+  #isScheduled = false;
   #isClosed = false;
 
   constructor(options: SenderOptions) {
     this.#options = options;
-    this.#alarm = new Alarm(options.clock, () => this.#ring());
+    this.#alarm = new Alarm(options.clock, () => this.#onAlarm());
     this.#limits = new TopicLimits(options.clock, options.brokers, () => this.wakeAll());
   }
 
   /** The queue may have something to send. */
   wake(queue: BatchQueue): void {
     this.#ready.add(queue);
-    this.#plan();
+    this.#scheduleDrain();
   }
 
-  /** All queues that wait for the producer's id may go on. */
+  /** Called when the producer id or a topic's size limit becomes known. */
   wakeAll(): void {
     for (const queue of this.#active) this.#ready.add(queue);
-    this.#plan();
+    this.#scheduleDrain();
   }
 
-  /** The queue's partition has another leader, or the same in a newer epoch: whoever it is was there a moment ago. */
-  moved(queue: BatchQueue): void {
-    const leader = this.#options.accumulator.placeOf(queue)?.leader;
-    if (leader !== undefined) this.#routes.get(leader)?.stream.revive();
+  /** A newly elected leader was alive a moment ago, so its reconnect backoff is skipped. */
+  leaderChanged(queue: BatchQueue): void {
+    const leader = this.#options.accumulator.destinationOf(queue)?.leader;
+    if (leader !== undefined) this.#routes.get(leader)?.stream.skipBackoff();
     this.wake(queue);
   }
 
-  /** Whether the broker was lost, as far as this producer has noticed. */
-  isAway(address: string): boolean {
-    return this.#routes.get(address)?.stream.isAway ?? false;
+  isDisconnected(address: string): boolean {
+    return this.#routes.get(address)?.stream.isDisconnected ?? false;
   }
 
-  /** `onTime` is wanted at this time at the latest. */
-  watch(timeMs: number): void {
+  /** Schedules `onTimer` no later than this monotonic time. */
+  setDeadline(timeMs: number): void {
     this.#alarm.at(timeMs);
   }
 
-  /** Nobody waits for anything: an idle producer leaves no timer behind. */
-  rest(): void {
+  /** An idle producer must leave no timer running. */
+  cancelTimer(): void {
     this.#alarm.cancel();
   }
 
-  /** Gives up all streams; nothing is sent any more. */
+  /** Cancels all streams and stops sending. */
   close(): void {
     this.#isClosed = true;
     this.#alarm.cancel();
@@ -110,12 +111,12 @@ export class Sender {
     this.#routes.clear();
   }
 
-  /** Records of one turn of the loop go together: what a turn produces is known at its end. */
-  #plan(): void {
-    if (this.#isPlanned || this.#isClosed) return;
-    this.#isPlanned = true;
+  /** Defers the drain, so that records from one event loop turn are sent together. */
+  #scheduleDrain(): void {
+    if (this.#isScheduled || this.#isClosed) return;
+    this.#isScheduled = true;
     this.#options.clock.defer(() => {
-      this.#isPlanned = false;
+      this.#isScheduled = false;
       this.#drain();
     });
   }
@@ -125,14 +126,14 @@ export class Sender {
     const { accumulator, clock, producerId } = this.#options;
     const nowMs = clock.monotonicMs();
     const hasId = producerId === undefined || producerId.identity !== undefined;
-    if (!hasId) producerId.ask();
+    if (!hasId) producerId.request();
     for (const queue of this.#ready) {
       this.#track(queue, nowMs);
       if (!queue.isActive || !hasId) continue;
-      const place = accumulator.placeOf(queue);
-      if (place === undefined) this.#withoutLeader(queue, nowMs);
-      else this.#route(place.leader, nowMs).queues.add(queue);
-      this.#lookForLeader(queue, nowMs, place?.leader);
+      const destination = accumulator.destinationOf(queue);
+      if (destination === undefined) this.#withoutLeader(queue, nowMs);
+      else this.#route(destination.leader, nowMs).queues.add(queue);
+      this.#lookForLeader(queue, nowMs, destination?.leader);
     }
     this.#ready.clear();
     for (const route of this.#routes.values()) if (route.queues.size > 0) this.#fill(route, nowMs);
@@ -149,24 +150,24 @@ export class Sender {
   }
 
   #withoutLeader(queue: BatchQueue, nowMs: number): void {
-    const message = `partition ${queue.partition} of topic ${queue.topic} has no leader that is known`;
+    const message = `partition ${queue.partition} of topic ${queue.topic} has no known leader`;
     queue.unreachable(nowMs, { code: "LEADER_NOT_AVAILABLE", message });
   }
 
-  /** While its leader does not do what it should, the metadata is looked up again and again: the queue is woken after each look-up. */
+  /** Polls metadata while the leader is suspect: each refresh wakes the queue again. */
   #lookForLeader(queue: BatchQueue, nowMs: number, leader: string | undefined): void {
-    const sinceMs = queue.troubledSinceMs(nowMs);
+    const sinceMs = queue.suspectSinceMs(nowMs);
     if (sinceMs === undefined) return;
     void this.#options.metadata.refresh(queue.topic, nowMs - sinceMs);
-    const { unansweredSinceMs } = queue;
-    if (leader !== undefined && unansweredSinceMs !== undefined) this.#routes.get(leader)?.stream.missed(unansweredSinceMs);
+    const { inFlightSinceMs: unansweredSinceMs } = queue;
+    if (leader !== undefined && unansweredSinceMs !== undefined) this.#routes.get(leader)?.stream.onOverdue(unansweredSinceMs);
   }
 
   #route(address: string, nowMs: number): Route {
     const known = this.#routes.get(address);
     if (known !== undefined) return known;
-    // Brokers come and go with new addresses.
-    for (const [other, { queues, stream }] of this.#routes) if (queues.size === 0 && stream.isAtRest(nowMs)) this.#routes.delete(other);
+    // Prune idle routes, since brokers may change addresses.
+    for (const [other, { queues, stream }] of this.#routes) if (queues.size === 0 && stream.isIdle(nowMs)) this.#routes.delete(other);
     const { backoff, brokers, clock } = this.#options;
     const now = () => clock.monotonicMs();
     const route: Route = {
@@ -175,7 +176,7 @@ export class Sender {
         brokers,
         backoff,
         now,
-        isBlind: this.#options.acks === "none",
+        needsProbe: this.#options.acks === "none",
         open: (to, events) => brokers.openProduce(to, events),
         ready: () => this.#fill(route, now()),
         lost: () => this.#fill(route, now()),
@@ -185,13 +186,13 @@ export class Sender {
     return route;
   }
 
-  /** Sends what may be sent, a batch of each partition in turn, as long as the stream takes it. */
+  /** Sends batches round-robin across partitions until the stream applies backpressure. */
   #fill(route: Route, nowMs: number): void {
     const { acks, accumulator, producerId, requestBytes, requestTimeoutMs } = this.#options;
     const { queues, stream } = route;
     const producer = producerId?.identity;
     if (producerId !== undefined && producer === undefined) {
-      // The cluster is another one than it was, and has not given an id yet.
+      // The cluster was replaced, and the new one has not assigned a producer id yet.
       for (const queue of queues) this.wake(queue);
       queues.clear();
     }
@@ -208,59 +209,63 @@ export class Sender {
         if (bytes >= requestBytes || entries.length === entriesMax) break;
         if (bytes > 0 && queue.nextBytes > sharedBatchBytesMax) break;
         queues.delete(queue);
-        const place = accumulator.placeOf(queue);
-        if (place?.leader !== stream.address) {
+        const destination = accumulator.destinationOf(queue);
+        if (destination?.leader !== stream.address) {
           this.wake(queue);
           continue;
         }
-        const batch = this.#limits.prepare(queue, acks !== "none") ? queue.next(nowMs, place.log, request, producer) : undefined;
+        const batch = this.#limits.prepare(queue, acks !== "none") ? queue.next(nowMs, destination.topicId, request, producer) : undefined;
         if (batch === undefined) {
           this.#track(queue, nowMs);
           continue;
         }
         queues.add(queue);
-        entries.push({ id: { topicId: place.log, partition: queue.partition }, leaderEpoch: place.leaderEpoch, batch: batch.bytes! });
+        entries.push({
+          id: { topicId: destination.topicId, partition: queue.partition },
+          leaderEpoch: destination.leaderEpoch,
+          batch: batch.bytes!,
+        });
         request.batches.push(batch);
         request.queues.push(queue);
         bytes += batch.bytes!.length;
       }
       if (entries.length === 0) return;
-      call.send({ acks, timeoutMs: requestTimeoutMs, entries }, (outcome) => this.#answered(request, outcome));
+      call.send({ acks, timeoutMs: requestTimeoutMs, entries }, (outcome) => this.#onResponse(request, outcome));
     }
   }
 
-  /** The broker cannot be reached for the moment. Those that wait for it look whether their partitions have another leader. */
+  /** The broker is unreachable. Schedules a reconnect and has its queues check for a new leader. */
   #postpone({ queues, stream }: Route, nowMs: number): void {
     if (queues.size === 0) return;
     this.#alarm.at(stream.retryAtMs);
     for (const queue of queues) {
-      const isNews = queue.unreachable(nowMs, { code: "NETWORK_EXCEPTION", message: `${stream.address} cannot be reached` });
-      if (isNews) this.wake(queue);
+      const isNew = queue.unreachable(nowMs, { code: "NETWORK_EXCEPTION", message: `${stream.address} cannot be reached` });
+      if (isNew) this.wake(queue);
     }
   }
 
-  #answered(request: Request, outcome: readonly ProduceResult[] | ClusterError): void {
+  #onResponse(request: Request, outcome: readonly ProduceResult[] | ClusterError): void {
     const { batches, queues, route } = request;
     const nowMs = this.#options.clock.monotonicMs();
-    if (!(outcome instanceof ClusterError)) route.stream.heard();
+    if (!(outcome instanceof ClusterError)) route.stream.onResponse();
     for (let at = 0; at < queues.length; at += 1) {
       const queue = queues[at]!;
       const batch = batches[at]!;
       if (this.#options.acks === "none") queue.handedOver(batch);
       else if (outcome instanceof ClusterError) queue.lost(nowMs, batch, { code: outcome.code, message: outcome.message }, request);
-      else queue.answered(nowMs, batch, outcome[at]!, request);
+      else queue.onResponse(nowMs, batch, outcome[at]!, request);
       if (!this.#isClosed) this.wake(queue);
     }
   }
 
-  #ring(): void {
+  #onAlarm(): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const { stream } of this.#routes.values()) if ((stream.current?.uploadMsMax ?? 0) > longUploadMs) this.#options.onUploading();
     for (const queue of this.#active) {
       queue.expire(nowMs);
       this.wake(queue);
     }
-    const nextMs = this.#options.onTime(nowMs);
+    const nextMs = this.#options.onTimer(nowMs);
     if (nextMs !== undefined) this.#alarm.at(nextMs);
   }
 }

@@ -1,4 +1,4 @@
-// What those who wait for a batch are told: where each of its records stands, or why it does not, and whether that is certain.
+// Builds the receipts and errors passed to delivery callbacks.
 
 import type { ErrorCode, Failure, Offset } from "@varve/model";
 import { DeliveryError, type DeliveryOutcome } from "../errors.ts";
@@ -9,10 +9,10 @@ export interface PartitionName {
   readonly partition: number;
 }
 
-/** What the log said of the batch; undefined when it cannot say where it stands. */
-export type StoredPlace = { readonly baseOffset: Offset; readonly appendTimeMs: number | undefined } | undefined;
+/** Undefined if the batch's offset is unknown. */
+export type AppendResult = { readonly baseOffset: Offset; readonly appendTimeMs: number | undefined } | undefined;
 
-export function tellStored(waiters: readonly Waiter[], { topic, partition }: PartitionName, stored: StoredPlace): void {
+export function notifyStored(waiters: readonly Waiter[], { topic, partition }: PartitionName, stored: AppendResult): void {
   for (const { index, timestamp, settled } of waiters) {
     const receipt: Receipt = {
       topic,
@@ -24,16 +24,16 @@ export function tellStored(waiters: readonly Waiter[], { topic, partition }: Par
   }
 }
 
-/** @param hindrance what kept the partition's batches from being stored, if anything did. */
+/** @param lastFailure the partition's last retriable failure, which becomes the cause. */
 export function deliveryError(
   { topic, partition }: PartitionName,
   failure: Failure,
   outcome: DeliveryOutcome,
-  hindrance: Failure | undefined,
+  lastFailure: Failure | undefined,
 ): DeliveryError {
-  const said = outcome === "unknown" ? " (the record may be in the log)" : "";
-  const message = `${topic}-${partition}: ${failure.message}${said}`;
-  return new DeliveryError(failure.code, message, { topic, partition, outcome, cause: hindrance });
+  const suffix = outcome === "unknown" ? " (the record may be in the log)" : "";
+  const message = `${topic}-${partition}: ${failure.message}${suffix}`;
+  return new DeliveryError(failure.code, message, { topic, partition, outcome, cause: lastFailure });
 }
 
 /** The error for a record that `stopOnError` keeps out of the log. */
@@ -48,14 +48,16 @@ export function unplacedError(topic: string, cause: Failure): DeliveryError {
   return new DeliveryError(cause.code, cause.message, { topic, partition: undefined, outcome: "refused", cause });
 }
 
-/** Codes that say no more than that no answer came. */
-const unansweredCodes: ReadonlySet<ErrorCode> = new Set(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
+const noResponseCodes: ReadonlySet<ErrorCode> = new Set(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
 
-/** Why a batch was not acknowledged in its time: what the cluster said last tells more than that the time was up. */
-export function lateness(timeoutMs: number, hindrance: Failure | undefined): Failure {
+/**
+ * The failure for an expired batch. It keeps the broker's last error code, which explains the
+ * timeout.
+ */
+export function timeoutFailure(timeoutMs: number, lastFailure: Failure | undefined): Failure {
   const late = `not acknowledged in ${timeoutMs} ms`;
-  if (hindrance === undefined) return { code: "REQUEST_TIMED_OUT", message: late };
-  const { code, message } = hindrance;
-  if (unansweredCodes.has(code)) return { code: "REQUEST_TIMED_OUT", message: `${late}; the last attempt ended with ${code}: ${message}` };
+  if (lastFailure === undefined) return { code: "REQUEST_TIMED_OUT", message: late };
+  const { code, message } = lastFailure;
+  if (noResponseCodes.has(code)) return { code: "REQUEST_TIMED_OUT", message: `${late}; the last attempt ended with ${code}: ${message}` };
   return { code, message: `${late}: ${message}` };
 }

@@ -5,7 +5,7 @@ import { Admin } from "../admin.ts";
 import { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { persist } from "../consumer/locator.ts";
+import { retryIndefinitely } from "../consumer/locator.ts";
 import type { Subscription } from "../group/group-options.ts";
 import { producerBounds } from "../options.ts";
 import { Producer } from "../producer/producer.ts";
@@ -43,7 +43,7 @@ export class DeadLetterTopic {
     const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     const spec = { name: this.name, config: { "max.message.bytes": batchBytesMax } };
     try {
-      await persist(context, backoff, signal, () => admin.createTopic(spec, { signal }));
+      await retryIndefinitely(context, backoff, signal, () => admin.createTopic(spec, { signal }));
     } catch (error) {
       if (toFailure(error).code !== "TOPIC_ALREADY_EXISTS") throw error;
     }

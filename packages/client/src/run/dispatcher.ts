@@ -91,7 +91,7 @@ class Dispatcher {
 
   #addBuffered(partition: OwnedPartition, bytes: number): void {
     this.#batchBytes += bytes;
-    this.#member.reading.addBuffered(partition.position!, bytes);
+    this.#member.reader.addBuffered(partition.position!, bytes);
   }
 
   #newQueue(partition: OwnedPartition): PartitionQueue {

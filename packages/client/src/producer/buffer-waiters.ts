@@ -1,14 +1,14 @@
-// Those who wait for room in the producer's buffer: calls of `send`, whose records are taken in the order of the calls, and of `ready`.
+// Producer backpressure: `send` and `ready` calls that wait for buffer space. Sends resume in
+// order.
 
 import type { ClusterError } from "@varve/model";
 import { DeliveryError } from "../errors.ts";
 import type { Settled } from "./pending-batch.ts";
 import type { ProducerRecord } from "./producer-record.ts";
 
-/** A record that is not taken yet. */
 export interface WaitingSend {
   readonly topic: string;
-  /** A copy. */
+  /** A copy, since the caller may reuse its buffers. */
   readonly record: ProducerRecord;
   readonly settled: Settled;
   readonly generation: number;
@@ -20,7 +20,7 @@ interface ReadyWaiter {
   readonly reject: (reason: unknown) => void;
 }
 
-export class Room {
+export class BufferWaiters {
   readonly #sendsMax: number;
   readonly #sends = new Set<WaitingSend>();
   readonly #ready = new Set<ReadyWaiter>();
@@ -33,32 +33,37 @@ export class Room {
     return this.#sends.size > 0;
   }
 
-  /** Whether anybody waits. */
-  get isWanted(): boolean {
+  get hasWaiters(): boolean {
     return this.#sends.size > 0 || this.#ready.size > 0;
   }
 
-  /** When the first send has waited for too long. */
+  /** The deadline of the oldest waiting send. */
   get deadlineMs(): number | undefined {
     for (const { deadlineMs } of this.#sends) return deadlineMs;
     return undefined;
   }
 
-  /** @throws {DeliveryError} THROTTLING_QUOTA_EXCEEDED when as many wait as may. */
+  /** @throws {DeliveryError} THROTTLING_QUOTA_EXCEEDED if too many sends are waiting. */
   waitToSend(send: WaitingSend): void {
     if (this.#sends.size >= this.#sendsMax) {
-      const message = `topic ${send.topic}: the buffer is full, and ${this.#sendsMax} sends wait for room already: await some of them`;
+      const message = `topic ${send.topic}: the buffer is full, and ${this.#sendsMax} sends are already waiting; await some of them`;
       throw new DeliveryError("THROTTLING_QUOTA_EXCEEDED", message, { topic: send.topic, partition: undefined, outcome: "refused" });
     }
     this.#sends.add(send);
   }
 
-  /** Nobody waits for the send any more. @returns false when its record was taken before. */
+  /**
+   * Removes an aborted send.
+   * @returns false if it was no longer waiting.
+   */
   withdraw(send: WaitingSend): boolean {
     return this.#sends.delete(send);
   }
 
-  /** Resolves when there is room and no send waits. @throws the signal's reason. */
+  /**
+   * Resolves when the buffer has space and no send is waiting.
+   * @throws the signal's reason.
+   */
   waitUntilReady(signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) {
@@ -88,28 +93,31 @@ export class Room {
     });
   }
 
-  /** Memory has become free. @param take takes a send's record. */
-  released(hasRoom: () => boolean, take: (send: WaitingSend) => void): void {
+  /** Admits waiting sends through `take` while there is space, then resolves `ready` calls. */
+  released(hasSpace: () => boolean, take: (send: WaitingSend) => void): void {
     for (const send of this.#sends) {
-      if (!hasRoom()) return;
+      if (!hasSpace()) return;
       this.#sends.delete(send);
       take(send);
     }
-    if (hasRoom()) for (const waiter of [...this.#ready]) waiter.resolve();
+    if (hasSpace()) for (const waiter of [...this.#ready]) waiter.resolve();
   }
 
-  /** @returns the sends that have waited for too long; they wait no more. */
-  late(nowMs: number): readonly WaitingSend[] {
-    const late: WaitingSend[] = [];
+  /** Removes and returns the sends that have timed out. */
+  expired(nowMs: number): readonly WaitingSend[] {
+    const expired: WaitingSend[] = [];
     for (const send of this.#sends) {
       if (send.deadlineMs > nowMs) break;
       this.#sends.delete(send);
-      late.push(send);
+      expired.push(send);
     }
-    return late;
+    return expired;
   }
 
-  /** Nobody waits any more: the sends are the caller's to fail. */
+  /**
+   * Rejects pending `ready` calls.
+   * @returns the waiting sends, which the caller must fail.
+   */
   close(error: ClusterError): readonly WaitingSend[] {
     const sends = [...this.#sends];
     this.#sends.clear();

@@ -1,5 +1,5 @@
-// Partitions being read: what was fetched is queued, what goes wrong is decided by the user's policies, and positions move as batches are
-// done with. Fetching is fetcher.ts's, where to begin is locator.ts's, opening a batch is consumed-batch.ts's.
+// The core of every consumer: queues fetched batches, advances positions as they are consumed, and
+// applies the `onOutOfRange` and `onDamaged` policies.
 
 import { ClusterError, type Failure, type Offset } from "@varve/model";
 import { Backoff } from "../backoff.ts";
@@ -7,19 +7,18 @@ import type { ClientContext } from "../client-context.ts";
 import { DamagedRecordsError } from "../errors.ts";
 import type { TopicPartition } from "../leader-calls.ts";
 import { consumerBounds, withDefaults } from "../options.ts";
-import { Trouble } from "../trouble.ts";
-import type { CheckedBatches } from "./answered.ts";
+import { RetryState } from "../retry-state.ts";
 import { assign, byLeader } from "./assignments.ts";
+import type { CheckedBatches } from "./checked-batches.ts";
 import { ConsumedBatch } from "./consumed-batch.ts";
 import { type Assignment, type ConsumerOptions, checkPlace, checkPlaces } from "./consumer-options.ts";
 import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
-import type { HeldAnswer, HeldRange } from "./fetch-outcomes.ts";
+import type { LogRange, ResponseLease } from "./fetch-outcomes.ts";
 import { Fetcher } from "./fetcher.ts";
 import { type Located, locate, type Place, type PlacedPartition } from "./locator.ts";
 import { PartitionPosition } from "./position.ts";
 import type { BatchSource } from "./record-stream.ts";
 
-/** Where one partition is to begin. */
 interface Start extends PlacedPartition {
   readonly position: PartitionPosition;
 }
@@ -39,28 +38,31 @@ export interface AddedPartition extends TopicPartition, Located {
   readonly end: Offset | undefined;
 }
 
-const nothingHeld: HeldAnswer = { hold: () => {}, release: () => {} };
+const noLease: ResponseLease = { hold: () => {}, release: () => {} };
 
-export class Reading implements BatchSource {
+export class PartitionReader implements BatchSource {
   readonly positions: PartitionPosition[] = [];
-  /** Settles when every partition knows where it begins. */
+  /** Resolves when all start offsets are known. */
   readonly started: Promise<void>;
   readonly #context: ClientContext;
   readonly #options: ConsumerOptions;
   readonly #group: GroupControl | undefined;
   readonly #backoff: Backoff;
   readonly #fetcher: Fetcher;
-  readonly #queue = new DeliveryQueue(() => this.#fetcher.kick());
+  readonly #queue = new DeliveryQueue(() => this.#fetcher.schedule());
   readonly #ending = new AbortController();
   readonly #onClosed: () => void;
   readonly #abort = () => this.#end({ kind: "failed", error: this.#options.signal?.reason }, true);
   readonly #stopListening: () => void;
-  /** Topics whose new partitions are read too. */
+  /** Topics whose new partitions are picked up automatically. */
   #followed: readonly string[] = [];
-  /** The loop that has asked last, until it has met its end or an error. */
+  /** The iterator that owns this reader, until it ends or throws. */
   #loop: object | undefined;
 
-  /** @throws {ClusterError} INVALID_CONFIG. @throws {RangeError} for an offset that cannot be. */
+  /**
+   * @throws {ClusterError} INVALID_CONFIG.
+   * @throws {RangeError} for an invalid offset.
+   */
   constructor(
     context: ClientContext,
     what: readonly string[] | readonly Assignment[] | GroupControl,
@@ -77,15 +79,15 @@ export class Reading implements BatchSource {
     this.#fetcher = new Fetcher(context, settings, this.#backoff, {
       positions: this.positions,
       fetched: (position, batches, held) => this.#fetched(position, batches, held),
-      damaged: (position, message, resumeAt) => this.#damaged(position, message, resumeAt),
+      corrupt: (position, message, resumeAt) => this.#onCorruption(position, message, resumeAt),
       outOfRange: (position, failure, range) => this.#outOfRange(position, failure, range),
       truncated: (position, range) => this.#truncated(position, range),
       failed: (error) => this.#end({ kind: "failed", error }),
     });
-    this.#stopListening = context.metadata.onLookUp((names) => this.#lookedUp(names));
+    this.#stopListening = context.metadata.onLookUp((names) => this.#onMetadata(names));
     options.signal?.addEventListener("abort", this.#abort, { once: true });
     this.started = "reset" in what ? Promise.resolve() : this.#start(what);
-    // Whoever iterates is told.
+    // The error surfaces in the application's loop.
     this.started.catch((error: unknown) => this.#end({ kind: "failed", error }));
     if (options.signal?.aborted) this.#abort();
   }
@@ -95,13 +97,13 @@ export class Reading implements BatchSource {
     position.topicId = topicId;
     position.end = end;
     position.startAt(offset);
-    if (leaderEpoch !== undefined && offset > 0) position.readEnd = { offset: (offset - 1) as Offset, leaderEpoch };
+    if (leaderEpoch !== undefined && offset > 0) position.lastFetched = { offset: (offset - 1) as Offset, leaderEpoch };
     // A position past its end is never fetched, so no response would report it as out of range.
     if (this.#options.until === "end" && offset > end!) {
       const message = `${position.name}: offset ${offset} is beyond the end of the log, ${end}`;
       this.#outOfRange(position, { code: "OFFSET_OUT_OF_RANGE", message }, { highWatermark: end! });
     }
-    this.#fetcher.kick();
+    this.#fetcher.schedule();
     return position;
   }
 
@@ -115,28 +117,28 @@ export class Reading implements BatchSource {
   /** Counts bytes that the caller buffers (or frees, if negative) against the partition's prefetch. */
   addBuffered(position: PartitionPosition, bytes: number): void {
     position.bufferedBytes += bytes;
-    if (bytes < 0) this.#fetcher.kick();
+    if (bytes < 0) this.#fetcher.schedule();
   }
 
   pause(position: PartitionPosition): void {
     if (position.isPaused) return;
     position.isPaused = true;
-    // What it has buffered would take the others' share of the window.
-    this.#queue.giveBack(position);
+    // Its buffered batches would use up the window that other partitions need.
+    this.#queue.rewind(position);
   }
 
   resume(position: PartitionPosition): void {
     position.isPaused = false;
-    this.#fetcher.kick();
+    this.#fetcher.schedule();
   }
 
   async seek(position: PartitionPosition, place: Place): Promise<void> {
-    checkPlace("the place", place);
+    checkPlace("the seek position", place);
     this.#queue.drop(position);
     this.#fetcher.wake();
     if (typeof place === "object" && "offset" in place) {
       position.startAt(place.offset as Offset);
-      this.#fetcher.kick();
+      this.#fetcher.schedule();
     } else {
       await this.#relocate(position, place);
     }
@@ -150,11 +152,11 @@ export class Reading implements BatchSource {
   async take(loop: object | undefined, signal?: AbortSignal): Promise<ConsumedBatch | undefined> {
     signal?.throwIfAborted();
     if (this.#loop !== undefined && this.#loop !== loop) {
-      const advice = "go on with its iterator, or call consume() again for a consumer of your own";
+      const advice = "use its iterator, or call consume() again for a separate consumer";
       throw new ClusterError("INVALID_REQUEST", `another loop reads from this consumer: ${advice}`);
     }
     this.#loop = loop;
-    this.#queue.doneWithTaken();
+    this.#queue.releaseTaken();
     if (this.#isDone) this.close();
     this.#fetcher.wake();
     try {
@@ -162,49 +164,49 @@ export class Reading implements BatchSource {
       if (batch === undefined) this.close();
       return batch;
     } catch (error) {
-      // Who has only stopped waiting will come back.
-      if (error !== signal?.reason) this.#rest();
+      // A caller that only aborted its wait is expected to call again.
+      if (error !== signal?.reason) this.#suspend();
       throw error;
     }
   }
 
-  isWanted(batch: ConsumedBatch): boolean {
+  isCurrent(batch: ConsumedBatch): boolean {
     return this.#queue.positionOf(batch) !== undefined;
   }
 
-  passed(batch: ConsumedBatch, offset: number): void {
+  markConsumed(batch: ConsumedBatch, offset: number): void {
     const position = this.#queue.positionOf(batch);
     if (position !== undefined) position.next = offset as Offset;
   }
 
-  stopped(batch: ConsumedBatch, error: unknown): void {
+  onDecodeError(batch: ConsumedBatch, error: unknown): void {
     const position = this.#queue.positionOf(batch);
     if (position !== undefined) {
       this.#queue.drop(position);
-      const isDamage = error instanceof DamagedRecordsError;
-      // What `onDamaged` itself has thrown says nothing of the records: they are met again.
-      position.startAt(isDamage ? error.from : position.next);
-      if (isDamage) position.state = "stopped";
-      this.#queue.doneWithTaken();
+      const isCorrupt = error instanceof DamagedRecordsError;
+      // If the `onDamaged` callback itself threw, the same records are fetched again.
+      position.startAt(isCorrupt ? error.from : position.next);
+      if (isCorrupt) position.state = "stopped";
+      this.#queue.releaseTaken();
     }
-    this.#rest();
+    this.#suspend();
   }
 
   async #start(what: readonly string[] | readonly Assignment[]): Promise<void> {
     const { partitions, followed } = await assign(this.#context, this.#backoff, what, this.#options, this.#ending.signal);
     const starts = partitions.map((item): Start => ({ ...item, position: this.#newPosition(item.topic, item.partition) }));
     this.#followed = followed;
-    // Those of one leader do not wait for another one, which may be away.
-    await Promise.all([...byLeader(this.#context, starts)].map((group) => this.#begin(group)));
+    // Start each leader's partitions separately, so that one unavailable leader blocks no others.
+    await Promise.all([...byLeader(this.#context, starts)].map((group) => this.#initPositions(group)));
   }
 
   #newPosition(topic: string, partition: number): PartitionPosition {
-    const position = new PartitionPosition(topic, partition, new Trouble(this.#backoff));
+    const position = new PartitionPosition(topic, partition, new RetryState(this.#backoff));
     this.positions.push(position);
     return position;
   }
 
-  async #begin(starts: readonly Start[]): Promise<void> {
+  async #initPositions(starts: readonly Start[]): Promise<void> {
     const { until = "never" } = this.#options;
     const begins = await locate(this.#context, this.#backoff, starts, this.#ending.signal);
     if (until !== "never") {
@@ -217,14 +219,14 @@ export class Reading implements BatchSource {
     begins.forEach(({ offset, topicId }, at) => {
       const { position } = starts[at]!;
       position.topicId ??= topicId;
-      // The user may have sent it elsewhere meanwhile.
-      if (!position.hasBegun) position.startAt(offset);
+      // The application may have called `seek` meanwhile.
+      if (!position.hasStarted) position.startAt(offset);
     });
     this.#checkDone();
-    this.#fetcher.kick();
+    this.#fetcher.schedule();
   }
 
-  #fetched(position: PartitionPosition, batches: CheckedBatches, held: HeldAnswer): void {
+  #fetched(position: PartitionPosition, batches: CheckedBatches, held: ResponseLease): void {
     const { topic, partition, fetchFrom, end, highWatermark, logStart } = position;
     const nextOffset = end === undefined ? batches.nextOffset : (Math.min(batches.nextOffset, end) as Offset);
     const batch = new ConsumedBatch({
@@ -237,22 +239,22 @@ export class Reading implements BatchSource {
       bytes: batches.bytes,
       compression: this.#context.ports.compression,
       onDamage: (error) => {
-        if (!this.#stepsOver(error)) throw error;
+        if (!this.#shouldSkip(error)) throw error;
       },
     });
     position.bufferedBytes += batch.byteLength;
-    this.#queue.push({ kind: "batch", position, batch, held, readBefore: position.readEnd });
+    this.#queue.push({ kind: "batch", position, batch, held, fetchedBefore: position.lastFetched });
     if (end !== undefined && batches.nextOffset >= end) {
       position.fetchFrom = batches.nextOffset;
       this.#checkDone();
     }
   }
 
-  #damaged(position: PartitionPosition, message: string, resumeAt: Offset): void {
+  #onCorruption(position: PartitionPosition, message: string, resumeAt: Offset): void {
     const { topic, partition, fetchFrom: from } = position;
     const what = `${position.name}: the records from offset ${from} to ${resumeAt - 1} cannot be read: ${message}`;
     const error = new DamagedRecordsError("CORRUPT_MESSAGE", what, { topic, partition, from, resumeAt });
-    if (!this.#stepsOver(error)) {
+    if (!this.#shouldSkip(error)) {
       this.#stop(position, error);
       return;
     }
@@ -263,25 +265,25 @@ export class Reading implements BatchSource {
   #skipTo(position: PartitionPosition, nextOffset: Offset): void {
     // An empty batch moves the group's offset, in order behind the records that are still queued.
     if (this.#group !== undefined)
-      this.#fetched(position, { bytes: new Uint8Array(), nextOffset, leaderEpoch: undefined, damage: undefined }, nothingHeld);
+      this.#fetched(position, { bytes: new Uint8Array(), nextOffset, leaderEpoch: undefined, corruption: undefined }, noLease);
     position.fetchFrom = nextOffset;
     this.#checkDone();
   }
 
-  #stepsOver(error: DamagedRecordsError): boolean {
+  #shouldSkip(error: DamagedRecordsError): boolean {
     const { onDamaged = "throw" } = this.#options;
     return (typeof onDamaged === "function" ? onDamaged(error) : onDamaged) === "skip";
   }
 
-  #outOfRange(position: PartitionPosition, failure: Failure, range: HeldRange): void {
+  #outOfRange(position: PartitionPosition, failure: Failure, range: LogRange): void {
     const { highWatermark } = range;
     if (highWatermark === undefined || highWatermark >= position.fetchFrom) this.#resetOrStop(position, failure, range);
     else void this.#checkEnd(position, failure).catch((error: unknown) => this.#end({ kind: "failed", error }));
   }
 
   /**
-   * A leader that was just elected learns only by and by what is committed, so its log may seem to end before what was read from the one
-   * before it. Where it really ends it says when it knows.
+   * A new leader's high watermark can lag behind what the old leader served. ListOffsets succeeds
+   * only once it has caught up, so it shows whether the position is really out of range.
    */
   async #checkEnd(position: PartitionPosition, failure: Failure): Promise<void> {
     const { fetchFrom, topicId } = position;
@@ -289,16 +291,16 @@ export class Reading implements BatchSource {
     if (latest === undefined) return;
     position.state = "reading";
     if (latest.offset < fetchFrom && latest.topicId === topicId) this.#resetOrStop(position, failure, { highWatermark: latest.offset });
-    this.#fetcher.kick();
+    this.#fetcher.schedule();
   }
 
-  #truncated(position: PartitionPosition, range: HeldRange): void {
-    const message = `${position.name}: the log was cut back: records that were read below offset ${position.fetchFrom} are not in it now`;
+  #truncated(position: PartitionPosition, range: LogRange): void {
+    const message = `${position.name}: the log was truncated; records already read below offset ${position.fetchFrom} are gone`;
     this.#resetOrStop(position, { code: "OFFSET_OUT_OF_RANGE", message }, range);
   }
 
-  /** The log does not hold what is to be read next, or not what was read before it. */
-  #resetOrStop(position: PartitionPosition, { message }: Failure, { highWatermark, logStart }: HeldRange): void {
+  /** Applies `onOutOfRange`. */
+  #resetOrStop(position: PartitionPosition, { message }: Failure, { highWatermark, logStart }: LogRange): void {
     // A group that was idle for longer than the retention time must be able to start again.
     const hasExpired = this.#group !== undefined && logStart !== undefined && logStart > position.fetchFrom;
     const { onOutOfRange = hasExpired ? "earliest" : "throw" } = this.#options;
@@ -318,7 +320,7 @@ export class Reading implements BatchSource {
     if (located === undefined || located.topicId !== position.topicId) return;
     position.state = "reading";
     this.#resetTo(position, located.offset);
-    this.#fetcher.kick();
+    this.#fetcher.schedule();
   }
 
   #resetTo(position: PartitionPosition, offset: Offset): void {
@@ -327,16 +329,16 @@ export class Reading implements BatchSource {
     // The application's callback may have called seek or close.
     if (position.generation !== generation) return;
     this.#skipTo(position, offset);
-    position.readEnd = undefined;
+    position.lastFetched = undefined;
   }
 
-  /** The partition does not go on by itself; whoever iterates learns why once he has had what came before. */
+  /** Stops the partition. The application gets the error after the batches already queued. */
   #stop(position: PartitionPosition, error: ClusterError): void {
     position.state = "stopped";
     this.#queue.push({ kind: "error", position, error });
   }
 
-  #lookedUp(names: readonly string[]): void {
+  #onMetadata(names: readonly string[]): void {
     const { metadata } = this.#context;
     for (const name of names) {
       const topic = metadata.get(name);
@@ -347,15 +349,15 @@ export class Reading implements BatchSource {
         return;
       }
       if (topic?.kind !== "known") continue;
-      this.#fetcher.lookedUp(topic);
+      this.#fetcher.onMetadata(topic);
       if (this.#group !== undefined) continue;
       for (const position of read) if (position.topicId !== undefined && position.topicId !== topic.topicId) this.#recreated(position);
       if (this.#followed.includes(name)) this.#addPartitions(name, topic.partitions.length, read);
     }
-    this.#fetcher.kick();
+    this.#fetcher.schedule();
   }
 
-  /** The topic of this name is another one now, and its offsets mean other records. */
+  /** The topic was recreated, so the old offsets are meaningless. */
   #recreated(position: PartitionPosition): void {
     const { onOutOfRange = "throw", until = "never" } = this.#options;
     this.#queue.drop(position);
@@ -371,7 +373,7 @@ export class Reading implements BatchSource {
     void this.#relocate(position, onOutOfRange).catch((error: unknown) => this.#end({ kind: "failed", error }));
   }
 
-  /** Partitions that came later hold nothing that was written before. */
+  /** New partitions start at "earliest", since all their records postdate the consumer's start. */
   #addPartitions(topic: string, count: number, read: readonly PartitionPosition[]): void {
     const known = new Set(read.map(({ partition }) => partition));
     for (let partition = 0; partition < count; partition += 1) {
@@ -387,10 +389,13 @@ export class Reading implements BatchSource {
     position.topicId = located.topicId;
     position.startAt(located.offset);
     this.#checkDone();
-    this.#fetcher.kick();
+    this.#fetcher.schedule();
   }
 
-  /** Nothing is fetched meanwhile. @returns undefined when the partition was sent elsewhere before it was known. */
+  /**
+   * Suspends fetching during the lookup.
+   * @returns undefined if the partition was repositioned meanwhile.
+   */
   async #locate(position: PartitionPosition, place: Place): Promise<Located | undefined> {
     position.state = "locating";
     const { generation, topic, partition } = position;
@@ -398,34 +403,33 @@ export class Reading implements BatchSource {
     return position.generation === generation ? located : undefined;
   }
 
-  /** The user was told of an error, and may never come back: until he does nothing is fetched or held. */
-  #rest(): void {
+  /** Frees buffers and streams after an error, since the application may never call `take` again. */
+  #suspend(): void {
     this.#loop = undefined;
     if (this.#queue.isAwaited) return;
-    for (const position of this.positions) this.#queue.giveBack(position);
-    this.#fetcher.rest();
+    for (const position of this.positions) this.#queue.rewind(position);
+    this.#fetcher.suspend();
   }
 
-  /** Whether everything up to the end was fetched, and taken. */
+  /** Whether every partition has been delivered up to its end offset. */
   get #isDone(): boolean {
     return this.#group === undefined && this.#queue.isEmpty && this.positions.length > 0 && this.positions.every(({ isAtEnd }) => isAtEnd);
   }
 
   #checkDone(): void {
-    if (this.#isDone) this.#queue.tellDone();
+    if (this.#isDone) this.#queue.notifyDone();
   }
 
-  /** @param isOver what is fetched is not wanted either. */
-  #end(ending: Ending, isOver = false): void {
+  #end(ending: Ending, discardQueued = false): void {
     if (this.#ending.signal.aborted) {
-      if (isOver) this.#queue.abandon(ending);
+      if (discardQueued) this.#queue.abandon(ending);
       return;
     }
     this.#ending.abort(new ClusterError("INVALID_REQUEST", "the consumer is closed"));
     this.#options.signal?.removeEventListener("abort", this.#abort);
     this.#stopListening();
     this.#fetcher.close();
-    if (isOver) this.#queue.abandon(ending);
+    if (discardQueued) this.#queue.abandon(ending);
     else this.#queue.end(ending);
     this.#onClosed();
   }

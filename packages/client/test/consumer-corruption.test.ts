@@ -1,15 +1,15 @@
-// Shows what a consumer does about records that cannot be read: it names them, steps over them when it is told to, and never hangs.
+// A consumer reports corrupt records, skips them on request, and never hangs.
 
 import type { FetchResult } from "@varve/api";
 import { codecs, type Offset } from "@varve/model";
 import { BatchBuilder, recordCountOf, stampChecksum } from "@varve/record";
 import { expect, test, vi } from "vitest";
 import { DamagedRecordsError } from "../src/index.ts";
+import { compression, withBroker } from "./broker-fixture.ts";
 import { rejection, texts, write } from "./driving.ts";
 import { failed } from "./fake-partition.ts";
-import { compression, onStage } from "./stage.ts";
 
-/** As a broker answers whose log is damaged from `below` on: only what stands before it. */
+/** The response of a broker whose log is corrupt from `below` on. */
 function cutBelow(result: FetchResult, below: number, from: number): FetchResult {
   if (result.kind !== "batches" || from >= below) return result;
   const chunks = result.chunks.slice(0, 1);
@@ -17,7 +17,7 @@ function cutBelow(result: FetchResult, below: number, from: number): FetchResult
 }
 
 test("damage that the broker reports stops the partition, and seeking behind it goes on", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     await write(made, 9, 3);
@@ -41,7 +41,7 @@ test("damage that the broker reports stops the partition, and seeking behind it 
   }));
 
 test("damage is stepped over when the user says so, and he is told", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     await write(made, 9, 3);
@@ -65,7 +65,7 @@ test("damage is stepped over when the user says so, and he is told", () =>
   }));
 
 test("a batch that is damaged on the way is fetched again; one that stands damaged in the log is reported", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     await write(made, 9, 3);
@@ -89,7 +89,7 @@ test("a batch that is damaged on the way is fetched again; one that stands damag
   }));
 
 test("a batch that lies about its records is named, with the records before the damage, and can be stepped over", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     await write(made, 9, 3);
@@ -116,7 +116,7 @@ test("a batch that lies about its records is named, with the records before the 
   }));
 
 test("what onDamaged throws ends the loop, and the next one meets the damage again", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     await write(made, 6, 3);
@@ -135,7 +135,7 @@ test("what onDamaged throws ends the loop, and the next one meets the damage aga
   }));
 
 test("what a producer was answered for can be read, however well it would have been compressed", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     cluster.batchBytesMax = 5_242_880;
     const producer = varve.producer({ compression: "zstd", batchBytes: 4_194_304, batchBytesMax: 5_242_880, bufferBytes: 100_000_000 });
@@ -144,8 +144,8 @@ test("what a producer was answered for can be read, however well it would have b
     expect((await run(texts(consumer))).map(({ length }) => length)).toEqual([4_000_000]);
   }));
 
-test("a decompression bomb is refused, not opened", () =>
-  onStage(async (made) => {
+test("a decompression bomb is rejected, not opened", () =>
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     const builder = new BatchBuilder({ bytesTarget: 1_000, bytesMax: 1_000 }, compression);

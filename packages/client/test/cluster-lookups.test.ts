@@ -1,30 +1,30 @@
-// Shows how a client finds its cluster and what it believes of it: names that lead nowhere, brokers that are silent, move or are behind,
-// and a cluster of which nothing is left where it was.
+// Bootstrap and metadata lookups with dead addresses, silent, moved or stale brokers, and a
+// replaced cluster.
 
 import { expect, test } from "vitest";
 import { ClusterError, connect } from "../src/index.ts";
-import { type ClusterStage, onCluster } from "./cluster-stage.ts";
+import { type ClusterFixture, onCluster } from "./cluster-fixture.ts";
 import { rejection, take } from "./driving.ts";
 
-/** How long `act` takes in the world's time. */
-async function lastingMs(stage: ClusterStage, act: () => Promise<unknown>): Promise<number> {
-  const beforeMs = stage.world.nowMs;
-  await stage.run(act());
-  return stage.world.nowMs - beforeMs;
+/** How long `act` takes in simulated time. */
+async function lastingMs(fixture: ClusterFixture, act: () => Promise<unknown>): Promise<number> {
+  const beforeMs = fixture.world.nowMs;
+  await fixture.run(act());
+  return fixture.world.nowMs - beforeMs;
 }
 
 test("of several names one that answers is enough, whatever the others do", () =>
-  onCluster(async (stage) => {
-    const { client, run, world } = stage;
+  onCluster(async (fixture) => {
+    const { client, run, world } = fixture;
     world.node("empty").boot();
-    stage.hang(1, 60_000);
-    // Nothing listens there, no machine is there, a broker stands still, and one is well.
+    fixture.hang(1, 60_000);
+    // A closed port, a missing host, a stalled broker and a healthy one.
     for (const names of [
       ["empty", "nowhere", "b1", "b2"],
       ["b1", "nowhere", "b3"],
       ["nowhere", "b1", "empty", "b3"],
     ]) {
-      const ms = await lastingMs(stage, async () => (await connect(names, { ports: client.ports })).close());
+      const ms = await lastingMs(fixture, async () => (await connect(names, { ports: client.ports })).close());
       expect(ms).toBeLessThan(1_000);
     }
     expect(await run(rejection(connect(["empty", "b1"], { ports: client.ports, requestTimeoutMs: 3_000 })))).toMatchObject({
@@ -33,32 +33,32 @@ test("of several names one that answers is enough, whatever the others do", () =
   }));
 
 test("a look-up does not wait for a broker that is silent, and the ones after it do not ask it first", () =>
-  onCluster(async (stage) => {
-    const { admin } = stage.varve;
-    stage.cluster.create("orders");
-    const asked = () => stage.cluster.brokers.find(({ lookUps }) => lookUps > 0)!;
-    await stage.run(admin.describeTopic("orders"));
-    stage.hang(asked().id, 60_000);
-    expect(await lastingMs(stage, () => admin.describeTopic("orders"))).toBeLessThan(300);
-    expect(await lastingMs(stage, () => admin.describeTopic("orders"))).toBeLessThan(10);
-    expect(await lastingMs(stage, () => admin.createTopic({ name: "other" }))).toBeLessThan(10);
-    expect(await stage.run(admin.describeTopic("other"))).toMatchObject({ name: "other" });
+  onCluster(async (fixture) => {
+    const { admin } = fixture.varve;
+    fixture.cluster.create("orders");
+    const asked = () => fixture.cluster.brokers.find(({ lookUps }) => lookUps > 0)!;
+    await fixture.run(admin.describeTopic("orders"));
+    fixture.hang(asked().id, 60_000);
+    expect(await lastingMs(fixture, () => admin.describeTopic("orders"))).toBeLessThan(300);
+    expect(await lastingMs(fixture, () => admin.describeTopic("orders"))).toBeLessThan(10);
+    expect(await lastingMs(fixture, () => admin.createTopic({ name: "other" }))).toBeLessThan(10);
+    expect(await fixture.run(admin.describeTopic("other"))).toMatchObject({ name: "other" });
   }));
 
 test("a broker that is full is passed over as one that is away", () =>
-  onCluster(async (stage) => {
-    const { client, cluster } = stage;
+  onCluster(async (fixture) => {
+    const { client, cluster } = fixture;
     cluster.broker(1).api.describeCluster = () => Promise.reject(new ClusterError("THROTTLING_QUOTA_EXCEEDED", "too many streams"));
     for (const names of [
       ["b1", "b2"],
       ["b2", "b1"],
     ])
-      expect(await lastingMs(stage, async () => (await connect(names, { ports: client.ports })).close())).toBeLessThan(1_000);
+      expect(await lastingMs(fixture, async () => (await connect(names, { ports: client.ports })).close())).toBeLessThan(1_000);
   }));
 
 test("any broker takes administrative calls, and describes the cluster", () =>
-  onCluster(async (stage) => {
-    const { client, cluster, run } = stage;
+  onCluster(async (fixture) => {
+    const { client, cluster, run } = fixture;
     for (const { id } of cluster.brokers) {
       const varve = await run(connect(`b${id}`, { ports: client.ports }));
       await run(varve.admin.createTopic({ name: `t${id}`, partitions: 3 }));
@@ -73,30 +73,30 @@ test("any broker takes administrative calls, and describes the cluster", () =>
   }));
 
 test("a broker that comes back at another address is found there", () =>
-  onCluster(async (stage) => {
-    const { cluster, run, varve } = stage;
+  onCluster(async (fixture) => {
+    const { cluster, run, varve } = fixture;
     cluster.create("orders");
     await run(varve.send("orders", { value: "a" }));
     const reading = take(varve.consume("orders", { from: "earliest" }), 2);
-    stage.kill(1);
-    await stage.start(1, "elsewhere");
-    expect(await lastingMs(stage, () => varve.send("orders", { value: "b" }))).toBeLessThan(300);
+    fixture.kill(1);
+    await fixture.start(1, "elsewhere");
+    expect(await lastingMs(fixture, () => varve.send("orders", { value: "b" }))).toBeLessThan(300);
     expect(await run(reading)).toEqual(["a", "b"]);
   }));
 
 test("when every broker that was known is gone, the names that the user gave are asked again", () =>
   onCluster(
-    async (stage) => {
-      const { cluster, run, varve, world } = stage;
+    async (fixture) => {
+      const { cluster, run, varve, world } = fixture;
       cluster.create("orders", 3);
       for (const partition of [0, 1, 2]) await run(varve.send("orders", { value: "a", partition }));
-      for (const id of [1, 2, 3]) stage.vanish(id);
+      for (const id of [1, 2, 3]) fixture.vanish(id);
       const sends = [0, 1, 2].map((partition) => varve.send("orders", { value: "b", partition }));
       await world.runFor(5_000);
-      // Broker 3 has the name now that broker 1 had; the others are where nobody has been told of.
-      await stage.start(3, "b1");
-      await stage.start(1, "x1");
-      await stage.start(2, "x2");
+      // Broker 3 takes over broker 1's address, and the others move to unknown ones.
+      await fixture.start(3, "b1");
+      await fixture.start(1, "x1");
+      await fixture.start(2, "x2");
       const beforeMs = world.nowMs;
       await run(Promise.all(sends));
       expect(world.nowMs - beforeMs).toBeLessThan(1_500);
@@ -106,21 +106,21 @@ test("when every broker that was known is gone, the names that the user gave are
   ));
 
 test("brokers that are behind disturb nobody: what they say of a leader, a topic or the cluster is old", () =>
-  onCluster(async (stage) => {
-    const { cluster, run, varve, world } = stage;
+  onCluster(async (fixture) => {
+    const { cluster, run, varve, world } = fixture;
     const early = cluster.create("early").partitions[0]!;
     await run(varve.send("early", { value: "a" }));
     cluster.broker(3).cutOff();
-    stage.move(early, 2);
+    fixture.move(early, 2);
     cluster.broker(3).cutOff();
     cluster.create("late");
     await run(varve.send("early", { value: "b" }));
     await run(varve.send("late", { value: "b" }));
     const before = cluster.broker(3).lookUps;
-    // A topic that nobody knows is looked up again and again, at every broker in turn, and those that are in trouble with it.
+    // An unknown topic makes the client poll every broker in turn.
     const lost = rejection(varve.send("nowhere", { value: "x" }));
     for (let at = 0; at < 30; at += 1) {
-      for (const topic of ["early", "late"]) expect(await lastingMs(stage, () => varve.send(topic, { value: "c" }))).toBeLessThan(5);
+      for (const topic of ["early", "late"]) expect(await lastingMs(fixture, () => varve.send(topic, { value: "c" }))).toBeLessThan(5);
       await world.runFor(100);
     }
     expect(cluster.broker(3).lookUps).toBeGreaterThan(before);
@@ -128,15 +128,15 @@ test("brokers that are behind disturb nobody: what they say of a leader, a topic
   }));
 
 test("a broker that is behind turns nobody back to a topic that was replaced, though no other one answers", () =>
-  onCluster(async (stage) => {
-    const { cluster, run, varve, world } = stage;
+  onCluster(async (fixture) => {
+    const { cluster, run, varve, world } = fixture;
     cluster.create("orders");
     await run(varve.send("orders", { value: "old" }));
     cluster.broker(3).cutOff();
     cluster.delete("orders");
     cluster.create("orders");
     const sent = [await run(varve.send("orders", { value: "a" })), await run(varve.send("orders", { value: "b" }))];
-    for (const id of [1, 2]) stage.node(id).pause(4_000);
+    for (const id of [1, 2]) fixture.node(id).pause(4_000);
     const waiting = [varve.send("orders", { value: "c" })];
     await world.runFor(3_000);
     waiting.push(varve.send("orders", { value: "d" }));
@@ -146,17 +146,17 @@ test("a broker that is behind turns nobody back to a topic that was replaced, th
   }));
 
 test("a client that was turned to an old topic comes back when the broker that named it has caught up, and repeats nothing", () =>
-  onCluster(async (stage) => {
-    const { cluster, run, varve, world } = stage;
+  onCluster(async (fixture) => {
+    const { cluster, run, varve, world } = fixture;
     cluster.create("orders");
     cluster.broker(3).cutOff();
     cluster.delete("orders");
     cluster.create("orders");
-    stage.node(3).pause(500);
+    fixture.node(3).pause(500);
     await run(varve.send("orders", { value: "a" }));
     await world.runFor(1_000);
-    for (const id of [1, 2]) stage.node(id).pause(4_000);
-    // Broker 1 reads it when it goes on, and its answer is of no interest any more.
+    for (const id of [1, 2]) fixture.node(id).pause(4_000);
+    // Broker 1 reads the request when it resumes, and its response is ignored.
     const turned = rejection(varve.send("orders", { value: "b" }));
     await world.runFor(5_000);
     cluster.broker(3).catchUp();
@@ -166,8 +166,8 @@ test("a client that was turned to an old topic comes back when the broker that n
   }));
 
 test("a partition that was added is waited for while the brokers that are asked have not heard of it, and holds up no other", () =>
-  onCluster(async (stage) => {
-    const { cluster, run, varve, world } = stage;
+  onCluster(async (fixture) => {
+    const { cluster, run, varve, world } = fixture;
     cluster.create("orders");
     await run(varve.send("orders", { value: "a" }));
     for (const broker of cluster.brokers) broker.cutOff();
@@ -176,11 +176,11 @@ test("a partition that was added is waited for while the brokers that are asked 
       for (const broker of cluster.brokers) broker.catchUp();
     });
     const waiting = ["b", "c"].map((value) => varve.send("orders", { value, partition: 1 }));
-    expect(await lastingMs(stage, () => varve.send("orders", { value: "d", partition: 0 }))).toBeLessThan(5);
+    expect(await lastingMs(fixture, () => varve.send("orders", { value: "d", partition: 0 }))).toBeLessThan(5);
     expect(await run(Promise.all(waiting))).toMatchObject([{ offset: 0 }, { offset: 1 }]);
     expect(cluster.values("orders", 1)).toEqual(["b", "c"]);
     const missing = rejection(varve.send("orders", { value: "e", partition: 2 }));
-    const ms = await lastingMs(stage, () => missing);
+    const ms = await lastingMs(fixture, () => missing);
     expect(await missing).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION", outcome: "refused" });
     expect(ms).toBeGreaterThan(3_000);
     expect(ms).toBeLessThan(5_000);
@@ -188,8 +188,8 @@ test("a partition that was added is waited for while the brokers that are asked 
 
 test("an address that belongs to another cluster now is not believed, unless ours is gone and the user has named it", () =>
   onCluster(
-    async (stage) => {
-      const { cluster, run, varve, world } = stage;
+    async (fixture) => {
+      const { cluster, run, varve, world } = fixture;
       cluster.create("orders", 3);
       await run(varve.send("orders", { value: "a", partition: 0 }));
       const strangers = [1, 2].map((id) => ({ id, address: "b2:7070", epoch: 99 + id }));
@@ -198,8 +198,8 @@ test("an address that belongs to another cluster now is not believed, unless our
       expect(await run(rejection(varve.send("nowhere", { value: "x" })))).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
       for (const partition of [0, 2]) expect(await run(varve.send("orders", { value: "b", partition }))).toMatchObject({ partition });
       expect((await run(varve.admin.describeCluster())).clusterId).toBe("test");
-      stage.kill(1);
-      stage.kill(3);
+      fixture.kill(1);
+      fixture.kill(3);
       await world.runFor(1_000);
       cluster.delete("orders");
       cluster.create("orders", 1);
@@ -210,8 +210,8 @@ test("an address that belongs to another cluster now is not believed, unless our
   ));
 
 test("connections and streams are as many as there are brokers, not partitions", () =>
-  onCluster(async (stage) => {
-    const { client, cluster, run, world } = stage;
+  onCluster(async (fixture) => {
+    const { client, cluster, run, world } = fixture;
     const addresses: string[] = [];
     const streams: string[] = [];
     const network: typeof client.ports.network = {

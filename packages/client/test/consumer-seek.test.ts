@@ -1,13 +1,13 @@
-// Shows how a consumer is moved and stopped while it reads: seek, pause, signals, and that it holds little meanwhile.
+// A consumer's seek, pause, abort and prefetch limit.
 
 import { expect, test } from "vitest";
 import type { Consumer } from "../src/index.ts";
+import { withBroker } from "./broker-fixture.ts";
 import { rejection, take, texts, write } from "./driving.ts";
 import { failed } from "./fake-partition.ts";
-import { onStage } from "./stage.ts";
 
 test("a seek takes effect at the next record, also while a fetch is on its way", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
     await write(made, 9, 3);
@@ -21,7 +21,7 @@ test("a seek takes effect at the next record, also while a fetch is on its way",
     expect(await next()).toBe("v0");
     await run(consumer.seek(0, { timestamp: 40 }));
     expect(await next()).toBe("v4");
-    // At the end a long poll is on its way; what it brings is of no interest any more.
+    // A long poll is in flight at the log end. Its response must be ignored.
     void consumer.seek(0, 9);
     const waiting = records.next();
     await world.runFor(100);
@@ -32,7 +32,7 @@ test("a seek takes effect at the next record, also while a fetch is on its way",
   }));
 
 test("a paused partition is not fetched, the others are, and nothing is lost or repeated when it goes on", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders", 2);
     for (let at = 0; at < 20; at += 1) await run(varve.send("orders", { value: `v${at}`, partition: at % 2 }));
@@ -58,7 +58,7 @@ test("a paused partition is not fetched, the others are, and nothing is lost or 
   }));
 
 test("a pause loses neither records that were fetched ahead nor the error behind them", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
     await write(made, 4);
@@ -83,7 +83,7 @@ function pauseAndResume(consumer: Consumer): void {
 }
 
 test("an aborted signal ends a pending wait at once, with its reason", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     const controller = new AbortController();
     const consumer = varve.consume("orders", { maxWaitMs: 30_000, signal: controller.signal });
@@ -97,7 +97,7 @@ test("an aborted signal ends a pending wait at once, with its reason", () =>
   }));
 
 test("who stops waiting for a batch, or for the end of a seek, leaves the consumer as it is", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
     const consumer = varve.consume("orders", { from: "earliest" });
@@ -114,7 +114,7 @@ test("who stops waiting for a batch, or for the end of a seek, leaves the consum
   }));
 
 test("leaving the loop ends the fetches", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
     await write(made, 3);
@@ -126,7 +126,7 @@ test("leaving the loop ends the fetches", () =>
   }));
 
 test("a loop that ended with an error fetches nothing more until somebody reads on, who misses nothing", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders", 2);
     await write(made, 2);
@@ -144,7 +144,7 @@ test("a loop that ended with an error fetches nothing more until somebody reads 
   }));
 
 test("a consumer that nobody reads from holds its window and no more", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders", 8);
     for (let at = 0; at < 64; at += 1) await run(varve.send("orders", { value: new Uint8Array(60_000), partition: at % 8 }));
     let answered = 0;
@@ -157,7 +157,7 @@ test("a consumer that nobody reads from holds its window and no more", () =>
     await run(consumer.ready());
     await world.runFor(10_000);
     expect(consumer.assignment.length).toBe(8);
-    // What the window lets through, one answer that exceeds it, and one that waits at the broker.
+    // The window, one response that exceeds it, and one queued at the broker.
     expect(answered).toBeLessThan(1_500_000);
     const records = consumer[Symbol.asyncIterator]();
     for (let at = 0; at < 64; at += 1) await run(records.next());
@@ -166,7 +166,7 @@ test("a consumer that nobody reads from holds its window and no more", () =>
   }));
 
 test("a hundred consumers share a few connections", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
     const consumers: Consumer[] = Array.from({ length: 150 }, () => varve.consume("orders", { from: "earliest", maxWaitMs: 1_000 }));
@@ -177,7 +177,7 @@ test("a hundred consumers share a few connections", () =>
   }));
 
 test("closing the handle ends its consumers", () =>
-  onStage(async (made) => {
+  withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
     const reading = texts(varve.consume("orders"));

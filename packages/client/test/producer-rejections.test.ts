@@ -1,13 +1,13 @@
-// Shows what a producer says when a record cannot be written, and that the next good one is.
+// The errors for records that cannot be written, and the producer's recovery from them.
 
 import { expect, test } from "vitest";
 import { ClusterError, DeliveryError } from "../src/index.ts";
+import { withBroker } from "./broker-fixture.ts";
 import { rejection } from "./driving.ts";
 import { failed } from "./fake-partition.ts";
-import { onStage } from "./stage.ts";
 
-test("a topic that nobody knows is refused after a short while", () =>
-  onStage(async ({ run, varve, world }) => {
+test("a topic that nobody knows is rejected after a short while", () =>
+  withBroker(async ({ run, varve, world }) => {
     const before = world.nowMs;
     const error = await run(rejection(varve.send("nowhere", { value: "x" })));
     expect(error).toBeInstanceOf(DeliveryError);
@@ -17,8 +17,8 @@ test("a topic that nobody knows is refused after a short while", () =>
     expect(world.nowMs - before).toBeLessThan(5_000);
   }));
 
-test("a record that no batch can hold is refused at once, one that the topic does not take by its leader, and others go on", () =>
-  onStage(async ({ cluster, run, varve }) => {
+test("a record that no batch can hold is rejected at once, one that the topic does not take by its leader, and others go on", () =>
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     cluster.batchBytesMax = 2_000;
     const producer = varve.producer({ batchBytes: 1_024, batchBytesMax: 10_000 });
@@ -42,8 +42,8 @@ test.each([
   [{ value: "x", partition: -1 }, "INVALID_REQUEST"],
   [{ value: "x", partition: 0.5 }, "INVALID_REQUEST"],
   [{ value: "x", partition: 1_000_000 }, "UNKNOWN_TOPIC_OR_PARTITION"],
-])("the record %o is refused with %s, and the next good one is stored", (record, code) =>
-  onStage(async ({ cluster, run, varve }) => {
+])("the record %o is rejected with %s, and the next good one is stored", (record, code) =>
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     await run(varve.send("orders", { value: "first" }));
     expect(await run(rejection(varve.send("orders", record as { value: string })))).toMatchObject({ code });
@@ -51,14 +51,14 @@ test.each([
   }),
 );
 
-test.each(["", "a/b", "..", "x".repeat(300)])("the topic name %j is refused", (name) =>
-  onStage(async ({ run, varve }) => {
+test.each(["", "a/b", "..", "x".repeat(300)])("the topic name %j is rejected", (name) =>
+  withBroker(async ({ run, varve }) => {
     expect(await run(rejection(varve.send(name, { value: "x" })))).toMatchObject({ code: "INVALID_TOPIC_EXCEPTION" });
   }),
 );
 
-test("records for a topic that was deleted for good are refused after a short while", () =>
-  onStage(async ({ cluster, run, varve }) => {
+test("records for a topic that was deleted for good are rejected after a short while", () =>
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     await run(varve.send("orders", { value: "x" }));
     cluster.delete("orders");
@@ -69,7 +69,7 @@ test("records for a topic that was deleted for good are refused after a short wh
   }));
 
 test("an early answer that the log cannot repeat counts as success without an offset", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     cluster.onProduce = () => failed("DUPLICATE_SEQUENCE_NUMBER");
     expect(await run(varve.send("orders", { value: "x" }))).toMatchObject({ partition: 0, offset: undefined });
@@ -78,7 +78,7 @@ test("an early answer that the log cannot repeat counts as success without an of
 test.each(["the producer", "the client"])(
   "when a producer has failed, the close of %s tells of posted records that were lost, once",
   (what) =>
-    onStage(async ({ cluster, run, varve, world }) => {
+    withBroker(async ({ cluster, run, varve, world }) => {
       cluster.create("orders");
       const producer = varve.producer();
       cluster.onProduce = () => failed("INVALID_PRODUCER_EPOCH");
@@ -93,7 +93,7 @@ test.each(["the producer", "the client"])(
 );
 
 test("a producer whose id was taken over fails for good, and says so", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const producer = varve.producer();
     cluster.onProduce = () => failed("INVALID_PRODUCER_EPOCH");

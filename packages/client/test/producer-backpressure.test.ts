@@ -1,12 +1,12 @@
-// Shows how a producer waits and makes wait: a bounded buffer, signals, flush and close.
+// The producer's bounded buffer, abort signals, flush and close.
 
 import { expect, test } from "vitest";
+import { withBroker } from "./broker-fixture.ts";
 import { never, postUntilFull, rejection } from "./driving.ts";
 import { failed } from "./fake-partition.ts";
-import { onStage } from "./stage.ts";
 
 test("post answers false when the buffer is full, throws when it is called then, and ready says when it may be", () =>
-  onStage(async ({ broker, cluster, run, serveAgain, varve, world }) => {
+  withBroker(async ({ broker, cluster, run, serveAgain, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer({ bufferBytes: 100_000, batchBytes: 10_000 });
     await run(producer.send("orders", { value: "warm" }));
@@ -36,8 +36,8 @@ test("post answers false when the buffer is full, throws when it is called then,
     expect(cluster.values("orders").length).toBe(posted + 2);
   }));
 
-test("a send that finds the buffer full waits its turn; one more than may wait is refused", () =>
-  onStage(async ({ cluster, run, varve }) => {
+test("a send that finds the buffer full waits its turn; one more than may wait is rejected", () =>
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const producer = varve.producer({ bufferBytes: 10_000, batchBytes: 2_000, waitingSendsMax: 20 });
     await run(producer.send("orders", { value: "warm" }));
@@ -51,7 +51,7 @@ test("a send that finds the buffer full waits its turn; one more than may wait i
   }));
 
 test("a buffer may be used again once a record was taken, though it waits for its topic or for room", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const producer = varve.producer({ bufferBytes: 1_024, batchBytes: 1_024 });
     const buffer = Buffer.alloc(2);
@@ -73,7 +73,7 @@ test("a buffer may be used again once a record was taken, though it waits for it
   }));
 
 test("a broker that never answers costs the buffer and no more, and its records fail as unknown", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer({ bufferBytes: 200_000, batchBytes: 10_000, deliveryTimeoutMs: 5_000 });
     await run(producer.send("orders", { value: "warm" }));
@@ -90,7 +90,7 @@ test("a broker that never answers costs the buffer and no more, and its records 
   }));
 
 test("the time that a record waits for room, or for its topic, is part of its delivery time-out", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     await run(varve.send("orders", { value: "warm" }));
     cluster.onProduce = () => failed("NOT_ENOUGH_REPLICAS");
@@ -104,7 +104,7 @@ test("the time that a record waits for room, or for its topic, is part of its de
     await world.runFor(1_000);
     const forRoom = failureMs("orders", "waits for room");
     expect(await run(first)).toBe(10_000);
-    // It has more time than what has waited, and does not fail with it.
+    // A new record has a later deadline than those that waited, and does not fail with them.
     const fresh = failureMs("orders", "new");
     expect(await run(forRoom)).toBe(10_000);
     expect(await run(fresh)).toBe(10_000);
@@ -115,7 +115,7 @@ test("the time that a record waits for room, or for its topic, is part of its de
   }));
 
 test("an aborted send rejects at once with the signal's reason", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer({ bufferBytes: 2_000, batchBytes: 1_024 });
     await run(producer.send("orders", { value: "warm" }));
@@ -136,7 +136,7 @@ test("an aborted send rejects at once with the signal's reason", () =>
   }));
 
 test("flush waits for all that was sent before it, also for what waits for its topic or for room", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+  withBroker(async ({ cluster, run, varve, world }) => {
     const producer = varve.producer({ bufferBytes: 2_000, batchBytes: 1_024, lingerMs: 1_000 });
     const sends = Array.from({ length: 30 }, (_, at) => producer.send("orders", { value: `v${at}`.padEnd(300) }));
     const flushed = producer.flush().then(() => cluster.values("orders").length);
@@ -149,7 +149,7 @@ test("flush waits for all that was sent before it, also for what waits for its t
   }));
 
 test("flush tells of posted records that failed, once; a record with a callback is told by it", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     cluster.onProduce = () => failed("TOPIC_AUTHORIZATION_FAILED");
     const producer = varve.producer();
@@ -165,7 +165,7 @@ test("flush tells of posted records that failed, once; a record with a callback 
   }));
 
 test("close sends what is here, and takes nothing more", () =>
-  onStage(async ({ cluster, run, varve }) => {
+  withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const producer = varve.producer({ lingerMs: 10_000 });
     const sent = producer.send("orders", { value: "last" });
@@ -177,8 +177,8 @@ test("close sends what is here, and takes nothing more", () =>
     await run(producer.close());
   }));
 
-test("close gives up when its signal aborts: what was sent is unknown, what was not is refused", () =>
-  onStage(async ({ cluster, run, varve, world }) => {
+test("close gives up when its signal aborts: what was sent is unknown, what was not is rejected", () =>
+  withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer({ batchBytes: 1_024 });
     cluster.onProduce = () => never;

@@ -7,18 +7,18 @@ import { type GrpcListener, Health, serveGrpc } from "@varve/transport-grpc";
 import { type ConnectOptions, connect, type Varve } from "../src/index.ts";
 import { FakeCluster } from "./fake-cluster.ts";
 
-/** Codecs that were loaded here, outside of any simulation. */
+/** Codecs preloaded outside the simulation. */
 export const compression: Compression = nodeCompression;
 for (const codec of codecs)
   if (codec !== "none") nodeCompression.decompress(codec, nodeCompression.compress(codec, new Uint8Array(10)), 10);
 
-export interface Stage {
+export interface BrokerFixture {
   readonly world: World;
   readonly broker: SimNode;
   readonly client: SimNode;
   readonly cluster: FakeCluster;
   readonly varve: Varve;
-  /** Waits in the world's time. */
+  /** Waits in simulated time. */
   run<T>(promise: Promise<T>): Promise<T>;
   /** Serves the cluster again, after the broker's process has died. */
   serveAgain(): Promise<void>;
@@ -26,10 +26,10 @@ export interface Stage {
 }
 
 const address = "broker:7070";
-/** Of the world's time: whatever takes longer hangs. */
+/** In simulated time. Anything longer counts as a hang. */
 const runMsMax = 600_000;
 
-export async function stage(options: { seed?: number; faults?: WorldFaults; connect?: ConnectOptions } = {}): Promise<Stage> {
+export async function fixture(options: { seed?: number; faults?: WorldFaults; connect?: ConnectOptions } = {}): Promise<BrokerFixture> {
   const world = createWorld({
     seed: options.seed ?? 1,
     turn: () => new Promise((done) => setImmediate(done)),
@@ -68,9 +68,12 @@ export async function stage(options: { seed?: number; faults?: WorldFaults; conn
   };
 }
 
-/** Runs `act` on a stage of its own. */
-export async function onStage(act: (stage: Stage) => Promise<void>, options: Parameters<typeof stage>[0] = {}): Promise<void> {
-  const made = await stage(options);
+/** Runs `act` with a fresh fixture. */
+export async function withBroker(
+  act: (fixture: BrokerFixture) => Promise<void>,
+  options: Parameters<typeof fixture>[0] = {},
+): Promise<void> {
+  const made = await fixture(options);
   try {
     await act(made);
   } finally {

@@ -1,43 +1,43 @@
-// A simulated world with several brokers and a client, and a controller that does what a cluster's does when one of them is gone: it
-// notices, and elects others. Brokers hear of it a little later, each in its own time.
+// A simulated client, several fake brokers, and a controller that detects failures and elects
+// leaders. Each broker learns of a change after its own delay.
 
 import type { Compression } from "@varve/model";
 import { createWorld, noFaults, type SimNode, type World, type WorldFaults } from "@varve/sim";
 import { Health, serveGrpc } from "@varve/transport-grpc";
 import { type ConnectOptions, connect, type Varve } from "../src/index.ts";
+import { compression } from "./broker-fixture.ts";
 import { FakeCluster } from "./fake-cluster.ts";
 import type { FakePartition } from "./fake-partition.ts";
-import { compression } from "./stage.ts";
 
-/** From the end of a process until the controller knows: its connection was closed, and cannot be opened again. */
+/** How long the controller takes to notice that a process has exited. */
 const goneMs = 300;
-/** From a broker's last sign of life until the controller gives it up. */
+/** How long the controller waits before fencing a silent broker. */
 const sessionMs = 6_000;
-/** From there until the new leaders are written down. */
+/** How long it then takes to commit the new leaders. */
 const electionMs = 100;
 
-export interface ClusterStageOptions {
+export interface ClusterFixtureOptions {
   readonly seed?: number;
   readonly brokers?: number;
   readonly faults?: WorldFaults;
   readonly connect?: ConnectOptions;
-  /** Names that the client is given; those of all brokers when it is absent. */
+  /** Bootstrap addresses. Default: all brokers. */
   readonly bootstrap?: readonly string[];
-  /** The longest that a broker hears later of a change than the first one. */
+  /** The maximum metadata propagation delay. */
   readonly metadataLagMs?: number;
 }
 
-export class ClusterStage {
+export class ClusterFixture {
   readonly world: World;
   readonly cluster: FakeCluster;
   readonly client: SimNode;
   readonly #metadataLagMs: number;
-  /** Brokers that are dead, or stand still. */
+  /** Brokers that are dead or stalled. */
   readonly #away = new Set<number>();
   readonly #hosts = new Map<number, string>();
   #varve: Varve | undefined;
 
-  constructor({ seed = 1, faults = noFaults, metadataLagMs = 20 }: ClusterStageOptions, codec: Compression) {
+  constructor({ seed = 1, faults = noFaults, metadataLagMs = 20 }: ClusterFixtureOptions, codec: Compression) {
     this.world = createWorld({
       seed,
       turn: () => new Promise((done) => setImmediate(done)),
@@ -57,7 +57,7 @@ export class ClusterStage {
     return this.#varve!;
   }
 
-  /** Waits in the world's time. */
+  /** Waits in simulated time. */
   readonly run = <T>(promise: Promise<T>): Promise<T> => this.world.run(promise, 600_000);
 
   async connect(bootstrap: string | readonly string[], options: ConnectOptions = {}): Promise<Varve> {
@@ -69,12 +69,15 @@ export class ClusterStage {
     return this.world.node(this.#hosts.get(id)!);
   }
 
-  /** Begins a broker, and waits for it. */
+  /** Starts a broker and waits for it. */
   start(id: number, host?: string): Promise<void> {
     return this.run(this.begin(id, host));
   }
 
-  /** Begins a broker, or begins it again. @param host another machine than before. */
+  /**
+   * Starts or restarts a broker.
+   * @param host moves it to another machine.
+   */
   async begin(id: number, host: string = `b${id}`): Promise<void> {
     const address = `${host}:7070`;
     this.#hosts.set(id, host);
@@ -88,19 +91,19 @@ export class ClusterStage {
     if (known !== undefined) this.cluster.register(id, address);
   }
 
-  /** The process ends, and its kernel says so. */
+  /** The process exits, and its connections are closed. */
   kill(id: number): void {
     this.#leave(id, goneMs + electionMs);
     this.node(id).kill("process");
   }
 
-  /** The machine is gone without a word. */
+  /** The machine disappears without closing its connections. */
   vanish(id: number): void {
     this.#leave(id, sessionMs + electionMs);
     this.node(id).kill("power");
   }
 
-  /** The process stands still for so long, and goes on as if nothing had been. */
+  /** The process stalls, then resumes. */
   hang(id: number, durationMs: number): void {
     this.#leave(id, sessionMs + electionMs);
     this.node(id).pause(durationMs);
@@ -110,7 +113,7 @@ export class ClusterStage {
     });
   }
 
-  /** A partition is given to another broker, while the one before is well. */
+  /** Transfers leadership away from a healthy broker. */
   move(log: FakePartition, leader: number): void {
     this.#change(() => this.cluster.elect(log, leader));
   }
@@ -127,7 +130,7 @@ export class ClusterStage {
     });
   }
 
-  /** Other brokers take over what `id` has led. They have all that was promised, and some of the rest. */
+  /** Elects new leaders for the partitions of `id`. They have all acked records, and some others. */
   #replace(id: number): void {
     const random = this.world.random.stream(`elections/${this.world.nowMs}`);
     const left = this.cluster.brokers.filter((broker) => !this.#away.has(broker.id));
@@ -154,15 +157,15 @@ export class ClusterStage {
   }
 }
 
-/** Runs `act` on a stage of its own, with a client that is connected. */
-export async function onCluster(act: (stage: ClusterStage) => Promise<void>, options: ClusterStageOptions = {}): Promise<void> {
-  const stage = new ClusterStage(options, compression);
+/** Runs `act` with a fresh fixture and a connected client. */
+export async function onCluster(act: (fixture: ClusterFixture) => Promise<void>, options: ClusterFixtureOptions = {}): Promise<void> {
+  const fixture = new ClusterFixture(options, compression);
   try {
     const ids = Array.from({ length: options.brokers ?? 3 }, (_, at) => at + 1);
-    for (const id of ids) await stage.start(id);
-    await stage.connect(options.bootstrap ?? ids.map((id) => `b${id}`), options.connect);
-    await act(stage);
+    for (const id of ids) await fixture.start(id);
+    await fixture.connect(options.bootstrap ?? ids.map((id) => `b${id}`), options.connect);
+    await act(fixture);
   } finally {
-    stage.close();
+    fixture.close();
   }
 }

@@ -1,0 +1,57 @@
+// Verifies the batches fetched for one partition, up to the first corrupt one.
+
+import type { Compression, Offset } from "@varve/model";
+import { baseOffsetOf, batchHeaderBytes, batchSize, checkStoredBatch, lastOffsetOf, leaderEpochOf } from "@varve/record";
+
+export interface CheckedBatches {
+  /** The leading batches that are complete and match their checksums. */
+  readonly bytes: Uint8Array;
+  /** The offset after the last valid batch, or the fetch offset if there is none. */
+  readonly nextOffset: Offset;
+  /** The leader epoch of the last valid batch. */
+  readonly leaderEpoch: number | undefined;
+  /** Set if corrupt data follows the valid batches. */
+  readonly corruption: { readonly message: string; readonly resumeAt: Offset } | undefined;
+}
+
+/**
+ * @param bytes concatenated batches.
+ * @param from the fetch offset.
+ * @param highWatermark where to resume if the extent of the corruption is unknown.
+ */
+export function checkBatches(bytes: Uint8Array, from: Offset, highWatermark: Offset, compression: Compression): CheckedBatches {
+  let at = 0;
+  let nextOffset = from;
+  let leaderEpoch: number | undefined;
+  while (at < bytes.length) {
+    const failure = checkStoredBatch(bytes, at, compression);
+    if (failure !== undefined) {
+      const resumeAt = offsetAfterCorruption(bytes, at, nextOffset, highWatermark, compression);
+      return { bytes: bytes.subarray(0, at), nextOffset, leaderEpoch, corruption: { message: failure.message, resumeAt } };
+    }
+    nextOffset = Math.max(nextOffset, lastOffsetOf(bytes, at) + 1) as Offset;
+    leaderEpoch = leaderEpochOf(bytes, at);
+    at += batchSize(bytes, at);
+  }
+  return { bytes, nextOffset, leaderEpoch, corruption: undefined };
+}
+
+/** The leader epoch of the batch that covers `offset`, if any. `bytes` must hold complete batches. */
+export function epochAt(bytes: Uint8Array, offset: Offset): number | undefined {
+  for (let at = 0; at < bytes.length && baseOffsetOf(bytes, at) <= offset; at += batchSize(bytes, at))
+    if (lastOffsetOf(bytes, at) >= offset) return leaderEpochOf(bytes, at);
+  return undefined;
+}
+
+/** The batch at `at` is corrupt, so the next batch's base offset is trusted over its last offset. */
+function offsetAfterCorruption(bytes: Uint8Array, at: number, from: Offset, highWatermark: Offset, compression: Compression): Offset {
+  if (bytes.length - at >= batchHeaderBytes) {
+    const nextAt = at + batchSize(bytes, at);
+    const isNextValid = nextAt > at && nextAt < bytes.length && checkStoredBatch(bytes, nextAt, compression) === undefined;
+    const baseOffset = isNextValid ? baseOffsetOf(bytes, nextAt) : -1;
+    if (baseOffset > from && baseOffset <= highWatermark) return baseOffset as Offset;
+    const lastOffset = lastOffsetOf(bytes, at);
+    if (Number.isSafeInteger(lastOffset) && lastOffset >= from && lastOffset < highWatermark) return (lastOffset + 1) as Offset;
+  }
+  return Math.max(from + 1, highWatermark) as Offset;
+}

@@ -1,0 +1,93 @@
+// Hedged requests: tries brokers in rotation without waiting for a slow one. The first response
+// wins.
+
+import { ClusterError, type ErrorCode } from "@varve/model";
+import type { Clock, Timer } from "@varve/runtime";
+
+/** How long to wait for a response before also trying the next broker. */
+const hedgeDelayMs = 250;
+/** The delay doubles per outstanding request up to this, to avoid flooding a slow network. */
+const hedgeDelayMsMax = 1_000;
+
+/** The broker is down, shutting down, partitioned or in another cluster. */
+const brokerUnavailableCodes: ReadonlySet<ErrorCode> = new Set([
+  "NETWORK_EXCEPTION",
+  "BROKER_NOT_AVAILABLE",
+  "NOT_CONTROLLER",
+  "REQUEST_TIMED_OUT",
+  "INCONSISTENT_CLUSTER_ID",
+]);
+
+/** Whether the same request may succeed at another broker. */
+export function isBrokerUnavailable(error: unknown): boolean {
+  return error instanceof ClusterError && brokerUnavailableCodes.has(error.code);
+}
+
+function isThrottled(error: unknown): boolean {
+  return error instanceof ClusterError && error.code === "THROTTLING_QUOTA_EXCEEDED";
+}
+
+export interface BrokerResponse<T> {
+  readonly value: T;
+  /** The broker that responded. */
+  readonly address: string;
+}
+
+export interface HedgeOptions<T> {
+  readonly clock: Clock;
+  /** Tried in this order. Must not be empty. */
+  readonly addresses: readonly string[];
+  /** Must be safe to repeat. Its signal aborts when another broker responds. */
+  readonly send: (address: string, signal: AbortSignal) => Promise<T>;
+  /** Called for a broker that failed, or did not respond within the hedge delay. */
+  readonly onUnresponsive: (address: string) => void;
+}
+
+/**
+ * @throws at once, an error that any broker would return; the last error if all brokers fail; the
+ * signal's reason.
+ */
+export function hedgedRequest<T>(
+  { clock, addresses, send, onUnresponsive }: HedgeOptions<T>,
+  signal: AbortSignal,
+): Promise<BrokerResponse<T>> {
+  return new Promise((resolve, reject) => {
+    const others = new AbortController();
+    let sentCount = 0;
+    let inFlight = 0;
+    let hedgeTimer: Timer | undefined;
+    const settle = (complete: () => void) => {
+      if (others.signal.aborted) return;
+      hedgeTimer?.cancel();
+      signal.removeEventListener("abort", abort);
+      complete();
+      others.abort(signal.aborted ? signal.reason : new ClusterError("INVALID_REQUEST", "another broker responded first"));
+    };
+    const abort = () => settle(() => reject(signal.reason));
+    const sendNext = () => {
+      const address = addresses[sentCount % addresses.length]!;
+      sentCount += 1;
+      inFlight += 1;
+      hedgeTimer?.cancel();
+      hedgeTimer = clock.setTimer(Math.min(hedgeDelayMsMax, hedgeDelayMs * 2 ** (inFlight - 1)), () => {
+        onUnresponsive(address);
+        sendNext();
+      });
+      send(address, others.signal).then(
+        (value) => settle(() => resolve({ value, address })),
+        (error: unknown) => {
+          if (others.signal.aborted) return;
+          inFlight -= 1;
+          if (!isBrokerUnavailable(error) && !isThrottled(error)) return settle(() => reject(error));
+          onUnresponsive(address);
+          // After the first pass, only the hedge timer sends further requests.
+          if (sentCount < addresses.length) sendNext();
+          else if (inFlight === 0) settle(() => reject(error));
+        },
+      );
+    };
+    if (signal.aborted) return abort();
+    signal.addEventListener("abort", abort, { once: true });
+    sendNext();
+  });
+}

@@ -1,0 +1,49 @@
+// A partition's retry state: its backoff, and since when its leader has been suspect.
+
+import type { Backoff } from "./backoff.ts";
+
+/**
+ * A response this late triggers a metadata refresh, in case the leader has died. Well above normal
+ * write latency, and well below the broker session timeout.
+ */
+export const silentMsMax = 1_000;
+
+export class RetryState {
+  readonly #backoff: Backoff;
+  #failures = 0;
+  #suspectSinceMs: number | undefined;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(backoff: Backoff) {
+    this.#backoff = backoff;
+  }
+
+  /** Since when the leader has been suspect (monotonic), if it is. */
+  get suspectSinceMs(): number | undefined {
+    return this.#suspectSinceMs;
+  }
+
+  /** When the backoff ends (monotonic). */
+  get retryAtMs(): number {
+    return this.#retryAtMs;
+  }
+
+  /** The leader is unreachable or denies being the leader, so metadata needs a refresh. */
+  suspectLeader(nowMs: number): void {
+    this.#suspectSinceMs ??= nowMs;
+  }
+
+  /** Starts a backoff. Further failures during it do not lengthen it. */
+  backOff(nowMs: number): void {
+    if (nowMs < this.#retryAtMs) return;
+    this.#failures += 1;
+    this.#retryAtMs = nowMs + this.#backoff.delayMs(this.#failures);
+  }
+
+  /** Called after a success or a leader change. */
+  reset(): void {
+    this.#failures = 0;
+    this.#suspectSinceMs = undefined;
+    this.#retryAtMs = Number.NEGATIVE_INFINITY;
+  }
+}
