@@ -65,6 +65,7 @@ export interface ReplicaOffsets extends TopicPartition {
   readonly below: Offset;
 }
 
+/** Manages topics, groups and the cluster. Available as `varve.admin`. */
 export class Admin {
   readonly groups: GroupAdmin;
   readonly #context: ClientContext;
@@ -74,6 +75,7 @@ export class Admin {
     this.groups = new GroupAdmin(context);
   }
 
+  /** Returns the cluster id and its brokers. */
   describeCluster(options: CallOptions = {}): Promise<ClusterDescription> {
     return this.#context.brokers.describeCluster("describing the cluster", options.signal);
   }
@@ -167,11 +169,13 @@ export class Admin {
     await this.#context.metadata.refresh(topic);
   }
 
+  /** Returns a topic's settings. */
   describeConfigs(topic: string, options: CallOptions = {}): Promise<readonly ConfigEntry[]> {
     const what = `describing the configuration of ${topic}`;
     return this.#context.brokers.lookUp(what, ({ admin }, signal) => admin.describeConfigs(topic, signal), options.signal);
   }
 
+  /** Sets or resets the given topic settings, and leaves the others unchanged. */
   alterConfigs(topic: string, changes: ConfigChanges, options: ChangeOptions = {}): Promise<void> {
     this.#context.unknownOptions.check("admin", options);
     const { validateOnly = false, signal } = options;

@@ -13,7 +13,7 @@ import { UnknownOptions } from "./unknown-options.ts";
 import { Varve } from "./varve.ts";
 import { resolveWildcardHosts } from "./wildcard-hosts.ts";
 
-/** Defaults and bounds of the numbers are in `connectBounds`. */
+/** The ranges of the numeric options are in `connectBounds`. */
 export interface ConnectOptions {
   /** Aborts the connection attempt. */
   readonly signal?: AbortSignal | undefined;
@@ -21,12 +21,18 @@ export interface ConnectOptions {
   readonly ports?: ClientPorts | undefined;
   /** Called once per outage of a broker that the client needs, while it keeps retrying. */
   readonly onUnreachable?: ((address: string, error: ClusterError) => void) | undefined;
-  /** How long a look-up or an administrative call may take in all. */
+  /** Total time limit for a lookup or admin call, including retries at other brokers. Default 30,000. */
   readonly requestTimeoutMs?: number | undefined;
+  /**
+   * Topic metadata older than this is refreshed on its next use, to discover new partitions.
+   * Default 300,000.
+   */
   readonly metadataMaxAgeMs?: number | undefined;
-  /** How long a topic that no broker knows is waited for. */
+  /** How long to wait for an unknown topic or partition to appear before failing. Default 3,000. */
   readonly unknownTopicMs?: number | undefined;
+  /** Delay before the first retry; it doubles up to retryBackoffMsMax, ± 20 %. Default 20. */
   readonly retryBackoffMs?: number | undefined;
+  /** Longest delay between two retries. Default 1,000. */
   readonly retryBackoffMsMax?: number | undefined;
 }
 

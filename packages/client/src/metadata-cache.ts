@@ -136,13 +136,13 @@ export class MetadataCache {
   async resolve(name: string, signal?: AbortSignal): Promise<TopicMetadata> {
     const { clock, requestTimeoutMs } = this.#options;
     const sinceMs = clock.monotonicMs();
-    for (let asked = 0; ; asked += 1) {
+    for (let lookups = 0; ; lookups += 1) {
       signal?.throwIfAborted();
       const topic = this.get(name);
       if (topic?.kind === "known") return topic;
-      if (topic?.kind === "missing" && asked > 0 && this.isGone(topic)) throw new ClusterError(topic.failure.code, topic.failure.message);
+      if (topic?.kind === "missing" && lookups > 0 && this.isGone(topic)) throw new ClusterError(topic.failure.code, topic.failure.message);
       const waitedMs = clock.monotonicMs() - sinceMs;
-      const hasFailed = topic === undefined && asked > 0 && this.#lastError !== undefined;
+      const hasFailed = topic === undefined && lookups > 0 && this.#lastError !== undefined;
       if (hasFailed && (waitedMs >= requestTimeoutMs || !isTransient(this.#lastError))) throw this.#lastError;
       await abandonable(this.refresh(name, waitedMs), signal);
     }
@@ -172,16 +172,16 @@ export class MetadataCache {
   async #run(): Promise<void> {
     const { names, notify } = this.#pending!;
     this.#pending = undefined;
-    const asked = [...names];
+    const requested = [...names];
     try {
-      for (let at = 0; at < asked.length; at += topicsPerLookUpMax) await this.#fetch(asked.slice(at, at + topicsPerLookUpMax));
+      for (let at = 0; at < requested.length; at += topicsPerLookUpMax) await this.#fetch(requested.slice(at, at + topicsPerLookUpMax));
       this.#lastError = undefined;
     } catch (error) {
       this.#lastError = error;
     }
     this.#lastEndMs = this.#options.clock.monotonicMs();
     this.#isInFlight = false;
-    for (const listener of [...this.#listeners]) listener(asked);
+    for (const listener of [...this.#listeners]) listener(requested);
     notify();
     this.#schedule();
   }
@@ -194,8 +194,8 @@ export class MetadataCache {
       brokers.updateCluster(cluster, address);
       return outcomes;
     };
-    const ask = (signal: AbortSignal) => brokers.callAny(lookUp, signal, this.#possiblyStale);
-    const { address, value } = await withDeadline(clock, brokers.attemptMsMax, "looking up topics", brokers.signal, ask);
+    const send = (signal: AbortSignal) => brokers.callAny(lookUp, signal, this.#possiblyStale);
+    const { address, value } = await withDeadline(clock, brokers.attemptMsMax, "looking up topics", brokers.signal, send);
     const nowMs = clock.monotonicMs();
     // Must exceed the interval at which a missing topic is polled.
     const missingResetMs = Math.max(unknownTopicMs, 2 * lookupBackoffMsMax);
@@ -205,11 +205,11 @@ export class MetadataCache {
       const response = value[at]!;
       const isStale = response.kind === "ok" && this.#ids.isStale(address, response.value.topicId, nowMs);
       if (isStale && known?.kind === "known") return;
-      const { hasChanged: isNews, topic } = mergeTopic(known, name, isStale ? deletedTopic : response, nowMs, missingResetMs);
+      const { hasChanged, topic } = mergeTopic(known, name, isStale ? deletedTopic : response, nowMs, missingResetMs);
       if (topic.kind === "known") this.#ids.found(name, topic.topicId, address, nowMs);
       this.#topics.delete(name);
       this.#topics.set(name, topic);
-      anyChanged ||= isNews;
+      anyChanged ||= hasChanged;
     });
     if (anyChanged) this.#possiblyStale.clear();
     this.#possiblyStale.delete(address);

@@ -25,6 +25,7 @@ export interface VarveSendOptions extends SendOptions {
   readonly compression?: Codec | undefined;
 }
 
+/** A client of one cluster. Release it with `close` or `await using`. */
 export class Varve implements AsyncDisposable {
   readonly admin: Admin;
   /** For tools that write encoded batches. Applications use `send` or `producer`. */

@@ -16,7 +16,7 @@ test("topics are created, described, listed and deleted", () =>
     expect(await run(rejection(admin.describeTopic("orders")))).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
   }));
 
-test("of several topics each has an outcome of its own", () =>
+test("a multi-topic call returns an outcome per topic", () =>
   withBroker(async ({ cluster, run, varve: { admin } }) => {
     cluster.create("a");
     const created = await run(admin.createTopics([{ name: "a" }, { name: "b" }]));
@@ -27,13 +27,13 @@ test("of several topics each has an outcome of its own", () =>
     expect(await run(rejection(admin.createTopic({ name: "b" })))).toMatchObject({ code: "TOPIC_ALREADY_EXISTS", retriable: false });
   }));
 
-test("a change that is only checked changes nothing", () =>
+test("validateOnly changes nothing", () =>
   withBroker(async ({ cluster, run, varve: { admin } }) => {
     await run(admin.createTopic({ name: "orders" }, { validateOnly: true }));
     expect(cluster.topics.size).toBe(0);
   }));
 
-test("configuration is read and changed; a refusal says why and what to do", () =>
+test("configs are read and altered, and a rejection explains itself", () =>
   withBroker(async ({ cluster, run, varve: { admin } }) => {
     cluster.create("orders");
     expect(await run(admin.describeConfigs("orders"))).toMatchObject([{ key: "retention.ms", value: "orders" }]);
@@ -43,7 +43,7 @@ test("configuration is read and changed; a refusal says why and what to do", () 
     expect(error).toMatchObject({ help: expect.stringContaining("configuration key") });
   }));
 
-test("offsets are listed by word and by time, of all partitions or some", () =>
+test("offsets are listed by position or timestamp, for all or some partitions", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders", 2);
@@ -61,7 +61,7 @@ test("offsets are listed by word and by time, of all partitions or some", () =>
     expect(await run(rejection(admin.listOffsets("nowhere", "latest")))).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
   }));
 
-test("a partition that was added is found, though the look-up that would show it fails at first", () =>
+test("a new partition is found even if the first metadata refresh fails", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     const { partitions } = cluster.create("orders");
@@ -78,7 +78,7 @@ test("a partition that was added is found, though the look-up that would show it
     expect(failures).toBeGreaterThan(2);
   }));
 
-test("records are deleted up to an offset, or all that is committed", () =>
+test("records are deleted up to an offset or the high watermark", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
@@ -88,7 +88,7 @@ test("records are deleted up to an offset, or all that is committed", () =>
     expect(await run(varve.admin.deleteRecords("orders", [{ partition: 0 }]))).toEqual([6]);
   }));
 
-test("an attempt to delete all that is committed takes nothing that is written later", () =>
+test("a delayed attempt to delete all records spares newer ones", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
@@ -106,7 +106,7 @@ test("an attempt to delete all that is committed takes nothing that is written l
     expect(await run(texts(varve.consume("orders", { from: "earliest", until: "end" })))).toEqual(["v2", "v3"]);
   }));
 
-test("look-ups and changes wait for a broker that is there", () =>
+test("lookups and changes wait for a live broker", () =>
   withBroker(async ({ broker, cluster, run, serveAgain, varve: { admin }, world }) => {
     cluster.create("orders");
     broker.kill("process");
@@ -141,7 +141,7 @@ test("a change is made once, and its error says whether it can have taken effect
     { connect: { requestTimeoutMs: 2_000 } },
   ));
 
-test("a change that was sent when the client is closed may have taken effect, and its error says so; one that was not has not", () =>
+test("closing the client fails a sent change as unknown and an unsent one as refused", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     const { createTopics } = cluster.api;
     cluster.api.createTopics = async (...args) => {
@@ -159,7 +159,7 @@ test("a change that was sent when the client is closed may have taken effect, an
     expect([...cluster.topics.keys()]).toEqual(["orders"]);
   }));
 
-test("a broker is removed once; asked again, the cluster says that there is none", () =>
+test("removing a broker twice reports that it is not registered", () =>
   withBroker(async ({ cluster, run, varve: { admin } }) => {
     const registered = new Set([1, 4]);
     cluster.api.removeBroker = async (brokerId) => {

@@ -35,9 +35,9 @@ export async function fixture(options: { seed?: number; faults?: WorldFaults; co
     turn: () => new Promise((done) => setImmediate(done)),
     compression,
     faults: options.faults ?? noFaults,
-    unhandledRejections: (hear) => {
-      process.on("unhandledRejection", hear);
-      return () => process.off("unhandledRejection", hear);
+    unhandledRejections: (listener) => {
+      process.on("unhandledRejection", listener);
+      return () => process.off("unhandledRejection", listener);
     },
   });
   const broker = world.node("broker");

@@ -43,9 +43,9 @@ export class ClusterFixture {
       turn: () => new Promise((done) => setImmediate(done)),
       compression: codec,
       faults,
-      unhandledRejections: (hear) => {
-        process.on("unhandledRejection", hear);
-        return () => process.off("unhandledRejection", hear);
+      unhandledRejections: (listener) => {
+        process.on("unhandledRejection", listener);
+        return () => process.off("unhandledRejection", listener);
       },
     });
     this.client = this.world.node("client");

@@ -13,7 +13,7 @@ async function lastingMs(fixture: ClusterFixture, act: () => Promise<unknown>): 
   return fixture.world.nowMs - beforeMs;
 }
 
-test("of several names one that answers is enough, whatever the others do", () =>
+test("one responsive bootstrap address is enough", () =>
   onCluster(async (fixture) => {
     const { client, run, world } = fixture;
     world.node("empty").boot();
@@ -32,7 +32,7 @@ test("of several names one that answers is enough, whatever the others do", () =
     });
   }));
 
-test("a look-up does not wait for a broker that is silent, and the ones after it do not ask it first", () =>
+test("a lookup does not wait for a silent broker, and later lookups try it last", () =>
   onCluster(async (fixture) => {
     const { admin } = fixture.varve;
     fixture.cluster.create("orders");
@@ -45,7 +45,7 @@ test("a look-up does not wait for a broker that is silent, and the ones after it
     expect(await fixture.run(admin.describeTopic("other"))).toMatchObject({ name: "other" });
   }));
 
-test("a broker that is full is passed over as one that is away", () =>
+test("a throttling broker is skipped like an unavailable one", () =>
   onCluster(async (fixture) => {
     const { client, cluster } = fixture;
     cluster.broker(1).api.describeCluster = () => Promise.reject(new ClusterError("THROTTLING_QUOTA_EXCEEDED", "too many streams"));
@@ -84,7 +84,7 @@ test("a broker that comes back at another address is found there", () =>
     expect(await run(reading)).toEqual(["a", "b"]);
   }));
 
-test("when every broker that was known is gone, the names that the user gave are asked again", () =>
+test("the client falls back to the bootstrap addresses when all known brokers are gone", () =>
   onCluster(
     async (fixture) => {
       const { cluster, run, varve, world } = fixture;
@@ -105,7 +105,7 @@ test("when every broker that was known is gone, the names that the user gave are
     { bootstrap: ["b1"] },
   ));
 
-test("brokers that are behind disturb nobody: what they say of a leader, a topic or the cluster is old", () =>
+test("stale metadata about a leader, topic or cluster is ignored", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     const early = cluster.create("early").partitions[0]!;
@@ -127,7 +127,7 @@ test("brokers that are behind disturb nobody: what they say of a leader, a topic
     await run(lost);
   }));
 
-test("a broker that is behind turns nobody back to a topic that was replaced, though no other one answers", () =>
+test("a stale broker cannot revert the client to a deleted topic, even if no other responds", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     cluster.create("orders");
@@ -145,7 +145,7 @@ test("a broker that is behind turns nobody back to a topic that was replaced, th
     expect(cluster.values("orders")).toEqual(["a", "b", "c", "d"]);
   }));
 
-test("a client that was turned to an old topic comes back when the broker that named it has caught up, and repeats nothing", () =>
+test("a client misled to an old topic id recovers without duplicates once the broker catches up", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     cluster.create("orders");
@@ -165,7 +165,7 @@ test("a client that was turned to an old topic comes back when the broker that n
     expect(cluster.values("orders")).toEqual(["a", "b", "c"]);
   }));
 
-test("a partition that was added is waited for while the brokers that are asked have not heard of it, and holds up no other", () =>
+test("waiting for a new partition's metadata does not block other partitions", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     cluster.create("orders");
@@ -186,7 +186,7 @@ test("a partition that was added is waited for while the brokers that are asked 
     expect(ms).toBeLessThan(5_000);
   }));
 
-test("an address that belongs to another cluster now is not believed, unless ours is gone and the user has named it", () =>
+test("another cluster is accepted only at a bootstrap address, and only if the original is gone", () =>
   onCluster(
     async (fixture) => {
       const { cluster, run, varve, world } = fixture;
@@ -209,7 +209,7 @@ test("an address that belongs to another cluster now is not believed, unless our
     { bootstrap: ["b1", "b2"] },
   ));
 
-test("connections and streams are as many as there are brokers, not partitions", () =>
+test("connections and streams scale with brokers, not partitions", () =>
   onCluster(async (fixture) => {
     const { client, cluster, run, world } = fixture;
     const addresses: string[] = [];

@@ -27,12 +27,12 @@ test.each(["", "a:", ":1", "a:0", "a:65536", "a:1:2", "http://a", "u@a:1", "a b"
   expect(() => parseBootstrap(bootstrap)).toThrowError(expect.objectContaining({ code: "INVALID_CONFIG" }));
 });
 
-test("no broker, or more than are needed, is rejected", async () => {
+test("an empty or oversized bootstrap list is rejected", async () => {
   expect(await rejection(connect([]))).toMatchObject({ code: "INVALID_CONFIG" });
   expect(await rejection(connect(Array.from({ length: 101 }, (_, at) => `b${at}`)))).toMatchObject({ code: "INVALID_CONFIG" });
 });
 
-test("a broker that is away is passed over; when none is there, connect says so after its time", () =>
+test("connect skips a dead broker, and times out if all are dead", () =>
   withBroker(async ({ client, cluster, run, world }) => {
     const { ports } = client;
     world.node("empty").boot();
@@ -60,7 +60,7 @@ test("an aborted connect rejects at once with the signal's reason", () =>
     expect(world.nowMs - before).toBeLessThan(1);
   }));
 
-test("after close nothing is done any more, and a second close waits for the first", () =>
+test("calls fail after close, and a second close waits for the first", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     await run(varve.send("orders", { value: "x" }));
@@ -85,7 +85,7 @@ test("close with an aborted signal does not wait for a broker that is gone", () 
     expect(world.nowMs - before).toBeLessThan(1_000);
   }));
 
-test("close with a signal ends a producer that somebody else is closing already", () =>
+test("close with a signal aborts a producer that is already closing", () =>
   withBroker(async ({ broker, cluster, run, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer();
@@ -123,7 +123,7 @@ test.each(rows)("%s: %s has a default within its bounds, and is rejected beyond 
   }),
 );
 
-test("choices that do not exist are rejected", () =>
+test("unknown option values are rejected", () =>
   withBroker(async ({ varve }) => {
     expect(() => varve.producer({ acks: "some" as "all" })).toThrowError("acks is some");
     expect(() => varve.producer({ compression: "brotli" as "zstd" })).toThrowError("compression is brotli");
@@ -133,7 +133,7 @@ test("choices that do not exist are rejected", () =>
       expect(() => varve.producer({ lingerMs, deliveryTimeoutMs: 1_000 })).toThrowError("below deliveryTimeoutMs, which is 1000");
   }));
 
-test("the page about the SDK shows the tables as they are", () => {
+test("docs/sdk.md matches the option tables", () => {
   const page = readFileSync(fileURLToPath(new URL("../../../docs/sdk.md", import.meta.url)), "utf8");
   for (const [, name, row] of rows) {
     const line = `| \`${name}\` | ${row.default} | ${row.min} – ${row.max} | ${row.about.replaceAll("|", "\\|")} |`;
@@ -152,7 +152,7 @@ test("importing the SDK loads no native code, no gRPC and no codec", () => {
   expect(JSON.parse(execFileSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8" }))).toEqual([]);
 });
 
-test("a topic that is missing is given up, however short the time that it is waited for", () =>
+test("a missing topic fails even with a very short unknownTopicMs", () =>
   withBroker(
     async ({ run, varve }) => {
       expect(await run(rejection(varve.send("nowhere", { value: "x" })))).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });

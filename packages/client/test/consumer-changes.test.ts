@@ -7,7 +7,7 @@ import { withBroker } from "./broker-fixture.ts";
 import { rejection, take, texts, write } from "./driving.ts";
 import { failed } from "./fake-partition.ts";
 
-test("an offset that the log does not hold follows the user's policy", () =>
+test("an out-of-range offset follows onOutOfRange", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
@@ -28,7 +28,7 @@ test("an offset that the log does not hold follows the user's policy", () =>
     expect(await run(next)).toEqual(["v9"]);
   }));
 
-test("a topic that is deleted and created again is another log: the user's policy says where to go on", () =>
+test("a recreated topic follows onOutOfRange", () =>
   withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
@@ -45,7 +45,7 @@ test("a topic that is deleted and created again is another log: the user's polic
     expect(await run(gone)).toEqual(["v0", "v1", "v2", "v10", "v11"]);
   }));
 
-test("a consumer that was stopped because its topic was created again reads the new one from the offset that it is sent to", () =>
+test("a consumer stopped by topic recreation reads the new topic after a seek", () =>
   withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
@@ -88,7 +88,7 @@ test("partitions that are added to a topic are read from their beginning", () =>
     { connect: { metadataMaxAgeMs: 1_000 } },
   ));
 
-test("a broker that dies and comes back is read on from where it was, each record once", () =>
+test("a consumer resumes after a broker restart without gaps or duplicates", () =>
   withBroker(async (made) => {
     const { broker, cluster, run, varve, world } = made;
     cluster.create("orders");
@@ -104,7 +104,7 @@ test("a broker that dies and comes back is read on from where it was, each recor
     expect(await run(reading)).toEqual(Array.from({ length: 10 }, (_, at) => `v${at}`));
   }));
 
-test("a broker that is on its way out, whatever it is asked, does not end a consumer", () =>
+test("errors from a draining broker do not end a consumer", () =>
   withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");

@@ -16,7 +16,7 @@ function cutBelow(result: FetchResult, below: number, from: number): FetchResult
   return { ...result, chunks, byteLength: chunks[0]?.length ?? 0 };
 }
 
-test("damage that the broker reports stops the partition, and seeking behind it goes on", () =>
+test("corruption reported by the broker stops the partition until a seek past it", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
@@ -40,7 +40,7 @@ test("damage that the broker reports stops the partition, and seeking behind it 
     expect(seen).toEqual(["v0", "v1", "v2", "v6", "v7", "v8"]);
   }));
 
-test("damage is stepped over when the user says so, and he is told", () =>
+test("onDamaged is notified of corruption and can skip it", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
@@ -64,7 +64,7 @@ test("damage is stepped over when the user says so, and he is told", () =>
     expect(told).toEqual([3, 6]);
   }));
 
-test("a batch that is damaged on the way is fetched again; one that stands damaged in the log is reported", () =>
+test("a batch corrupted in transit is refetched; one corrupted in the log is reported", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
@@ -88,7 +88,7 @@ test("a batch that is damaged on the way is fetched again; one that stands damag
     expect((await run(texts(varve.consume("orders", { from: "earliest", until: "end", onDamaged: "skip" })))).length).toBe(6);
   }));
 
-test("a batch that lies about its records is named, with the records before the damage, and can be stepped over", () =>
+test("a malformed batch is reported after its valid records, and can be skipped", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
@@ -115,7 +115,7 @@ test("a batch that lies about its records is named, with the records before the 
     expect((await run(texts(varve.consume("orders", { from: "earliest", until: "end", onDamaged: "skip" })))).length).toBe(7);
   }));
 
-test("what onDamaged throws ends the loop, and the next one meets the damage again", () =>
+test("an error from onDamaged ends the loop, and the next loop hits the same corruption", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
@@ -134,7 +134,7 @@ test("what onDamaged throws ends the loop, and the next one meets the damage aga
     expect(await run(texts(consumer))).toEqual(["v3", "v4", "v5"]);
   }));
 
-test("what a producer was answered for can be read, however well it would have been compressed", () =>
+test("acknowledged records are readable however compressible they are", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     cluster.batchBytesMax = 5_242_880;

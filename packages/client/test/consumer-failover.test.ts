@@ -46,7 +46,7 @@ test.each(["kill", "vanish", "hang"] as const)(
     }),
 );
 
-test("a leader that is cut off from the cluster, and not from its readers, keeps them for half a minute at most", () =>
+test("a consumer leaves a leader that is partitioned from the cluster within 30 s", () =>
   onCluster(async (fixture) => {
     const { cluster, varve, world } = fixture;
     const log = cluster.create("orders").partitions[0]!;
@@ -64,7 +64,7 @@ test("a leader that is cut off from the cluster, and not from its readers, keeps
     consumer.close();
   }));
 
-test.each([true, false])("a new leader that does not know yet what is committed is waited for (it refuses: %s)", (refuses) =>
+test.each([true, false])("a consumer waits for a new leader's high watermark (leader rejects the fetch: %s)", (refuses) =>
   onCluster(async (fixture) => {
     const { cluster, varve, world } = fixture;
     const log = cluster.create("orders").partitions[0]!;
@@ -85,7 +85,7 @@ test.each([true, false])("a new leader that does not know yet what is committed 
   }),
 );
 
-test("another election, while the new leader is asked where the log ends, does not stop reading", () =>
+test("a second election during the end offset lookup does not stop the consumer", () =>
   onCluster(async (fixture) => {
     const { cluster, varve, world } = fixture;
     const log = cluster.create("orders").partitions[0]!;
@@ -105,7 +105,7 @@ test("another election, while the new leader is asked where the log ends, does n
     consumer.close();
   }));
 
-test("a pause while a new leader is asked where the log ends loses nothing that was fetched ahead", () =>
+test("pausing during the end offset lookup loses no prefetched records", () =>
   onCluster(async (fixture) => {
     const { cluster, varve, world } = fixture;
     const log = cluster.create("orders").partitions[0]!;
@@ -126,7 +126,7 @@ test("a pause while a new leader is asked where the log ends loses nothing that 
     consumer.close();
   }));
 
-test("a seek to a place that is looked up while the leader is replaced arrives there", () =>
+test("a seek completes across a leader change", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     const log = cluster.create("orders").partitions[0]!;
@@ -142,7 +142,7 @@ test("a seek to a place that is looked up while the leader is replaced arrives t
     consumer.close();
   }));
 
-test("the end of a partition is told by a new leader once it knows it", () =>
+test("a new leader reports the end offset once its high watermark has caught up", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     const log = cluster.create("orders").partitions[0]!;
@@ -166,7 +166,7 @@ async function loseFrom({ cluster, run, varve }: ClusterFixture, offset: number,
   for (const { bytes } of elsewhere.batches) log.append(bytes);
 }
 
-test("a consumer whose records were lost in an unclean election is told, though the log has grown past it again", () =>
+test("truncation by an unclean election is detected even after the log has regrown", () =>
   onCluster(async (fixture) => {
     const { cluster, varve, world } = fixture;
     cluster.create("orders");
@@ -178,12 +178,12 @@ test("a consumer whose records were lost in an unclean election is told, though 
     await loseFrom(fixture, 1, ["x", "y", "z"]);
     await world.runFor(1_000);
     const [stops, restarts] = readers as [(typeof readers)[0], (typeof readers)[0]];
-    expect(await fixture.run(stops.over)).toMatchObject({ code: "OFFSET_OUT_OF_RANGE", message: expect.stringContaining("cut back") });
+    expect(await fixture.run(stops.over)).toMatchObject({ code: "OFFSET_OUT_OF_RANGE", message: expect.stringContaining("was truncated") });
     expect(stops.seen).toEqual(["a", "b", "c"]);
     expect(restarts.seen).toEqual(["a", "b", "c", "a", "x", "y", "z"]);
   }));
 
-test("a consumer that was paused during an unclean election is told of lost records when it goes on", () =>
+test("a paused consumer detects truncation when it resumes", () =>
   onCluster(async (fixture) => {
     const { cluster, varve, world } = fixture;
     cluster.create("orders");
@@ -195,11 +195,11 @@ test("a consumer that was paused during an unclean election is told of lost reco
     await loseFrom(fixture, 1, ["x", "y", "z"]);
     await world.runFor(1_000);
     consumer.resume();
-    expect(await fixture.run(over)).toMatchObject({ code: "OFFSET_OUT_OF_RANGE", message: expect.stringContaining("cut back") });
+    expect(await fixture.run(over)).toMatchObject({ code: "OFFSET_OUT_OF_RANGE", message: expect.stringContaining("was truncated") });
     expect(seen).toEqual(["a", "b", "c"]);
   }));
 
-test("a consumer that stands behind the end of a log that was cut back is told", () =>
+test("a consumer past the end of a truncated log gets an error", () =>
   onCluster(async (fixture) => {
     const { cluster, varve, world } = fixture;
     cluster.create("orders");
@@ -211,7 +211,7 @@ test("a consumer that stands behind the end of a log that was cut back is told",
     expect(seen).toEqual(["a", "b", "c"]);
   }));
 
-test("records that retention took before the election are not missed", () =>
+test("retention before an election is not mistaken for truncation", () =>
   onCluster(async (fixture) => {
     const { cluster, varve, world } = fixture;
     const log = cluster.create("orders").partitions[0]!;
@@ -227,7 +227,7 @@ test("records that retention took before the election are not missed", () =>
     consumer.close();
   }));
 
-test("reading begins at the leaders that answer, while another stands still", () =>
+test("a stalled leader does not delay the start of other partitions", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     cluster.create("orders", 3);

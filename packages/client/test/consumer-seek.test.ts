@@ -6,7 +6,7 @@ import { withBroker } from "./broker-fixture.ts";
 import { rejection, take, texts, write } from "./driving.ts";
 import { failed } from "./fake-partition.ts";
 
-test("a seek takes effect at the next record, also while a fetch is on its way", () =>
+test("a seek takes effect at the next record, even with a fetch in flight", () =>
   withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
@@ -31,7 +31,7 @@ test("a seek takes effect at the next record, also while a fetch is on its way",
     consumer.close();
   }));
 
-test("a paused partition is not fetched, the others are, and nothing is lost or repeated when it goes on", () =>
+test("pause affects only its partition, and resume neither loses nor repeats records", () =>
   withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders", 2);
@@ -57,7 +57,7 @@ test("a paused partition is not fetched, the others are, and nothing is lost or 
     await run(reading);
   }));
 
-test("a pause loses neither records that were fetched ahead nor the error behind them", () =>
+test("pause loses neither prefetched records nor the error after them", () =>
   withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
@@ -96,7 +96,7 @@ test("an aborted signal ends a pending wait at once, with its reason", () =>
     expect(await run(rejection(texts(varve.consume("orders", { signal: controller.signal }))))).toMatchObject({ message: "enough" });
   }));
 
-test("who stops waiting for a batch, or for the end of a seek, leaves the consumer as it is", () =>
+test("aborting the wait for a batch or a seek does not affect the consumer", () =>
   withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
@@ -125,7 +125,7 @@ test("leaving the loop ends the fetches", () =>
     expect(cluster.fetchRequests.length).toBe(before);
   }));
 
-test("a loop that ended with an error fetches nothing more until somebody reads on, who misses nothing", () =>
+test("after an error, fetching stops until the next loop, which misses nothing", () =>
   withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders", 2);
@@ -143,7 +143,7 @@ test("a loop that ended with an error fetches nothing more until somebody reads 
     expect([...left].sort()).toEqual(["v1", ...["w0", "w1", "w2"].slice(3 - missing)]);
   }));
 
-test("a consumer that nobody reads from holds its window and no more", () =>
+test("an unread consumer buffers no more than its window", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders", 8);
     for (let at = 0; at < 64; at += 1) await run(varve.send("orders", { value: new Uint8Array(60_000), partition: at % 8 }));
@@ -176,7 +176,7 @@ test("a hundred consumers share a few connections", () =>
     expect(await run(reading)).toEqual(consumers.map(() => ["v0"]));
   }));
 
-test("closing the handle ends its consumers", () =>
+test("closing the client ends its consumers", () =>
   withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");

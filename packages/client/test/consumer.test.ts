@@ -61,7 +61,7 @@ test.each(places)("reading from %s", (_name, options, expected) =>
   }),
 );
 
-test("reading from a time that no record has reached misses none that is written while it begins", () =>
+test("starting at a future timestamp misses no record produced during the lookup", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
@@ -77,7 +77,7 @@ test("reading from a time that no record has reached misses none that is written
     expect(await run(take(consumer, 2))).toEqual(["v2", "v3"]);
   }));
 
-test("reading to the end takes in partitions that were added since the topic was used", () =>
+test("reading to the end includes partitions added since the metadata was cached", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     const { partitions } = cluster.create("orders");
@@ -89,7 +89,7 @@ test("reading to the end takes in partitions that were added since the topic was
     expect(await run(varve.admin.listOffsets("orders", "latest"))).toMatchObject([{ offset: 1 }, { offset: 1 }]);
   }));
 
-test("what is no place is rejected, with those that are", () =>
+test("an invalid position is rejected with the valid choices", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const from = 'it is "earliest", "latest", { offset } or { timestamp } in milliseconds';
@@ -119,7 +119,7 @@ test("reading to the end leaves out what is written meanwhile, and ends in an em
     expect(await run(texts(consumer))).toEqual(["v0", "v1"]);
   }));
 
-test("a consumer that follows gets a record as soon as it is written, without waiting for its poll to end", () =>
+test("a tailing consumer gets a new record before its long poll expires", () =>
   withBroker(async (made) => {
     const { cluster, run, varve, world } = made;
     cluster.create("orders");
@@ -133,7 +133,7 @@ test("a consumer that follows gets a record as soon as it is written, without wa
     expect(world.nowMs - before).toBeLessThan(20);
   }));
 
-test("batches tell where they stand, and give their records three ways", () =>
+test("a batch exposes its offsets, and its records in three ways", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
@@ -184,7 +184,7 @@ test("calls of next that overlap get one record after the other", () =>
     expect((await run(Promise.all(asked))).map(({ value }) => value?.text())).toEqual(["v0", "v1", "v2", "v3", "v4", undefined]);
   }));
 
-test("batches that are asked for at the same time come one after the other, and the earlier ones are done with", () =>
+test("overlapping takes get consecutive batches and mark the earlier ones consumed", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");
@@ -211,7 +211,7 @@ test("a second loop over a consumer is rejected, and the first one misses nothin
     expect(await run(texts(consumer))).toEqual([]);
   }));
 
-test("position and lag follow what is done with", () =>
+test("position and lag track consumed records", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;
     cluster.create("orders");

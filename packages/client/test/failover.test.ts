@@ -46,7 +46,7 @@ function byLeader(longestMs: readonly number[]): { readonly lost: readonly numbe
   return { lost: longestMs.filter((_, at) => isLost(at)), others: longestMs.filter((_, at) => !isLost(at)) };
 }
 
-test("after a broker's death its partitions go on within 200 ms of the election, and the others notice nothing", async () => {
+test("a crashed broker's partitions resume within 200 ms of the election; others are unaffected", async () => {
   const lostMs: number[] = [];
   for (let seed = 1; seed <= 9; seed += 1) {
     await onCluster(
@@ -76,20 +76,20 @@ test.each(["hang", "vanish"] as const)(
     }),
 );
 
-test("a partition that is handed over goes on at its new leader, and the old one's other partitions notice nothing", () =>
+test("a leader transfer does not affect the old leader's other partitions", () =>
   onCluster(async (fixture) => {
     const longestMs = await gapsMs(fixture, 500, () => fixture.move(fixture.cluster.partition("orders", 0), 2));
     expect(longestMs[0]).toBeLessThan(150);
     expect(Math.max(...longestMs.slice(1))).toBeLessThan(15);
   }));
 
-test("a connection that is dead without knowing it is left once the broker answers on another one", () =>
+test("a half-open connection is dropped once the broker responds on another", () =>
   onCluster(async (fixture) => {
     const longestMs = await gapsMs(fixture, 8_000, () => fixture.world.network.breakConnections("silent", "client"));
     expect(Math.max(...longestMs)).toBeLessThan(6_000);
   }));
 
-test("a leader that is slow to answer, and there, keeps its connection", () =>
+test("a slow but live leader keeps its connection", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve } = fixture;
     cluster.create("orders");
@@ -98,7 +98,7 @@ test("a leader that is slow to answer, and there, keeps its connection", () =>
     expect(cluster.produceRequests.length).toBe(1);
   }));
 
-test("records without a key go where they can be written", () =>
+test("keyless records avoid unavailable partitions", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     cluster.create("orders", partitionCount);
@@ -114,7 +114,7 @@ test("records without a key go where they can be written", () =>
     await run(Promise.all(stuck));
   }));
 
-test("a producer that asks for no answers finds the new leader too", () =>
+test("a producer with acks none also finds the new leader", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     cluster.create("orders");
@@ -134,7 +134,7 @@ async function lateError(fixture: ClusterFixture, producer: Producer): Promise<r
   return fixture.run(Promise.all(sends.map(rejection)));
 }
 
-test("a partition without a leader is waited for; when nobody comes to lead it, the error says so, and that nothing was written", () =>
+test("a leaderless partition is retried, then fails as refused with the cause", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     const log = cluster.create("orders").partitions[0]!;
@@ -153,7 +153,7 @@ test("a partition without a leader is waited for; when nobody comes to lead it, 
     expect(cluster.values("orders")).toEqual([]);
   }));
 
-test("too few replicas in sync are waited for; when that lasts the error says so, what to do, and that nothing was written", () =>
+test("a too small ISR is retried, then fails as refused with the cause and advice", () =>
   onCluster(async (fixture) => {
     const { cluster, run, varve, world } = fixture;
     cluster.create("orders");
@@ -173,7 +173,7 @@ test("too few replicas in sync are waited for; when that lasts the error says so
       });
   }));
 
-test("a record whose leader fell silent fails as unknown, one behind it that was never sent as refused", () =>
+test("with a silent leader, a sent record fails as unknown and an unsent one as refused", () =>
   onCluster(async (fixture) => {
     const { cluster, varve, run } = fixture;
     cluster.create("orders");

@@ -84,7 +84,7 @@ test("with stopOnError, any faults leave a prefix of the records in the log", ()
   );
 });
 
-test("any faults leave the records in order, once, and what was said of each is true", () => {
+test("any faults leave the records in order, without duplicates, and with true outcomes", () => {
   fc.assert(
     fc.property(steps, firstEpochs, (played, firstEpoch) => {
       const driver = new QueueDriver({ firstEpoch });
@@ -103,7 +103,7 @@ const harmless = fc.oneof(
 );
 const passingMoods: readonly LeaderMood[] = ["store", "throttle", "store-late"];
 
-test("where every record is stored in the end, every one is said to be", () => {
+test("if every record is eventually stored, every send succeeds", () => {
   fc.assert(
     fc.property(fc.array(harmless, { minLength: 20, maxLength: 150, size: "max" }), (played) => {
       const driver = new QueueDriver({ deliveryTimeoutMs: 1_000_000 });
@@ -134,7 +134,7 @@ test.each(["all", "leader"] as const)(
   },
 );
 
-test("a producer that is not idempotent keeps the order, but for what it had to send twice", () => {
+test("a non-idempotent producer keeps order, apart from duplicates", () => {
   fc.assert(
     fc.property(steps, (played) => {
       const driver = new QueueDriver({ isIdempotent: false });
@@ -163,7 +163,7 @@ function inFlight(driver: QueueDriver, count: number): void {
   }
 }
 
-test("a batch that moves up behind a refused one leaves no place for its old attempt", () => {
+test("resequencing a batch after a rejected one fences its old attempt", () => {
   const driver = new QueueDriver();
   inFlight(driver, 3);
   driver.leaderReads(0, "too-large");
@@ -206,7 +206,7 @@ test("five batches are in flight once the partition has acknowledged one", () =>
   expect(numbersIn(driver)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8]);
 });
 
-test("a batch whose answer is long in coming is known again, however many behind it were answered before the stream ended", () => {
+test("a batch with a delayed ack is still deduplicated, however many later ones were acked", () => {
   const driver = new QueueDriver();
   inFlight(driver, 5);
   for (let at = 0; at < 5; at += 1) driver.leaderReads(0, "store");
@@ -223,7 +223,7 @@ test("a batch whose answer is long in coming is known again, however many behind
   expect(driver.outcomes.size).toBe(driver.sent);
 });
 
-test("a batch of which nobody knows whether it was stored fails as unknown, and those behind it go on", () => {
+test("an in-doubt batch fails as unknown, and later batches proceed", () => {
   const driver = new QueueDriver();
   inFlight(driver, 2);
   driver.leaderReads(0, "fail-stored");
@@ -236,7 +236,7 @@ test("a batch of which nobody knows whether it was stored fails as unknown, and 
   expect(numbersIn(driver)).toEqual([0, 1, 2, 3]);
 });
 
-test("a record whose batch was never answered fails as unknown when its time is up, one that was never sent as refused", () => {
+test("on timeout, a sent record fails as unknown and an unsent one as refused", () => {
   const driver = new QueueDriver();
   driver.send();
   driver.pump();
@@ -246,7 +246,7 @@ test("a record whose batch was never answered fails as unknown when its time is 
   expect(driver.outcomes.get("v1")?.error).toMatchObject({ code: "REQUEST_TIMED_OUT", outcome: "refused" });
 });
 
-test("a log that lost what it had acknowledged is told of with acks all, and gone on with by acks leader", () => {
+test("loss of acked records is reported with acks all, and tolerated with acks leader", () => {
   for (const acks of ["all", "leader"] as const) {
     const driver = new QueueDriver({ acks });
     for (let at = 0; at < 3; at += 1) {
@@ -282,7 +282,7 @@ test.each([false, true])("after an eviction a batch is resent only if it cannot 
   expect(driver.outcomes.get("v1")?.error?.outcome).toBe(isInDoubt ? "unknown" : undefined);
 });
 
-test("after an election one batch goes alone, also to a broker that led before: it may have lost what it knew of the producer", () => {
+test("after an election only one batch is in flight, even to a former leader", () => {
   const driver = new QueueDriver({ acks: "leader" });
   inFlight(driver, 0);
   driver.move(false, 1);
@@ -297,7 +297,7 @@ test("after an election one batch goes alone, also to a broker that led before: 
   expect(numbersIn(driver)).toEqual([1, 2]);
 });
 
-test("what a leader has not answered goes to the next one under its numbers, and what the old one says later counts no more", () => {
+test("unacked batches keep their sequences at the new leader, and late responses are ignored", () => {
   const driver = new QueueDriver();
   inFlight(driver, 3);
   driver.move(true, 0);
@@ -310,7 +310,7 @@ test("what a leader has not answered goes to the next one under its numbers, and
   expect([...driver.outcomes.values()].map(({ receipt }) => receipt?.offset)).toEqual([0, 1, 2, 3]);
 });
 
-test("a log that the producer comes back to takes no batch for one that it had before", () => {
+test("returning to an earlier topic id causes no false duplicates", () => {
   const driver = new QueueDriver();
   const { log } = driver;
   for (const present of [log, "AAAAAAAAAAAAAAAAAAAAAg" as TopicId, log]) {
@@ -323,7 +323,7 @@ test("a log that the producer comes back to takes no batch for one that it had b
   expect(numbersIn(driver)).toEqual([0, 1, 2, 3, 4, 5]);
 });
 
-test("bytes that a stream may send yet stay as they are, whatever becomes of their batch", () => {
+test("bytes that a stream may still send are never modified", () => {
   for (const isOtherLog of [false, true]) {
     const driver = new QueueDriver();
     inFlight(driver, 5);
@@ -362,7 +362,7 @@ test("a producer outlasts an outage of more batches than it has epochs", () => {
   expect(numbersIn(driver)).toEqual([0, 101]);
 });
 
-test.each([0, 1, 2, 3])("where epochs are spared, %i of three batches in doubt come in time, and the others are kept out", (count) => {
+test.each([0, 1, 2, 3])("when conserving epochs, %i of three in-doubt batches arrive in time and the rest are fenced", (count) => {
   const driver = new QueueDriver({ firstEpoch: conservingEpochMin });
   inFlight(driver, 0);
   unanswered(driver, 3);
@@ -379,7 +379,7 @@ test.each([0, 1, 2, 3])("where epochs are spared, %i of three batches in doubt c
   expect(violation(driver)).toBeUndefined();
 });
 
-test("once a batch is stored behind those in doubt, a log that loses it is told of", () => {
+test("loss of a batch acked after in-doubt ones is reported", () => {
   const driver = new QueueDriver({ firstEpoch: conservingEpochMin });
   unanswered(driver, 1);
   driver.send();
@@ -390,7 +390,7 @@ test("once a batch is stored behind those in doubt, a log that loses it is told 
   expect(driver.outcomes.get("v2")?.error).toMatchObject({ code: "OUT_OF_ORDER_SEQUENCE_NUMBER" });
 });
 
-test("numbers behind batches in doubt never come round to those that the log knows", () => {
+test("skipping in-doubt batches never wraps around to stored sequences", () => {
   const { log } = new QueueDriver();
   const run = new SequenceRun(log, 7, conservingEpochMin, 2 ** 30);
   run.allocate(1);
@@ -398,7 +398,7 @@ test("numbers behind batches in doubt never come round to those that the log kno
   expect(run.successor(log, 7)?.allocate(1)).toEqual({ id: 7, epoch: conservingEpochMin + 1, sequence: 0 });
 });
 
-test("a producer that needs an epoch behind its last one fails", () => {
+test("a producer fails when its epochs are exhausted", () => {
   const driver = new QueueDriver({ firstEpoch: producerEpochMax });
   inFlight(driver, 0);
   unanswered(driver, 1);

@@ -5,7 +5,7 @@ import { withBroker } from "./broker-fixture.ts";
 import { never, postUntilFull, rejection } from "./driving.ts";
 import { failed } from "./fake-partition.ts";
 
-test("post answers false when the buffer is full, throws when it is called then, and ready says when it may be", () =>
+test("post returns false when the buffer fills, and throws until ready resolves", () =>
   withBroker(async ({ broker, cluster, run, serveAgain, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer({ bufferBytes: 100_000, batchBytes: 10_000 });
@@ -36,7 +36,7 @@ test("post answers false when the buffer is full, throws when it is called then,
     expect(cluster.values("orders").length).toBe(posted + 2);
   }));
 
-test("a send that finds the buffer full waits its turn; one more than may wait is rejected", () =>
+test("sends wait in order for buffer space, up to waitingSendsMax", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const producer = varve.producer({ bufferBytes: 10_000, batchBytes: 2_000, waitingSendsMax: 20 });
@@ -50,7 +50,7 @@ test("a send that finds the buffer full waits its turn; one more than may wait i
     expect(receipts.map(({ offset }) => offset)).toEqual(waiting.map((_, at) => posted + 1 + at));
   }));
 
-test("a buffer may be used again once a record was taken, though it waits for its topic or for room", () =>
+test("the caller may reuse its buffers while a record waits for metadata or space", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const producer = varve.producer({ bufferBytes: 1_024, batchBytes: 1_024 });
@@ -72,7 +72,7 @@ test("a buffer may be used again once a record was taken, though it waits for it
     expect(records).toEqual(sends.map((_, at) => new Array(3).fill(String(10 + at))));
   }));
 
-test("a broker that never answers costs the buffer and no more, and its records fail as unknown", () =>
+test("a silent broker costs no more memory than the buffer, and its records fail as unknown", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer({ bufferBytes: 200_000, batchBytes: 10_000, deliveryTimeoutMs: 5_000 });
@@ -89,7 +89,7 @@ test("a broker that never answers costs the buffer and no more, and its records 
     await world.runFor(1_000);
   }));
 
-test("the time that a record waits for room, or for its topic, is part of its delivery time-out", () =>
+test("waiting for space or metadata counts toward the delivery timeout", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     await run(varve.send("orders", { value: "warm" }));
@@ -135,7 +135,7 @@ test("an aborted send rejects at once with the signal's reason", () =>
     expect(await run(rejection(producer.send("orders", { value: "z" }, { signal })))).toMatchObject({ message: "enough" });
   }));
 
-test("flush waits for all that was sent before it, also for what waits for its topic or for room", () =>
+test("flush waits for all earlier records, including those waiting for metadata or space", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     const producer = varve.producer({ bufferBytes: 2_000, batchBytes: 1_024, lingerMs: 1_000 });
     const sends = Array.from({ length: 30 }, (_, at) => producer.send("orders", { value: `v${at}`.padEnd(300) }));
@@ -148,7 +148,7 @@ test("flush waits for all that was sent before it, also for what waits for its t
     await run(Promise.all(sends));
   }));
 
-test("flush tells of posted records that failed, once; a record with a callback is told by it", () =>
+test("flush reports a failed post once, unless it has a callback", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     cluster.onProduce = () => failed("TOPIC_AUTHORIZATION_FAILED");
@@ -164,7 +164,7 @@ test("flush tells of posted records that failed, once; a record with a callback 
     await run(producer.close());
   }));
 
-test("close sends what is here, and takes nothing more", () =>
+test("close flushes and rejects new records", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const producer = varve.producer({ lingerMs: 10_000 });
@@ -177,7 +177,7 @@ test("close sends what is here, and takes nothing more", () =>
     await run(producer.close());
   }));
 
-test("close gives up when its signal aborts: what was sent is unknown, what was not is rejected", () =>
+test("an aborted close fails sent records as unknown and unsent ones as refused", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     const producer = varve.producer({ batchBytes: 1_024 });

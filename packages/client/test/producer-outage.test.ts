@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { withBroker } from "./broker-fixture.ts";
 import { never, rejection } from "./driving.ts";
 
-test("a record that is sent late in an outage has nine tenths of its time at least", () =>
+test("a record sent late in an outage gets at least 90% of its delivery timeout", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     cluster.onProduce = () => never;

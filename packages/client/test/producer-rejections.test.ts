@@ -6,7 +6,7 @@ import { withBroker } from "./broker-fixture.ts";
 import { rejection } from "./driving.ts";
 import { failed } from "./fake-partition.ts";
 
-test("a topic that nobody knows is rejected after a short while", () =>
+test("an unknown topic is rejected after a short wait", () =>
   withBroker(async ({ run, varve, world }) => {
     const before = world.nowMs;
     const error = await run(rejection(varve.send("nowhere", { value: "x" })));
@@ -17,7 +17,7 @@ test("a topic that nobody knows is rejected after a short while", () =>
     expect(world.nowMs - before).toBeLessThan(5_000);
   }));
 
-test("a record that no batch can hold is rejected at once, one that the topic does not take by its leader, and others go on", () =>
+test("an oversized record is rejected by the client or the leader, and others proceed", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     cluster.batchBytesMax = 2_000;
@@ -68,7 +68,7 @@ test("records for a topic that was deleted for good are rejected after a short w
     });
   }));
 
-test("an early answer that the log cannot repeat counts as success without an offset", () =>
+test("a duplicate whose offset the broker has forgotten succeeds without an offset", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     cluster.onProduce = () => failed("DUPLICATE_SEQUENCE_NUMBER");
@@ -92,7 +92,7 @@ test.each(["the producer", "the client"])(
     }),
 );
 
-test("a producer whose id was taken over fails for good, and says so", () =>
+test("a fenced producer fails permanently", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     const producer = varve.producer();

@@ -27,7 +27,7 @@ test("records that are sent together arrive in one batch, in their order", () =>
     expect(cluster.partition("orders").batches.length).toBe(1);
   }));
 
-test("a topic with the time of the append tells that time", () =>
+test("with LogAppendTime the receipt carries the broker's timestamp", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
     cluster.onProduce = (_entry, store) => ({ ...(store() as ProduceResult & { kind: "stored" }), appendTimeMs: 77_000 });
@@ -88,7 +88,7 @@ test.each(codecs)("records travel with the codec %s", (codec: Codec) =>
   }),
 );
 
-test("acks none neither waits for an answer nor bears a producer id", () =>
+test("acks none uses neither responses nor a producer id", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     cluster.onProduce = (_entry, store) => {
@@ -127,7 +127,7 @@ test("a leader of a newer epoch is found, and gets the records in order", () =>
     expect(cluster.values("orders")).toEqual(["a", "b", "c"]);
   }));
 
-test("in a topic that was deleted and created again the numbers start over", () =>
+test("sequence numbers restart in a recreated topic", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     for (let at = 0; at < 10; at += 1) await run(varve.send("orders", { value: `old${at}` }));
@@ -143,7 +143,7 @@ test("in a topic that was deleted and created again the numbers start over", () 
     expect(cluster.values("orders")).toEqual(receipts.map((_, at) => `new${at}`));
   }));
 
-test("in another cluster at the same address, whose ids begin anew, a producer asks for one there", () =>
+test("a producer requests a new id from another cluster at the same address", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders");
     await run(varve.send("orders", { value: "before" }));
@@ -158,7 +158,7 @@ test("in another cluster at the same address, whose ids begin anew, a producer a
     expect(cluster.producerIds).toBe(2);
   }));
 
-test("keys go where Kafka's clients send them, records without one everywhere in turn", () =>
+test("keys are partitioned as in Kafka, and keyless records reach all partitions", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders", 4);
     // murmur2 of these keys, as Kafka's UtilsTest has it.
@@ -175,7 +175,7 @@ test("keys go where Kafka's clients send them, records without one everywhere in
     for (const count of counts) expect(count).toBeGreaterThan(40);
   }));
 
-test("answers that come after many more batches than a broker remembers keep their offsets", () =>
+test("acks keep their offsets over many more batches than a broker deduplicates", () =>
   withBroker(async ({ cluster, run, varve, world }) => {
     cluster.create("orders", 2);
     const producer = varve.producer();

@@ -39,7 +39,7 @@ test("records are text, bytes or nothing", () => {
   expectTypeOf<{ key: string }>().not.toExtend<ProducerRecord>();
 });
 
-test("offsets are numbers that no other number can stand in for", () => {
+test("offsets are branded numbers", () => {
   expectTypeOf<Receipt["offset"]>().toEqualTypeOf<Offset | undefined>();
   expectTypeOf(toOffset(1)).toEqualTypeOf<Offset>();
   expectTypeOf<Offset>().toExtend<number>();
@@ -54,7 +54,7 @@ test("a consumer is iterated by record or by batch, and disposed", () => {
   expectTypeOf<ConsumerRecord["json"]>().toEqualTypeOf<<T = unknown>() => T>();
 });
 
-test("options refuse what is not theirs", () => {
+test("options reject values of the wrong type", () => {
   type Options = NonNullable<Parameters<Varve["producer"]>[0]>;
   expectTypeOf<{ acks: "leader"; compression: "zstd"; lingerMs: number }>().toExtend<Options>();
   expectTypeOf<{ acks: "some" }>().not.toExtend<Options>();
@@ -62,7 +62,7 @@ test("options refuse what is not theirs", () => {
   expectTypeOf<{ name: string; config: { "retention.ms": number; durability: string } }>().toExtend<TopicSpec>();
 });
 
-test("errors bear a code of the table, what it means, and what is known", () => {
+test("errors carry a code, help and an outcome", () => {
   expectTypeOf<ClusterError["code"]>().toEqualTypeOf<ErrorCode>();
   expectTypeOf<DeliveryError>().toExtend<ClusterError>();
   expectTypeOf<DeliveryError["outcome"]>().toEqualTypeOf<"refused" | "unknown">();

@@ -6,7 +6,7 @@ import { retiredMsMax, TopicIds, topicIdsMax } from "../src/topic-ids.ts";
 
 const [first, second] = ["AAAAAAAAAAAAAAAAAAAAAQ", "AAAAAAAAAAAAAAAAAAAAAg"] as [TopicId, TopicId];
 
-test("an id that was replaced is over, and so is one that this client has deleted", () => {
+test("an id is retired when it is replaced or this client deletes the topic", () => {
   const ids = new TopicIds();
   ids.found("orders", first, "b1", 0);
   expect(ids.isStale("b3", first, 0)).toBe(false);
@@ -17,7 +17,7 @@ test("an id that was replaced is over, and so is one that this client has delete
   expect(ids.isStale("b2", second, 2)).toBe(true);
 });
 
-test("an id that was taken for the older one is back when the broker that named the other one names it", () => {
+test("a retired id is restored if the broker that replaced it reports it again", () => {
   const ids = new TopicIds();
   ids.found("orders", second, "b2", 0);
   ids.found("orders", first, "b1", 1);
@@ -28,7 +28,7 @@ test("an id that was taken for the older one is back when the broker that named 
   expect(ids.isStale("b3", first, 6)).toBe(true);
 });
 
-test("ids are over for ten minutes, and 10,000 of them are remembered", () => {
+test("up to 10,000 ids stay retired for ten minutes", () => {
   const ids = new TopicIds();
   ids.deleted(first, 0);
   expect(ids.isStale("b1", first, retiredMsMax - 1)).toBe(true);

@@ -34,7 +34,7 @@ function after(...answers: readonly Outcome<TopicDescription>[]): TopicMetadata 
   return known!;
 }
 
-test("in whatever order answers come, each partition keeps its newest leader", () => {
+test("each partition keeps its newest leader in any order of responses", () => {
   // A history of one topic: each step changes one partition, or adds one.
   const step = fc.record({ partition: fc.nat(3), leader: fc.option(fc.integer({ min: 1, max: 3 }), { nil: undefined }) });
   fc.assert(
@@ -55,14 +55,14 @@ test("in whatever order answers come, each partition keeps its newest leader", (
   );
 });
 
-test("an answer without news leaves the partitions as they are, and says so", () => {
+test("a response with nothing newer reports no change", () => {
   const known = after(answer(oldId, [[1, 5]])) as TopicMetadata;
   const { hasChanged, topic } = mergeTopic(known, "orders", answer(oldId, [[2, 4]]), 9_000, 3_000);
   expect(hasChanged).toBe(false);
   expect((topic as TopicMetadata).partitions).toBe(known.partitions);
 });
 
-test("a topic that one broker does not know, or knows by another id, is believed to be so when the next one agrees", () => {
+test("a missing topic or changed id is accepted only after a second response agrees", () => {
   const known = answer(oldId, [[1, 5]]);
   const recreated = answer(newId, [[2, 1]]);
   expect(after(known, missing)).toMatchObject({ kind: "known", topicId: oldId });
@@ -74,7 +74,7 @@ test("a topic that one broker does not know, or knows by another id, is believed
   expect(after(known, recreated, recreated)).toMatchObject({ topicId: newId, partitions: [{ leader: 2, leaderEpoch: 1 }] });
 });
 
-test("a topic that the client may not see is given up at once", () => {
+test("an authorization failure is accepted at once", () => {
   const denied: Outcome<TopicDescription> = { kind: "failed", failure: { code: "TOPIC_AUTHORIZATION_FAILED", message: "no" } };
   expect(after(answer(oldId, [[1, 5]]), denied)).toMatchObject({ kind: "missing", failure: { code: "TOPIC_AUTHORIZATION_FAILED" } });
 });

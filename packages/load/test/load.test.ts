@@ -54,7 +54,7 @@ test("a batch has exactly the size that was asked for, down to the length fields
   }
 });
 
-test("a closed produce load keeps its depth unanswered, takes partitions in turn, and counts what was stored", () => {
+test("a closed-loop produce load keeps its depth in flight, rotates partitions and counts acks", () => {
   const stream = line<ProduceRequest, ProduceResult>();
   const counts = new LoadCounts();
   const batch = batchOfSize(1_152, 1_000, 1_700_000_000_000, nodeCompression);
@@ -70,7 +70,7 @@ test("a closed produce load keeps its depth unanswered, takes partitions in turn
   load.stop();
 });
 
-test("a produce load ends at the first refusal, and tells it", () => {
+test("a produce load stops at the first error and reports it", () => {
   const stream = line<ProduceRequest, ProduceResult>();
   const counts = new LoadCounts();
   const batch = batchOfSize(1_152, 1_000, 1_700_000_000_000, nodeCompression);
@@ -81,7 +81,7 @@ test("a produce load ends at the first refusal, and tells it", () => {
   expect(stream.asked.length).toBe(2);
 });
 
-test("a fetch load asks on where an answer ended, gives back what it held, and begins again at the end", () => {
+test("a fetch load advances, releases its window and wraps at the end offset", () => {
   const stream = line<FetchRequest, FetchResult>();
   const counts = new LoadCounts();
   const batch = batchOfSize(16_384, 1_000, 1_700_000_000_000, nodeCompression);

@@ -96,7 +96,7 @@ describe("text", () => {
     expect(record!.headers.map((header) => header.key)).toEqual(keys);
   });
 
-  test("of one builder does not reach into the batch of another", () => {
+  test("does not leak between builders", () => {
     const [one, other] = [builder(), builder()];
     one.append(now, "one key, longer than a loop", "one value", [{ key: "h", value: "1" }]);
     other.append(now, "x", "other value", [{ key: "h", value: "2" }]);
@@ -139,14 +139,14 @@ describe("the limits", () => {
     ["bytes", value],
     ["letters", "v".repeat(100)],
     ["more bytes than letters", "é".repeat(50)],
-  ])("a record over the maximum is rejected by name, as %s, and the batch goes on", (_what, field) => {
+  ])("an oversized record (%s) is rejected, and the batch stays usable", (_what, field) => {
     const batch = builder({ bytesTarget: 80, bytesMax: sizeOf(1) - 1 });
     expect(() => batch.append(now, null, field)).toThrow(/the record would make its batch \d+ bytes or more; the limit is 169/);
     expect(batch.append(now, "k", "v")).toBe(true);
     expect(toHex(batch.finish())).toBe(toHex(single("k", "v")));
   });
 
-  test("what it takes, a broker with the same limit takes, for every number of records", () => {
+  test("a broker with the same limit accepts every batch that the builder produces", () => {
     const limits = { bytesTarget: 2_000, bytesMax: 2_000 };
     const bounds = {
       batchBytesMax: 2_000,
@@ -163,8 +163,8 @@ describe("the limits", () => {
   });
 });
 
-describe("times", () => {
-  test("the batch counts from its first record and knows its latest", () => {
+describe("timestamps", () => {
+  test("the header holds the first and the maximum timestamp", () => {
     const batch = builder();
     for (const time of [now, now - 5, now + 7, now + 2]) batch.append(time, null, null);
     expect(readBatchHeader(batch.finish())).toMatchObject({ baseTimestamp: now, maxTimestamp: now + 7 });
@@ -176,7 +176,7 @@ describe("times", () => {
     expect(readBatchHeader(batch.finish())).toMatchObject({ baseTimestamp: -1, maxTimestamp: -1 });
   });
 
-  test.each([Number.NaN, Number.POSITIVE_INFINITY, 0.5, 2 ** 53])("the time %d is rejected and the batch goes on", (time) => {
+  test.each([Number.NaN, Number.POSITIVE_INFINITY, 0.5, 2 ** 53])("timestamp %d is rejected, and the batch stays usable", (time) => {
     const batch = builder();
     batch.append(now, null, "v");
     expect(() => batch.append(time, null, "v")).toThrow(ClusterError);
@@ -184,7 +184,7 @@ describe("times", () => {
     expect(batch.recordCount).toBe(2);
   });
 
-  test("a time whose distance from the first record's is no safe integer needs another batch", () => {
+  test("a timestamp delta outside the safe range needs a new batch", () => {
     const batch = builder();
     batch.append(-Number.MAX_SAFE_INTEGER, null, "v");
     expect(batch.append(1, null, "v")).toBe(false);
@@ -205,7 +205,7 @@ describe("finishing", () => {
     }
   });
 
-  test("a builder without memory of its own writes in what it is given, and hands out none of what stood there", () => {
+  test("a recycled buffer is used, and its old contents do not leak", () => {
     const used = new Uint8Array(65_536).fill(0xaa);
     const one = builder();
     expect(one.provide(used)).toBe(true);
@@ -236,7 +236,7 @@ describe("finishing", () => {
     });
   });
 
-  test("a batch without a record, or a transaction without a producer, is our own mistake", () => {
+  test("an empty batch, or a transaction without a producer, violates an invariant", () => {
     expect(() => builder().finish()).toThrow(InvariantError);
     const batch = builder();
     batch.append(now, "k", "v");

@@ -73,7 +73,7 @@ describe("broken bytes", () => {
   });
 });
 
-describe("what is said of damage", () => {
+describe("error messages", () => {
   test.each([
     ["crc/flip-byte-30", "CORRUPT_MESSAGE", "the batch at byte 0 does not match its checksum 0x59d19c05"],
     ["count/2147483647", "INVALID_RECORD", "the batch at offsets 0 to 2: it claims 2147483647 records in 63 bytes"],

@@ -30,7 +30,7 @@ test("a part of an array has the same checksum in JavaScript and natively, whate
   );
 });
 
-test("two pieces that have their checksums are joined to that of the whole", () => {
+test("the checksums of two parts combine into that of the whole", () => {
   const bytes = fc.uint8Array({ minLength: 0, maxLength: 3_000 });
   fc.assert(
     fc.property(bytes, bytes, (first, second) => {

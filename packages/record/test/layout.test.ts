@@ -18,14 +18,14 @@ function drawing(): readonly DrawnField[] {
   return [...rows].map(([, at, name, type]) => ({ at: Number(at), name: name!, type: type! }));
 }
 
-test("every field of the drawing stands where its constant says", () => {
+test("every field in the table is at its constant's position", () => {
   const constants = Object.entries(layout).filter(([name]) => name.endsWith("At") && name !== "checksummedAt");
   const drawn = drawing().map((field) => [`${field.name}At`, field.at]);
   expect(drawn).toHaveLength(14);
   expect(Object.fromEntries(drawn)).toEqual(Object.fromEntries(constants));
 });
 
-test("the fields of the drawing follow each other without a gap, up to the records", () => {
+test("the fields in the table are contiguous up to the records", () => {
   const fields = drawing();
   for (const [index, field] of fields.slice(0, -1).entries()) {
     expect({ behind: field.name, at: field.at + sizes[field.type]! }).toEqual({ behind: field.name, at: fields[index + 1]!.at });
@@ -33,7 +33,7 @@ test("the fields of the drawing follow each other without a gap, up to the recor
   expect(layout.batchHeaderBytes).toBe(layout.recordsAt);
 });
 
-test("the checksum covers everything from the attributes on, and the length counts from behind itself", () => {
+test("the checksum starts at the attributes, and the length excludes its own field", () => {
   expect(layout.checksummedAt).toBe(layout.attributesAt);
   expect(layout.batchLengthOffsetBytes).toBe(layout.batchLengthAt + 4);
 });

@@ -94,7 +94,7 @@ function find(table: ReadonlyMap<string, Difference>, id: string): Difference | 
 const check = (hex: string, bounds: ProduceBounds = defaults): Failure | undefined =>
   checkProducedBatch(fromHex(hex), bounds, nowMs, nodeCompression);
 
-describe("a damaged or forbidden batch", () => {
+describe("a corrupt or forbidden batch", () => {
   test("the corpus is complete", () => {
     expect(invalid).toHaveLength(157);
   });
@@ -115,7 +115,7 @@ describe("a damaged or forbidden batch", () => {
     }
   });
 
-  test("nothing passes that Kafka refuses, but what only the records can tell", () => {
+  test("every batch that Kafka rejects is rejected, unless that requires parsing its records", () => {
     const laxer = invalid.filter((line) => kafkaCode(line.kafka) !== undefined && check(line.hex) === undefined);
     for (const { id } of laxer)
       expect({ id, why: find(differences, id)?.why }).toEqual({ id, why: expect.stringMatching(/^the broker does not/) });
@@ -155,7 +155,7 @@ describe("an append under a topic's configuration", () => {
     expect(append).toHaveLength(122);
   });
 
-  test.each(append)("$id is taken or rejected as Kafka does", (line) => {
+  test.each(append)("$id is accepted or rejected as by Kafka", (line) => {
     const expected = find(differs, line.id);
     const answer = checkProducedBatch(fromHex(line.hex), bounds(line.config), Number(line.nowMs), nodeCompression);
     expect(answer?.code).toBe(expected === undefined ? kafkaCode({ append: line.kafka }) : expected.code);
@@ -184,7 +184,7 @@ describe("an append under a topic's configuration", () => {
   });
 });
 
-describe("a count of records that cannot be true", () => {
+describe("an impossible record count", () => {
   const recordCountMax = 2_147_483_647;
 
   /** A header followed by zeros. */
@@ -206,7 +206,7 @@ describe("a count of records that cannot be true", () => {
     expect(claiming(recordCountMax, 12)?.code).toBe("INVALID_RECORD");
   });
 
-  test("is rejected of a compressed batch where no reader would open so many", () => {
+  test("is rejected for a compressed batch if it cannot fit the decompression cap", () => {
     const most = Math.floor((1_048_576 + 16 * 12) / 7);
     expect(claiming(most, 12, 4)).toBeUndefined();
     expect(claiming(most + 1, 12, 4)).toEqual({
@@ -217,7 +217,7 @@ describe("a count of records that cannot be true", () => {
   });
 });
 
-describe("what the answer says", () => {
+describe("error messages", () => {
   test.each([
     ["crc/zero", "the batch at byte 0 does not match its checksum 0x0"],
     ["count/2", "lastOffsetDelta is 2, recordCount 2: it must be one less"],
@@ -238,7 +238,7 @@ describe("what the answer says", () => {
     });
   });
 
-  test("a batch without a producer may bear any epoch and sequence, as widespread clients send it", () => {
+  test("a batch without a producer id may carry any epoch and sequence, as common clients send", () => {
     expect(check(invalid.find((line) => line.id === "producer/sequence-without-id")!.hex)).toBeUndefined();
   });
 });

@@ -69,7 +69,7 @@ describe("written and read", () => {
   });
 });
 
-describe("damage", () => {
+describe("corruption", () => {
   /** Reads every batch found, and checks that no decompression is allowed more than the cap. */
   function readAll(damaged: Uint8Array, verify: boolean): number {
     const watched: Compression = {
@@ -125,7 +125,7 @@ describe("damage", () => {
     );
   });
 
-  test("under a checksum that holds is named, or read as other records, and nothing else", () => {
+  test("with a valid checksum is either reported or decoded as other records", () => {
     fc.assert(
       fc.property(records, codec, flips, fc.nat(400), (written, codec, where, cut) => {
         const batch = build(written, codec);
@@ -140,7 +140,7 @@ describe("damage", () => {
     );
   });
 
-  test("random bytes are walked, checked and read without anything but answers", () => {
+  test("random bytes cause no unexpected exception", () => {
     const bounds = {
       batchBytesMax: 1_048_588,
       segmentBytesMax: 1_048_588,

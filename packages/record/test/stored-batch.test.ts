@@ -24,25 +24,28 @@ const positions = [0, 93, 245, 468, 723];
 const sound = fromHex(invalid[0]!.hex);
 
 describe("a stored batch", () => {
-  test("that Kafka's check refuses is rejected", () => {
+  test("that Kafka rejects is rejected", () => {
     const refused = invalid.filter((line) => line.kafka.iterate.ok && line.kafka.iterate.batches === 1 && !line.kafka.ensureValid.ok);
     expect(refused.length).toBeGreaterThan(10);
     for (const line of refused)
       expect({ id: line.id, failure: checkStoredBatch(fromHex(line.hex), 0, nodeCompression) }).toMatchObject({ failure: { code: /./ } });
   });
 
-  test("may stand anywhere in the bytes", () => {
+  test("may start at any position", () => {
     for (const at of positions) expect(checkStoredBatch(five, at, nodeCompression)).toBeUndefined();
     expect(checkStoredBatch(five, 1, nodeCompression)?.code).toBe("CORRUPT_MESSAGE");
   });
 
-  test("that is cut anywhere is damage with a reason", () => {
+  test("that is truncated anywhere is reported as corrupt", () => {
     for (let length = 0; length < sound.length; length++) {
-      expect(checkStoredBatch(sound.subarray(0, length), 0, nodeCompression)).toMatchObject({ code: "CORRUPT_MESSAGE", message: /is cut/ });
+      expect(checkStoredBatch(sound.subarray(0, length), 0, nodeCompression)).toMatchObject({
+        code: "CORRUPT_MESSAGE",
+        message: expect.stringContaining("is truncated"),
+      });
     }
   });
 
-  test("with any one bit flipped behind its stamped fields is rejected", () => {
+  test("with any checksummed bit flipped is rejected", () => {
     for (let bit = 8 * 8; bit < 8 * sound.length; bit++) {
       const byte = bit >> 3;
       if (byte >= 12 && byte < 16) continue; // the leader epoch, which the checksum does not cover
@@ -104,7 +107,7 @@ describe("a walk", () => {
     expect(found).toEqual(positions);
   });
 
-  test("stops at a batch that is cut, at whichever byte", () => {
+  test("stops at a batch truncated at any byte", () => {
     for (let length = 724; length < five.length; length++) {
       let batches = 0;
       const end = walkBatches(five.subarray(0, length), () => batches++);

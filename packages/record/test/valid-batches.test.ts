@@ -80,7 +80,7 @@ test("the corpus is complete", () => {
 describe.each(read)("$id", (line) => {
   const bytes = bytesOf(line);
 
-  test("is walked batch by batch, up to a cut one", () => {
+  test("is walked batch by batch, up to a truncated one", () => {
     const found: unknown[] = [];
     const end = walkBatches(bytes, (position, sizeInBytes) => found.push({ position, sizeInBytes }));
     expect(found).toEqual(line.batches.map(({ position, sizeInBytes }) => ({ position, sizeInBytes })));
@@ -113,7 +113,7 @@ describe.each(read)("$id", (line) => {
   });
 });
 
-describe("what we refuse", () => {
+describe("unsupported batches", () => {
   test.each(beyondSafeIntegers)("%s: %s", (id) => {
     const bytes = bytesOf(valid.find((line) => line.id === id)!);
     expect(checkStoredBatch(bytes, 0, nodeCompression)?.code).toBe("INVALID_RECORD");

@@ -110,7 +110,7 @@ describe("odd input", () => {
     }
   });
 
-  test("a number never reads past the cursor's end, though the bytes go on", () => {
+  test("reading stops at the cursor's end, even if the buffer continues", () => {
     const bytes = fromHex("80808001");
     expect(() => readVarint({ bytes, at: 0, end: 2 })).toThrow("begins at byte 0 and runs past the end at 2");
     expect(() => readVarlong({ bytes, at: 1, end: 3 })).toThrow("begins at byte 1 and runs past the end at 3");

@@ -24,7 +24,7 @@ async function sendAll(varve: Varve, topic: string, name: string, count: number)
   return values;
 }
 
-test("a record that three brokers have acknowledged is read back, and a broker that dies is not missed", async () => {
+test("three brokers keep serving records after one is killed", async () => {
   await using cluster = await startCluster({ brokers: 3 });
   const varve = await cluster.connect();
   await varve.admin.createTopic({ name: "orders", partitions: 3 });
@@ -42,7 +42,7 @@ test.each([
   { what: "the leader is cut off from its clients too", harm: (cluster: TestCluster) => cluster.partition([2, 3], [1]) },
   { what: "the leader stands still for ten seconds", harm: (cluster: TestCluster) => cluster.pause(1, 10_000) },
   { what: "all lose their power at once", harm: (cluster: TestCluster) => [1, 2, 3].map((node) => cluster.kill(node, "power")) },
-])("nothing that was acknowledged is lost or stands there twice when $what", async ({ harm }) => {
+])("no acknowledged record is lost or duplicated when $what", async ({ harm }) => {
   await using cluster = await startCluster({ brokers: 3, clock: "virtual" });
   const varve = await cluster.connect();
   const story = async () => {
@@ -121,7 +121,7 @@ describe("with a virtual clock", () => {
     expect(await run(8)).not.toBe(first);
   });
 
-  test("hours pass in a moment, and what is due after them has happened", async () => {
+  test("hours pass quickly, and their timers fire", async () => {
     await using cluster = await startCluster({ brokers: 1, clock: "virtual" });
     const varve = await cluster.connect();
     const config = { "retention.ms": 1_800_000, "segment.ms": 600_000 };
@@ -136,13 +136,13 @@ describe("with a virtual clock", () => {
     expect(await cluster.run(story())).toEqual(["new"]);
   });
 
-  test("what needs real time is refused", async () => {
+  test("options that need real time are rejected", async () => {
     await expect(startCluster({ clock: "virtual", disk: "folder" })).rejects.toThrow(RangeError);
     await expect(startCluster({ clock: "virtual", ports: true })).rejects.toThrow(RangeError);
   });
 });
 
-test("two clusters side by side know nothing of each other", async () => {
+test("two clusters are isolated from each other", async () => {
   await using one = await startCluster({ brokers: 3 });
   await using other = await startCluster({ brokers: 1, seed: 2 });
   expect(one.clusterId).not.toBe(other.clusterId);
@@ -170,7 +170,7 @@ test("with real ports a client over the platform's network reaches every node, b
   expect((await valuesOf(await cluster.connect(), "orders")).length).toBe(20);
 });
 
-describe("with a folder of the real disk", () => {
+describe("with a real disk", () => {
   /** The parent of temporary directories during the test. */
   async function temporaryFolder(): Promise<string> {
     const before = process.env.TMPDIR;
@@ -184,7 +184,7 @@ describe("with a folder of the real disk", () => {
     return folder;
   }
 
-  test("all nodes are killed and have what they had acknowledged, and nothing of them is left on the disk at the end", async () => {
+  test("acked records survive killing all nodes, and disposal removes the directory", async () => {
     const folder = await temporaryFolder();
     {
       await using cluster = await startCluster({ brokers: 3, disk: "folder" });
@@ -200,7 +200,7 @@ describe("with a folder of the real disk", () => {
   });
 });
 
-test("what fails where nobody catches it fails the test: who waits is not left waiting, and the cluster's end says what it was", async () => {
+test("an uncaught error rejects pending waits and disposal", async () => {
   const cluster = await startCluster({ brokers: 3 });
   const varve = await cluster.connect();
   await varve.admin.createTopic({ name: "orders", partitions: 1 });
@@ -214,7 +214,7 @@ test("what fails where nobody catches it fails the test: who waits is not left w
   await expect(cluster[Symbol.asyncDispose]()).rejects.toThrow("client failed: TypeError: not so");
 });
 
-test("a client may be closed after its cluster, and whoever asks more of the cluster is told that it has ended", async () => {
+test("after disposal a client can still be closed, and other calls throw", async () => {
   const cluster = await startCluster({ brokers: 1 });
   const varve = await cluster.connect();
   await cluster[Symbol.asyncDispose]();
@@ -222,7 +222,7 @@ test("a client may be closed after its cluster, and whoever asks more of the clu
   await expect(cluster.connect()).rejects.toThrow("the cluster has been disposed");
 });
 
-test("a number of brokers, or a node, that there cannot be is named", async () => {
+test("an invalid broker count or node id is reported", async () => {
   await expect(startCluster({ brokers: 10 })).rejects.toThrow("1 to 9 brokers, not 10");
   await using cluster = await startCluster({ brokers: 1 });
   expect(() => cluster.kill(2)).toThrow("there is no node 2; node ids are 1 to 1");

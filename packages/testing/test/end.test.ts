@@ -33,7 +33,7 @@ function script(given: string): string {
   `;
 }
 
-test.each(options)("a process whose cluster has ended, started with %s, ends by itself", (given) => {
+test.each(options)("the process exits after disposing of a cluster started with %s", (given) => {
   // Inside the package, so that workspace imports resolve.
   const folder = join(import.meta.dirname, ".cache", String(options.indexOf(given)));
   mkdirSync(folder, { recursive: true });

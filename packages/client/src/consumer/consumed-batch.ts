@@ -31,6 +31,7 @@ export interface ConsumedBatchFields {
 /** The record passed to a `forEach` callback. Valid only during that call. */
 export type RecordView = Pick<RecordReader, "offset" | "timestamp" | "key" | "value" | "headers">;
 
+/** The records of one partition from one fetch, decoded on demand. */
 export class ConsumedBatch implements Iterable<ConsumerRecord> {
   readonly topic: string;
   readonly partition: number;

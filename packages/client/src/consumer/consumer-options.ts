@@ -14,7 +14,7 @@ export interface Assignment extends TopicPartition {
 /** Where reading stops: never, at the initial high watermark, or before an offset or timestamp. */
 export type Until = "never" | "end" | { readonly offset: Offset | number } | { readonly timestamp: number };
 
-/** Defaults and bounds of the numbers are in `consumerBounds`. */
+/** The ranges of the numeric options are in `consumerBounds`. */
 export interface ConsumerOptions {
   /** Where to start. Default "latest": only new records. */
   readonly from?: Place | undefined;
@@ -31,11 +31,15 @@ export interface ConsumerOptions {
   readonly onOutOfRange?: "throw" | "earliest" | "latest" | undefined;
   /** What to do with corrupt records. A function decides per error. Default "throw". */
   readonly onDamaged?: "throw" | "skip" | ((error: DamagedRecordsError) => "throw" | "skip") | undefined;
+  /** How long a broker may wait for minBytes before it responds. Default 500. */
   readonly maxWaitMs?: number | undefined;
+  /** A broker responds to a fetch as soon as this many bytes are available. Default 1. */
   readonly minBytes?: number | undefined;
+  /** Size limit of a fetch response. A larger first batch is still returned whole. Default 4 MiB. */
   readonly maxBytes?: number | undefined;
+  /** Like maxBytes, per partition. Default 1 MiB. */
   readonly partitionMaxBytes?: number | undefined;
-  /** What one broker may send ahead of what was consumed. */
+  /** Limit on fetched but unconsumed bytes per broker. The last response may exceed it. Default 8 MiB. */
   readonly prefetchBytes?: number | undefined;
 }
 

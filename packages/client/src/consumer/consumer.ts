@@ -14,6 +14,7 @@ import { PartitionReader } from "./partition-reader.ts";
 import type { PartitionPosition } from "./position.ts";
 import { BatchStream, RecordStream } from "./record-stream.ts";
 
+/** Reads partitions without a group. It commits no offsets. */
 export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable {
   readonly #reader: PartitionReader;
 
@@ -68,8 +69,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * not known yet; await `ready` first.
    */
   position(partition: number | TopicPartition): Offset {
-    const { hasStarted: hasBegun, name, next } = this.#position(partition);
-    if (!hasBegun) throw new ClusterError("INVALID_REQUEST", `${name}: the start offset is not known yet; await ready()`);
+    const { hasStarted, name, next } = this.#position(partition);
+    if (!hasStarted) throw new ClusterError("INVALID_REQUEST", `${name}: the start offset is not known yet; await ready()`);
     return next;
   }
 
@@ -84,6 +85,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     for (const position of this.#named(partitions)) this.#reader.pause(position);
   }
 
+  /** Undoes `pause`. Without arguments, resumes all partitions. */
   resume(...partitions: readonly (number | TopicPartition)[]): void {
     for (const position of this.#named(partitions)) this.#reader.resume(position);
   }

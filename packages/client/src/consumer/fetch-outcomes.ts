@@ -65,8 +65,8 @@ export class FetchOutcomes {
       position.lastFetched = { offset: (checked.nextOffset - 1) as Offset, leaderEpoch: checked.leaderEpoch! };
       position.validatedEpoch = entry.leaderEpoch;
     }
-    const { corruption: damage } = checked;
-    if (damage !== undefined) this.#onCorruption(position, damage.message, damage.resumeAt);
+    const { corruption } = checked;
+    if (corruption !== undefined) this.#onCorruption(position, corruption.message, corruption.resumeAt);
     // The response is valid but makes no progress, so refetching could loop forever.
     else if (checked.nextOffset === fetchFrom && !isValidating)
       this.#onCorruption(position, "the batches end before the fetch offset", (fetchFrom + 1) as Offset);

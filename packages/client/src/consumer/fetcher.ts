@@ -130,12 +130,12 @@ export class Fetcher {
   }
 
   /** Each refresh triggers `schedule`, so this repeats until the partition recovers. */
-  #refreshMetadata({ topic, retry: trouble }: PartitionPosition, nowMs: number): void {
-    void this.#context.metadata.refresh(topic, nowMs - (trouble.suspectSinceMs ?? nowMs));
+  #refreshMetadata({ topic, retry }: PartitionPosition, nowMs: number): void {
+    void this.#context.metadata.refresh(topic, nowMs - (retry.suspectSinceMs ?? nowMs));
   }
 
-  #refreshIfIdle({ topic, lastRecordsMs: newsMs }: PartitionPosition, nowMs: number): void {
-    const known = nowMs - newsMs > quietMsMax ? this.#context.metadata.get(topic) : undefined;
+  #refreshIfIdle({ topic, lastRecordsMs }: PartitionPosition, nowMs: number): void {
+    const known = nowMs - lastRecordsMs > quietMsMax ? this.#context.metadata.get(topic) : undefined;
     if (known !== undefined) this.#context.metadata.refreshIfExpired(known, quietMsMax);
   }
 
@@ -171,8 +171,8 @@ export class Fetcher {
     return { leader, requested: { position, entry } };
   }
 
-  #routeOf({ sentTo: askedBy }: PartitionPosition): Route | undefined {
-    const address = askedBy?.leader === undefined ? undefined : this.#context.brokers.addressOf(askedBy.leader);
+  #routeOf({ sentTo }: PartitionPosition): Route | undefined {
+    const address = sentTo?.leader === undefined ? undefined : this.#context.brokers.addressOf(sentTo.leader);
     return address === undefined ? undefined : this.#routes.get(address);
   }
 

@@ -30,6 +30,7 @@ export class PartitionPosition {
   fetching: FetchEntry | undefined;
   /** When the last fetch was sent (monotonic). */
   sentMs: number = Number.NEGATIVE_INFINITY;
+  /** The leader and epoch to which the last fetch was sent. */
   sentTo: PartitionMetadata | undefined;
   /** When a fetch last returned records (monotonic). */
   lastRecordsMs: number = Number.NEGATIVE_INFINITY;

@@ -163,13 +163,13 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   }
 
   #setPaused(named: readonly (number | TopicPartition)[], isPaused: boolean): void {
-    const { partitions, reader: reading } = this.#member;
+    const { partitions, reader } = this.#member;
     if (named.length === 0) this.#member.isPaused = isPaused;
     for (const owned of named.length === 0 ? partitions : named.map((partition) => findPartition(partitions, partition))) {
       owned.isPaused = isPaused;
       if (owned.position === undefined) continue;
-      if (isPaused) reading.pause(owned.position);
-      else reading.resume(owned.position);
+      if (isPaused) reader.pause(owned.position);
+      else reader.resume(owned.position);
     }
   }
 }

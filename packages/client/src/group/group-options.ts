@@ -27,7 +27,7 @@ export interface Checkpoint {
 /** May return a promise, which the member awaits. An error closes the member. */
 export type RebalanceCallback = (partitions: readonly TopicPartition[], member: MemberIdentity) => unknown;
 
-/** Defaults and bounds of the numbers are in `groupBounds` and `consumerBounds`. */
+/** The ranges of the numeric options are in `groupBounds` and `consumerBounds`. */
 export interface GroupOptions extends Omit<ConsumerOptions, "partitions"> {
   readonly group: string;
   /** Where to start in partitions without a committed offset. Default "latest". */
@@ -41,10 +41,18 @@ export interface GroupOptions extends Omit<ConsumerOptions, "partitions"> {
   readonly instanceId?: string | undefined;
   /** Names the member in `varve group desc`. */
   readonly clientId?: string | undefined;
+  /** A member that sends no heartbeat for this long loses its partitions. Default 45,000. */
   readonly sessionTimeoutMs?: number | undefined;
+  /**
+   * A dynamic member loses its partitions this long after its connection closes, unless it
+   * reconnects. Default 1,000.
+   */
   readonly disconnectTimeoutMs?: number | undefined;
+  /** Time limit for one loop body, handler call or callback. Default 300,000. */
   readonly processingTimeoutMs?: number | undefined;
+  /** Finished records are committed in the background after this delay. Default 1,000. */
   readonly commitIntervalMs?: number | undefined;
+  /** How long closing waits for records in hand. Default 30,000. */
   readonly closeTimeoutMs?: number | undefined;
   /** Runs before the first record of newly assigned partitions. */
   readonly onAssigned?: RebalanceCallback | undefined;

@@ -130,7 +130,7 @@ export class Member implements OwnershipHost {
     }
   }
 
-  /** Stops delivery. The member then waits for work in hand, commits and leaves. */
+  /** Stops delivery. The member then waits for work in progress, commits and leaves. */
   close(): void {
     if (this.closing.aborted) return;
     const reason = new DOMException("the consumer is closed", "AbortError");
@@ -147,7 +147,7 @@ export class Member implements OwnershipHost {
     for (const partition of this.partitions) partition.abort(error);
   }
 
-  /** As `fail`, without waiting for work in hand. */
+  /** As `fail`, without waiting for work in progress. */
   abandon(error: unknown): void {
     this.fail(error);
     this.#abandoned.abort(error);

@@ -1,5 +1,5 @@
 // One partition from its assignment to this member until its release: progress, the offset to
-// commit, and the work in hand that a revocation must wait for.
+// commit, and the work in progress that a revocation must wait for.
 
 import type { TopicPartitions } from "@varve/api";
 import type { Offset, PartitionId } from "@varve/model";
@@ -104,7 +104,7 @@ export class OwnedPartition {
     if (this.#inHand === 0) this.#idle?.resolve();
   }
 
-  /** Resolves when a draining partition has no work in hand. */
+  /** Resolves when a draining partition has no work in progress. */
   async idle(): Promise<void> {
     if (this.#inHand === 0) return;
     this.#idle ??= Promise.withResolvers();

@@ -30,7 +30,7 @@ export interface OwnershipHost {
   /** Whether newly assigned partitions start paused. */
   readonly isPaused: boolean;
   readonly closing: AbortSignal;
-  /** Aborts when work in hand is no longer awaited. */
+  /** Aborts when work in progress is no longer awaited. */
   readonly abandoned: AbortSignal;
   /** Every assigned partition knows its start position. */
   assignmentStarted(): void;
@@ -166,10 +166,10 @@ export class Ownership {
 
   #read(partition: OwnedPartition, end: Offset | undefined): void {
     if (partition.state !== "active") return;
-    const { reader: reading } = this.#host;
+    const { reader } = this.#host;
     const { id, topic, next, leaderEpoch, pendingSeek } = partition;
-    partition.position = reading.add({ ...id, topic, offset: next!, leaderEpoch, end });
-    if (partition.isPaused) reading.pause(partition.position);
+    partition.position = reader.add({ ...id, topic, offset: next!, leaderEpoch, end });
+    if (partition.isPaused) reader.pause(partition.position);
     if (pendingSeek === undefined) return;
     this.seek(partition, pendingSeek).catch((error: unknown) => {
       if (partition.state === "active") this.#host.fail(error);

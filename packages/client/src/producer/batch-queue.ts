@@ -360,7 +360,7 @@ export class BatchQueue {
   /** A topic wrongly thought deleted may hold these batches under discarded sequence numbers. */
   #failInDoubt(to: TopicId): void {
     const failure: Failure = { code: "UNKNOWN_TOPIC_ID", message: "stale metadata changed the topic id before the batch was acknowledged" };
-    for (const batch of this.#waiting.filter(({ inDoubtTopicIds: doubtfulIn }) => doubtfulIn?.includes(to))) this.#fail(batch, failure);
+    for (const batch of this.#waiting.filter(({ inDoubtTopicIds }) => inDoubtTopicIds?.includes(to))) this.#fail(batch, failure);
   }
 
   #onError(nowMs: number, batch: PendingBatch, failure: Failure): void {

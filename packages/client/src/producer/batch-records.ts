@@ -10,8 +10,8 @@ export interface BatchRecord extends LogRecord {
 }
 
 /**
- * What placing a record again needs, in one number: its position among the records of its topic, and
- * whether the caller named the partition. Tickets sort in send order.
+ * Packs a record's send order within its topic, and whether the caller chose its partition, into
+ * one number for repartitioning. Tickets sort in send order.
  */
 export function ticketOf(position: number, namesPartition: boolean): number {
   return 2 * position + (namesPartition ? 1 : 0);

@@ -17,7 +17,7 @@ import { copyOf, type ProducerRecord } from "./producer-record.ts";
 import { Sender } from "./sender.ts";
 import { unplacedError } from "./settlement.ts";
 
-/** Defaults and bounds of the numbers are in `producerBounds`. */
+/** The ranges of the numeric options are in `producerBounds`. */
 export interface ProducerOptions {
   /** When a record is acknowledged. Default "all": once it is on disk on all in-sync replicas. */
   readonly acks?: Acks | undefined;
@@ -38,17 +38,38 @@ export interface ProducerOptions {
    * fail them. Default true, unless `deliveryTimeoutMs` is given.
    */
   readonly extendOnProgress?: boolean | undefined;
-  /** How long a batch that is not full waits for more records. */
+  /**
+   * How long a partial batch waits for more records; must be below deliveryTimeoutMs. Even at 0,
+   * records accumulate while inFlightMax batches are in flight. Default 0.
+   */
   readonly lingerMs?: number | undefined;
+  /** Target batch size, before compression. Default 65,536. */
   readonly batchBytes?: number | undefined;
+  /**
+   * A record that makes its batch larger than this, before compression, is rejected. The topic's
+   * max.message.bytes must allow it too. Default 8,387,584.
+   */
   readonly batchBytesMax?: number | undefined;
+  /** No more batches are added to a produce request once it reaches this size. Default 1 MiB. */
   readonly requestBytes?: number | undefined;
-  /** What may be held of records that are not settled. */
+  /**
+   * Memory for unacknowledged records. When it is full, `post` returns false and `send` waits.
+   * Default 16 MiB.
+   */
   readonly bufferBytes?: number | undefined;
+  /**
+   * How many `send` calls may wait for buffer space. Further calls fail with
+   * THROTTLING_QUOTA_EXCEEDED. Default 65,536.
+   */
   readonly waitingSendsMax?: number | undefined;
-  /** From the call to the outcome. */
+  /** Time limit for delivering a record, including buffering and retries. Default 120,000. */
   readonly deliveryTimeoutMs?: number | undefined;
+  /** How long to wait for a produce response before resending the batch. Default 30,000. */
   readonly requestTimeoutMs?: number | undefined;
+  /**
+   * Unacknowledged batches per partition. Brokers deduplicate an idempotent producer's last five.
+   * Default 5.
+   */
   readonly inFlightMax?: number | undefined;
 }
 
@@ -66,6 +87,7 @@ type State =
   | { readonly kind: "closing"; readonly done: Promise<void> }
   | { readonly kind: "failed"; readonly error: ClusterError };
 
+/** Batches records and sends them to partition leaders, with retries. */
 export class Producer implements AsyncDisposable {
   readonly #context: ClientContext;
   readonly #settings: Values<typeof producerBounds>;

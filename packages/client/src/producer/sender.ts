@@ -159,8 +159,8 @@ export class Sender {
     const sinceMs = queue.suspectSinceMs(nowMs);
     if (sinceMs === undefined) return;
     void this.#options.metadata.refresh(queue.topic, nowMs - sinceMs);
-    const { inFlightSinceMs: unansweredSinceMs } = queue;
-    if (leader !== undefined && unansweredSinceMs !== undefined) this.#routes.get(leader)?.stream.onOverdue(unansweredSinceMs);
+    const { inFlightSinceMs } = queue;
+    if (leader !== undefined && inFlightSinceMs !== undefined) this.#routes.get(leader)?.stream.onOverdue(inFlightSinceMs);
   }
 
   #route(address: string, nowMs: number): Route {

@@ -8,14 +8,17 @@ import type { GroupOptions } from "../group/group-options.ts";
 export interface RetryOptions {
   /** Handler calls for one record, including the first. May be `Infinity`. */
   readonly attempts?: number | undefined;
+  /** Delay before the first retry; it doubles each time, ± 20 %. Default 200. */
   readonly backoffMs?: number | undefined;
+  /** Longest delay between two attempts. Default 30,000. */
   readonly backoffMsMax?: number | undefined;
   /** Return false for an error that no retry can fix. */
   readonly when?: ((error: unknown) => boolean) | undefined;
 }
 
-/** Defaults and bounds of the numbers are in `runBounds`. */
+/** The ranges of the numeric options are in `runBounds`. */
 export interface RunOptions extends GroupOptions {
+  /** Records handled at once, over all partitions. Default 1. */
   readonly concurrency?: number | undefined;
   /** Which records are handled one at a time and in order. Default "partition". */
   readonly orderBy?: "partition" | "key" | undefined;
@@ -24,6 +27,7 @@ export interface RunOptions extends GroupOptions {
   readonly deadLetter?: string | undefined;
   /** Called after every failed attempt. */
   readonly onError?: ((error: unknown, record: ConsumerRecord, attempt: number) => void) | undefined;
+  /** Limit for fetched batches that wait for a handler, and again for decoded records. Default 32 MiB. */
   readonly bufferBytes?: number | undefined;
 }
 
@@ -41,6 +45,6 @@ export type RecordHandler = (record: ConsumerRecord, context: HandlerContext) =>
 export interface GroupRun extends Promise<void> {
   /** As `GroupConsumer.ready`. */
   ready(options?: CallOptions): Promise<void>;
-  /** Ends the run after the records in hand. It returns at once, so a handler may call it. */
+  /** Ends the run after the records in progress. It returns at once, so a handler may call it. */
   close(): void;
 }
