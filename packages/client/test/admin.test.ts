@@ -40,7 +40,7 @@ test("configs are read and altered, and a rejection explains itself", () =>
     await run(admin.alterConfigs("orders", { set: { "retention.ms": 5 }, unset: ["segment.bytes"] }));
     const error = await run(rejection(admin.alterConfigs("orders", { set: { nonsense: true } })));
     expect(error).toMatchObject({ code: "INVALID_CONFIG", message: expect.stringContaining("nonsense is no key") });
-    expect(error).toMatchObject({ help: expect.stringContaining("configuration key") });
+    expect(error).toMatchObject({ help: expect.stringContaining("unknown key") });
   }));
 
 test("offsets are listed by position or timestamp, for all or some partitions", () =>

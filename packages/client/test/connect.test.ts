@@ -43,7 +43,7 @@ test("connect skips a dead broker, and times out if all are dead", () =>
     expect(await run(rejection(connect("empty:7070", { ports, requestTimeoutMs: 2_000 })))).toMatchObject({
       name: "ConnectError",
       code: "NETWORK_EXCEPTION",
-      help: expect.stringContaining("No broker has answered"),
+      help: expect.stringContaining("No broker responded"),
     });
     expect(world.nowMs - before).toBeLessThan(2_100);
   }));
@@ -127,7 +127,7 @@ test("unknown option values are rejected", () =>
   withBroker(async ({ varve }) => {
     expect(() => varve.producer({ acks: "some" as "all" })).toThrowError("acks is some");
     expect(() => varve.producer({ compression: "brotli" as "zstd" })).toThrowError("compression is brotli");
-    expect(() => varve.producer({ acks: "none", idempotent: true })).toThrowError("an idempotent producer needs answers");
+    expect(() => varve.producer({ acks: "none", idempotent: true })).toThrowError("an idempotent producer needs acks");
     expect(() => varve.producer({ batchBytes: 2_048, batchBytesMax: 1_024 })).toThrowError("above batchBytesMax");
     for (const lingerMs of [1_000, 2_000])
       expect(() => varve.producer({ lingerMs, deliveryTimeoutMs: 1_000 })).toThrowError("below deliveryTimeoutMs, which is 1000");

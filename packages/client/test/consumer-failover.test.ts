@@ -238,7 +238,7 @@ test("a stalled leader does not delay the start of other partitions", () =>
     expect([...(await run(take(consumer, 2)))].sort()).toEqual(["1", "2"]);
     expect(world.nowMs - beforeMs).toBeLessThan(50);
     const all = varve.consume("orders", { from: "earliest", until: "end" });
-    expect(() => all.position(0)).toThrowError("not read here");
+    expect(() => all.position(0)).toThrowError("not assigned");
     await world.runFor(500);
     expect(() => all.position(0)).toThrowError("await ready()");
     expect([...(await run(texts(all)))].sort()).toEqual(["0", "1", "2"]);

@@ -92,18 +92,20 @@ test("reading to the end includes partitions added since the metadata was cached
 test("an invalid position is rejected with the valid choices", () =>
   withBroker(async ({ cluster, run, varve }) => {
     cluster.create("orders");
-    const from = 'it is "earliest", "latest", { offset } or { timestamp } in milliseconds';
+    const from = 'expected "earliest", "latest", { offset } or { timestamp } in milliseconds';
     const refusals: readonly [object, string][] = [
       [{ from: "begining" }, `from is the string "begining"; ${from}`],
       [{ from: { timestamp: new Date(0) } }, `from is { timestamp: a Date }; ${from}`],
-      [{ until: "latest" }, 'until is the string "latest"; it is "never", "end", { offset } or { timestamp } in milliseconds'],
+      [{ until: "latest" }, 'until is the string "latest"; expected "never", "end", { offset } or { timestamp } in milliseconds'],
     ];
     for (const [options, message] of refusals)
       expect(() => varve.consume("orders", options)).toThrowError(expect.objectContaining({ code: "INVALID_CONFIG", message }));
     expect(() => varve.consume([{ topic: "orders", partition: 0, from: { offset: -1 } }])).toThrowError(RangeError);
     const consumer = varve.consume("orders", { from: "earliest" });
     await run(consumer.ready());
-    expect(await rejection(consumer.seek(0, "end" as "latest"))).toMatchObject({ message: `the place is the string "end"; ${from}` });
+    expect(await rejection(consumer.seek(0, "end" as "latest"))).toMatchObject({
+      message: `the seek position is the string "end"; ${from}`,
+    });
     consumer.close();
   }));
 
@@ -264,5 +266,5 @@ test("several topics, or single partitions, are read by one consumer", () =>
     expect(await run(rejection(varve.consume([]).ready()))).toMatchObject({ code: "INVALID_REQUEST" });
     const two = varve.consume(["a", "b"]);
     await run(two.ready());
-    expect(() => two.position(0)).toThrowError("name the topic too");
+    expect(() => two.position(0)).toThrowError("pass { topic, partition }");
   }));

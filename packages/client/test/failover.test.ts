@@ -169,7 +169,7 @@ test("a too small ISR is retried, then fails as refused with the cause and advic
         code: "NOT_ENOUGH_REPLICAS",
         outcome: "refused",
         message: expect.stringContaining("1 of at least 2 replicas"),
-        help: expect.stringContaining("Bring brokers back"),
+        help: expect.stringContaining("Restart the brokers"),
       });
   }));
 

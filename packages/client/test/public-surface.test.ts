@@ -69,5 +69,5 @@ test("errors carry a code, help and an outcome", () => {
   expectTypeOf<DamagedRecordsError["resumeAt"]>().toEqualTypeOf<Offset>();
   const error = new DeliveryError("REQUEST_TIMED_OUT", "late", { topic: "orders", partition: 1, outcome: "unknown" });
   expect(error).toMatchObject({ name: "DeliveryError", code: "REQUEST_TIMED_OUT", retriable: true, outcome: "unknown" });
-  expect(error.help).toContain("took longer");
+  expect(error.help).toContain("timed out");
 });

@@ -60,7 +60,7 @@ describe("a stored batch", () => {
     stampBatch(batch, 0, Number.MAX_SAFE_INTEGER - 2, 0);
     expect(checkStoredBatch(batch, 0, nodeCompression)).toBeUndefined();
     stampBatch(batch, 0, Number.MAX_SAFE_INTEGER - 1, 0);
-    expect(checkStoredBatch(batch, 0, nodeCompression)?.message).toMatch(/do not lie in order within 0 to 2\^53 - 1/);
+    expect(checkStoredBatch(batch, 0, nodeCompression)?.message).toMatch(/are out of order or outside 0 to 2\^53 - 1/);
     stampBatch(batch, 0, -1, 0);
     expect(checkStoredBatch(batch, 0, nodeCompression)?.code).toBe("INVALID_RECORD");
   });
