@@ -1,8 +1,8 @@
-// Topics, configurations, offsets, the cluster: everything that is not the data path.
+// Request and response types for administration: topics, configs, offsets and cluster health.
 
 import type { Failure, NodeId, Offset, PartitionId, TopicId } from "@varve/model";
 
-/** An item of an answer that holds several. */
+/** The result for one item of a batched request. */
 export type Outcome<T> = { readonly kind: "ok"; readonly value: T } | { readonly kind: "failed"; readonly failure: Failure };
 
 export interface BrokerDescription {
@@ -19,62 +19,61 @@ export interface ClusterDescription {
 
 /** A broker as an operator sees it. */
 export interface BrokerHealth extends BrokerDescription {
-  /** Failure domains; empty where nothing is said. */
+  /** Failure domains; empty if not configured. */
   readonly rack: string;
   readonly host: string;
-  /** The controller has not heard from it: it leads nothing and is in no in-sync set. */
+  /** The controller lost contact with the broker, which now leads nothing and is in no ISR. */
   readonly isFenced: boolean;
-  /** It leads nothing, so that it can stop. */
+  /** The broker gives up its leaderships so that it can stop. */
   readonly isDraining: boolean;
 }
 
-/** Partitions that want something. */
+/** Partitions that fail one health check. */
 export interface AffectedPartitions {
   readonly count: number;
-  /** At most a hundred of them, in the order of their topics' names. */
+  /** The first 100, ordered by topic name. */
   readonly first: readonly { readonly topicName: string; readonly id: PartitionId }[];
 }
 
-/** A member of the quorum; its process may be a broker's, too. */
+/** A quorum member. Its process may also run a broker. */
 export interface ControllerHealth {
   readonly id: NodeId;
-  /** It answers the broker that was asked. */
+  /** Reachable from the responding broker. */
   readonly isUp: boolean;
 }
 
-/** How the cluster is, as one broker knows it. */
+/** Cluster health as seen by one broker. */
 export interface ClusterHealth {
   readonly clusterId: string;
   /** Absent from a broker that predates feature levels, which implies level 1. */
   readonly featureLevel?: number | undefined;
-  /** The active controller; undefined while none answers. */
+  /** The active controller; undefined if none responds. */
   readonly controllerId: NodeId | undefined;
   readonly controllers: readonly ControllerHealth[];
-  /** Also those that are fenced. */
+  /** Includes fenced brokers. */
   readonly brokers: readonly BrokerHealth[];
   readonly partitionCount: number;
-  /** Nobody leads them. */
   readonly leaderless: AffectedPartitions;
-  /** Some of their replicas are not in sync. */
+  /** The ISR is smaller than the replica set. */
   readonly underReplicated: AffectedPartitions;
-  /** They take no writes of `acks=all`. */
+  /** These partitions reject `acks=all` writes. */
   readonly belowMinInSync: AffectedPartitions;
 }
 
-/** Records of one replica. */
+/** An offset range of one replica. */
 export interface ReplicaRange {
   readonly id: PartitionId;
-  /** In the batch where it begins. */
+  /** The range starts with the batch that contains this offset. */
   readonly from: Offset;
-  /** No batch that reaches past it; committed, or replicas may rightly differ. */
+  /** Excludes batches that extend past it. Must be committed, or healthy replicas may differ. */
   readonly below: Offset;
 }
 
-/** What a replica holds of a range. Replicas that give the same answer hold the same bytes. */
+/** The checksum of a range. Replicas with equal checksums hold the same data. */
 export interface RangeChecksum {
-  /** CRC-32C over the headers of the batches, in each of which is that of its records. */
+  /** CRC-32C over the batch headers, each of which includes the CRC of its records. */
   readonly checksum: number;
-  /** Behind the last batch of it: a long range is answered in parts, which are the same everywhere. */
+  /** Where to continue. Long ranges are paged, at the same boundaries on every replica. */
   readonly nextOffset: Offset;
   readonly byteLength: number;
   /**
@@ -102,7 +101,7 @@ export interface PartitionDescription {
   readonly leaderEpoch: number;
   readonly replicas: readonly NodeId[];
   readonly inSyncReplicas: readonly NodeId[];
-  /** Where a reassignment that is under way puts the replicas, the preferred leader first; empty when they stay. */
+  /** The target of a reassignment in progress, preferred leader first; otherwise empty. */
   readonly targetReplicas: readonly NodeId[];
 }
 
@@ -112,7 +111,6 @@ export interface TopicDescription {
   readonly partitions: readonly PartitionDescription[];
 }
 
-/** A topic by either of its identities. */
 export type TopicReference = { readonly name: string } | { readonly topicId: TopicId };
 
 export interface NewTopic {
@@ -120,7 +118,7 @@ export interface NewTopic {
   /** Undefined takes the cluster's default. */
   readonly partitionCount: number | undefined;
   readonly replicationFactor: number | undefined;
-  /** Keys and texts of the topic configuration table. */
+  /** Topic config overrides, unparsed. */
   readonly config: ReadonlyMap<string, string>;
 }
 
@@ -162,7 +160,7 @@ export interface ListOffsetsEntry {
 }
 
 export interface ListedOffset {
-  /** Undefined: no record is that new. Where damaged records may be the first of a time, the first of them. */
+  /** Undefined if no record is that recent. If the match may lie in a corrupt range, its start. */
   readonly offset: Offset | undefined;
   readonly timestampMs: number | undefined;
   readonly leaderEpoch: number;

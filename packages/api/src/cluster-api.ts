@@ -1,4 +1,4 @@
-// The operations that a cluster offers to its clients, in no protocol: transports call it, the broker fulfils it.
+// The protocol-independent client API. Transports call it and the broker implements it.
 
 import type { NodeId, Offset, PartitionId } from "@varve/model";
 import type {
@@ -24,19 +24,20 @@ import type { ElectionKind, Reassignment } from "./controller-api.ts";
 import type { FetchRequest, FetchResult, ProduceRequest, ProduceResult } from "./data.ts";
 
 /**
- * Every call may reject with `ClusterError` when it failed as a whole; answers with several items hold one for each item of the
- * request, in its order. The signal aborts when nobody waits for the answer any more; what was begun may still take effect.
+ * A call that fails as a whole rejects with `ClusterError`. Batched calls return one result per
+ * item, in request order. The signal aborts when the client stops waiting; work already started may
+ * still take effect.
  */
 export interface ClusterApi {
   /**
-   * Appends are made in the order of the calls, before the first turn of the loop where the log has room. Resolves when each entry
-   * has its outcome. For acks "none", the transport sends no response.
+   * Appends in call order, synchronously unless the log applies backpressure. Resolves when every
+   * entry has a result. For acks "none", the transport sends no response.
    */
   produce(request: ProduceRequest, signal: AbortSignal): Promise<readonly ProduceResult[]>;
   fetch(request: FetchRequest, signal: AbortSignal): Promise<readonly FetchResult[]>;
 
   describeCluster(signal: AbortSignal): Promise<ClusterDescription>;
-  /** Names after `after`, in order of code units. */
+  /** Lists topics whose names sort after `after`, in code unit order. */
   listTopics(after: string, limit: number | undefined, signal: AbortSignal): Promise<TopicPage>;
   describeTopics(topics: readonly TopicReference[], signal: AbortSignal): Promise<readonly Outcome<TopicDescription>[]>;
   createTopics(topics: readonly NewTopic[], validateOnly: boolean, signal: AbortSignal): Promise<readonly Outcome<TopicSummary>[]>;
@@ -50,30 +51,37 @@ export interface ClusterApi {
   initProducerId(signal: AbortSignal): Promise<ProducerIdentity>;
 
   describeHealth(signal: AbortSignal): Promise<ClusterHealth>;
-  /** @param partitions empty for all that have another leader than they could. @returns who leads. */
+  /**
+   * @param partitions empty for all partitions that need an election.
+   * @returns each partition's leader.
+   */
   electLeaders(
     partitions: readonly PartitionId[],
     kind: ElectionKind,
     signal: AbortSignal,
   ): Promise<readonly Outcome<{ readonly id: PartitionId; readonly leader: NodeId }>[]>;
-  /** Answered when the moves have begun; they are through when no replica is missing from the in-sync sets. */
+  /** Resolves once the reassignments start. They complete when all target replicas are in the ISR. */
   reassignPartitions(changes: readonly Reassignment[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /**
-   * Makes the broker that is asked hand its leaderships to others and take none, until it is told otherwise or starts again.
-   * @param brokerId who is meant. @throws {ClusterError} INVALID_REQUEST when that is another one; its message says where to ask.
+   * Makes the receiving broker give up its leaderships and accept none, until reversed or
+   * restarted.
+   * @throws {ClusterError} INVALID_REQUEST if `brokerId` is another broker; the message gives its
+   * address.
    */
   setDraining(brokerId: NodeId, isDraining: boolean, signal: AbortSignal): Promise<void>;
   /**
-   * Forgets a node that will not come back, as a broker and as a controller; any broker is asked. One that is started again all the same registers as a
-   * new broker. @throws {ClusterError} BROKER_ID_NOT_REGISTERED, also when it was removed before; INVALID_REQUEST while it is up or has replicas.
+   * Unregisters a decommissioned node as both broker and controller. Any broker accepts this. If
+   * the node restarts anyway, it registers as a new broker.
+   * @throws {ClusterError} BROKER_ID_NOT_REGISTERED, also if already removed; INVALID_REQUEST while
+   * the node is up or has replicas.
    */
   removeBroker(brokerId: NodeId, signal: AbortSignal): Promise<void>;
-  /** As `ControllerApi.addController`; any broker is asked. */
+  /** Any broker forwards this to `ControllerApi.addController`. */
   addController(nodeId: NodeId, address: string, signal: AbortSignal): Promise<void>;
   /**
-   * What the broker that is asked holds, whether it leads the partition or follows.
-   * @param brokerId who is meant. @throws {ClusterError} INVALID_REQUEST when that is another one; OFFSET_OUT_OF_RANGE; CORRUPT_MESSAGE when what
-   * stands there is damaged; UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER when it has no replica.
+   * Checksums the receiving broker's replica, whether leader or follower.
+   * @throws {ClusterError} INVALID_REQUEST if `brokerId` is another broker; OFFSET_OUT_OF_RANGE;
+   * CORRUPT_MESSAGE; UNKNOWN_TOPIC_OR_PARTITION or NOT_LEADER_OR_FOLLOWER if it has no replica.
    */
   checksumRecords(brokerId: NodeId, range: ReplicaRange, signal: AbortSignal): Promise<RangeChecksum>;
 }

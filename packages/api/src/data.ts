@@ -2,12 +2,12 @@
 
 import type { Failure, Offset, PartitionId } from "@varve/model";
 
-/** When a write is answered: never; in the leader's log; on the disks of all in-sync replicas. */
+/** When a write is acknowledged: never, once the leader appends it, or once the ISR commits it. */
 export type Acks = "none" | "leader" | "all";
 
 export interface ProduceRequest {
   readonly acks: Acks;
-  /** How long the answer may take, in milliseconds; past it each entry without an outcome fails with REQUEST_TIMED_OUT. */
+  /** Entries still pending after this long fail with REQUEST_TIMED_OUT. */
   readonly timeoutMs: number;
   /** At most one entry for each partition. */
   readonly entries: readonly ProduceEntry[];
@@ -15,9 +15,9 @@ export interface ProduceRequest {
 
 export interface ProduceEntry {
   readonly id: PartitionId;
-  /** The epoch that the client believes in; undefined skips the check. */
+  /** The client's current leader epoch; undefined skips the check. */
   readonly leaderEpoch: number | undefined;
-  /** One record batch with base offset 0. It becomes the cluster's: it is stamped in place. */
+  /** One record batch with base offset 0. The broker takes ownership and modifies it in place. */
   readonly batch: Uint8Array;
 }
 
@@ -25,7 +25,7 @@ export type ProduceResult =
   | {
       readonly kind: "stored";
       readonly baseOffset: Offset;
-      /** The broker's time, for a topic of LogAppendTime. */
+      /** The broker's timestamp, if the topic uses LogAppendTime. */
       readonly appendTimeMs: number | undefined;
       readonly logStart: Offset;
     }
@@ -35,14 +35,14 @@ export interface FetchRequest {
   readonly maxWaitMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;
-  /** Asked whenever records are gathered: what whoever sends the answer can take by then, should it be less than `maxBytes`. */
+  /** The transport's current capacity, which may lower `maxBytes`. Called on each read attempt. */
   readonly bytesMaxNow?: () => number;
   readonly entries: readonly FetchEntry[];
 }
 
 export interface FetchEntry {
   readonly id: PartitionId;
-  /** The next record that is wanted. */
+  /** The fetch offset. */
   readonly from: Offset;
   readonly maxBytes: number;
   readonly leaderEpoch: number | undefined;
@@ -53,16 +53,19 @@ export type FetchResult =
       readonly kind: "batches";
       readonly highWatermark: Offset;
       readonly logStart: Offset;
-      /** Whole batches back to back; the first may begin before `from`. Shared memory: not to be changed. */
+      /**
+       * Concatenated whole batches; the first may start before `from`. Shared memory: do not
+       * modify.
+       */
       readonly chunks: readonly Uint8Array[];
       readonly byteLength: number;
     }
   | {
       readonly kind: "failed";
       readonly failure: Failure;
-      /** With OFFSET_OUT_OF_RANGE: what the log holds. */
+      /** With OFFSET_OUT_OF_RANGE: the log's bounds. */
       readonly highWatermark?: Offset;
       readonly logStart?: Offset;
-      /** With CORRUPT_MESSAGE: where reading can go on behind the damage. */
+      /** With CORRUPT_MESSAGE: the first offset after the corrupt range. */
       readonly resumeAt?: Offset;
     };

@@ -1,42 +1,48 @@
-// How the nodes of a cluster reach each other, in no protocol: calls to a controller, and streams of messages. A node is given `ConnectPeer`
-// and offers `PeerApi`; the transport lies between the two.
+// Protocol-independent calls and streams between nodes. A node connects through `ConnectPeer` and
+// serves `PeerApi`; a transport joins the two.
 
 import type { ClusterError, FeatureLevelRange, NodeId, Offset, PartitionId } from "@varve/model";
 import type { ControllerApi } from "./controller-api.ts";
 import type { FollowerMessage, LeaderMessage } from "./replication.ts";
 
-/** Who is at the other end. Every stream begins with it, so that nobody takes a node of another cluster, or a later life of one, for it. */
+/** Sent at the start of every stream, to detect a node of another cluster or incarnation. */
 export interface PeerIdentity {
   readonly clusterId: string;
   readonly nodeId: NodeId;
-  /** UUID text, drawn at each start of the process. */
+  /** A UUID generated at each process start. */
   readonly incarnation: string;
-  /** `host:port` where it is reached, as it says itself: for those who do not know it yet. */
+  /** The node's advertised `host:port`, for peers that do not know it yet. */
   readonly address?: string;
 }
 
-/** One end of a stream: what its owner may do. */
+/** The sending side of one end of a stream. */
 export interface PeerStream<Sent> {
-  /** @returns false when the transport holds enough: the owner waits for `room`. The message is taken in either case; ignored once closed. */
+  /**
+   * Queues the message, or ignores it once closed.
+   * @returns false if the buffer is full; the caller should then wait for `room`.
+   */
   send(message: Sent): boolean;
-  /** Ends the stream for both; `closed` follows on this side too. @param error what the other side is told; absent for an orderly end. */
+  /**
+   * Closes both ends; `closed` also fires locally.
+   * @param error sent to the peer; absent for a clean close.
+   */
   close(error?: ClusterError): void;
 }
 
-/** What the owner of one end is told. Calls never nest, and none comes during a call that the owner makes on the stream. */
+/** Stream callbacks. They never nest, and never fire during a call on the `PeerStream`. */
 export interface PeerStreamEvents<Received> {
   message(message: Received): void;
-  /** `send` returned false before; now there is room again. */
+  /** The buffer has drained after `send` returned false. */
   room(): void;
-  /** The last call of all, and exactly one. `error` says why; absent after an orderly end. */
+  /** The final callback, fired exactly once. `error` is undefined after a clean close. */
   closed(error: ClusterError | undefined): void;
 }
 
-/** The metadata log as brokers follow it. What the bytes are is the metadata package's: lists of records. */
+/** A message of the metadata stream. The metadata package encodes `records`. */
 export type MetadataUpdate =
-  /** A part of all that entries up to `index` came to. With the last part it replaces what the follower holds. */
+  /** One chunk of a snapshot at `index`. The complete snapshot replaces the follower's state. */
   | { readonly kind: "snapshot"; readonly index: number; readonly records: Uint8Array; readonly isLast: boolean }
-  /** The entry at `index`, which follows the one before; empty for one that changes nothing. */
+  /** The next log entry; `records` is empty for a no-op. */
   | { readonly kind: "entry"; readonly index: number; readonly records: Uint8Array };
 
 export interface NodeDescription {
@@ -79,25 +85,25 @@ export interface NodeApi {
   logPositions(queries: readonly LogPositionQuery[], signal: AbortSignal): Promise<readonly LogPosition[]>;
 }
 
-/** What a node offers to the other nodes of its cluster. Opening a stream may throw `ClusterError`, which refuses it. */
+/** What a node serves to its peers. An `accept` method rejects a stream by throwing `ClusterError`. */
 export interface PeerApi {
-  /** Answers NOT_CONTROLLER where it does not lead the quorum. */
+  /** Rejects with NOT_CONTROLLER unless this node leads the quorum. */
   readonly controller: ControllerApi;
   readonly node: NodeApi;
-  /** Messages of the quorum, as bytes that `raft` encodes; they go one way. */
+  /** A one-way stream of encoded Raft messages. */
   acceptQuorum(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array>;
-  /** One snapshot of the quorum, in pieces; an orderly end says that it is whole. */
+  /** One Raft snapshot, in chunks. A clean close marks it complete. */
   acceptSnapshot(from: PeerIdentity, stream: PeerStream<never>): PeerStreamEvents<Uint8Array>;
-  /** A snapshot of the metadata, then each entry that is committed, for as long as the stream is open. */
+  /** Streams a metadata snapshot, then every committed entry. */
   acceptMetadata(from: PeerIdentity, stream: PeerStream<MetadataUpdate>): PeerStreamEvents<never>;
-  /** A follower's broker copies from this one. */
+  /** Replicates partitions led here to a follower broker. */
   acceptReplication(from: PeerIdentity, stream: PeerStream<LeaderMessage>): PeerStreamEvents<FollowerMessage>;
 }
 
-/** Another node as this one reaches it. It connects when first used and again when the connection was lost; it never retries a call or stream. */
+/** A connection to a peer. Connects and reconnects lazily, but never retries a call or stream. */
 export interface PeerConnection {
   readonly address: string;
-  /** Rejects with NETWORK_EXCEPTION where no answer came. */
+  /** Rejects with NETWORK_EXCEPTION if no response arrives. */
   readonly controller: ControllerApi;
   readonly node: NodeApi;
   openQuorum(events: PeerStreamEvents<never>): PeerStream<Uint8Array>;
@@ -105,13 +111,16 @@ export interface PeerConnection {
   openMetadata(events: PeerStreamEvents<MetadataUpdate>): PeerStream<never>;
   openReplication(events: PeerStreamEvents<LeaderMessage>): PeerStream<FollowerMessage>;
   /**
-   * A stream without messages that lasts as long as the other process: it closes at once when that ends or cannot be reached, and stays open
-   * while that only stands still. In order, without an error, it ends only where the other process says that it is about to stop.
+   * Opens a liveness stream, which carries no messages. It fails as soon as the peer exits or is
+   * unreachable, but stays open if the peer merely stalls. A clean close announces a shutdown.
    */
   openPresence(events: PeerStreamEvents<never>): PeerStream<never>;
   /** Ends all calls and streams. */
   close(): Promise<void>;
 }
 
-/** @param address `host:port` of a node's listener for the cluster. @param nodeId who is expected there: any other refuses. */
+/**
+ * @param address `host:port` of a cluster listener.
+ * @param nodeId the expected node; any other rejects the connection.
+ */
 export type ConnectPeer = (address: string, nodeId: NodeId) => PeerConnection;

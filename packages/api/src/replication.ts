@@ -1,52 +1,54 @@
-// How a follower's broker copies what a leader's broker holds: one stream between the two, all partitions that they share on it.
+// Messages of the replication stream, which carries all partitions between one leader and follower.
 //
-//   follower: "position" of each partition ► leader compares: "diverging" or "out-of-range" (the follower cuts, and says its position again with the
-//   next generation), "refused", or batches from there on, as they are appended ► follower appends, syncs, says "progress" ► high watermark
+// 1. The follower sends a "position" for each partition.
+// 2. The leader responds "diverging" or "out-of-range" (the follower truncates and starts over), or
+// "refused", or pushes batches from that position on.
+// 3. The follower appends, syncs and sends "progress", which advances the high watermark.
 //
-// Every entry bears the leader epoch and the generation that it is about. What bears another than the present one is dropped, by either side.
+// Both sides drop entries whose leader epoch or generation is not current.
 
 import type { Failure, Offset, PartitionId } from "@varve/model";
 
-/** What a message is about. */
+/** The header of every entry. */
 export interface ReplicationSubject {
   readonly id: PartitionId;
   readonly leaderEpoch: number;
-  /** Of the position that the follower has said last of this partition. Counts up from 1 with each one on this stream, whichever partition it is of. */
+  /** Identifies the partition's latest position. One counter per stream, starting at 1. */
   readonly generation: number;
 }
 
 export type FollowerEntry =
-  /** The follower begins here, or again: it takes batches from `logEnd` on. */
+  /** Starts or restarts replication at `logEnd`. */
   | (ReplicationSubject & {
       readonly kind: "position";
-      /** Of the last batch in its log; undefined when the log is empty. */
+      /** The epoch of the follower's last batch; undefined if its log is empty. */
       readonly lastEpoch: number | undefined;
       readonly logEnd: Offset;
       readonly durableEnd: Offset;
       readonly logStart?: Offset;
       readonly cleanedOffset?: Offset;
     })
-  /** How far its log has come, and how far its disk: nothing below is lost to a power cut. */
+  /** Reports how far the follower has appended and fsynced. */
   | (ReplicationSubject & {
       readonly kind: "progress";
       readonly logEnd: Offset;
       readonly durableEnd: Offset;
-      /** Everything below it is deleted there for good; absent from who does not say it. */
+      /** The follower's durable log start offset, if it reports one. */
       readonly logStart?: Offset;
       /** Its log is compacted below this offset; absent if it never was. */
       readonly cleanedOffset?: Offset;
     })
-  /** It follows this partition here no longer. */
+  /** Stops replicating the partition on this stream. */
   | (ReplicationSubject & { readonly kind: "leave" });
 
 export interface FollowerMessage {
   readonly entries: readonly FollowerEntry[];
-  /** Bytes of batches that the leader may send more than before. A stream begins without any. */
+  /** Additional batch bytes the leader may send. A stream starts with no credit. */
   readonly creditBytes: number;
 }
 
 export type LeaderEntry =
-  /** Batches that continue at the follower's log end; without any, only the watermarks have changed. */
+  /** Batches that continue the follower's log. An entry without batches updates the watermarks. */
   | (ReplicationSubject & {
       readonly kind: "batches";
       /** Records below it are committed. */
@@ -54,18 +56,22 @@ export type LeaderEntry =
       readonly logStart: Offset;
       /** The highest and lowest compaction progress among all replicas; absent if none has begun. */
       readonly cleaning?: { readonly targetOffset: Offset; readonly cleanedByAll: Offset };
-      /** Whole batches back to back. Shared memory at the leader: not to be changed. */
+      /** Concatenated whole batches. Shared memory on the leader: do not modify. */
       readonly chunks: readonly Uint8Array[];
       readonly byteLength: number;
     })
   /**
-   * The logs differ behind `endOffset`, where the leader's batches of `epoch` and of those before it end. `epoch` is the follower's last one or the
-   * largest below it that the leader knows; undefined when it knows none: then the follower's whole log goes. Source: KIP-101, KIP-279.
+   * The logs diverge after `endOffset`, where `epoch` ends on the leader. `epoch` is the leader's
+   * largest epoch not above the follower's last. If there is none, the follower discards its whole
+   * log. See KIP-101 and KIP-279.
    */
   | (ReplicationSubject & { readonly kind: "diverging"; readonly epoch: number | undefined; readonly endOffset: Offset })
-  /** The follower's end lies below the leader's start: it begins again at `logStart`. */
+  /** The follower's log end is outside the leader's log. It must restart at `logStart`. */
   | (ReplicationSubject & { readonly kind: "out-of-range"; readonly logStart: Offset })
-  /** The leader serves this partition not, or not yet, in this epoch; the follower asks again later, or when the metadata says more. */
+  /**
+   * The leader cannot serve the partition in this epoch. The follower retries after a backoff or a
+   * metadata change.
+   */
   | (ReplicationSubject & { readonly kind: "refused"; readonly failure: Failure });
 
 export interface LeaderMessage {

@@ -1,15 +1,15 @@
-// Ends requests that wait too long for their answer. One sweep for all of them: writes wait a millisecond as a rule and half a minute
-// at most, so a timer for each would cost more than it is worth.
+// Expires pending requests in one periodic sweep. Most writes finish in about a millisecond, so a
+// timer per request would be wasteful.
 
 import type { Clock, Timer } from "@varve/runtime";
 
 export interface Waiting {
   readonly deadlineMs: number;
-  /** Called once when the deadline has passed and the request is still there. */
+  /** Called once if the request is still pending after its deadline. */
   expire(): void;
 }
 
-/** How late an answer's end may be found. */
+/** A request may expire up to this much late. */
 export const sweepIntervalMs = 100;
 
 export class AnswerDeadlines {
@@ -34,7 +34,7 @@ export class AnswerDeadlines {
     this.#waiting.delete(waiting);
   }
 
-  /** Ends all that wait. */
+  /** Expires all pending requests. */
   close(): void {
     this.#timer?.cancel();
     for (const waiting of [...this.#waiting]) waiting.expire();

@@ -1,11 +1,11 @@
-// One attempt at something that may never answer: it ends with the caller's patience or with its own time.
+// Runs an async operation with a timeout and an abort signal.
 
 import { ClusterError } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
 /**
- * Settles as `work` does, unless time or the caller's signal end it first; what was begun may still take effect then.
- * @throws REQUEST_TIMED_OUT past `timeoutMs`, the signal's reason when it aborts, else what `work` throws.
+ * Settles with `work`, unless it times out or is aborted first. The work may still take effect.
+ * @throws REQUEST_TIMED_OUT after `timeoutMs`, the signal's reason, or the error from `work`.
  */
 export function attempt<T>(clock: Clock, timeoutMs: number, signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {

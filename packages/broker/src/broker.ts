@@ -1,4 +1,4 @@
-// One broker: a member of the cluster that holds partitions and answers clients. This file ties its parts together; what it does is theirs.
+// Wires a broker's components together and manages their start and shutdown.
 
 import type {
   ClusterApi,
@@ -54,13 +54,13 @@ import { Replication } from "./replication/replication.ts";
 
 export interface BrokerOptions {
   readonly nodeId: NodeId;
-  /** Of this start of the broker. */
+  /** Identifies this start of the broker. */
   readonly incarnation: string;
   /** Failure domains. */
   readonly rack: string;
   readonly host: string;
   readonly heartbeatIntervalMs: number;
-  /** A follower that has not caught up for so long leaves the in-sync set. */
+  /** `replica.lag.time.max.ms` */
   readonly lagTimeMaxMs: number;
   readonly groups: GroupOptions;
   /** Absent on a single node, where the whole log is committed. */
@@ -70,13 +70,14 @@ export interface BrokerOptions {
 }
 
 export interface Broker {
-  /** One for each client listener: what it says of addresses is what that listener's clients can use (`BrokerImage.addresses` by position). */
+  /** The API for one client listener. Responses use that index into `BrokerImage.addresses`. */
   api(listener: number): ClusterApi;
   groupApi(listener: number): GroupApi;
   /**
-   * Registers and follows the metadata; resolves when the image that holds the registration is in force here.
-   * @param addresses where clients reach the broker, one for each listener. @param clusterAddress where other nodes do; empty when it is alone.
-   * @throws the signal's reason; {ClusterError} when the cluster refuses this broker for good.
+   * Registers and follows the metadata. Resolves once the registration is applied locally.
+   * @param addresses the advertised address of each client listener.
+   * @param clusterAddress the address for other nodes; empty on a single node.
+   * @throws the signal's reason; {ClusterError} if registration fails permanently.
    */
   start(addresses: readonly string[], clusterAddress: string, signal: AbortSignal): Promise<void>;
   /** `PeerApi.acceptReplication`. */
@@ -85,23 +86,26 @@ export interface Broker {
   logBounds(ids: readonly PartitionId[]): readonly LogBounds[];
   /** `NodeApi.logPositions`. */
   logPositions(queries: readonly LogPositionQuery[]): readonly LogPosition[];
-  /** Hands its leaderships to others, for at most so long; resolves at once where there are no others. */
+  /** Hands leaderships to other brokers, if there are any, waiting at most `graceMs`. */
   drain(graceMs: number): Promise<void>;
-  /** For a broker that has drained and whose stop is known: resolves when no write waits for it any more, or soon. */
+  /**
+   * After draining and announcing shutdown, waits briefly to be fenced, so that no write waits for
+   * this broker.
+   */
   waitForRelease(): Promise<void>;
-  /** Waiting requests end; the logs are the caller's to close. */
+  /** Ends pending requests. The caller closes the logs. */
   close(): void;
   /** See `ControllerLink.orphaned`. */
   readonly orphaned: Failure | undefined;
   readonly partitionCount: number;
-  /** All that live here, for those who look. */
+  /** All local partitions, for inspection. */
   partitions(): Iterable<Partition>;
-  /** The metadata that is in force here, and the index of the last entry in it. */
+  /** The applied metadata, and the index of its last entry. */
   readonly image: MetadataImage;
   readonly imageIndex: number;
 }
 
-/** How long a start waits for logs that have to be made. */
+/** How long startup waits for missing logs to be created. */
 export const firstLogsMsMax = 10_000;
 
 export function createBroker(
@@ -207,7 +211,7 @@ export function createBroker(
     void followMetadata({ clock, entropy, logger, connect, controllers, clusterId, committedIndex }, listener, life.signal);
   }
 
-  /** Resolves when the logs of the first image are there; or soon, for one that the disk does not make must not keep the others from being served. */
+  /** Waits for the first image's logs, with a timeout so that one stuck log cannot block the rest. */
   async function firstLogs(signal: AbortSignal): Promise<void> {
     try {
       await attempt(clock, firstLogsMsMax, signal, (within) => metadata.waitApplied(1, within));
@@ -240,7 +244,7 @@ export function createBroker(
         if (quorum?.accepts(image) === false) return;
         options.onImage?.(image);
         controllers.follow(image, index);
-        // What was committed before speaks of the life before this one.
+        // Skip images from before this incarnation registered.
         isKnown ||= image.brokers.get(nodeId)?.incarnation === incarnation;
         if (isKnown) metadata.commit(image, index);
       });
@@ -253,7 +257,7 @@ export function createBroker(
       );
       logs.noteLossTold();
       await metadata.waitImage(1, signal);
-      // Alone there is nobody to hand anything over to.
+      // A single node has no broker to hand leadership to.
       if (cluster.connect !== undefined) leads.start();
       await firstLogs(signal);
       repairs?.start();

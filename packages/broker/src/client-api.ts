@@ -1,4 +1,4 @@
-// The cluster's operations as clients of one listener have them: each is a handler's, or the controller's.
+// Implements `ClusterApi` for one listener by routing each call to a handler or the controller.
 
 import type { ClusterApi, NewTopic } from "@varve/api";
 import { ClusterError } from "@varve/model";
@@ -14,7 +14,7 @@ import { produce } from "./handlers/produce.ts";
 import { removeBroker } from "./handlers/remove-broker.ts";
 import { describeCluster, describeConfigs, describeTopics, listTopics } from "./handlers/topics.ts";
 
-/** @param listener which of a broker's addresses these clients can use. */
+/** @param listener the index of the broker address to advertise to these clients. */
 export function clientApi(context: BrokerContext, listener: number): ClusterApi {
   const { link, metadata, producerIds } = context;
   return {
@@ -60,7 +60,10 @@ export function clientApi(context: BrokerContext, listener: number): ClusterApi 
   };
 }
 
-/** New partitions need room on the disk like writes do. Where there are other brokers, these may have it. @throws {ClusterError} KAFKA_STORAGE_ERROR */
+/**
+ * Rejects new partitions if the only broker's disk is full.
+ * @throws {ClusterError} KAFKA_STORAGE_ERROR
+ */
 function refuseWithoutRoom({ logs, metadata }: BrokerContext): void {
   const { writeRefusal } = logs;
   if (writeRefusal !== undefined && metadata.image.brokers.size <= 1) throw new ClusterError(writeRefusal.code, writeRefusal.message);

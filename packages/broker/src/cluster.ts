@@ -1,4 +1,4 @@
-// The rest of the cluster as a broker is given it. In a cluster of one node all of it is this process.
+// A broker's access to the controllers, the metadata and other brokers.
 
 import type { ConnectPeer, ControllerApi } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
@@ -9,21 +9,22 @@ export interface KnownController {
   readonly api: ControllerApi;
 }
 
-/** Told of the committed image whenever there is another one. `index` is that of the entry which led to it. */
+/** Called with each committed image and the index of its last entry. */
 export type MetadataListener = (image: MetadataImage, index: number) => void;
 
 export interface BrokerCluster {
-  /** The controllers that the settings name; the one in this process by a call, the others through a transport. At least one. */
+  /** The configured controllers, local or remote. Never empty. */
   readonly controllers: readonly KnownController[];
   /**
-   * The committed metadata, from the controller in this process; undefined: it is followed from another node's. The listener knows what that
-   * controller answers before the answer leaves. @returns what ends it.
+   * Subscribes to the in-process controller; undefined if there is none. The listener sees each
+   * change before that controller acknowledges it.
+   * @returns a function that unsubscribes.
    */
   readonly metadata: ((listener: MetadataListener) => () => void) | undefined;
-  /** Whether the controller in this process, where there is one, knows of a leader: without one its metadata stands still. */
+  /** False while an in-process controller knows no quorum leader, and so gets no new metadata. */
   readonly isLed: () => boolean;
   /** Undefined in a cluster of one node. */
   readonly connect: ConnectPeer | undefined;
-  /** Where those on other nodes are reached. */
+  /** The configured controller addresses. */
   readonly voters: readonly { readonly nodeId: NodeId; readonly address: string }[];
 }

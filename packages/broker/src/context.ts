@@ -1,4 +1,4 @@
-// What every handler is given: the broker's parts, and what it counts.
+// The components and metrics passed to every request handler.
 
 import type { LogStore } from "@varve/log";
 import type { Compression, NodeId } from "@varve/model";
@@ -24,7 +24,7 @@ export interface BrokerContext {
   readonly compression: Compression;
   readonly logs: LogStore;
   readonly partitions: Partitions;
-  /** The image that is in force here. */
+  /** The locally applied metadata. */
   readonly metadata: Pick<AppliedMetadata, "image" | "waitImage">;
   readonly link: ControllerLink;
   readonly membership: Membership;

@@ -1,17 +1,17 @@
-// The memory in which fetches gather their answers. What is in memory is gathered in the turn of the loop in which it begins: so much in each
-// turn, so that the thousands that wake at one append do not answer at once. What the disk must bring has a share of its own, so that nobody
-// who reads the newest records waits for a disk.
+// Memory budgets for building fetch responses. Cached reads are limited per event loop turn, since
+// one append can wake thousands of fetches. Disk reads have a separate budget, so they never delay
+// tail reads.
 
 import type { Clock, Timer } from "@varve/runtime";
 
-/** What all fetches together may gather in one turn of the loop; a single one that asks for more gathers alone. */
+/** Bytes that all fetches may read per event loop turn. A larger fetch runs alone. */
 export const gatheringBytesMax = 67_108_864;
-/** What the answers may hold that are being read from the disk; a single one that asks for more is read alone. */
+/** Bytes reserved by fetches that read from disk. A larger fetch runs alone. */
 export const diskGatheringBytesMax = 33_554_432;
 
-/** How long somebody waits for room. */
+/** Limits a wait for budget. */
 export interface Patience {
-  /** By the monotonic clock. */
+  /** A monotonic clock time. */
   readonly untilMs: number;
   readonly signal: AbortSignal;
 }
@@ -21,7 +21,7 @@ interface Waiter {
   readonly enter: () => void;
 }
 
-/** Bytes that may be held at once, given first come, first served. Who waits is bounded by the requests in flight. */
+/** A FIFO semaphore over bytes. The number of requests in flight bounds its queue. */
 class Share {
   readonly #clock: Clock;
   readonly #bytesMax: number;
@@ -38,7 +38,7 @@ class Share {
     return this.#waiting.size === 0 && this.#fits(bytes);
   }
 
-  /** @returns whether `bytes` were taken; a promise of it where others are before. */
+  /** @returns whether `bytes` were reserved, as a promise if the caller has to queue. */
   take(bytes: number, { untilMs, signal }: Patience): boolean | Promise<boolean> {
     if (this.has(bytes)) {
       this.#takenBytes += bytes;
@@ -48,7 +48,7 @@ class Share {
     return waitMs > 0 && !signal.aborted && this.#wait(bytes, waitMs, signal);
   }
 
-  /** Takes them whether they fit or not: others wait for that. */
+  /** Reserves bytes even beyond the limit. */
   exceed(bytes: number): void {
     this.#takenBytes += bytes;
   }
@@ -95,7 +95,7 @@ export class FetchRoom {
   readonly #clock: Clock;
   readonly #turns: Share;
   readonly #disk: Share;
-  /** Given back when this turn of the loop has ended. */
+  /** Released at the end of this event loop turn. */
   #turnBytes = 0;
   #diskBytes = 0;
   #isDeferred = false;
@@ -107,9 +107,9 @@ export class FetchRoom {
   }
 
   /**
-   * Takes room for what is in memory, up to the end of the turn in which it is taken. Others before mean later turns, whatever the disk does:
-   * that wait ends with `signal` only, for those whose time is up at the same moment are to have their records, too.
-   * @returns whether it was taken.
+   * Reserves bytes for cached reads until the end of the turn. The wait never depends on the disk
+   * and has no deadline, so that fetches which expire together still get their records.
+   * @returns false if `signal` aborts first.
    */
   enterTurn(bytes: number, signal: AbortSignal): boolean | Promise<boolean> {
     const taken = this.#turns.take(bytes, { untilMs: Number.POSITIVE_INFINITY, signal });
@@ -121,23 +121,26 @@ export class FetchRoom {
     });
   }
 
-  /** More came than was taken: it counts up to the end of this turn. */
+  /** Charges bytes read beyond the reservation to this turn. */
   exceed(bytes: number): void {
     this.#turns.exceed(bytes);
     this.#leaveTurn(bytes);
   }
 
-  /** Whether `takeDisk` would return true. */
+  /** Whether `reserveDisk` would succeed at once. */
   hasDisk(bytes: number): boolean {
     return this.#disk.has(bytes);
   }
 
-  /** Takes room for an answer that the disk must bring. @returns whether it was taken, in its time. */
+  /**
+   * Reserves bytes for a disk read.
+   * @returns false on timeout or abort.
+   */
   takeDisk(bytes: number, patience: Patience): boolean | Promise<boolean> {
     return this.#disk.take(bytes, patience);
   }
 
-  /** The answer is made: its room is free once this turn of the loop, in which it is handed over, has ended. */
+  /** Releases a disk reservation at the end of this turn, once the transport has the response. */
   leaveDisk(bytes: number): void {
     this.#diskBytes += bytes;
     this.#defer();

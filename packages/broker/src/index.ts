@@ -1,4 +1,4 @@
-// A broker: answers requests, and turns metadata changes into partitions. Not how requests come in, not how logs are stored.
+// The broker: handles requests and applies metadata changes to local partitions.
 
 export { type Broker, type BrokerOptions, createBroker } from "./broker.ts";
 export type { BrokerCluster, KnownController, MetadataListener } from "./cluster.ts";

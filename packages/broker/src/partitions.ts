@@ -1,4 +1,4 @@
-// The partitions that live on this broker, found by identity on the data path and by number of all in metrics.
+// The registry of this broker's partitions.
 
 import { emptyImage, type MetadataImage } from "@varve/metadata";
 import type { Failure, PartitionId, TopicId } from "@varve/model";
@@ -7,11 +7,11 @@ import type { Led, Partition } from "@varve/partition";
 export class Partitions {
   readonly #image: () => MetadataImage;
   readonly #byTopic = new Map<TopicId, Map<number, Partition>>();
-  /** Why partitions of these topics may be missing, although the metadata has them. */
+  /** Disk errors that explain why a topic's assigned partitions are missing. */
   readonly #failures = new Map<TopicId, Failure>();
   #count = 0;
 
-  /** @param image what this broker knows of those that live elsewhere. */
+  /** @param image used to choose the error for a partition that is not local. */
   constructor(image: () => MetadataImage = () => emptyImage) {
     this.#image = image;
   }
@@ -55,7 +55,7 @@ export class Partitions {
     this.#failures.delete(topicId);
   }
 
-  /** Why there is no partition of this identity here. */
+  /** Returns the error for a partition that is not in the registry. */
   missing(id: PartitionId): Failure {
     const failure = this.#failures.get(id.topicId);
     if (failure !== undefined) return failure;
@@ -67,7 +67,7 @@ export class Partitions {
     return { code: "NOT_LEADER_OR_FOLLOWER", message: `${name}-${id.partition} is led by ${state.leader ?? "nobody"}, and not here` };
   }
 
-  /** The partition and its leadership, or why not. */
+  /** Looks up a partition that this broker leads, or returns the error for the client. */
   led(
     id: PartitionId,
     leaderEpoch: number | undefined,

@@ -1,4 +1,4 @@
-// How long to wait before the next try: doubling, bounded, and spread by chance, so that the brokers of a cluster do not come back at once.
+// Capped exponential backoff, with jitter so that brokers do not retry in step.
 
 import type { Entropy } from "@varve/runtime";
 
@@ -15,14 +15,13 @@ export class Pauses {
     this.#baseMs = firstMs;
   }
 
-  /** Between half of what is due and all of it, in milliseconds; the next one is due twice as much. */
+  /** Returns 50-100% of the base delay in milliseconds, then doubles the base. */
   next(): number {
     const baseMs = this.#baseMs;
     this.#baseMs = Math.min(2 * baseMs, this.#maxMs);
     return baseMs * (0.5 + this.#entropy.u32() / 2 ** 33);
   }
 
-  /** It went well: the next pause is a first one. */
   reset(): void {
     this.#baseMs = this.#firstMs;
   }

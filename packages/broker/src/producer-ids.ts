@@ -1,4 +1,5 @@
-// Hands out producer ids from a block that the controller has given. A block that a restart leaves unfinished is lost, never reused.
+// Issues producer ids from blocks allocated by the controller. A restart discards the rest of a
+// block.
 
 import type { ControllerApi, ProducerIdBlock } from "@varve/api";
 
@@ -9,7 +10,10 @@ export class ProducerIds {
   #used = 0;
   #asked: Promise<void> | undefined;
 
-  /** @param life aborts when the broker closes; one caller that goes away does not take the block from the others. */
+  /**
+   * @param closeSignal the broker's signal, so that one caller cannot abort a refill that others
+   * share.
+   */
   constructor(controller: Pick<ControllerApi, "allocateProducerIds">, life: AbortSignal) {
     this.#controller = controller;
     this.#life = life;

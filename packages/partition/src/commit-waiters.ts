@@ -1,12 +1,11 @@
-// Who waits for the high watermark to pass an offset: the writes of `acks=all`, in the order of their appends.
-// Offsets are asked for in rising order but for retries of older batches, so a queue does, with a scan for the few that come late.
+// Queues `acks=all` writes until the high watermark reaches their end offset.
+// Offsets arrive in order except for retried batches, which are inserted by a backward scan.
 
 import type { Failure, Offset } from "@varve/model";
 
 /** Called once: without a failure when the high watermark has reached the offset. */
 export type CommitCallback = (failure: Failure | undefined) => void;
 
-/** Somebody who waits, and may give up. */
 export interface CommitWait {
   cancel(): void;
 }
@@ -39,7 +38,7 @@ class Waiter implements CommitWait {
   }
 }
 
-/** So many that have given up may stay in the queue, or as many as still wait. */
+/** Cancelled waiters are purged once they outnumber both this limit and the live waiters. */
 const cancelledMax = 64;
 
 export class CommitWaiters {
@@ -66,7 +65,7 @@ export class CommitWaiters {
     return waiter;
   }
 
-  /** One of them has given up: where nothing is committed for hours, those who gave up must not fill the memory. */
+  /** Counts a cancellation. Purging bounds memory while the high watermark is stuck. */
   cancelled(): void {
     this.#cancelled += 1;
     if (this.#cancelled <= Math.max(cancelledMax, this.count)) return;
@@ -75,7 +74,7 @@ export class CommitWaiters {
     this.#cancelled = 0;
   }
 
-  /** Calls, in order, all that wait for `highWatermark` or less. */
+  /** Completes, in order, all waiters at or below `highWatermark`. */
   release(highWatermark: Offset): void {
     const waiters = this.#waiters;
     while (this.#first < waiters.length && waiters[this.#first]!.end <= highWatermark) {
@@ -87,7 +86,6 @@ export class CommitWaiters {
     this.#compact();
   }
 
-  /** Calls all that wait with `failure`. */
   fail(failure: Failure): void {
     const left = this.#waiters.slice(this.#first);
     this.#waiters = [];

@@ -1,5 +1,5 @@
-// What a follower of one epoch does with its replica: append what the leader sends, cut where the leader's log differs, learn what is committed.
-// It ends by `end`, after which it changes nothing; a new epoch is a new object. What is said to the leader, and when: replication/copy.ts.
+// The follower role for one leader epoch: appends, truncates and tracks the high watermark.
+// Each epoch gets a new instance. replication/replica-fetcher.ts talks to the leader.
 
 import type { ReplicaCleaning } from "@varve/log";
 import type { NodeId, Offset, PartitionId, TopicConfig } from "@varve/model";
@@ -38,7 +38,7 @@ export class Followership {
     return this.#isOver;
   }
 
-  /** Resolves when the log stands still: before, it has no position. Undefined when it does. */
+  /** The truncation in progress, if any. `position` is not valid until it resolves. */
   get settled(): Promise<void> | undefined {
     return this.#replica.settled;
   }
@@ -57,19 +57,22 @@ export class Followership {
     this.#config = config;
   }
 
-  /** Calls `secured` whenever this replica has secured more, or deleted what its leader has; in the log's own turn, after all partitions of the round. One listener. */
+  /**
+   * Sets the listener for advances of the secured end (see `securedEnd`) or the log start. After a
+   * group commit it runs synchronously, once all partitions in the commit are updated.
+   */
   onSecured(secured: () => void): void {
     this.#secured = secured;
   }
 
-  /** As `PartitionLog.room`. */
+  /** Backpressure: true if an append may proceed now, otherwise a promise to await before retrying. */
   room(bytes: number): true | Promise<void> {
     return this.#replica.settled ?? this.#replica.log.room(bytes);
   }
 
   /**
-   * The first batch of an empty log may begin below its start, where records were deleted from the middle of it: then the log begins with the
-   * batch. @returns the cut that comes before the append.
+   * Returns the reset needed before an append, if any. If the log start lies inside a batch, an
+   * empty log must restart at that batch's base offset.
    */
   cutBefore(batches: Uint8Array): Cut | undefined {
     const { logStart, logEnd } = this.#replica.log;
@@ -77,7 +80,7 @@ export class Followership {
     return logStart === logEnd && start < logEnd ? { kind: "reset", start } : undefined;
   }
 
-  /** As `PartitionLog.appendAsFollower`. `room` has just answered true. */
+  /** Appends the leader's batches. The caller must have just checked for capacity. */
   append(batches: Uint8Array): void {
     invariant(!this.#isOver, `${partitionKey(this.id)}: an append of epoch ${this.leaderEpoch} after it ended`);
     this.#replica.log.appendAsFollower(batches);
@@ -89,16 +92,16 @@ export class Followership {
     this.#replica.log.noteReplicaCleaning(replicas);
   }
 
-  /** Takes the leader's watermarks, as far as they concern what is here. @param pause see `Replica.deletedBelow`. */
+  /** Adopts the leader's high watermark and log start, capped at the local log end. */
   learn(highWatermark: Offset, logStart: Offset, pause: Pause): void {
     this.#replica.committed(Math.min(highWatermark, this.#replica.log.logEnd) as Offset);
     void this.#replica.deletedBelow(logStart, pause)?.then(() => this.#secured?.());
   }
 
   /**
-   * What the leader's answer means for this log; undefined when it contradicts it. Batches of the leader's own epoch are never cut: it wrote
-   * them, and a leader that has lost them has another epoch. Below the high watermark only a log that differs there is cut, which takes an
-   * unclean election. Source: correctness.md, P8.
+   * Returns the truncation for a divergence, or undefined if the response is inconsistent. Batches
+   * of the current epoch are never truncated: a leader that had lost them would have a new epoch.
+   * Only an unclean election can cause truncation below the high watermark.
    */
   cutAt(divergence: Divergence): Cut | undefined {
     const { log } = this.#replica;
@@ -106,7 +109,7 @@ export class Followership {
     return cutAt(log, divergence);
   }
 
-  /** As `Replica.cut`. */
+  /** See `Replica.truncate`. */
   cut(cut: Cut, pause: Pause): Promise<void> {
     return this.#replica.cut(cut, this.leaderEpoch, pause);
   }

@@ -1,26 +1,24 @@
-// How far a partition is committed: arithmetic over the ends that its in-sync replicas have reported.
+// Computes the high watermark from the end offsets of the in-sync replicas.
 
 import type { Offset, TopicConfig } from "@varve/model";
 
-/** How far one replica has come. */
 export interface ReplicaEnds {
-  /** Behind its last batch, which may be in its page cache only. */
+  /** The log end offset, including batches that are only in the page cache. */
   readonly logEnd: Offset;
-  /** A power cut of its machine loses nothing below. */
+  /** Records below this offset are fsynced. */
   readonly durableEnd: Offset;
 }
 
-/** The first offset that a replica has not secured: synced under `durability=fsync`, appended under `durability=replicated`. */
+/** The end offset that counts toward a commit: fsynced under `durability=fsync`, otherwise appended. */
 export function securedEnd({ logEnd, durableEnd }: ReplicaEnds, durability: TopicConfig["durability"]): Offset {
   return durability === "fsync" ? durableEnd : logEnd;
 }
 
 /**
- * The first offset that some replica of the set has not secured yet. Consumers read below it, never at it.
- *
- * @param own of the leader. @param others of each other member of the maximal in-sync set; undefined for one that has not reported in this epoch.
- * @returns the smallest of them; undefined while somebody's is not known. O(replicas), allocates nothing.
- * Source: correctness.md, P5 and KIP-320 rule 3.
+ * Returns the lowest secured end in the maximal ISR, or undefined if any is unknown. Does not
+ * allocate.
+ * @param own the leader's offsets.
+ * @param others the other members' offsets; undefined for one that has not reported in this epoch.
  */
 export function leastSecuredEnd(
   own: ReplicaEnds,

@@ -1,16 +1,14 @@
-// Who of a partition's replicas is in sync, as its leader sees it. A pure rule: who asks the controller for it, and when, is
-// in-sync-set.ts's and the broker's.
+// The pure rule by which a leader decides ISR membership. isr-state.ts tracks pending changes.
 
 import type { NodeId, Offset } from "@varve/model";
 
-/** What a leader knows when it judges. */
 export interface InSyncView {
   /** This broker. */
   readonly leader: NodeId;
   readonly replicas: readonly NodeId[];
-  /** The set in force. */
+  /** The committed ISR. */
   readonly inSyncReplicas: readonly NodeId[];
-  /** The first offset that a follower has not secured, as it said in this epoch; undefined for one that was not heard. */
+  /** A follower's secured end; undefined if it has not reported in this epoch. */
   readonly securedEndOf: (follower: NodeId) => Offset | undefined;
   readonly highWatermark: Offset;
   /** Where the log ended when the epoch began. */
@@ -20,9 +18,9 @@ export interface InSyncView {
 }
 
 /**
- * The set that should be in force, in the order of `replicas`. A member falls out when it has not secured by now what the log held
- * `replica.lag.time.max.ms` ago: one that copies and does not sync, too. Another replica comes in when it has all that may be committed.
- * Source: KIP-320 rule 4; correctness.md 6.2.
+ * Returns the desired ISR, in replica order. A member is dropped if it has not secured what the log
+ * held `replica.lag.time.max.ms` ago, which also catches one that appends but cannot sync. A
+ * replica joins once it has every record that may be committed (KIP-320).
  */
 export function inSyncSet(view: InSyncView): readonly NodeId[] {
   const { leader, replicas, inSyncReplicas, endBefore, securedEndOf } = view;
@@ -35,8 +33,8 @@ export function inSyncSet(view: InSyncView): readonly NodeId[] {
 }
 
 /**
- * Whether a follower has everything that was committed, in this epoch or before it. The high watermark alone does not say so: a new
- * leader's may still lie below what the one before it had committed.
+ * Whether a follower has all committed records. Reaching the high watermark is not enough, because
+ * a new leader's may trail its predecessor's.
  */
 export function mayJoin({ highWatermark, epochStart }: Pick<InSyncView, "highWatermark" | "epochStart">, end: Offset | undefined): boolean {
   return end !== undefined && end >= highWatermark && end >= epochStart;

@@ -1,21 +1,21 @@
-// The in-sync set of a partition as its leader must count on it: the one in force, and whatever it has asked for that may have come true.
-// One change is under way at a time. Who should be in it: in-sync-rule.ts.
+// A leader's ISR state: the committed ISR, plus proposals that the controller may have accepted.
+// One proposal is in flight at a time. isr-rule.ts decides membership.
 
 import type { NodeId } from "@varve/model";
 
-/** A set that the controller is asked for. It is compared by identity: an answer to an earlier one has no effect. */
+/** A proposed ISR. Compared by identity, so a response to an older proposal is ignored. */
 export interface InSyncRequest {
-  /** Of the set in force when it was made. */
+  /** The partition epoch that the proposal is based on. */
   readonly partitionEpoch: number;
   readonly members: readonly NodeId[];
 }
 
 export type InSyncAnswer =
-  /** It is committed, and comes with the metadata. */
+  /** Committed; the new ISR will arrive with the metadata. */
   | { readonly kind: "changed"; readonly partitionEpoch: number }
-  /** It never came true. */
+  /** Definitely not applied. */
   | { readonly kind: "refused" }
-  /** Nobody knows: no answer came. */
+  /** May or may not be applied, as after a timeout. */
   | { readonly kind: "unknown" };
 
 const nobody: readonly NodeId[] = [];
@@ -24,7 +24,7 @@ export class InSyncSet {
   #partitionEpoch: number;
   #inForce: readonly NodeId[];
   #request: InSyncRequest | undefined;
-  /** Members of sets that were asked for without an answer: the controller may yet find the request, and grant it. */
+  /** Members of proposals with an unknown outcome, which the controller may still accept. */
   #doubtful: readonly NodeId[] = nobody;
   #maximal: readonly NodeId[];
 
@@ -34,22 +34,25 @@ export class InSyncSet {
     this.#maximal = inForce;
   }
 
-  /** What the controller has last said. */
+  /** The ISR according to the latest metadata. */
   get inForce(): readonly NodeId[] {
     return this.#inForce;
   }
 
-  /** Everybody who may be in the set by now: nothing is committed without them. */
+  /** Every replica that may be in the ISR by now. A commit needs all of them (KIP-497). */
   get maximal(): readonly NodeId[] {
     return this.#maximal;
   }
 
-  /** Takes what the metadata says. @returns whether that is news. */
+  /**
+   * Applies the ISR from the metadata.
+   * @returns false unless the partition epoch is newer.
+   */
   update(partitionEpoch: number, inForce: readonly NodeId[]): boolean {
     if (partitionEpoch <= this.#partitionEpoch) return false;
     this.#partitionEpoch = partitionEpoch;
     this.#inForce = inForce;
-    // Requests were for the partition epoch before: they are this very change, or will be refused.
+    // Pending proposals name an older partition epoch: they caused this change or will be rejected.
     this.#request = undefined;
     this.#doubtful = nobody;
     this.#maximal = inForce;
@@ -57,22 +60,23 @@ export class InSyncSet {
   }
 
   /**
-   * Counts on `members` from now on, and says what to ask for.
-   * @returns undefined when they are in force without a doubt, or another request is under way.
+   * Adds `members` to the maximal ISR and returns the proposal to send.
+   * @returns undefined if no change is needed or a proposal is in flight.
    */
   ask(members: readonly NodeId[]): InSyncRequest | undefined {
     if (this.#request !== undefined) return undefined;
-    // With a doubt left, the set in force is asked for again: its answer ends the doubt.
+    // After an unknown outcome, propose even an unchanged ISR: the new epoch fences the lost
+    // request.
     if (this.#doubtful.length === 0 && isSameSet(members, this.#inForce)) return undefined;
     this.#request = { partitionEpoch: this.#partitionEpoch, members };
     this.#countOn(members);
     return this.#request;
   }
 
-  /** @returns whether anything has changed by it. */
+  /** @returns whether the state changed. */
   answered(request: InSyncRequest, answer: InSyncAnswer): boolean {
     if (request !== this.#request) return false;
-    // The metadata brings it; until then both sets count.
+    // Both ISRs count until the metadata delivers the change.
     if (answer.kind === "changed" && answer.partitionEpoch > request.partitionEpoch) return false;
     this.#request = undefined;
     if (answer.kind === "unknown") this.#doubtful = union(this.#doubtful, request.members);

@@ -1,5 +1,5 @@
-// One replicated partition: who leads it, who copies it from whom, what is committed, who waits. Not how it is stored, not how brokers reach
-// each other, not who decides about leaders and in-sync sets.
+// A replicated partition: leader and follower roles, the high watermark and replication streams.
+// Storage, transport and leader election belong to other packages.
 
 export type { CommitCallback } from "./commit-waiters.ts";
 export { type FollowerState, Followership } from "./followership.ts";

@@ -1,5 +1,5 @@
-// What a leader of one epoch may do and promise: append, move the high watermark over the in-sync set, answer who waits for it.
-// It ends by `resign`, after which nothing of it has any effect; a new epoch is a new object.
+// The leader role for one epoch: appends, advances the high watermark and completes waiting writes.
+// Each epoch gets a new instance, which is inert after `resign`.
 
 import type { AppendResult, PartitionLog, ReplicaCleaning } from "@varve/log";
 import { effectiveMinInSync } from "@varve/metadata";
@@ -15,66 +15,66 @@ export interface LeaderState {
   /** This broker. */
   readonly leader: NodeId;
   readonly leaderEpoch: number;
-  /** Of the sets that follow. */
+  /** The version of the replica set and ISR below. */
   readonly partitionEpoch: number;
   readonly replicas: readonly NodeId[];
-  /** Those of `replicas` that a reassignment adds and that are not needed yet. */
+  /** Replicas being added by a reassignment. They do not raise the effective minimum ISR. */
   readonly addingReplicas?: readonly NodeId[];
-  /** The set in force; this broker is a member. */
+  /** The committed ISR, which includes this broker. */
   readonly inSyncReplicas: readonly NodeId[];
 }
 
-/** How far a follower has come, as it says. */
+/** The offsets that a follower reports. */
 export interface FollowerEnds extends ReplicaEnds {
-  /** Everything below it is deleted there for good. */
+  /** The follower's durable log start offset. */
   readonly logStart?: Offset;
   /** Absent until its log has been compacted. */
   readonly cleanedOffset?: Offset;
 }
 
-/** What a follower has said of itself in this epoch, its log compared with the leader's. */
+/** A follower's latest report in this epoch, made after its log matched the leader's. */
 interface FollowerReport extends ReplicaEnds {
   readonly incarnation: string;
   logEnd: Offset;
   durableEnd: Offset;
-  /** Undefined when it does not say. */
+  /** Undefined if not reported. */
   logStart: Offset | undefined;
   cleanedOffset: number;
-  /** Its stream is open, and on it this partition. */
+  /** The follower is replicating this partition on an open stream. */
   isCopying: boolean;
 }
 
 interface AwaitedDeletion {
-  /** Where the log begins with it. */
+  /** The log start offset to wait for. */
   readonly start: Offset;
   readonly done: CommitCallback;
 }
 
-/** Somebody who copies from this leader, and must not wait to be asked. */
+/** Receives leader events, so that replication can push them to a follower. */
 export interface LeadershipListener {
-  /** One batch was appended at [baseOffset, end). Its bytes are the log's, and never change. */
+  /** A batch was appended at [baseOffset, end). The log owns the bytes, which never change. */
   appended(batch: Uint8Array, baseOffset: Offset, end: Offset): void;
   /** The high watermark, the log start or `cleaning` has changed. */
   watermarksMoved(): void;
-  /** The epoch is over here. */
+  /** The leader has resigned. */
   ended(): void;
 }
 
-/** How often `replica.lag.time.max.ms` is divided: `checkLag` is to be called so often in that time. */
+/** How many times to call `checkLag` per `replica.lag.time.max.ms`. */
 export const lagChecks = 4;
 
 export class Leadership {
   readonly leaderEpoch: number;
-  /** Where the log ended when the epoch began: everything that an earlier epoch has committed lies below. */
+  /** The log end at the start of the epoch. All records committed in earlier epochs lie below it. */
   readonly epochStart: Offset;
   readonly #log: PartitionLog;
   readonly #waiters = new CommitWaiters();
-  /** Who waits for a deletion to be everybody's. */
+  /** DeleteRecords requests waiting for the ISR. */
   readonly #deletions = new Set<AwaitedDeletion>();
   readonly #advanced: () => void;
   readonly #inSync: InSyncSet;
   readonly #reports = new Map<NodeId, FollowerReport>();
-  /** Of the other members of the maximal in-sync set. */
+  /** The reports of the followers in the maximal ISR. */
   #awaited: (FollowerReport | undefined)[] = [];
   #listeners: readonly LeadershipListener[] = [];
   /** Where the log ended at the last checks, oldest first. */
@@ -83,18 +83,22 @@ export class Leadership {
   #state: LeaderState;
   #config: TopicConfig;
   #highWatermark: Offset;
-  /** Records below it may have been answered under `durability=fsync`. That promise outlives the setting: whoever may lead has them on disk. */
+  /**
+   * Records below this may have been acked under `durability=fsync`. Even if the setting changes, a
+   * replica must fsync them before it joins the ISR.
+   */
   #syncPromisedEnd: Offset;
   #tooFewInSync: Failure | undefined;
-  /** Where the log began when the followers were told last. */
+  /** The log start last announced to followers. */
   #toldStart: Offset;
   #cleaning: ReplicaCleaning | undefined;
   /** Why the leadership is over. */
   #resigned: Failure | undefined;
 
   /**
-   * @param log recovered: what it holds at the start of an epoch of a single replica is durable.
-   * @param highWatermark as this broker knew it before: everything below is committed. @param advanced called whenever it has risen, after the waiting writes were answered.
+   * @param log a recovered log. For a single replica, its contents must be durable.
+   * @param highWatermark the last high watermark known to this broker.
+   * @param advanced called when the high watermark rises, after waiting writes complete.
    */
   constructor(log: PartitionLog, state: LeaderState, config: TopicConfig, highWatermark: Offset, advanced: () => void) {
     this.#log = log;
@@ -129,14 +133,14 @@ export class Leadership {
     return this.#waiters.count;
   }
 
-  /** Too few replicas to promise anything: why a write with acks=all is refused before it is appended. */
+  /** Set while the ISR is below the minimum. `acks=all` writes then fail before they are appended. */
   get tooFewInSync(): Failure | undefined {
     return this.#tooFewInSync;
   }
 
   /**
-   * Why nobody is told yet where the committed records end: a new leader's high watermark may lie below what the one before it has shown
-   * to consumers. Source: KIP-207.
+   * Set while the end offset must be withheld from clients: a new leader's high watermark may trail
+   * the one its predecessor exposed (KIP-207).
    */
   get endUnknown(): Failure | undefined {
     if (this.#highWatermark >= this.epochStart) return undefined;
@@ -148,12 +152,12 @@ export class Leadership {
     return this.#state.replicas;
   }
 
-  /** The set in force, as far as this broker knows. */
+  /** The committed ISR. */
   get inSyncReplicas(): readonly NodeId[] {
     return this.#inSync.inForce;
   }
 
-  /** Takes other sets in the same epoch; a no-op when they are not newer. */
+  /** Applies a replica set and ISR within this leader epoch, unless they are stale. */
   update(state: LeaderState): void {
     if (!this.#inSync.update(state.partitionEpoch, state.inSyncReplicas)) return;
     this.#state = state;
@@ -175,23 +179,27 @@ export class Leadership {
     return result;
   }
 
-  /** Calls `done` once everything below `end` is committed; at once when it is. @returns what can end the wait, where there is one. */
+  /**
+   * Calls `done`, possibly synchronously, once all records below `end` are committed.
+   * @returns a cancellation handle if it has to wait.
+   */
   whenCommitted(end: Offset, done: CommitCallback): CommitWait | undefined {
     if (end > this.#highWatermark) return this.#waiters.add(end, done);
     done(undefined);
     return undefined;
   }
 
-  /** Records were deleted: the followers are to know soon. */
+  /** Announces a new log start offset to followers. */
   logStartRaised(): void {
     this.#toldStart = this.#log.logStart;
     for (const listener of this.#listeners) listener.watermarksMoved();
   }
 
   /**
-   * Calls `done` once all who may lead next have deleted what lies below `start`, as this log has; at once when they have. A leader that is not
-   * one any more never hears so: it would promise what the next one shows again.
-   * @returns what ends the wait.
+   * Calls `done`, possibly synchronously, once the maximal ISR has deleted the records below
+   * `start`. A deposed leader never gets these confirmations, so it cannot ack a deletion that its
+   * successor lacks.
+   * @returns a function that cancels the wait.
    */
   whenDeleted(start: Offset, done: CommitCallback): () => void {
     const deletion: AwaitedDeletion = { start, done };
@@ -204,7 +212,7 @@ export class Leadership {
     return () => this.#deletions.delete(deletion);
   }
 
-  /** Tells `listener` of everything from now on, until the returned function is called. */
+  /** @returns a function that unsubscribes the listener. */
   listen(listener: LeadershipListener): () => void {
     this.#listeners = [...this.#listeners, listener];
     return () => {
@@ -213,8 +221,9 @@ export class Leadership {
   }
 
   /**
-   * Takes what a follower says of itself. It replaces what was known of that node: the caller lets nobody speak for an earlier stream or epoch.
-   * @returns whether it could join the in-sync set.
+   * Replaces a follower's recorded offsets. The caller must drop reports from older streams or
+   * epochs.
+   * @returns whether the follower could join the ISR.
    */
   hear(follower: NodeId, incarnation: string, { logEnd, durableEnd, logStart, cleanedOffset = offsetZero }: FollowerEnds): boolean {
     if (this.#resigned !== undefined) return false;
@@ -237,7 +246,10 @@ export class Leadership {
     return this.#isCandidate(report) && mayJoin(this, securedEnd(report, this.#config.durability));
   }
 
-  /** A follower copies no longer. What it has secured stays so; but it is asked for as a new member only when it is heard again. */
+  /**
+   * A follower stopped replicating. Its offsets stay valid, but it cannot join the ISR until it
+   * reports again.
+   */
   lost(follower: NodeId): void {
     const report = this.#reports.get(follower);
     if (report !== undefined) report.isCopying = false;
@@ -245,8 +257,8 @@ export class Leadership {
   }
 
   /**
-   * Notes where the log ends, to be held against what followers have secured `replica.lag.time.max.ms` from now, and tells them what retention has
-   * deleted since the last call. See `lagChecks`.
+   * Samples the log end, which followers must reach within `replica.lag.time.max.ms`, and announces
+   * any log start raised by retention. See `lagChecks`.
    */
   checkLag(): void {
     if (this.#log.logStart !== this.#toldStart) this.logStartRaised();
@@ -255,9 +267,10 @@ export class Leadership {
   }
 
   /**
-   * The change of the in-sync set that is due, if any. From now on nothing is committed without the members of either set, until the answer
-   * or newer metadata says which it is.
-   * @param fenced brokers that are not asked in: the controller would refuse them, and until it has, writes would wait for them. Source: KIP-841.
+   * Returns the ISR change to request, if any. Until it is resolved, commits need both the old and
+   * the new members.
+   * @param fenced brokers not to add: writes would wait for them until the controller rejected the
+   * change (KIP-841).
    */
   askForInSync(fenced: readonly NodeId[] = []): InSyncRequest | undefined {
     if (this.#resigned !== undefined) return undefined;
@@ -280,17 +293,16 @@ export class Leadership {
     return request;
   }
 
-  /** Takes the controller's answer. */
   inSyncAnswered(request: InSyncRequest, answer: InSyncAnswer): void {
     if (this.#inSync.answered(request, answer)) this.#setChanged();
   }
 
-  /** The incarnation of a follower that was heard in this epoch. */
+  /** Undefined if the follower has not reported in this epoch. */
   incarnationOf(follower: NodeId): string | undefined {
     return this.#reports.get(follower)?.incarnation;
   }
 
-  /** Ends the leadership: whoever waits learns `failure`; whether their writes survive is unknown. */
+  /** Ends the leadership and fails all waiters. Their writes may or may not survive. */
   resign(failure: Failure): void {
     if (this.#resigned !== undefined) return;
     this.#resigned = failure;
@@ -301,10 +313,11 @@ export class Leadership {
     for (const listener of this.#listeners) listener.ended();
   }
 
-  /** The sets or the configuration are others. */
+  /** Recomputes derived state after a change to the ISR, replicas or config. */
   #setChanged(): void {
     const needed = effectiveMinInSync(this.#config["min.insync.replicas"], this.#state);
-    // Only what is in force counts here: a set that was asked for and refused would have committed with too few.
+    // Count only the committed ISR: if a proposal were rejected, writes would have had too few
+    // replicas.
     const { length } = this.#inSync.inForce;
     const message = `${length} of at least ${needed} replicas are in sync`;
     this.#tooFewInSync = length >= needed ? undefined : { code: "NOT_ENOUGH_REPLICAS", message };
@@ -324,7 +337,10 @@ export class Leadership {
     for (const listener of this.#listeners) listener.watermarksMoved();
   }
 
-  /** Whether a follower that is no member could be one: it copies, has synced what it must, and would not show deleted records again. */
+  /**
+   * To join the ISR a follower must be replicating, have fsynced what was acked as fsynced, and
+   * have applied all deletions.
+   */
   #isCandidate({ isCopying, logStart, durableEnd }: FollowerReport): boolean {
     if (this.#config.durability === "replicated" && durableEnd < this.#syncPromisedEnd) return false;
     return isCopying && (logStart === undefined || logStart >= this.#log.logStart);

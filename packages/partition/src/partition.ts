@@ -1,5 +1,4 @@
-// One partition on this broker: its log, the role that the metadata gives it, and who waits for records.
-// Handlers ask it to append and to read; it never parses a batch and never talks to the network.
+// A local partition: its log, its current role, and the appends and fetches waiting on it.
 
 import type { PartitionLog, ReadResult } from "@varve/log";
 import type { Failure, Offset, PartitionId, TopicConfig } from "@varve/model";
@@ -11,14 +10,14 @@ import { Replica } from "./replica.ts";
 
 type Role =
   | { readonly kind: "idle" }
-  /** It leads as soon as the last cut of its log is made. */
+  /** Elected leader, but waiting for a truncation to finish. */
   | { readonly kind: "designated"; readonly state: LeaderState }
   | { readonly kind: "leader"; readonly leadership: Leadership }
   | { readonly kind: "follower"; readonly followership: Followership };
 
 const idle: Role = { kind: "idle" };
 
-/** The lead of the partition here, or why not. */
+/** The local leadership, or the error to return to the caller. */
 export type Led = { readonly kind: "leader"; readonly leadership: Leadership } | { readonly kind: "failed"; readonly failure: Failure };
 
 function boundsOf(config: TopicConfig): ProduceBounds {
@@ -31,7 +30,7 @@ function boundsOf(config: TopicConfig): ProduceBounds {
   };
 }
 
-/** What became of an append: it ran, it waits its turn, or it was refused because too many wait. */
+/** Whether an append ran, was queued, or was rejected because the queue is full. */
 export type AppendTurn = { readonly kind: "ran" } | { readonly kind: "refused" } | { readonly kind: "waits"; readonly cancel: () => void };
 
 const ran: AppendTurn = { kind: "ran" };
@@ -39,11 +38,11 @@ const refused: AppendTurn = { kind: "refused" };
 
 interface QueuedAppend {
   readonly batchBytes: number;
-  /** Undefined when it was cancelled: nothing holds its batch any more. */
+  /** Cleared on cancellation, to release the batch. */
   append: (() => void) | undefined;
 }
 
-/** Appends that wait for room in the log, at most; past it they are refused. */
+/** The most appends that may queue under backpressure. */
 export const waitingAppendsMax = 10_000;
 
 export class Partition {
@@ -54,7 +53,7 @@ export class Partition {
   #batchBounds: ProduceBounds;
   readonly #replica: Replica;
   #role: Role = idle;
-  /** The newest that was heard of. */
+  /** The highest epoch seen. */
   #leaderEpoch = -1;
   #closed: Failure | undefined;
   readonly #readers = new Set<() => void>();
@@ -76,33 +75,33 @@ export class Partition {
     return this.#config;
   }
 
-  /** What the topic allows a producer to send. */
+  /** The topic's limits on produced batches. */
   get batchBounds(): ProduceBounds {
     return this.#batchBounds;
   }
 
-  /** What it does here now: idle while nobody is known to lead, or while it waits for its own log. */
+  /** Idle while there is no known leader, or while an elected leader waits for a truncation. */
   get role(): "leader" | "follower" | "idle" {
     return this.#role.kind === "designated" ? "idle" : this.#role.kind;
   }
 
-  /** Whether it cannot begin to lead, or take an append as a leader, before the disk has done something. Short moments are as usual. */
+  /** Whether disk I/O blocks becoming leader or appending. Brief blocking is normal. */
   get isHeldUp(): boolean {
     return this.#replica.settled !== undefined || this.log.isHeldUp;
   }
 
-  /** The newest leader epoch that was heard of; undefined before the first. */
+  /** The highest leader epoch seen; undefined before the first role. */
   get leaderEpoch(): number | undefined {
     return this.#leaderEpoch < 0 ? undefined : this.#leaderEpoch;
   }
 
-  /** Records below it are committed, as far as is known here: a follower, and a leader that is new, may know too little. */
+  /** May trail the true high watermark on a follower or a new leader. */
   get highWatermark(): Offset {
     return this.#role.kind === "leader" ? this.#role.leadership.highWatermark : this.#replica.highWatermark;
   }
 
   /**
-   * Leads in the epoch of `state`; where it does already, it takes the sets when their partition epoch is newer.
+   * Becomes leader, or updates the replicas and ISR if already leading in this epoch.
    * @throws {InvariantError} on an older leader epoch.
    */
   lead(state: LeaderState): void {
@@ -114,7 +113,10 @@ export class Partition {
     this.#beginToLead(role);
   }
 
-  /** Follows in the epoch of `state`; the same followership as before when it does already. @throws {InvariantError} on an older leader epoch. */
+  /**
+   * Becomes a follower. Idempotent within an epoch.
+   * @throws {InvariantError} on an older leader epoch.
+   */
   follow(state: FollowerState): Followership | undefined {
     if (this.#closed !== undefined) return undefined;
     const before = this.#role;
@@ -122,18 +124,21 @@ export class Partition {
     if (isSame) return before.followership;
     this.#take(idle, state.leaderEpoch);
     this.#replica.epochBegins();
-    // Only now: one after the other they listen to the log.
+    // The log has a single durability listener, so the old role must end first.
     const followership = new Followership(this.#replica, state, this.#config);
     this.#role = { kind: "follower", followership };
     return followership;
   }
 
-  /** Nobody is known to lead. */
+  /** Goes idle, because no leader is known. */
   standBy(): void {
     if (this.#closed === undefined && this.#role.kind !== "idle") this.#take(idle, this.#leaderEpoch);
   }
 
-  /** @param leaderEpoch the epoch that the caller believes in; undefined skips the check. */
+  /**
+   * Looks up the local leadership.
+   * @param leaderEpoch the caller's epoch; undefined skips the check.
+   */
   led(leaderEpoch: number | undefined): Led {
     if (this.#closed !== undefined) return { kind: "failed", failure: this.#closed };
     if (this.log.offline !== undefined) return { kind: "failed", failure: this.log.offline };
@@ -145,8 +150,8 @@ export class Partition {
   }
 
   /**
-   * Runs `append` when the log has room for a batch of that size: in this call when it has, else when its turn comes, in order, unless it
-   * is cancelled before. By then the leadership may have ended: `append` asks again.
+   * Runs `append` synchronously if the log has capacity, otherwise queues it in order. Leadership
+   * may end while it is queued, so `append` must check again.
    */
   whenRoom(batchBytes: number, append: () => void): AppendTurn {
     if (!this.#queueMoves && this.log.room(batchBytes) === true) {
@@ -166,7 +171,7 @@ export class Partition {
     return { kind: "waits", cancel };
   }
 
-  /** Committed batches from `from` on. */
+  /** Reads committed batches. */
   read(leadership: Leadership, from: Offset, bytesMax: number): ReadResult | Promise<ReadResult> {
     return this.log.read(from, bytesMax, leadership.highWatermark);
   }
@@ -177,7 +182,7 @@ export class Partition {
     return () => this.#readers.delete(wake);
   }
 
-  /** What it accepts and promises from now on. Its log hears of it by `configure`. */
+  /** Applies the config to validation and commit rules only. `configure` also applies it to the log. */
   promise(config: TopicConfig): void {
     this.#config = config;
     this.#batchBounds = boundsOf(config);
@@ -190,7 +195,7 @@ export class Partition {
     await this.log.configure(config);
   }
 
-  /** The topic is gone, or the broker shuts down: everyone who waits here learns why. */
+  /** Fails all waiters, as on topic deletion or shutdown. */
   close(failure: Failure): void {
     if (this.#closed !== undefined) return;
     this.#endRole(failure);
@@ -200,7 +205,6 @@ export class Partition {
     this.#wakeReaders();
   }
 
-  /** Ends the role that it has, and takes another one. */
   #take(role: Role, leaderEpoch: number): void {
     invariant(
       leaderEpoch >= this.#leaderEpoch,
@@ -221,7 +225,7 @@ export class Partition {
     role.leadership.resign(failure);
   }
 
-  /** At once, or when no cut is under way any more: a leader's log only grows. */
+  /** Waits for pending truncations first, because a leader's log must only grow. */
   #beginToLead(role: Extract<Role, { kind: "designated" }>): void {
     const { settled } = this.#replica;
     if (settled !== undefined) {
@@ -236,14 +240,14 @@ export class Partition {
     this.#wakeReaders();
   }
 
-  /** What waits for room in the log need not wait for it to learn that its epoch has ended: it may be written elsewhere at once. */
+  /** Runs queued appends when the role ends, so that they fail fast and clients retry elsewhere. */
   #runQueued(): void {
     for (const { append } of this.#queue.splice(0)) append?.();
   }
 
   async #drainQueue(): Promise<void> {
     for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
-      // An append to a closed or offline partition runs at once: it finds out by itself, and answers why.
+      // On a closed or offline partition the append runs at once and reports the error itself.
       const isOver = next.append === undefined || this.#closed !== undefined || this.log.offline !== undefined;
       const room = isOver || this.log.room(next.batchBytes);
       if (room === true) {

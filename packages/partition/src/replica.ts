@@ -1,19 +1,21 @@
-// The copy of a partition that this broker holds, whatever its role in an epoch: how far it is known to be committed, and cuts of its log.
-// Whoever is to lead with it, or to say where it ends, waits until no cut is left: one that a leader has ordered is made, also when
-// another one leads by then.
+// Replica state that outlives a role: the high watermark, and pending truncations and deletions.
+// A truncation completes even if the leader changes; the next role waits for it.
 
 import type { PartitionLog } from "@varve/log";
 import { failureOf, type Offset } from "@varve/model";
 import type { Cut } from "./comparison.ts";
 
-/** Resolves when the disk may be asked again. @param tries that it has refused; the pauses grow with them. */
+/**
+ * Waits before a disk retry.
+ * @param tries failed attempts so far.
+ */
 export type Pause = (tries: number) => Promise<void>;
 
 export class Replica {
   readonly log: PartitionLog;
   #highWatermark: Offset;
   #cut: Promise<void> | undefined;
-  /** Records below it were deleted, here or not yet. */
+  /** The leader's log start offset, which the local log may not have reached yet. */
   #deletedBelow = 0;
   #deleting: Promise<void> | undefined;
 
@@ -22,13 +24,13 @@ export class Replica {
     this.#highWatermark = log.logStart;
   }
 
-  /** Everything below is committed. It rises with what a leader says, and falls only with a log that is cut below it. */
+  /** Decreases only if the log is truncated below it. */
   get highWatermark(): Offset {
     const { logStart, logEnd } = this.log;
     return Math.min(logEnd, Math.max(logStart, this.#highWatermark)) as Offset;
   }
 
-  /** A leader has committed everything below `end`, and this log is its own up to there. */
+  /** Raises the high watermark. The log must match the leader's up to `end`. */
   committed(end: Offset): void {
     if (end <= this.#highWatermark) return;
     this.#highWatermark = end;
@@ -36,9 +38,9 @@ export class Replica {
   }
 
   /**
-   * A leader has deleted the records below `start`. It is done here as far as the log goes, also when another one leads by then: this broker
-   * itself, perhaps, which would show them again.
-   * @returns a promise that resolves when it is durable, whoever has begun it; undefined when there is nothing to do.
+   * Deletes records below the leader's log start, up to the local log end. This continues across
+   * leader changes, or this broker could become leader and serve them again.
+   * @returns a promise for the durable deletion; undefined if none is pending.
    */
   deletedBelow(start: Offset, pause: Pause): Promise<void> | undefined {
     if (start > this.#deletedBelow) this.#deletedBelow = start;
@@ -46,21 +48,24 @@ export class Replica {
     return this.#deleting;
   }
 
-  /** Another one leads from now on, perhaps this log's own broker: what comes behind its end are records that nobody has deleted, or its leader says so. */
+  /** Caps a pending deletion at the log end, since it does not apply to the new epoch's records. */
   epochBegins(): void {
     this.#deletedBelow = Math.min(this.#deletedBelow, this.log.logEnd);
   }
 
-  /** Resolves when the log stands still; undefined when it does. */
+  /** The truncation in progress, if any. */
   get settled(): Promise<void> | undefined {
     return this.#cut;
   }
 
-  /** Resolves when it is made and durable, or the log is offline for good. @param leaderEpoch in which it was ordered. */
+  /**
+   * Resolves when the truncation is durable or the log is offline.
+   * @param leaderEpoch the epoch whose leader requested it.
+   */
   cut(cut: Cut, leaderEpoch: number, pause: Pause): Promise<void> {
     const made = this.#make(this.#cut, cut, leaderEpoch, pause).then(() => {
       this.#highWatermark = Math.min(this.#highWatermark, this.log.logEnd) as Offset;
-      // What comes behind the cut are other records.
+      // A pending deletion does not apply to records appended after the truncation.
       this.#deletedBelow = Math.min(this.#deletedBelow, this.log.logEnd);
       if (this.#cut === made) this.#cut = undefined;
     });
@@ -92,7 +97,7 @@ export class Replica {
         else await this.log.resetTo(cut.start);
         return;
       } catch (error) {
-        // Until the disk takes it, the log is neither the old nor the new one.
+        // The log is in an intermediate state, so retry until the truncation succeeds.
         failureOf(error);
         await pause(tries);
       }

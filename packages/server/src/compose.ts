@@ -1,5 +1,5 @@
-// One server process out of its parts, in the order of their start; `stop` closes whoever uses a part before the part. It runs over any
-// ports: Node's in a process (node.ts), a seed's in the simulator. What it needs beyond the ports is in the hooks.
+// Starts a server's components in dependency order and stops them in reverse. Runs on any ports:
+// Node's (node.ts) or the simulator's.
 
 import type { PeerIdentity } from "@varve/api";
 import { type Broker, createBroker } from "@varve/broker";
@@ -20,38 +20,38 @@ import { brokerOptions, controllerOptions, logStoreOptions, quorumOptions, trans
 import { viewOf } from "./view-of.ts";
 import { waitForRoom } from "./wait-for-room.ts";
 
-/** What a server runs over. The network comes when it is asked for: over Node it is a library to be loaded. */
+/** The network is loaded lazily, because on Node it imports a library. */
 export interface ServerPorts extends Omit<Ports, "network"> {
   readonly loadNetwork: () => Promise<MessageNetwork>;
 }
 
 export interface ServerHooks {
-  /** Nothing more may be answered: the process must end, at once and without a shutdown. */
+  /** Must end the process at once, without a shutdown or any further response. */
   readonly fatal: (reason: ExitReason, error: Error) => void;
-  /** Serves health and metrics; absent where nobody asks. */
+  /** Serves health and metrics; omit to disable HTTP. */
   readonly serveHttp?: (address: string, observed: Observed) => Promise<HttpListener>;
-  /** What a scrape answers. */
+  /** Renders the response to a metrics scrape. */
   readonly exposeMetrics?: () => Promise<{ readonly contentType: string; readonly text: string }>;
-  /** The event loop's recent delay at its 99th percentile, in milliseconds. */
+  /** The longest recent event loop stall. */
   readonly loopDelayMs?: () => number;
 }
 
 export interface RunningServer {
   readonly clusterId: string;
-  /** Where clients connect, with the real ports; the first of `addresses`. Empty for a node that is no broker. */
+  /** The first of `addresses`, the bound client listeners. Empty on a controller-only node. */
   readonly address: string;
   readonly addresses: readonly string[];
   readonly httpAddress: string | undefined;
-  /** Whether the life before ended by `stop`. */
+  /** Whether the previous run shut down cleanly. */
   readonly startedClean: boolean;
   readonly partitionCount: number;
-  /** What this node knows and holds, for those who only look. */
+  /** Read-only access to the node's state. */
   readonly view: ServerView;
-  /** Leaderships go to others, requests in flight are answered, for at most `shutdown.grace.ms`; then everything is synced and closed. */
+  /** Hands over leaderships and finishes requests within `shutdown.grace.ms`, then syncs and closes. */
   stop(): Promise<void>;
 }
 
-/** The parts in the order of their start, each with what closes it. */
+/** Closes components in the reverse order of their start. */
 class Parts {
   readonly #closes: (() => Promise<void> | void)[] = [];
 
@@ -66,9 +66,10 @@ class Parts {
 }
 
 /**
- * Resolves when clients are served. It waits while the disk is full, and a node of several until there is a quorum.
- * @throws {DataDirectoryError} the directory is another's. {CorruptionError} what is on the disk is not what was written.
- *   {Error} an address is taken, or the signal's reason.
+ * Resolves once the server is serving. Waits for free disk space and, in a cluster, for a quorum.
+ * @throws {DataDirectoryError} if the directory belongs to another process, node or cluster.
+ * @throws {CorruptionError} if stored data is corrupt.
+ * @throws {Error} if an address is in use; the signal's reason.
  */
 export async function startServer(
   config: ServerConfig,
@@ -140,7 +141,7 @@ async function start(
   const addresses = listener?.addresses ?? [];
   const clusterAddress = config["advertised.cluster.listener"] || (clusterListener?.address ?? "");
   const advertised = advertisedAddresses(config, addresses, clusterAddress, logger);
-  // The addresses are known only now; requests are refused until the broker leads what is its.
+  // Registration needs the bound addresses. Requests are rejected until the broker has started.
   const [begun, probed] = await Promise.allSettled([
     broker?.start(advertised, clusterAddress, signal),
     serveHttp(config, ports, hooks, { logs, health, broker }),
@@ -177,19 +178,16 @@ function closed(part: { close(): Promise<void> | void }): Promise<void> | void {
   return part.close();
 }
 
-/** What has a part in a stop before it is closed. */
+/** The components involved in a graceful shutdown. */
 interface Leaving {
   readonly broker: Broker | undefined;
   readonly listener: GrpcListener | undefined;
   readonly controller: Controller | undefined;
-  /** Undefined where no other controller could hear of the stop. */
+  /** Undefined if there is no other controller to notify. */
   readonly clusterListener: PeerListener | undefined;
 }
 
-/**
- * Others take over while this node still answers; clients get their answers; the others go on without this node before it falls silent. Only then is
- * anything closed, under nobody's feet.
- */
+/** Hands over leaderships, finishes client requests and waits to be fenced before closing anything. */
 async function stop(
   config: ServerConfig,
   { clock }: ServerPorts,
@@ -202,7 +200,7 @@ async function stop(
   await listener?.drain(leftMs());
   if (clusterListener !== undefined) {
     await controller?.resign();
-    // Who stays the active one has nobody left who could go on.
+    // A controller that still leads found no successor, so there is nothing to wait for.
     if (controller?.leadership.kind !== "leader") {
       clusterListener.endPresence();
       await broker?.waitForRelease();
@@ -211,7 +209,7 @@ async function stop(
   await parts.close();
 }
 
-/** The cluster as this node's broker reaches it: its own controller by a call, the others through the transport. */
+/** Gives the broker direct calls to a local controller, and connections to remote ones. */
 function clusterOf(
   controller: Controller | undefined,
   nodeId: number,

@@ -1,4 +1,4 @@
-// How a server process ends, as numbers that a supervisor can tell apart. Source: sysexits.h, where it has a fitting one.
+// The server's exit codes, following sysexits.h where one fits.
 
 export const exitCodes = {
   ok: { code: 0, about: "Stopped as it was told to." },

@@ -1,4 +1,4 @@
-// A server process, composed: configuration in, listeners and logs out. `startServer` runs over any ports.
+// Assembles and runs a server from a config and a set of ports.
 
 export { type RunningServer, type ServerHooks, startServer } from "./compose.ts";
 export { type ConfigSources, environmentName, flagName, type LoadedConfig, loadServerConfig } from "./config/load.ts";

@@ -1,5 +1,5 @@
-// A server on Node: the ports of this process, HTTP for probes and metrics, and what a broken promise does to the process.
-// Signals and printing are the command's (packages/cli).
+// Runs a server on Node, with real ports, HTTP probes and fatal error handling.
+// Signals and console output belong to packages/cli.
 
 import { isIPv6 } from "node:net";
 import { monitorEventLoopDelay } from "node:perf_hooks";
@@ -13,7 +13,7 @@ import { serveHttp } from "./http/listener.ts";
 
 export interface NodeServerOptions {
   readonly config: ServerConfig;
-  /** Log lines for a person instead of JSON. */
+  /** Human-readable logs instead of JSON. */
   readonly pretty: boolean;
 }
 
@@ -23,8 +23,8 @@ const loopDelaySampleMs = 100;
 const readinessWindowMs = 5_000;
 
 /**
- * Resolves when clients are served. From then on a failed disk, a broken invariant or an error that nobody handles ends the process, with
- * the code that says which.
+ * Resolves once the server is serving. A disk failure, violated invariant or uncaught error ends
+ * the process with the matching exit code.
  * @throws as `startServer`.
  */
 export async function startNodeServer({ config, pretty }: NodeServerOptions, signal: AbortSignal): Promise<RunningServer> {
@@ -39,7 +39,7 @@ export async function startNodeServer({ config, pretty }: NodeServerOptions, sig
   process.on("uncaughtException", (error) => fatal(error instanceof CorruptionError ? "corrupt" : "failed", error));
   const loopDelay = monitorEventLoopDelay({ resolution: loopDelaySampleMs });
   loopDelay.enable();
-  // A sample is the time from one timer to the next: on a loop that is never held up, exactly its resolution.
+  // Samples measure the time between timers, so subtract the sampling interval.
   const percentileMs = () => Math.max(0, loopDelay.percentile(99) / 1e6 - loopDelaySampleMs);
   metrics.gauge({ name: "varve_loop_delay_seconds", help: "Event loop delay, 99th percentile since the last scrape." }, () => {
     const seconds = percentileMs() / 1000;
@@ -58,8 +58,8 @@ export async function startNodeServer({ config, pretty }: NodeServerOptions, sig
     network ??= loadGrpcNetwork();
     return network;
   };
-  // LevelDB is busy with the disk, this thread with nothing: it loads the network's code, and has Node compile what it asks of every
-  // address that is listened on (5 ms). Who starts the server hears of it where loading fails.
+  // While LevelDB opens on another thread, load the network code and warm up Node's address check
+  // (5 ms). A load failure surfaces later, in `startServer`.
   const whileStoreOpens = () =>
     void loadNetwork()
       .then(() => isIPv6("::1"))
@@ -67,7 +67,7 @@ export async function startNodeServer({ config, pretty }: NodeServerOptions, sig
   const ports = nodePorts({ dataFolder: config["data.dir"], compression: nodeCompression, logger, metrics, whileStoreOpens });
   const hooks = { fatal, serveHttp, exposeMetrics: () => metrics.expose(), loopDelayMs };
   const server = await startServer(config, { ...ports, loadNetwork }, hooks, signal);
-  // Loaded only now: it takes 4 ms of a start, and what it sets matters under load.
+  // Imported last: it takes 4 ms, and the flags matter only under load.
   const { setFlagsFromString } = await import("node:v8");
   for (const flag of memoryFlags) setFlagsFromString(flag);
   return server;

@@ -1,16 +1,16 @@
-// What a server shows of itself to probes and to Prometheus.
+// The interface between a server and its HTTP listener for probes and metrics.
 
 import type { Logger } from "@varve/runtime";
 
 export interface ReadinessCheck {
   readonly name: string;
-  /** Why it does not hold; undefined when it does. */
+  /** Why the check fails; undefined if it passes. */
   readonly problem: string | undefined;
 }
 
 export interface Observed {
   readonly logger: Logger;
-  /** What a scrape answers. */
+  /** Renders the response to a metrics scrape. */
   exposeMetrics(): Promise<{ readonly contentType: string; readonly text: string }>;
   readiness(): readonly ReadinessCheck[];
 }

@@ -1,4 +1,4 @@
-// What a node answers to the other nodes of its cluster, as far as its roles go.
+// Builds a node's `PeerApi`, rejecting calls for roles that it lacks.
 
 import type { ControllerApi, NodeDescription, PeerApi } from "@varve/api";
 import type { Broker } from "@varve/broker";

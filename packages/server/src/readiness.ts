@@ -1,9 +1,9 @@
-// Whether this server should be sent requests: what a probe asks, check by check.
+// The checks behind the readiness probe.
 
 import type { LogStore } from "@varve/log";
 import type { ReadinessCheck } from "./observed.ts";
 
-/** A loop that is held up for longer answers nobody in time. */
+/** A longer event loop stall makes the server unready. */
 export const loopDelayMsMax = 1000;
 
 export interface ReadinessParts {

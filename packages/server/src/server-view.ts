@@ -1,21 +1,20 @@
-// What a running server shows of itself to whoever watches it from outside: a simulation holds it to the cluster's invariants after every
-// event. All of it is as it is at the moment of the look; nothing is copied, and looking changes nothing.
+// A read-only view of a running server's live state; nothing is copied. The simulator checks
+// cluster invariants against it after every event.
 
 import type { PartitionLog } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
 import type { NodeId, Offset, PartitionId } from "@varve/model";
 
-/** The metadata as somebody has it. */
 export interface MetadataView {
   readonly image: MetadataImage;
-  /** Of the last entry that it holds, in the metadata log of the whole cluster. */
+  /** The metadata log index of the image's last entry. */
   readonly index: number;
 }
 
-/** What a controller has committed; `image` belongs to `index`. */
+/** A controller's committed state. */
 export interface ControllerView extends MetadataView {
   readonly term: number;
-  /** It leads the quorum, and decides. */
+  /** Whether this controller leads the quorum. */
   readonly isActive: boolean;
 }
 
@@ -24,26 +23,25 @@ export interface PartitionView {
   readonly id: PartitionId;
   /** "idle": it neither leads nor knows whom to follow. */
   readonly role: "leader" | "follower" | "idle";
-  /** In which it has this role; without a meaning while it is idle, and undefined before its first role. */
+  /** Meaningless while idle, and undefined before the first role. */
   readonly leaderEpoch: number | undefined;
-  /** As far as it is known here. */
+  /** The locally known high watermark. */
   readonly highWatermark: Offset;
-  /** Its bounds, and its batches. */
   readonly log: PartitionLog;
 }
 
 export interface BrokerView {
-  /** What the broker has applied, and answers from. */
+  /** The applied metadata that requests are served from. */
   readonly metadata: MetadataView;
   partitions(): Iterable<PartitionView>;
 }
 
 export interface ServerView {
   readonly nodeId: NodeId;
-  /** Drawn at the start of the process. */
+  /** Generated at each process start. */
   readonly incarnation: string;
-  /** Undefined where the node is no broker. */
+  /** Undefined without the broker role. */
   readonly broker: BrokerView | undefined;
-  /** Undefined where the node is no controller. */
+  /** Undefined without the controller role. */
   readonly controller: ControllerView | undefined;
 }

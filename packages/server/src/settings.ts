@@ -1,4 +1,4 @@
-// From the operator's words to the parts': which setting goes where.
+// Maps server settings to each component's options.
 
 import type { ConnectPeer, PeerIdentity } from "@varve/api";
 import type { BrokerOptions } from "@varve/broker";
@@ -15,7 +15,7 @@ export function logStoreOptions(config: ServerConfig, onDiskFailure: (error: Err
     clusterId: config["cluster.id"] === "" ? undefined : config["cluster.id"],
     nodeId: config["node.id"],
     hasPeers: votersOf(config).length > 0,
-    // What the metadata says of each topic is applied before anybody can write to it.
+    // A topic's real config is applied from the metadata before any write.
     configOf: () => topicDefaults,
     journalFiles: config["journal.files"],
     journalFileBytes: config["journal.file.bytes"],

@@ -1,4 +1,4 @@
-// A server's parts as `ServerView` shows them.
+// Builds a `ServerView` from a server's components.
 
 import type { PeerIdentity } from "@varve/api";
 import type { Broker } from "@varve/broker";

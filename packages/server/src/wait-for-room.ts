@@ -1,14 +1,14 @@
-// A start on a full disk waits here, before anything is opened. Room for appends is the log store's matter (log/src/space.ts).
+// Delays startup while the disk is full. The log store checks free space for appends itself.
 
 import { type Ports, sleep } from "@varve/runtime";
 
-/** Far below what appends want: only a node that is up can delete topics and old segments. */
+/** Far below the threshold for appends, because only a running node can delete data. */
 const startFreeBytesMin = 1_048_576;
 const lookIntervalMs = 1_000;
 
 /**
- * Resolves when a start is worth trying; one that needs more than is free still fails.
- * @param diskFreeBytesMin what appends want to be free: a start never waits for more.
+ * Resolves once there is enough space to attempt a start, which may still run out.
+ * @param diskFreeBytesMin the threshold for appends; startup never waits for more.
  * @throws {DiskError}; the signal's reason.
  */
 export async function waitForRoom(

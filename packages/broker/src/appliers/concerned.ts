@@ -1,4 +1,4 @@
-// Which of the partitions here a change of the metadata is about, when logs and topics are left aside.
+// Finds the local partitions whose role a metadata delta may change.
 
 import type { MetadataDelta, MetadataImage, PartitionImage } from "@varve/metadata";
 import type { NodeId, PartitionId } from "@varve/model";
@@ -9,7 +9,10 @@ export function stateOf(image: MetadataImage, id: PartitionId): PartitionImage |
   return image.topics.get(id.topicId)?.partitions.get(id.partition);
 }
 
-/** Those whose replicas, in-sync set or leader are others; and those whose leader's broker is another life of it, or lives somewhere else. */
+/**
+ * Partitions whose replicas, ISR or leader changed, or whose leader has a new incarnation or
+ * address.
+ */
 export function concerned(delta: MetadataDelta, partitions: Partitions): ReadonlySet<Partition> {
   const found = new Set<Partition>();
   for (const { after, partitions: changes } of delta.topicsChanged) {

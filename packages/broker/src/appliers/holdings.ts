@@ -1,8 +1,6 @@
-// Which logs and partitions there are on this broker: one for each of its replicas, none for any other. It waits for the disk, so it works beside
-// the roles, by the newest image, and on each log for itself: none waits for another one, see works.ts.
-// A log that the metadata does not mention is left alone: missing metadata is no reason to delete data; a removal is, and so are replicas among
-// which this broker is not.
-// What the disk refuses now is tried again later; until then the partition answers why it is not there.
+// Creates and removes local logs in the background to match the latest metadata image. Failed disk
+// operations are retried; meanwhile requests for the partition get the error.
+// Missing metadata never deletes a log: that takes a topic deletion or a reassignment.
 
 import type { HighWatermarkCheckpoint, LogStore } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
@@ -14,11 +12,10 @@ import type { Partitions } from "../partitions.ts";
 import { stateOf } from "./concerned.ts";
 import { Works } from "./works.ts";
 
-/** Between two tries to make what the disk has refused. */
+/** The delay before failed disk operations are retried. */
 export const retryIntervalMs = 5_000;
-/** Logs that are made at the same time: each waits for a dozen syncs, one after the other, and the disk serves several with one. */
+/** Each creation makes about a dozen sequential fsyncs, which the disk can merge across logs. */
 export const settledAtOnceMax = 16;
-/** Logs that are removed at the same time. */
 export const removedAtOnceMax = 16;
 
 export interface HoldingsParts {
@@ -28,28 +25,28 @@ export interface HoldingsParts {
   readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
   readonly partitions: Partitions;
   readonly logger: Logger;
-  /** The newest. */
+  /** Returns the latest image. */
   readonly image: () => MetadataImage;
-  /** A partition has come into being and wants its role. */
+  /** Called for each new partition, to assign its role. */
   readonly made: (partition: Partition) => void;
-  /** Told of the removed topics of which nothing is left here, where the metadata waits to hear it. */
+  /** Called with deleted topics whose local logs are gone, if the controller awaits confirmation. */
   readonly removed: (topicIds: readonly TopicId[]) => void;
 }
 
-/** Topics to look at, and which of their partitions; at most what the metadata has. */
+/** Partition numbers by topic, bounded by the metadata. */
 type Due = Map<TopicId, Set<number>>;
 
 export class Holdings {
   readonly #parts: HoldingsParts;
   #due: Due = new Map();
-  /** What the disk has refused; due again when the timer says so. */
+  /** Partitions waiting for the retry timer. */
   #refused: Due = new Map();
-  /** Topics of which it has refused to make a log since: their others are not even tried. */
+  /** Topics with a failed log creation. Their other partitions are skipped until the retry. */
   readonly #halted = new Set<TopicId>();
   #retry: Timer | undefined;
-  /** Keys of logs that are of no use any more, and begin anew. */
+  /** Keys of logs that must not be reused. */
   readonly #outworn = new Set<string>();
-  /** Removed topics of which something may be left here: all their logs are on their way out. */
+  /** Deleted topics whose logs are still being removed. */
   readonly #leaving = new Set<TopicId>();
   readonly #makings: Works;
   readonly #removals: Works;
@@ -72,33 +69,39 @@ export class Holdings {
     });
   }
 
-  /** The topic was removed; or of these partitions the configuration, or whether they are held here, may be another. */
+  /**
+   * Marks a deleted topic, or partitions whose config or assignment changed, for the next
+   * `reconcile`.
+   */
   expect(topicId: TopicId, partitions: Iterable<number> = []): void {
     add(this.#due, topicId, partitions);
   }
 
-  /** Partitions that may have to be made: those that wait for it, are at it, or were refused by the disk. Mostly none. */
+  /** Partitions whose creation may be queued, running or awaiting a retry. Usually none. */
   *unsettled(): Iterable<PartitionId> {
     yield* this.making();
     yield* this.#makings.waiting();
     for (const due of [this.#due, this.#refused]) yield* idsOf(due);
   }
 
-  /** Partitions that the disk is at, some few; those that are here already may be among them. */
+  /** Partitions being created or reconfigured right now. */
   making(): Iterable<PartitionId> {
     return this.#makings.running();
   }
 
   /**
-   * The replica here has ended, and its log with it: what was ordered of it may still be under way. Where the partition is held, also again, an empty
-   * one takes its place.
+   * Discards a closed replica's log, which may still have operations in flight. If the partition is
+   * still or again assigned here, an empty log replaces it.
    */
   renew({ topicId, partition }: PartitionId): void {
     this.#outworn.add(partitionKey({ topicId, partition }));
     void this.#begin(new Map([[topicId, new Set([partition])]]));
   }
 
-  /** Resolves when all logs that were due are there, durably, but for what the disk refuses. What is to go may take longer. Never rejects. */
+  /**
+   * Resolves when each marked log is durably created or has failed. Does not wait for removals.
+   * Never rejects.
+   */
   settle(): Promise<void> {
     const due = this.#due;
     this.#due = new Map();
@@ -128,7 +131,10 @@ export class Holdings {
     return promise;
   }
 
-  /** What the disk refuses leaves the rest of its topic for the next try. @returns whether it was done. */
+  /**
+   * A failure defers the rest of the topic to the next retry.
+   * @returns whether it succeeded.
+   */
   async #make(id: PartitionId): Promise<boolean> {
     if (this.#halted.has(id.topicId)) {
       add(this.#refused, id.topicId, [id.partition]);
@@ -145,7 +151,7 @@ export class Holdings {
     if (topic?.partitions.get(id.partition) === undefined) return;
     const present = partitions.get(id);
     if (present !== undefined) return present.configure(topic.config);
-    // It is due again when the old log is gone.
+    // The partition is queued again once the old log is removed.
     if (this.#removals.isRunning(id)) return;
     const found = logs.get(id);
     if (found === undefined) this.#outworn.delete(partitionKey(id));
@@ -154,7 +160,7 @@ export class Holdings {
     this.#removals.cancel(id);
     const log = found ?? (await logs.create(id, topic.name, topic.config));
     if (found !== undefined) await found.configure(topic.config);
-    // The metadata may be another one than when the disk began. For another configuration the log is due again.
+    // The metadata may have changed during the I/O. A config change queues the partition again.
     const newest = image().topics.get(id.topicId);
     if (newest === undefined || !this.#isHeld(id)) return this.#removals.add(id);
     const partition = new Partition(newest.name, log, newest.config, checkpoint?.restore(log));
@@ -167,8 +173,8 @@ export class Holdings {
   }
 
   /**
-   * Deletes what is left of topics that were removed, in this life or while this broker was down: the metadata says so until all who held them have
-   * answered. Of a topic that is merely not there any more the logs stay: controllers that have lost everything know none.
+   * Removes the logs of deleted topics, which the metadata lists until every replica confirms.
+   * Topics that are merely absent keep their logs, since the controllers may have lost their data.
    */
   #removeTopics(topicIds: readonly TopicId[]): void {
     const { image, logs } = this.#parts;
@@ -180,7 +186,7 @@ export class Holdings {
     this.#tellLeft([...gone]);
   }
 
-  /** Tells of those removed topics of which nothing is left here. */
+  /** Reports the deleted topics that have no local logs left. */
   #tellLeft(topicIds: readonly TopicId[]): void {
     const { nodeId, image, removed } = this.#parts;
     const left = topicIds.filter((topicId) => this.#leaving.has(topicId) && !this.#concerns(topicId) && !this.#refused.has(topicId));
@@ -189,12 +195,12 @@ export class Holdings {
     if (awaited.length > 0) removed(awaited);
   }
 
-  /** Whether the disk still has something to do for this topic: a log of it may come into being although it was removed. */
+  /** Includes creations, which can finish after the topic was deleted. */
   #concerns(topicId: TopicId): boolean {
     return this.#makings.concern(topicId) || this.#removals.concern(topicId);
   }
 
-  /** The metadata may be another than when this log was to go: it stays when it is held here again. */
+  /** Rechecks the metadata first: the partition may have been assigned here again. */
   async #remove(id: PartitionId): Promise<void> {
     const { image, logs } = this.#parts;
     const isThere = logs.get(id) !== undefined;
@@ -204,20 +210,20 @@ export class Holdings {
     this.#outworn.delete(partitionKey(id));
   }
 
-  /** An empty log may take its place. */
+  /** Creates an empty log if the partition is assigned here. */
   #removed({ topicId, partition }: PartitionId): void {
     if (this.#isHeld({ topicId, partition })) void this.#begin(new Map([[topicId, new Set([partition])]]));
     else this.#ended(topicId);
   }
 
-  /** The disk has done something for this topic, which may have been the last. */
+  /** After a topic's last task, clears its error and reports any completed deletion. */
   #ended(topicId: TopicId): void {
     if (this.#concerns(topicId) || this.#refused.has(topicId)) return;
     this.#parts.partitions.clearFailure(topicId);
     this.#tellLeft([topicId]);
   }
 
-  /** @returns whether `action` was carried out; if not, the partition is due again later. */
+  /** @returns whether `action` succeeded; if not, a retry is scheduled. */
   async #attempt({ topicId, partition }: PartitionId, action: () => Promise<void>): Promise<boolean> {
     const { clock, logger, partitions } = this.#parts;
     if (this.#isClosed) return false;
@@ -225,7 +231,7 @@ export class Holdings {
       await action();
       return true;
     } catch (error) {
-      // The logs close behind this: what they then refuse is nobody's fault.
+      // Errors are expected during shutdown, while the log store closes.
       if (this.#isClosed) return false;
       const failure: Failure = failureOf(error);
       if (!this.#refused.has(topicId))

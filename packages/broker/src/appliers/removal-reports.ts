@@ -1,10 +1,11 @@
-// Tells the controller which removed topics have no log here any more, until it has heard it: only then does it forget them.
+// Confirms to the controller, with retries, that a deleted topic's local logs are gone. The
+// controller tracks the topic until then.
 
 import type { ControllerApi } from "@varve/api";
 import { failureOf, type NodeId, type TopicId } from "@varve/model";
 import { type Clock, type Logger, sleep } from "@varve/runtime";
 
-/** Between two tries. */
+/** The delay between retries. */
 export const reportIntervalMs = 5_000;
 /** Topics in one request. */
 export const reportedTopicsMax = 1_000;
@@ -14,13 +15,13 @@ export interface RemovalReportsParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly link: Pick<ControllerApi, "confirmRemoval">;
-  /** Aborts when the broker closes; what is not told by then is told after the next start. */
+  /** Aborts when the broker closes. Unsent reports are sent after the next start. */
   readonly life: AbortSignal;
 }
 
 export class RemovalReports {
   readonly #parts: RemovalReportsParts;
-  /** At most as many as the metadata holds. */
+  /** Bounded by the deleted topics in the metadata. */
   readonly #untold = new Set<TopicId>();
   #isTelling = false;
 

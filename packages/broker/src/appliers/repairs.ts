@@ -1,6 +1,6 @@
-// Replicas here whose logs are damaged: where others have everything, the controller lets this broker begin them anew. From the question until its
-// answer is in force here, nothing is said of such a log in a later leader epoch: what a leader has heard in an earlier one it does not count on.
-// Where nobody else has everything, the log stays as it is, and the question is asked again later.
+// Asks the controller for permission to recreate corrupt logs, retrying until another replica has
+// all committed records. While a request is pending the replica does not follow in later leader
+// epochs, so that no leader counts on records about to be discarded.
 
 import type { DamagedReplica, Outcome } from "@varve/api";
 import type { LogStore } from "@varve/log";
@@ -8,10 +8,10 @@ import type { PartitionImage } from "@varve/metadata";
 import { failureOf, type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import { type Clock, type Logger, sleep } from "@varve/runtime";
 
-/** Between two questions about what could not be helped so far; twice as long each time, up to the other. */
+/** Bounds of the exponential backoff between requests. */
 export const repairPauseMsMin = 1_000;
 export const repairPauseMsMax = 60_000;
-/** Replicas in one question. */
+/** Replicas per request. */
 export const damagedReplicasMax = 1_000;
 
 export interface RepairsParts {
@@ -19,26 +19,25 @@ export interface RepairsParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly logs: Pick<LogStore, "isDamaged" | "onDamaged">;
-  /** As the controller's, for this broker. */
+  /** The controller call, bound to this broker. */
   readonly reportDamage: (
     replicas: readonly DamagedReplica[],
     signal: AbortSignal,
   ) => Promise<readonly Outcome<{ readonly leaderEpoch: number }>[]>;
-  /** What the newest metadata says of a partition. */
+  /** Looks up a partition in the latest image. */
   readonly stateOf: (id: PartitionId) => PartitionImage | undefined;
-  /** What may be done with the partition is another thing than before. */
+  /** Called when the result of `actionFor` may have changed. */
   readonly changed: (id: PartitionId) => void;
   /** Aborts when the broker closes. */
   readonly life: AbortSignal;
 }
 
-/** What is known of a damaged log. */
 type Damage =
   | { readonly kind: "found" }
-  /** The controller is asked, as of that leader epoch. */
-  | { readonly kind: "asked"; readonly leaderEpoch: number }
-  /** It may begin anew once that leader epoch is in force here. */
-  | { readonly kind: "given up"; readonly leaderEpoch: number };
+  /** A request naming this leader epoch is in flight. */
+  | { readonly kind: "requested"; readonly leaderEpoch: number }
+  /** The log may be recreated once this leader epoch is applied. */
+  | { readonly kind: "approved"; readonly leaderEpoch: number };
 
 const found: Damage = { kind: "found" };
 
@@ -52,12 +51,12 @@ export class Repairs {
     this.#parts = parts;
   }
 
-  /** Damaged logs that were not made anew yet. */
+  /** Corrupt logs not yet recreated. */
   get count(): number {
     return this.#damaged.size;
   }
 
-  /** Looks after every log in which damage is or will be found. */
+  /** Starts repairing logs that are corrupt now or become so. */
   start(): void {
     this.#parts.logs.onDamaged((id) => {
       const key = partitionKey(id);
@@ -67,22 +66,22 @@ export class Repairs {
     });
   }
 
-  /** What this broker does with a replica whose metadata is `state`. */
-  judge(id: PartitionId, state: PartitionImage): "works" | "says nothing" | "begins anew" {
+  /** Decides what to do with a replica, given its current metadata. */
+  judge(id: PartitionId, state: PartitionImage): "serve" | "suspend" | "recreate" {
     const entry = this.#damaged.get(partitionKey(id));
-    if (entry === undefined || entry.damage.kind === "found") return "works";
+    if (entry === undefined || entry.damage.kind === "found") return "serve";
     const { kind, leaderEpoch } = entry.damage;
     const { nodeId } = this.#parts;
-    if (kind === "asked") return state.leaderEpoch > leaderEpoch && state.leader !== nodeId ? "says nothing" : "works";
-    if (state.leaderEpoch < leaderEpoch) return "works";
-    if (!state.inSyncReplicas.includes(nodeId) && !state.eligibleReplicas.includes(nodeId)) return "begins anew";
-    // Somebody had it elected meanwhile, although records are lost by it: now it has the most that is left.
+    if (kind === "requested") return state.leaderEpoch > leaderEpoch && state.leader !== nodeId ? "suspend" : "serve";
+    if (state.leaderEpoch < leaderEpoch) return "serve";
+    if (!state.inSyncReplicas.includes(nodeId) && !state.eligibleReplicas.includes(nodeId)) return "recreate";
+    // An unclean election chose this replica meanwhile, so its log is the best one left.
     entry.damage = found;
     this.#askSoon();
-    return "works";
+    return "serve";
   }
 
-  /** The log is another one, or not here any more. */
+  /** Call when the log is replaced or removed. */
   forget(id: PartitionId): void {
     this.#damaged.delete(partitionKey(id));
   }
@@ -118,20 +117,20 @@ export class Repairs {
 
   async #ask(asked: readonly DamagedReplica[]): Promise<void> {
     const { logger, life, reportDamage, changed } = this.#parts;
-    for (const { id, leaderEpoch } of asked) this.#damaged.get(partitionKey(id))!.damage = { kind: "asked", leaderEpoch };
+    for (const { id, leaderEpoch } of asked) this.#damaged.get(partitionKey(id))!.damage = { kind: "requested", leaderEpoch };
     let outcomes: readonly Outcome<{ readonly leaderEpoch: number }>[] = [];
     try {
       outcomes = await reportDamage(asked, life);
     } catch (error) {
-      // What the controller made of it comes with the metadata, and does no harm.
+      // If the request did take effect, the change arrives with the metadata and is harmless.
       const { code, message } = failureOf(error);
       if (!life.aborted) logger.info("the controller was not told of damaged logs; it is told again", { code, reason: message });
     }
     for (const [at, { id }] of asked.entries()) {
       const entry = this.#damaged.get(partitionKey(id));
-      if (entry?.damage.kind !== "asked") continue;
+      if (entry?.damage.kind !== "requested") continue;
       const outcome = outcomes[at];
-      entry.damage = outcome?.kind === "ok" ? { kind: "given up", leaderEpoch: outcome.value.leaderEpoch } : found;
+      entry.damage = outcome?.kind === "ok" ? { kind: "approved", leaderEpoch: outcome.value.leaderEpoch } : found;
       changed(id);
     }
   }

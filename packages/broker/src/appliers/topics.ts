@@ -1,5 +1,5 @@
-// Makes this broker what the metadata says. Roles come first and wait for nothing: who takes over a partition that is here leads it at once. Logs
-// are made and removed behind them, see holdings.ts.
+// Applies metadata images to local partitions. Roles change first, without waiting for the disk;
+// local-replicas.ts then creates and removes logs.
 
 import { deltaBetween, emptyImage, type MetadataDelta, type MetadataImage, type TopicImage } from "@varve/metadata";
 import type { PartitionId } from "@varve/model";
@@ -14,7 +14,7 @@ import type { Repairs } from "./repairs.ts";
 export interface TopicsApplierParts extends Omit<HoldingsParts, "image" | "made"> {
   readonly incarnation: string;
   readonly replication: Pick<Replication, "assign" | "forget" | "meet">;
-  /** Absent in a cluster of one: nobody has what a log here has lost. */
+  /** Absent on a single node, which has no replica to repair from. */
   readonly repairs?: Pick<Repairs, "judge" | "forget"> | undefined;
 }
 
@@ -22,7 +22,7 @@ export class TopicsApplier {
   readonly #parts: TopicsApplierParts;
   readonly #holdings: Holdings;
   #image: MetadataImage = emptyImage;
-  /** The metadata knows another life of this broker, or none: what it says of the broker is not said of this one. */
+  /** The metadata lacks this incarnation, so its assignments are not meant for this process. */
   #isOutcast = false;
 
   constructor(parts: TopicsApplierParts) {
@@ -30,14 +30,14 @@ export class TopicsApplier {
     this.#holdings = new Holdings({ ...parts, image: () => this.#image, made: (partition) => this.#assign(partition) });
   }
 
-  /** What this broker is in line with, or is being brought in line with. */
+  /** The image that is applied or being applied. */
   get image(): MetadataImage {
     return this.#image;
   }
 
   /**
-   * Resolves when the roles are those of `image`; one call at a time. Never rejects.
-   * @returns with `settled`, which resolves when the logs are there, too, durably, but for what the disk refuses.
+   * Resolves once roles match `image`. Calls must not overlap. Never rejects.
+   * @returns `settled`, which resolves when each new log is durably created or has failed.
    */
   async apply(image: MetadataImage): Promise<{ readonly settled: Promise<void> }> {
     const { nodeId, incarnation, partitions, replication, logger, clock } = this.#parts;
@@ -45,7 +45,7 @@ export class TopicsApplier {
     const wasOutcast = this.#isOutcast;
     this.#isOutcast = image.brokers.get(nodeId)?.incarnation !== incarnation;
     if (this.#isOutcast) {
-      // What it holds stays as it is until the metadata knows this life of the broker again.
+      // Leave the logs alone until this incarnation is registered again.
       if (!wasOutcast) logger.warn("the metadata knows another life of this broker: this one leads nothing");
       if (!wasOutcast) await this.#assignAll([...partitions.all()], steps);
       return { settled: this.#holdings.settle() };
@@ -62,18 +62,18 @@ export class TopicsApplier {
     return { settled: this.#holdings.settle() };
   }
 
-  /** Something else than the metadata has a say in the role of a partition, and says another thing than before. */
+  /** Reassigns a partition's role after its repair state changed. */
   reconsider(id: PartitionId): void {
     const partition = this.#parts.partitions.get(id);
     if (partition !== undefined) this.#assign(partition);
   }
 
-  /** As `Holdings.unsettled`. */
+  /** See `LocalReplicas.pending`. */
   unsettled(): Iterable<PartitionId> {
     return this.#holdings.unsettled();
   }
 
-  /** As `Holdings.making`. */
+  /** See `LocalReplicas.creating`. */
   making(): Iterable<PartitionId> {
     return this.#holdings.making();
   }
@@ -89,16 +89,16 @@ export class TopicsApplier {
     }
   }
 
-  /** Gives a partition that is here its role, or ends it when its replicas are elsewhere. */
+  /** Assigns a local partition its role, or closes it if it has moved or must be recreated. */
   #assign(partition: Partition): void {
     const { nodeId, partitions, replication, repairs, logger } = this.#parts;
     const { id, topicName } = partition;
     const state = stateOf(this.#image, id);
     if (state === undefined) return;
     const isHeld = state.replicas.includes(nodeId);
-    const verdict = isHeld && !this.#isOutcast ? (repairs?.judge(id, state) ?? "works") : "says nothing";
-    if (isHeld && verdict !== "begins anew") {
-      replication.assign(partition, verdict === "works" ? state : { ...state, leader: undefined }, this.#image);
+    const verdict = isHeld && !this.#isOutcast ? (repairs?.judge(id, state) ?? "serve") : "suspend";
+    if (isHeld && verdict !== "recreate") {
+      replication.assign(partition, verdict === "serve" ? state : { ...state, leader: undefined }, this.#image);
       return;
     }
     repairs?.forget(id);
@@ -126,7 +126,7 @@ export class TopicsApplier {
     else logger.error("the controllers know a topic no more that nobody has deleted: its logs stay", { topic: name, topicId });
   }
 
-  /** Says which logs may have to be made, configured or removed. */
+  /** Marks the logs that may need to be created, reconfigured or removed. */
   async #expectLogs({ before, after, topicsRemoved, topicsAdded, topicsChanged }: MetadataDelta, steps: Steps): Promise<void> {
     for (const { topicId } of topicsRemoved) this.#holdings.expect(topicId);
     for (const change of after.removedTopics.changesSince(before.removedTopics)) {

@@ -1,5 +1,5 @@
-// Work on logs that waits for the disk: on several at a time, and on each of them one after the other. It may take for ever, so nobody waits for
-// anybody else's: a folder that stands still is in the way of its own partition only. What is done, and why, is decided in holdings.ts.
+// Runs disk tasks concurrently across partitions and serially within each, so that a stalled
+// directory blocks only its own partition.
 
 import { type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
@@ -7,26 +7,28 @@ import { Steps } from "@varve/runtime";
 
 export interface WorksParts {
   readonly clock: Clock;
-  /** How many are worked on at the same time. */
   readonly atOnceMax: number;
-  /** Never rejects. @returns whether it is done; what is not is asked for again by others. */
+  /**
+   * Must not reject.
+   * @returns whether it succeeded. The queue does not retry.
+   */
   readonly work: (id: PartitionId) => Promise<boolean>;
   readonly done: (id: PartitionId) => void;
 }
 
 interface Work {
   readonly id: PartitionId;
-  /** Told when it is over, done or not. */
+  /** Called when the task succeeds, fails or is cancelled. */
   readonly over: (() => void)[];
 }
 
 export class Works {
   readonly #parts: WorksParts;
   readonly #steps: Steps;
-  /** In their order, by partition key; at most the logs that there are, or are to be. */
+  /** In FIFO order, at most one per partition key. */
   readonly #waiting = new Map<string, Work>();
   readonly #running = new Map<string, Work>();
-  /** How many of a topic wait or run; never none. */
+  /** Queued and running tasks per topic. Zero counts are deleted. */
   readonly #left = new Map<TopicId, number>();
 
   constructor(parts: WorksParts) {
@@ -34,7 +36,6 @@ export class Works {
     this.#steps = new Steps(parts.clock);
   }
 
-  /** Whether there is still something to do for this topic. */
   concern(topicId: TopicId): boolean {
     return this.#left.has(topicId);
   }
@@ -43,7 +44,6 @@ export class Works {
     return this.#running.has(partitionKey(id));
   }
 
-  /** At most `atOnceMax`. */
   *running(): Iterable<PartitionId> {
     for (const { id } of this.#running.values()) yield id;
   }
@@ -52,7 +52,10 @@ export class Works {
     for (const { id } of this.#waiting.values()) yield id;
   }
 
-  /** Once for all who ask before it begins, and once more for those who ask while it runs. @param over see `Work`. */
+  /**
+   * Queues a task, merging it with one already queued for the partition, but not with a running
+   * one.
+   */
   add(id: PartitionId, over?: () => void): void {
     const key = partitionKey(id);
     const known = this.#waiting.get(key);
@@ -63,7 +66,7 @@ export class Works {
     this.#begin();
   }
 
-  /** Takes back what has not begun. */
+  /** Cancels a task that has not started. */
   cancel(id: PartitionId): void {
     const work = this.#waiting.get(partitionKey(id));
     if (work === undefined) return;

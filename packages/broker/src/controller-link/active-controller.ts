@@ -1,5 +1,5 @@
-// Finds the controller that is active by asking one after the other, and remembers it. A request that may be carried out twice is asked again
-// until it is answered; any other is sent once, and whoever sent it learns when nobody can say what became of it.
+// Finds the active controller by trying each in turn, and remembers it. Idempotent requests are
+// retried; others are retried only if they definitely did not run.
 
 import type { ControllerApi } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
@@ -9,13 +9,16 @@ import type { KnownController } from "../cluster.ts";
 import { Pauses } from "../pauses.ts";
 import type { Controllers } from "./controllers.ts";
 
-/** How long a request looks for somebody who takes it. */
+/** How long a request searches for the active controller. */
 export const searchMsMax = 10_000;
-/** How long a controller on another node may take over a request that may be repeated: it may stand still, and another one lead. */
+/**
+ * The timeout for idempotent remote requests. Short, since a stalled controller may have been
+ * replaced.
+ */
 export const repeatableMsMax = 2_000;
-/** How long a controller may take over any other request, and the one in this process over all of them. */
+/** The timeout for other requests, and for all in-process ones. */
 export const answerMsMax = 30_000;
-/** Between two rounds through all controllers. */
+/** The backoff between passes over all controllers. */
 const [pauseMsMin, pauseMsMax] = [20, 500];
 
 export type Ask<Answer> = (api: ControllerApi, signal: AbortSignal, controllerId: NodeId) => Promise<Answer>;
@@ -29,23 +32,22 @@ export interface ActiveControllerParts {
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly controllers: Pick<Controllers, "all">;
-  /** The controller that is asked by a call: no message to it can be lost. */
+  /** The in-process controller, if any. Requests to it cannot be lost. */
   readonly localId: NodeId | undefined;
 }
 
-/** It was not carried out, and another controller may do it. */
+/** The request did not run, so it is safe to send to another controller. */
 const definite: readonly ErrorCode[] = ["NOT_CONTROLLER", "BROKER_NOT_AVAILABLE"];
-/** It may have been carried out, or there is too much to do: who may repeat it, does. */
+/** Errors after which an idempotent request is retried, though it may have run. */
 const repeatable: readonly ErrorCode[] = [...definite, "NETWORK_EXCEPTION", "REQUEST_TIMED_OUT", "THROTTLING_QUOTA_EXCEEDED"];
 
-/** Whether a request that ended so was not carried out, and will not be. */
+/** Whether the failed request did not run and never will. */
 export function isDefinite(error: unknown): boolean {
   return isOneOf(error, definite);
 }
 
 export class ActiveController {
   readonly #parts: ActiveControllerParts;
-  /** Who has answered last, or is asked next; it may be none any more, and refuse. */
   #guess: KnownController;
 
   constructor(parts: ActiveControllerParts) {
@@ -55,12 +57,16 @@ export class ActiveController {
     this.#guess = local ?? all[parts.entropy.u32() % all.length]!;
   }
 
-  /** The controller that answered last, or the next guess. */
+  /** The controller that last responded, or the next to try. */
   get guess(): KnownController {
     return this.#guess;
   }
 
-  /** Asks until there is an answer. @throws {ClusterError} of the request; the last refusal past `searchMsMax`; the signal's reason. */
+  /**
+   * Retries until a controller responds.
+   * @throws {ClusterError} the request's error, or the last error after `searchMsMax`; the signal's
+   * reason.
+   */
   repeat<Answer>(ask: Ask<Answer>, signal: AbortSignal): Promise<Answered<Answer>> {
     return this.#search(repeatable, signal, (controller) => {
       return this.#askOnce(this.#isLocal(controller) ? answerMsMax : repeatableMsMax, controller, ask, signal);
@@ -68,7 +74,8 @@ export class ActiveController {
   }
 
   /**
-   * Asks once, whoever is active. @throws as `repeat`; NETWORK_EXCEPTION and REQUEST_TIMED_OUT when the outcome is unknown.
+   * Runs a request at most once.
+   * @throws as `sendIdempotent`; NETWORK_EXCEPTION or REQUEST_TIMED_OUT if the outcome is unknown.
    */
   change<Answer>(ask: Ask<Answer>, signal: AbortSignal): Promise<Answered<Answer>> {
     return this.#search(definite, signal, async (controller) => {
@@ -77,7 +84,7 @@ export class ActiveController {
     });
   }
 
-  /** Nobody knows of a lost connection whether a request had left before: so it is tried with a question that changes nothing. */
+  /** Tests the connection with a read, because a write on a dead connection has an unknown outcome. */
   async #reach(controller: KnownController, signal: AbortSignal): Promise<void> {
     try {
       await this.#askOnce(repeatableMsMax, controller, (api, within) => api.committedIndex(within), signal);

@@ -1,5 +1,5 @@
-// What a broker asks of the controllers, for itself and for its clients. A change that a client asked for is answered when it is in force on this
-// broker too, so that who created a topic here can use it here at once.
+// Forwards requests to the active controller. Admin changes resolve once applied locally too, so
+// that a client can use a new topic on this broker at once.
 
 import type { ControllerApi, ControllerHealth, Outcome } from "@varve/api";
 import { ClusterError, type Failure, failureOf, type NodeId } from "@varve/model";
@@ -10,17 +10,17 @@ import type { QuorumWatch } from "../metadata/quorum-watch.ts";
 import { ActiveController, type ActiveControllerParts, type Ask, isDefinite } from "./active-controller.ts";
 import { alterConfigs, createTopics } from "./older-controller.ts";
 
-/** How long an answer waits for its change to be in force here; past it, it leaves as it is, for the change was made. */
+/** How long to wait for a change to apply locally. It is committed, so a timeout still succeeds. */
 export const effectMsMax = 20_000;
 
-/** How long a controller may take to show that it is there. */
+/** The timeout of a controller health probe. */
 export const standingMsMax = 1_000;
 
 type InSyncOutcome = Outcome<{ readonly partitionEpoch: number }>;
 
 /**
- * What the last of several attempts has come to says nothing of those before it: one may still be on its way, and find the replica there again for
- * which this one was refused.
+ * Turns a retry's INELIGIBLE_REPLICA into an unknown outcome. An earlier attempt may still be in
+ * flight, and succeed once the replica is eligible again.
  */
 export function lastOfSeveral(outcome: InSyncOutcome): InSyncOutcome {
   if (outcome.kind === "ok" || outcome.failure.code !== "INELIGIBLE_REPLICA") return outcome;
@@ -30,13 +30,19 @@ export function lastOfSeveral(outcome: InSyncOutcome): InSyncOutcome {
   };
 }
 
-/** The controllers as one that is always there; a call that finds none fails with NOT_CONTROLLER after `searchMsMax`. */
+/**
+ * The quorum as a single `ControllerApi`. Without a leader, calls fail with NOT_CONTROLLER after
+ * `searchMsMax`.
+ */
 export interface ControllerLink extends ControllerApi {
-  /** The active controller, as far as this broker knows; or who is asked next. */
+  /** The last known active controller, or the next to try. */
   readonly likelyId: NodeId;
   /** Set once the controllers have lost this broker's metadata. Requests then fail with it. */
   readonly orphaned: Failure | undefined;
-  /** Which controllers answer at all, and who of them as the active one; asked all at once. @throws the signal's reason. */
+  /**
+   * Probes all controllers in parallel.
+   * @throws the signal's reason.
+   */
   standing(signal: AbortSignal): Promise<{ readonly controllers: readonly ControllerHealth[]; readonly activeId: NodeId | undefined }>;
 }
 
@@ -75,11 +81,11 @@ export function controllerLink(parts: ControllerLinkOptions): ControllerLink {
     return answer;
   }
 
-  /** Resolves when what `by` has answered is in force here, or `effectMsMax` have passed. */
+  /** Waits up to `applyTimeoutMs` for the change acknowledged by `by` to apply locally. */
   async function inForce(by: KnownController, signal: AbortSignal): Promise<void> {
     try {
       await attempt(clock, effectMsMax, signal, async (within) => {
-        // What the controller in this process answers, it has told this broker before.
+        // The in-process controller publishes a change before acknowledging it.
         const isKnown = by.nodeId === localId;
         const index = isKnown ? metadata.committedIndex : await repeat((api, asked) => api.committedIndex(asked), within);
         await metadata.waitApplied(index, within);

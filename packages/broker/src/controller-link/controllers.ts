@@ -1,4 +1,4 @@
-// The controllers of the cluster as this broker knows them: those that its settings name, until the metadata says who they are now.
+// Tracks the quorum's members: first from the settings, then from the metadata.
 
 import type { PeerConnection } from "@varve/api";
 import type { ControllerPlace, MetadataImage } from "@varve/metadata";
@@ -6,10 +6,10 @@ import type { BrokerCluster, KnownController } from "../cluster.ts";
 
 export class Controllers {
   readonly #cluster: Pick<BrokerCluster, "connect" | "controllers" | "voters">;
-  /** Connections to those that the settings do not name, or name elsewhere. */
+  /** Connections to controllers that are missing from the settings or have moved. */
   readonly #connections = new Map<ControllerPlace, PeerConnection>();
   #places: readonly ControllerPlace[] = [];
-  /** Of the image that says so. */
+  /** The index of the latest image seen. */
   #index = 0;
   #all: readonly KnownController[];
 
@@ -18,18 +18,18 @@ export class Controllers {
     this.#all = cluster.controllers;
   }
 
-  /** At least one. */
+  /** Never empty. */
   get all(): readonly KnownController[] {
     return this.#all;
   }
 
-  /** Where they are reached, and those that the settings name: one of them may know better. */
+  /** Current controller addresses, plus the configured ones in case the metadata is stale. */
   get places(): BrokerCluster["voters"] {
     const { voters } = this.#cluster;
     return [...this.#places, ...voters.filter(({ nodeId }) => !this.#places.some((place) => place.nodeId === nodeId))];
   }
 
-  /** @param index of the image: an older one, from a controller that is behind or was removed, says nothing. */
+  /** Updates the members. Ignores older images, which a lagging or removed controller may send. */
   follow({ controllers }: MetadataImage, index: number): void {
     if (index < this.#index) return;
     this.#index = index;
@@ -44,7 +44,7 @@ export class Controllers {
     }
   }
 
-  /** The one in this process, or one that is where the settings say. */
+  /** Returns the controller if it is in process or still at its configured address. */
   #settled({ nodeId, address }: ControllerPlace): KnownController | undefined {
     const { controllers, voters } = this.#cluster;
     const known = controllers.find((controller) => controller.nodeId === nodeId);

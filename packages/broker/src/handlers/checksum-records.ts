@@ -1,4 +1,4 @@
-// What this broker holds of a partition, as a checksum that others' can be compared with: an operator's proof that replicas are equal.
+// Checksums a range of a local replica, so that an operator can verify that replicas match.
 
 import type { RangeChecksum, ReplicaRange } from "@varve/api";
 import { ClusterError, type Compression, type NodeId, type Offset } from "@varve/model";
@@ -7,12 +7,12 @@ import { Steps } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { unreadable } from "./unreadable.ts";
 
-/** Of one answer. Where it ends follows from the batches alone, so that it is the same on every replica. */
+/** Bytes covered per response. The boundary depends only on the batches, so all replicas agree. */
 export const checksumBytesMax = 16_777_216;
-/** Read at a time: others have their turn between two. */
+/** Bytes per read; other requests run between reads. */
 const readBytes = 1_048_576;
 
-/** @throws {ClusterError} as the api says. */
+/** See `ClusterApi.checksumRecords`. */
 export async function checksumRecords(
   { nodeId, partitions, compression, clock }: BrokerContext,
   brokerId: NodeId,
@@ -37,7 +37,7 @@ export async function checksumRecords(
   };
   while (nextOffset < below) {
     signal.throwIfAborted();
-    // What is in memory is what was written, whatever has become of it on the disk.
+    // Bypass the cache, which would hide corruption on disk.
     const read = await partition.log.readStored(nextOffset, readBytes, below).catch(unreadable);
     if ("code" in read) throw failed(read);
     if (read.kind === "damaged") throw new ClusterError("CORRUPT_MESSAGE", `${name}: ${read.error.message}`);

@@ -1,5 +1,5 @@
-// Deletes the records of partitions below an offset, at most up to the high watermark; answered when they are gone for good on all replicas in
-// sync: whoever leads next shows none of them again.
+// Handles DeleteRecords, up to the high watermark. Responds once the deletion is durable on the
+// whole ISR, so that no later leader serves the records again.
 
 import type { DeleteRecordsEntry, Outcome } from "@varve/api";
 import { type Failure, failureOf, type Offset } from "@varve/model";
@@ -7,7 +7,7 @@ import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../groups/internal-topic.ts";
 
-/** How long an answer waits for the other replicas; whoever is slower has left the in-sync set by then, or the deletion is made later. */
+/** How long to wait for followers. A slower one leaves the ISR or applies the deletion later. */
 export const deletionMsMax = 30_000;
 
 export function deleteRecords(

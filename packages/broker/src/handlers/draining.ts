@@ -1,9 +1,13 @@
-// An operator's word that this broker is to lead nothing, or may lead again. It holds until the next one or the end of the process.
+// Handles an operator's request to start or stop draining. The state does not survive a restart.
 
 import { ClusterError, type NodeId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 
-/** Resolves when the controller has heard it. @throws {ClusterError} INVALID_REQUEST when another broker is meant; NOT_CONTROLLER when none answers. */
+/**
+ * Resolves once the controller acknowledges.
+ * @throws {ClusterError} INVALID_REQUEST for another broker's id; NOT_CONTROLLER if no controller
+ * responds.
+ */
 export async function setDraining(
   { membership, metadata, nodeId }: BrokerContext,
   listener: number,

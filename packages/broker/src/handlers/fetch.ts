@@ -1,4 +1,4 @@
-// A read: what is committed from the asked offsets on, at once when it is enough, else when it is or when the wait is over.
+// Handles Fetch: returns committed batches once `minBytes` are available or `maxWaitMs` has passed.
 
 import type { FetchRequest, FetchResult } from "@varve/api";
 import type { Failure } from "@varve/model";
@@ -20,14 +20,15 @@ export async function fetch(context: BrokerContext, request: FetchRequest, signa
   }
 }
 
-/** Resolves when there may be enough, when the wait is over, or when nobody waits any more. */
+/** Resolves when enough data may be available, on timeout, or on abort. */
 function change(context: BrokerContext, request: FetchRequest, gatheredBytes: number, waitMs: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const partitions = request.entries.map(({ id }) => context.partitions.get(id)).filter((partition) => partition !== undefined);
     const before = partitions.map(({ log }) => log.byteLength);
-    // Retention may shrink a log meanwhile; that is no reason to count what another one gained as less.
+    // Clamp at zero, so that retention in one log does not hide growth in another.
     const grownBytes = () => partitions.reduce((bytes, { log }, at) => bytes + Math.max(0, log.byteLength - before[at]!), 0);
-    // Appended before the wait and committed during it: how many bytes these are is not known, so any change is looked into.
+    // Earlier appends may commit during the wait. Their size is unknown, so any change triggers a
+    // read.
     const hasUncommitted = partitions.some((partition) => isAheadOfCommit(partition));
     const rolesBefore = partitions.map((partition) => roleOf(partition));
     const done = () => {
@@ -36,7 +37,7 @@ function change(context: BrokerContext, request: FetchRequest, gatheredBytes: nu
       signal.removeEventListener("abort", done);
       resolve();
     };
-    // Appended bytes bound committed ones from above: as long as they are too few there is no need to read again.
+    // Appended bytes are an upper bound on committed bytes; skip the read while they are too few.
     const changed = () => {
       const moved = partitions.some((partition, at) => roleOf(partition) !== rolesBefore[at]);
       if (moved || hasUncommitted || gatheredBytes + grownBytes() >= request.minBytes) done();
@@ -52,7 +53,7 @@ function isAheadOfCommit(partition: Partition): boolean {
   return led.kind === "leader" && partition.log.logEnd > led.leadership.highWatermark;
 }
 
-/** Changes whenever the partition is led in another way. */
+/** A value that changes whenever local leadership does. */
 function roleOf(partition: Partition): number | Failure["code"] {
   const led = partition.led(undefined);
   return led.kind === "leader" ? led.leadership.leaderEpoch : led.failure.code;

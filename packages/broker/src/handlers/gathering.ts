@@ -1,5 +1,5 @@
-// One look at all entries of a fetch: what is committed there now, within the bytes that the answer may have and the room there is for it.
-// When to look again is decided in fetch.ts.
+// One read of all partitions of a fetch, within its byte limits and the broker's fetch budget.
+// fetch.ts decides when to try again.
 
 import type { FetchEntry, FetchRequest, FetchResult } from "@varve/api";
 import type { ReadResult } from "@varve/log";
@@ -13,10 +13,10 @@ export class Gathering {
   readonly #request: FetchRequest;
   readonly #patience: Patience;
   #bytesMax: number;
-  /** What is taken of the room, once: the turn's, and the disk's when an entry needs it. */
+  /** Reserved once from the turn budget, and once from the disk budget if needed. */
   #roomBytes = 0;
   #hasDisk = false;
-  /** What the room knows of: more than was taken where a first batch was larger. */
+  /** Bytes charged to the budget. An oversized first batch takes this above the reservation. */
   #countedBytes = 0;
   #bytes = 0;
   #hasFailure = false;
@@ -33,12 +33,12 @@ export class Gathering {
     return this.#bytes;
   }
 
-  /** Whether there is nothing to wait for. */
+  /** Whether to respond without waiting for more. */
   get isEnough(): boolean {
     return this.#bytes >= Math.min(this.#request.minBytes, this.#bytesMax) || this.#isFull || this.#hasFailure;
   }
 
-  /** Once. */
+  /** Call only once. */
   async run(): Promise<readonly FetchResult[]> {
     const { fetchRoom } = this.#context;
     const { entries } = this.#request;
@@ -66,7 +66,7 @@ export class Gathering {
       results.push(hasRoom ? await this.#read(entry) : this.#nothing(entry));
     }
     if (postponed.length === 0) return results;
-    // Who has records is not kept waiting for more, nor kept in memory meanwhile.
+    // Return records already read instead of holding them while waiting for disk budget.
     this.#isFull ||= this.#bytes > 0;
     if (this.#isFull || this.#hasFailure) return results;
     this.#hasDisk = this.#hasDisk || (await this.#context.fetchRoom.takeDisk(this.#roomBytes, this.#patience));
@@ -91,29 +91,29 @@ export class Gathering {
     const { leadership, partition } = led;
     const { highWatermark } = leadership;
     if (entry.from > highWatermark) {
-      // A new leader learns only from its followers how far it is committed: the reader may know better, and waits.
+      // A new leader's high watermark may trail the consumer's offset, so wait instead of failing.
       return entry.from <= partition.log.logEnd ? this.#nothing(entry) : outOfRange(leadership, partition, entry);
     }
     const reading = partition.read(leadership, entry.from, Math.min(entry.maxBytes, left));
-    // Only what comes from the disk is a promise; the newest records are answered in this turn.
+    // Await only disk reads, so that cached reads finish in this turn.
     const read = reading instanceof Promise ? await reading.catch(unreadable) : reading;
     if ("code" in read) return { kind: "failed", failure: read };
     if (read.kind !== "batches") return resultOf(leadership, partition, entry, read);
     this.#count(this.#bytes + read.byteLength);
     const isTooMuch = this.#bytes > 0 && read.byteLength > left;
-    // What is committed and did not fit: to wait would bring nothing.
+    // Committed data did not fit, so waiting would add nothing.
     if (isTooMuch || (read.byteLength > 0 && read.nextOffset < highWatermark)) this.#isFull = true;
     return isTooMuch ? this.#nothing(entry) : resultOf(leadership, partition, entry, read);
   }
 
-  /** The first batch comes whole, however little was asked for: whoever comes after it has to know. */
+  /** Charges the excess of an oversized first batch, which is always returned whole. */
   #count(bytes: number): void {
     if (bytes <= this.#countedBytes) return;
     this.#context.fetchRoom.exceed(bytes - this.#countedBytes);
     this.#countedBytes = bytes;
   }
 
-  /** Whether the entry can be read now: what there is for it is in memory, or there is room for what the disk brings, which is taken. */
+  /** Whether the entry can be read now. Reserves disk budget if its data is not cached. */
   #hasRoomFor(entry: FetchEntry): boolean {
     const { fetchRoom } = this.#context;
     if (this.#hasDisk || this.#hasNoneLeft) return true;

@@ -1,4 +1,4 @@
-// How the cluster is, for operators: its brokers, and the partitions that want something. Looked up in the metadata, partition by partition.
+// Reports cluster health by scanning the metadata image and probing the controllers.
 
 import type { AffectedPartitions, ClusterHealth } from "@varve/api";
 import { effectiveMinInSync, type PartitionImage, type TopicImage } from "@varve/metadata";
@@ -6,7 +6,7 @@ import { ClusterError, type PartitionId } from "@varve/model";
 import { Steps } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 
-/** Partitions that an answer names of each kind; the others are counted. */
+/** Partitions listed per category; the rest are only counted. */
 export const namedPartitionsMax = 100;
 
 export async function describeHealth(

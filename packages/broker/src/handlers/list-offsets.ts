@@ -1,6 +1,5 @@
-// Where a partition begins, where it ends for consumers, and which record is the first of a time. A look-up by time opens one batch.
-// An end is no lower than anything that was acknowledged before the question: a leader that was cut off, and does not know yet that another one
-// has taken over, asks the controllers first. Kafka's answers as it was.
+// Handles ListOffsets. Unlike in Kafka, end offsets pass a metadata read barrier first, so that a
+// deposed leader never reports an end below an acknowledged write.
 
 import type { ListedOffset, ListOffsetsEntry, Outcome } from "@varve/api";
 import { type Compression, type Failure, failureOf, type Offset } from "@varve/model";
@@ -25,7 +24,7 @@ export async function listOffsets(
   return outcomes;
 }
 
-/** That there is no record of a time yet is a word about the end, too. */
+/** Includes timestamp lookups, since finding no match also depends on the end offset. */
 function asksForEnd({ position }: ListOffsetsEntry): boolean {
   return position.kind !== "earliest";
 }
@@ -45,7 +44,6 @@ async function listOne(context: BrokerContext, entry: ListOffsetsEntry, signal: 
   }
 }
 
-/** Where the next record will be read: behind all that is committed. */
 function latest(leadership: Leadership): Outcome<ListedOffset> {
   const failure = leadership.endUnknown;
   if (failure !== undefined) return { kind: "failed", failure };
@@ -75,7 +73,8 @@ async function byTime(
     if (found.kind === "damaged") {
       const failure = damageFailure(leadership, found);
       if (failure.code !== "CORRUPT_MESSAGE") return { kind: "failed", failure };
-      // Who begins there is told of the damage, and steps over it; nobody can say more until then.
+      // Return the start of the corrupt range. A fetch there reports it, and the consumer can skip
+      // it.
       return { kind: "ok", value: { offset: found.from, timestampMs: undefined, leaderEpoch } };
     }
     if (found.kind === "out-of-range") return { kind: "failed", failure: moved(partition) };
@@ -86,11 +85,11 @@ async function byTime(
       if (record !== undefined) return { kind: "ok", value: { ...record, leaderEpoch } };
     } catch (error) {
       failureOf(error);
-      // As with damage: the batch is not what its producer said, and only who reads it can step over it.
+      // The batch is malformed. As with corruption, leave it to the consumer to skip.
       const offset = Math.max(baseOffsetOf(batch, 0), logStart) as Offset;
       return { kind: "ok", value: { offset, timestampMs: undefined, leaderEpoch } };
     }
-    // The records of that time were deleted, or its header promises one that is not there.
+    // The matching records were deleted, or the header overstates the batch's max timestamp.
     from = found.nextOffset;
     if (steps.isOver) await steps.rest();
   }

@@ -1,5 +1,5 @@
-// A write: each entry's batch is checked, appended by the leader of its partition, and answered when its `acks` are fulfilled.
-// What can be done in the caller's turn is done there: the order of calls is the order in the log.
+// Handles Produce: validates and appends each batch, then responds as `acks` requires.
+// Batches are appended or queued synchronously, so log order matches call order.
 
 import type { Acks, ProduceEntry, ProduceRequest, ProduceResult } from "@varve/api";
 import type { Failure, Offset } from "@varve/model";
@@ -17,13 +17,13 @@ export function produce(context: BrokerContext, request: ProduceRequest): Promis
   });
 }
 
-/** One request's outcomes as they come in; resolves when all are there or its time is up. */
+/** Collects a request's per-partition results until all are in or the request times out. */
 class ProduceAnswer implements Waiting {
   readonly deadlineMs: number;
   readonly #context: BrokerContext;
   readonly #results: Array<ProduceResult | undefined>;
   readonly #resolve: (results: readonly ProduceResult[]) => void;
-  /** Appends that wait for room, and those that wait for others to have them. */
+  /** Pending waits for log capacity or for a commit. */
   readonly #waits: { cancel(): void }[] = [];
   #open: number;
   #hasBegun = false;
@@ -51,14 +51,14 @@ class ProduceAnswer implements Waiting {
     this.settle(entry, { kind: "failed", failure });
   }
 
-  /** All entries have been tried: from here on the answer may leave. */
+  /** Marks all entries as submitted, which allows the response to complete. */
   begun(): void {
     this.#hasBegun = true;
     if (this.#open === 0) this.#resolve(this.#results as ProduceResult[]);
     else this.#context.deadlines.add(this);
   }
 
-  /** When the answer comes before the end of the wait, it is given up: an append is not made any more and its batch is let go. */
+  /** Registers a wait to cancel on timeout. A cancelled append never runs and releases its batch. */
   waitsFor(wait: { cancel(): void }): void {
     this.#waits.push(wait);
   }
@@ -84,7 +84,7 @@ function write(context: BrokerContext, acks: Acks, entry: ProduceEntry, index: n
   }
 }
 
-/** Why the entry is not even tried, or where it goes. */
+/** Returns the entry's partition, or the reason to reject it. */
 function refusalOf(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | { readonly partition: Partition } {
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
   if (led.kind === "failed") return led.failure;
@@ -99,7 +99,7 @@ function refusalOf(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fai
 }
 
 function append(context: BrokerContext, acks: Acks, entry: ProduceEntry, index: number, answer: ProduceAnswer): void {
-  // Asked again: the append may have waited for room, and the leadership ended or lost its followers meanwhile.
+  // Check again: leadership or the ISR may have changed while the append was queued.
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
   if (led.kind === "failed") return answer.fail(index, led.failure);
   const { leadership, partition } = led;

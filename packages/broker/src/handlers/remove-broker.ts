@@ -1,14 +1,18 @@
-// An operator's word that a node will not come back: it is forgotten as a broker, and as a controller.
+// Unregisters a decommissioned node as both broker and controller.
 
 import type { NodeId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 
-/** First as a broker, which may have replicas yet. Asked again, it does what is left. @throws {ClusterError} as `ClusterApi.removeBroker`. */
+/**
+ * Removes the broker first, since that fails if it has replicas. A retry finishes a partial
+ * removal.
+ * @throws {ClusterError} as `ClusterApi.removeBroker`.
+ */
 export async function removeBroker({ link, metadata }: BrokerContext, brokerId: NodeId, signal: AbortSignal): Promise<void> {
   const isBroker = metadata.image.brokers.has(brokerId);
   if (isBroker) await link.removeBroker(brokerId, signal);
-  // Only the quorum knows one that did not vote yet.
+  // Always ask: a controller that is still joining is known only to the quorum.
   const wasController = await link.removeController(brokerId, signal);
-  // Which says that there is none.
+  // The node is unknown; let the controller raise the error.
   if (!isBroker && !wasController) await link.removeBroker(brokerId, signal);
 }

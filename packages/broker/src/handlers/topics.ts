@@ -1,4 +1,4 @@
-// Look-ups in the metadata image: the cluster, its topics, their configuration. What changes them is the controller's.
+// Read-only requests served from the metadata image: cluster, topics and topic configs.
 
 import type { ClusterDescription, ConfigEntry, Outcome, TopicDescription, TopicPage, TopicReference } from "@varve/api";
 import { type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
@@ -6,10 +6,10 @@ import { ClusterError, type Failure, printValue, type TopicConfigKey, topicConfi
 import type { BrokerContext } from "../context.ts";
 import { isInternal } from "../groups/internal-topic.ts";
 
-/** Topics in one page of a listing, and what a request gets that does not say. */
+/** The default and maximum page size. */
 export const topicsPerPageMax = 1000;
 
-/** Brokers that clients can use: not those that are fenced, nor those that have no listener of this position. Source: Kafka's metadata answers. */
+/** As in Kafka, omits brokers that are fenced or lack this listener. */
 export function describeCluster({ metadata, link }: BrokerContext, listener: number): ClusterDescription {
   const { clusterId, brokers } = metadata.image;
   if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "the cluster's metadata is not there yet");

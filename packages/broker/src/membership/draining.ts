@@ -1,16 +1,15 @@
-// A broker that is about to stop hands over what it leads, and is counted on no more before it falls silent: the controller moves the leaderships
-// and fences it, this file knows when there is no more to wait for.
+// Controlled shutdown: waits for the controller to move this broker's leaderships and then fence
+// it.
 
 import type { MetadataImage } from "@varve/metadata";
 import type { NodeId, PartitionId } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 import type { Membership } from "./membership.ts";
 
-/** Between two looks at what is left. */
 const lookIntervalMs = 20;
-/** Without an answer for so long nobody is there who could move anything: a cluster that stops as a whole does not wait for itself. */
+/** Give up after this long without a controller response, as when the whole cluster is stopping. */
 export const silenceMsMax = 2_000;
-/** How long a broker whose stop is known waits to be fenced. */
+/** How long to wait to be fenced after announcing shutdown. */
 export const releaseMsMax = 1_000;
 
 export interface DrainingParts {
@@ -18,11 +17,14 @@ export interface DrainingParts {
   readonly nodeId: NodeId;
   readonly membership: Pick<Membership, "setDraining" | "heardAtMs">;
   readonly image: () => MetadataImage;
-  /** What this broker holds. */
+  /** The local partitions. */
   readonly held: () => Iterable<{ readonly id: PartitionId }>;
 }
 
-/** Resolves when nothing is led here that another could lead, when no controller answers, or after `graceMs`. */
+/**
+ * Resolves when no leadership is left to hand over, when no controller responds, or after
+ * `graceMs`.
+ */
 export async function drain(parts: DrainingParts, graceMs: number): Promise<void> {
   const { clock, membership } = parts;
   if (othersOf(parts).size === 0) return;
@@ -37,8 +39,8 @@ export async function drain(parts: DrainingParts, graceMs: number): Promise<void
 }
 
 /**
- * Resolves when no write waits for this broker any more: it is fenced, by the metadata that is in force here. Or when nobody else is left, or after
- * `releaseMsMax`. Until then it copies on.
+ * Waits up to `releaseMsMax` until this broker is fenced, so that no write waits for it, or is the
+ * last one. Replication continues meanwhile.
  */
 export async function waitForRelease(parts: DrainingParts): Promise<void> {
   const { clock, nodeId, image } = parts;
@@ -47,7 +49,7 @@ export async function waitForRelease(parts: DrainingParts): Promise<void> {
   while (isCountedOn() && clock.monotonicMs() < giveUpMs) await sleep(clock, lookIntervalMs);
 }
 
-/** Also to one that is not in sync yet: better to wait for it than to leave nobody who can lead. */
+/** Counts replicas outside the ISR too: waiting for one is better than leaving no leader. */
 function canHandOver(parts: DrainingParts): boolean {
   const others = othersOf(parts);
   if (others.size === 0) return false;
@@ -59,7 +61,7 @@ function canHandOver(parts: DrainingParts): boolean {
   return false;
 }
 
-/** Brokers that take leaderships. */
+/** The other brokers that can accept leaderships. */
 function othersOf({ nodeId, image }: DrainingParts): ReadonlySet<NodeId> {
   const others = [...image().brokers.values()].filter(({ id, isFenced, isDraining }) => id !== nodeId && !isFenced && !isDraining);
   return new Set(others.map(({ id }) => id));

@@ -1,5 +1,5 @@
-// Whether this broker can lead what it is to lead. A log may take no appends although the journal keeps up: its folder stands still, or no more
-// files can be opened. Others may have the same records and no such trouble, so the controller is told, as of a disk that stands still.
+// Detects logs that stall while the journal is healthy, as with a hung directory or no free file
+// descriptors. Heartbeats report the problem, so that the controller moves leadership away.
 
 import type { PartitionImage } from "@varve/metadata";
 import { type Failure, type NodeId, type PartitionId, partitionKey } from "@varve/model";
@@ -8,13 +8,13 @@ import type { Clock, Logger, Timer } from "@varve/runtime";
 import type { Partitions } from "../partitions.ts";
 import { Standstill } from "./standstill.ts";
 
-/** Between two looks. Each goes over all partitions here, and takes note of none that is well. */
+/** Each check scans all local partitions, but keeps state only for blocked ones. */
 export const lookIntervalMs = 1_000;
-/** The trouble is over when so many looks have found none. */
+/** Consecutive healthy checks needed to clear a problem. */
 export const calmLooksMin = 30;
 /**
- * Trouble that comes back within so many looks of its end has to be gone for twice as many as the last time, up to these: where all brokers have it,
- * leaderships would go round for as long as it lasts.
+ * A problem that recurs within this many checks doubles the healthy checks needed, up to this cap.
+ * That damps leadership churn when every broker has the problem.
  */
 export const calmLooksMax = 600;
 
@@ -23,23 +23,23 @@ export interface LeadWatchParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly partitions: Pick<Partitions, "all" | "get" | "count">;
-  /** Partitions that may have to be made. */
+  /** Partitions that may still need to be created. */
   readonly unsettled: () => Iterable<PartitionId>;
-  /** Those of them that the disk is at, some few. */
+  /** Partitions being created right now. */
   readonly making: () => Iterable<PartitionId>;
-  /** What the newest metadata says of a partition. */
+  /** Looks up a partition in the latest image. */
   readonly stateOf: (id: PartitionId) => PartitionImage | undefined;
 }
 
 export class LeadWatch {
   readonly #parts: LeadWatchParts;
-  /** Those that were held up at one of the last looks. */
+  /** Partitions found blocked in a recent check. */
   readonly #heldUp = new Map<Partition, Standstill>();
-  /** Logs at whose making the disk was at the last look, by partition key. */
+  /** Logs being created at the last check, by partition key. */
   readonly #making = new Map<string, Standstill>();
   readonly #unsettled = new Standstill(0);
   #trouble: Failure | undefined;
-  /** Looks since the last one that has found trouble. */
+  /** Checks since a stall was last found. */
   #calmLooks = Number.POSITIVE_INFINITY;
   #calmLooksNeeded = calmLooksMin;
   #onTrouble: () => void = () => {};
@@ -49,12 +49,12 @@ export class LeadWatch {
     this.#parts = parts;
   }
 
-  /** Why others should lead; undefined when this broker can. */
+  /** Why this broker should not lead; undefined if healthy. */
   get trouble(): Failure | undefined {
     return this.#trouble;
   }
 
-  /** Tells whenever `trouble` has begun or ended. One listener. */
+  /** Sets the listener called when `problem` is set or cleared. */
   onTrouble(listener: () => void): void {
     this.#onTrouble = listener;
   }
@@ -92,7 +92,7 @@ export class LeadWatch {
     this.#onTrouble();
   }
 
-  /** @returns what is wrong with one of them. */
+  /** @returns a description of the first stalled log, if any. */
   #lookAtLogs(): string | undefined {
     const { partitions } = this.#parts;
     for (const partition of partitions.all()) {
@@ -108,7 +108,7 @@ export class LeadWatch {
     return found;
   }
 
-  /** While some partitions come into being, those that wait for it are not held up. */
+  /** Queued creations do not count as stalled while others complete. */
   #lookAtMaking(): string | undefined {
     const { nodeId, partitions, unsettled, stateOf } = this.#parts;
     let [isHeldUp, isWanted] = [false, false];
@@ -122,7 +122,7 @@ export class LeadWatch {
     return isStill || this.#lookAtEachMaking() ? "the disk keeps new partitions from being made" : undefined;
   }
 
-  /** One log may stand still while others are made all the time. */
+  /** Catches a single creation that stalls while others complete. */
   #lookAtEachMaking(): boolean {
     const { making, partitions } = this.#parts;
     const ids = new Map([...making()].filter((id) => partitions.get(id) === undefined).map((id) => [partitionKey(id), id]));
@@ -137,7 +137,7 @@ export class LeadWatch {
     return isAnyStill;
   }
 
-  /** Whether this broker is to lead the partition, and another one could. */
+  /** Whether this broker is the leader and another in-sync replica could take over. */
   #isWanted(id: PartitionId): boolean {
     const state = this.#parts.stateOf(id);
     return state?.leader === this.#parts.nodeId && state.inSyncReplicas.length > 1;

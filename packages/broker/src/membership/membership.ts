@@ -1,5 +1,5 @@
-// This broker as the controller knows it: registered, heard from again and again, registered anew when the controller has forgotten it.
-// What the controller makes of that comes back as metadata.
+// Registers the broker, sends heartbeats, and registers again if the controller drops the
+// registration.
 
 import type { BrokerRegistration } from "@varve/api";
 import type { LogStore } from "@varve/log";
@@ -10,11 +10,10 @@ import type { ControllerLink } from "../controller-link/controller-link.ts";
 import { Pauses } from "../pauses.ts";
 import type { LeadWatch } from "./lead-watch.ts";
 
-/** Between two tries to register. */
 const [registrationPauseMsMin, registrationPauseMsMax] = [100, 2_000];
-/** Between two looks whether the controller in this process has found a leader. */
+/** How often to check whether the in-process controller knows a quorum leader. */
 const leaderLookIntervalMs = 20;
-/** A broker that drains is heard from at least so often: what could not be handed over a moment ago may be now. */
+/** A draining broker heartbeats faster, since each heartbeat retries the leadership handover. */
 export const drainingIntervalMsMax = 200;
 
 export interface MembershipParts {
@@ -22,7 +21,7 @@ export interface MembershipParts {
   readonly entropy: Entropy;
   readonly logger: Logger;
   readonly link: Pick<ControllerLink, "registerBroker" | "heartbeat">;
-  /** As `BrokerCluster` has it. */
+  /** See `BrokerCluster`. */
   readonly isLed: () => boolean;
   readonly logs: Pick<LogStore, "writeRefusal" | "syncStall" | "onSyncStall">;
   readonly leads: Pick<LeadWatch, "trouble" | "onTrouble">;
@@ -38,7 +37,7 @@ const leaderless: Failure = {
     "the controller in this process knows of no leader. Where others lead, and this one was removed: add it again with `varve controller add`, " +
     "or take that role from this node",
 };
-/** Not retriable for whoever asks once; a broker waits until it is over. */
+/** Not retriable in the error table, but registration waits for them to clear. */
 const passing: readonly ErrorCode[] = ["BROKER_NOT_AVAILABLE", "DUPLICATE_BROKER_REGISTRATION"];
 
 export class Membership {
@@ -48,39 +47,43 @@ export class Membership {
   #epoch = 0;
   #isDraining = false;
   #heardAtMs = Number.NEGATIVE_INFINITY;
-  /** What was last said to the operator: once is enough while it does not change. */
+  /** The last problem logged, to suppress repeats. */
   #trouble: ErrorCode | "fenced" | undefined;
   #timer: Timer | undefined;
-  /** One heartbeat after the other, or an older one could be the last word. */
+  /** Serializes heartbeats, so that a stale one cannot overtake a newer one. */
   #last: Promise<unknown> = Promise.resolve();
   #next: Promise<boolean> | undefined;
 
   constructor(parts: MembershipParts) {
     this.#parts = parts;
-    // Writes wait for the disk until others lead: the next heartbeat may be a minute away.
+    // Report stalls at once: writes block until leadership moves, and the next heartbeat may be far
+    // off.
     parts.logs.onSyncStall(() => void this.#beat());
     parts.leads.onTrouble(() => void this.#beat());
   }
 
-  /** Of the registration in force; 0 before the first. */
+  /** The current broker epoch; 0 before registration. */
   get epoch(): number {
     return this.#epoch;
   }
 
-  /** When a controller last answered a heartbeat, by the monotonic clock. */
+  /** The monotonic time of the last heartbeat response. */
   get heardAtMs(): number {
     return this.#heardAtMs;
   }
 
-  /** Resolves when the broker is registered; from then on the controller hears from it. @throws the signal's reason; {ClusterError} when no patience helps. */
+  /**
+   * Registers the broker and starts heartbeats.
+   * @throws the signal's reason; {ClusterError} on a non-retriable error.
+   */
   async join(registration: BrokerRegistration, signal: AbortSignal): Promise<void> {
     await this.#register(registration, signal);
-    // The cluster knows what was lost; by the next time it may be here again.
+    // Report lost partitions only once; they may be restored before the next registration.
     this.#registration = { ...registration, lostPartitions: [] };
     this.#plan();
   }
 
-  /** Says whether this broker is to lead nothing. @returns whether the controller has heard it; if not, each further heartbeat says it again. */
+  /** @returns whether the controller acknowledged the state. Later heartbeats repeat it either way. */
   setDraining(isDraining: boolean): Promise<boolean> {
     this.#isDraining = isDraining;
     return this.#beat();
@@ -98,7 +101,10 @@ export class Membership {
     this.#timer = clock.setTimer(intervalMs, () => void this.#beat());
   }
 
-  /** A heartbeat behind the one that is on its way; it says what is true when it leaves. @returns whether it was answered. */
+  /**
+   * Queues a heartbeat after the one in flight, reading the state at send time.
+   * @returns whether it was acknowledged.
+   */
   #beat(): Promise<boolean> {
     this.#next ??= this.#last.then(async () => {
       this.#next = undefined;
@@ -116,7 +122,7 @@ export class Membership {
     try {
       const { isFenced } = await link.heartbeat({ brokerId: registration.brokerId, brokerEpoch: this.#epoch, ...state }, life);
       this.#heardAtMs = clock.monotonicMs();
-      // Whoever wants to stop is fenced in the end.
+      // A draining broker expects to be fenced.
       if (isFenced && !this.#isDraining && this.#trouble !== "fenced")
         logger.warn("the controller had not heard from this broker in time: it leads nothing for now");
       this.#trouble = isFenced ? "fenced" : undefined;
@@ -135,7 +141,7 @@ export class Membership {
     try {
       await this.#register(registration, life);
     } catch (error) {
-      // The next heartbeat finds out whether that has changed.
+      // The next heartbeat triggers another attempt.
       if (!life.aborted) this.#report("this broker cannot be registered", failureOf(error));
     }
   }
@@ -163,12 +169,13 @@ export class Membership {
   }
 
   /**
-   * Whoever is registered is given partitions, and this broker hears of them from the controller in its process alone. One that was removed from the
-   * quorum hears of nothing any more, and other controllers would take the registration all the same.
+   * Delays registration until the in-process controller, this broker's only metadata source, has a
+   * leader. If it was removed from the quorum, the broker would be assigned partitions and never
+   * learn of them.
    */
   async #whenLed(signal: AbortSignal): Promise<void> {
     const { clock, isLed } = this.#parts;
-    // An election takes less.
+    // Warn only after longer than an election takes.
     const reportMs = clock.monotonicMs() + searchMsMax;
     while (!isLed()) {
       if (clock.monotonicMs() >= reportMs) this.#report("this broker waits to be registered", leaderless);

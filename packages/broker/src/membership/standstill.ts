@@ -1,9 +1,15 @@
-// Something that the disk may hold up, looked at from time to time. Time is counted by looks, because a process that stands still is no slow disk;
-// and what moves between two looks does not stand still, because a busy disk is no slow one, either.
+// Detects a stalled disk operation by polling. It counts checks instead of time, so that a paused
+// process is not taken for a slow disk, and resets on progress, so that a busy disk is not either.
 
-/** So many looks find it held up where it was: then it stands still. The first may come right after the beginning. */
+/**
+ * Blocked checks without progress that make a stall. The first may come right after blocking
+ * starts.
+ */
 export const stillLooksMax = 6;
-/** What the disk refuses is tried again from time to time, and does not look held up in between: so many looks in a row that find it so end that. */
+/**
+ * Consecutive unblocked checks that end a stall. A failing operation looks unblocked between
+ * retries.
+ */
 export const quietLooksMax = 5;
 
 export class Standstill {
@@ -12,19 +18,19 @@ export class Standstill {
   #quietLooks = 0;
   #matters = false;
 
-  /** @param progress any number that changes when something moves. */
+  /** @param progress any number that changes when the operation advances. */
   constructor(progress: number) {
     this.#progress = progress;
   }
 
-  /** Nothing of it is left to remember. */
+  /** Whether the detector can be discarded. */
   get isOver(): boolean {
     return this.#stillLooks === 0;
   }
 
   /**
-   * @param matters whether a standstill that is found now matters to anybody. One that has mattered does so until it is over.
-   * @returns whether it stands still, and that matters.
+   * @param matters whether to report a stall. Once true, it is latched until the stall ends.
+   * @returns whether there is a stall to report.
    */
   look(isHeldUp: boolean, progress: number, matters: () => boolean): boolean {
     this.#quietLooks = isHeldUp ? 0 : this.#quietLooks + 1;

@@ -1,12 +1,12 @@
-// The metadata as it is in force on this broker: it follows the committed image, one change at a time. While one is being applied, those that
-// are committed meanwhile become one change, so nothing piles up behind a slow one. Requests are answered from an image once the roles are those
-// of it; who waits for an index waits for the logs, too.
+// Applies committed metadata images one at a time, skipping to the latest so that no backlog
+// builds.
+// An image becomes visible to requests once its roles are assigned; its logs may follow later.
 
 import { emptyImage, type MetadataImage } from "@varve/metadata";
 
 /**
- * Brings this broker in line with `image`: its roles, then what the disk has to do with it. It never rejects: what cannot be done now is its own
- * to report and to retry.
+ * Resolves once roles match `image`; `settled` resolves after the disk work. Never rejects: the
+ * applier reports and retries its own failures.
  */
 export type Applier = (image: MetadataImage) => Promise<{ readonly settled: Promise<void> }>;
 
@@ -23,32 +23,32 @@ export class AppliedMetadata {
   #committedIndex = 0;
   #image: MetadataImage = emptyImage;
   #index = 0;
-  /** Changes whose logs are not all there yet, oldest first: after which index each of them began. */
+  /** Changes with disk work pending, oldest first. `after` is the index applied before each. */
   readonly #unsettled = new Set<{ readonly after: number }>();
   #isApplying = false;
-  /** As many as requests that wait for their answer. */
+  /** Bounded by the requests in flight. */
   readonly #waiters = new Set<Waiter>();
 
   constructor(apply: Applier) {
     this.#apply = apply;
   }
 
-  /** What this broker answers from. */
+  /** The image that requests are served from. */
   get image(): MetadataImage {
     return this.#image;
   }
 
-  /** Of the last entry in `image`; 0 before the first. */
+  /** The index of the last entry in `image`; 0 initially. */
   get index(): number {
     return this.#index;
   }
 
-  /** Of the newest image that was committed, as far as this broker knows. */
+  /** The highest committed index received. */
   get committedIndex(): number {
     return this.#committedIndex;
   }
 
-  /** @param index one that is not above the one before is ignored: another controller may know less than the one before it. */
+  /** Ignores images that are not newer, as after switching to a lagging controller. */
   commit(image: MetadataImage, index: number): void {
     if (index <= this.#committedIndex) return;
     this.#committed = image;
@@ -61,7 +61,10 @@ export class AppliedMetadata {
     return index <= this.#settledIndex() ? Promise.resolve() : this.#wait(index, true, signal);
   }
 
-  /** Resolves when `image` is that of `index` or a later one: what leads here then, led at that index. @throws the signal's reason when it aborts. */
+  /**
+   * Resolves once `image` and the roles reflect at least `index`.
+   * @throws the signal's reason.
+   */
   waitImage(index: number, signal: AbortSignal): Promise<void> {
     return index <= this.#index ? Promise.resolve() : this.#wait(index, false, signal);
   }
@@ -101,7 +104,7 @@ export class AppliedMetadata {
     this.#isApplying = false;
   }
 
-  /** The logs of one change may take longer than those of the next. */
+  /** Disk work can finish out of order, so the oldest pending change sets the index. */
   #settledIndex(): number {
     const [oldest] = this.#unsettled;
     return oldest === undefined ? this.#index : oldest.after;

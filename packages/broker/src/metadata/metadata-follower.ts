@@ -1,5 +1,5 @@
-// Follows the metadata from a controller on another node; from the next one when the stream ends, when it stands still while the cluster goes on,
-// or when it tells of another cluster. The next one may know less at first: whoever takes the images keeps to rising indexes.
+// Streams metadata from a remote controller, switching if the stream ends, stalls or belongs to
+// another cluster. The next controller may lag, so the listener must ignore older indexes.
 
 import type { ConnectPeer, ControllerApi } from "@varve/api";
 import { ClusterError, failureOf } from "@varve/model";
@@ -9,11 +9,14 @@ import type { Controllers } from "../controller-link/controllers.ts";
 import { Pauses } from "../pauses.ts";
 import { MetadataReplay } from "./metadata-replay.ts";
 
-/** Between the end of one stream and the beginning of the next. */
+/** The backoff between streams. */
 const [pauseMsMin, pauseMsMax] = [20, 1_000];
-/** A controller that sends nothing for so long, though more is committed than it has sent, is cut off from the others. */
+/** A lagging controller that sends nothing for this long is presumed partitioned from the quorum. */
 export const standstillMsMax = 2_000;
-/** A controller under which nobody is found who leads, for so long, may be one that was removed, and stands still in the past. */
+/**
+ * Switch after this long without a leader: the controller may have been removed and list stale
+ * voters.
+ */
 const leaderlessMsMax = 20_000;
 
 export interface MetadataFollowerParts {
@@ -21,10 +24,9 @@ export interface MetadataFollowerParts {
   readonly entropy: Entropy;
   readonly logger: Logger;
   readonly connect: ConnectPeer;
-  /** Where there are any now. */
   readonly controllers: Pick<Controllers, "places">;
   readonly clusterId: string;
-  /** Of the active controller. */
+  /** Queries the active controller. */
   readonly committedIndex: ControllerApi["committedIndex"];
 }
 
@@ -59,7 +61,7 @@ async function followOne(parts: MetadataFollowerParts, voter: Voter, listener: M
   };
   const replay = new MetadataReplay(parts.clock, {
     image(image, index) {
-      // What another cluster has removed is no reason to delete anything here. One that has just begun has no id yet.
+      // Never apply another cluster's image, which could delete logs. A new cluster has no id yet.
       if (image.clusterId === undefined) return;
       if (image.clusterId === parts.clusterId) return listener(image, index);
       end(new ClusterError("INCONSISTENT_CLUSTER_ID", `it belongs to the cluster ${image.clusterId}, this broker to ${parts.clusterId}`));
@@ -82,7 +84,7 @@ async function followOne(parts: MetadataFollowerParts, voter: Voter, listener: M
   return reason?.message ?? "the stream has ended";
 }
 
-/** Resolves with the reason when the controller stands still while the cluster goes on; without one when `over` aborts. */
+/** Resolves with an error if the stream stalls behind the quorum, or with undefined on abort. */
 async function watch(
   { clock, committedIndex }: MetadataFollowerParts,
   replay: MetadataReplay,
@@ -100,7 +102,7 @@ async function watch(
       return new ClusterError("REQUEST_TIMED_OUT", `it has sent nothing for ${standstillMsMax} ms, and ${index} entries are committed`);
     } catch (error) {
       if (over.aborted) return undefined;
-      // Nobody leads: nothing is committed that could be missing here. Or this controller names others than there are.
+      // Either there is no leader and no commit to miss, or this controller's voter list is stale.
       const { message } = failureOf(error);
       leaderlessSinceMs ??= clock.monotonicMs();
       if (clock.monotonicMs() - leaderlessSinceMs >= leaderlessMsMax)

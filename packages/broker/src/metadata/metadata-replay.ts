@@ -1,5 +1,4 @@
-// One stream of the metadata as it comes from a controller: snapshots and entries become images. Who is asked, and when another one, is
-// metadata-follower.ts.
+// Replays one metadata stream's snapshots and entries into images.
 
 import type { MetadataUpdate, PeerStreamEvents } from "@varve/api";
 import { decodeRecords, emptyImage, type MetadataImage, replay } from "@varve/metadata";
@@ -8,14 +7,14 @@ import type { Clock } from "@varve/runtime";
 import { Steps } from "@varve/runtime";
 import type { MetadataListener } from "../cluster.ts";
 
-/** Metadata that has come and is not replayed yet. Who falls behind by more begins again with a snapshot, which is smaller. */
+/** The cap on the replay backlog. Beyond it the broker restarts from a snapshot, which is smaller. */
 export const waitingMetadataBytesMax = 67_108_864;
-/** What a message costs beside its records. */
+/** The overhead charged per message. */
 const messageBytes = 100;
 
 export interface MetadataReplayEvents {
   readonly image: MetadataListener;
-  /** The stream contradicts itself, or sends more than is taken: it is to be closed with this. No image comes after it. */
+  /** The stream is invalid or its backlog too large; close it with this error. No image follows. */
   readonly refused: (error: ClusterError) => void;
   readonly closed: (error: ClusterError | undefined) => void;
 }
@@ -33,9 +32,9 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
   #received = 0;
   #isReplaying = false;
   #isOver = false;
-  /** Undefined before the first snapshot is whole. */
+  /** Undefined until the first snapshot is complete. */
   #last: Version | undefined;
-  /** A snapshot of which parts are missing. */
+  /** A partly received snapshot. */
   #snapshot: Version | undefined;
 
   constructor(clock: Clock, events: MetadataReplayEvents) {
@@ -43,12 +42,12 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
     this.#events = events;
   }
 
-  /** Of the last image; 0 before the first. */
+  /** The index of the last image; 0 initially. */
   get index(): number {
     return this.#last?.index ?? 0;
   }
 
-  /** How many messages have come. */
+  /** The number of messages received. */
   get received(): number {
     return this.#received;
   }
@@ -103,7 +102,7 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
     return image;
   }
 
-  /** What the records of `update` change; undefined when it does not go on from what was there. */
+  /** Returns the image that `update` applies to; undefined if it is out of sequence. */
   #imageBefore({ kind, index }: MetadataUpdate): MetadataImage | undefined {
     if (kind === "snapshot") {
       if (this.#snapshot === undefined) return emptyImage;

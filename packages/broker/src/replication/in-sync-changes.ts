@@ -1,5 +1,5 @@
-// Asks the controller for the in-sync sets that this broker's partitions should have: of many partitions in one request, one request at a time.
-// What a set should be, and what counts until the answer, each leadership knows.
+// Sends the ISR changes proposed by local leaders to the controller, batched, one request at a
+// time.
 
 import type { InSyncChange, Outcome } from "@varve/api";
 import { ClusterError, failureOf, type NodeId, type PartitionId } from "@varve/model";
@@ -8,9 +8,9 @@ import { type Clock, type Counter, type Logger, sleep, type Timer } from "@varve
 
 /** Partitions in one request. */
 export const inSyncChangesMax = 1_000;
-/** How long an answer may take; whether the request took effect is unknown then. */
+/** After this timeout a request's outcome is unknown. */
 export const inSyncAnswerMsMax = 10_000;
-/** Between a request of which something was refused or lost, and the next; twice as long each time that no answer comes, up to the other. */
+/** Bounds of the backoff after a rejected or lost request. It doubles while no response arrives. */
 export const inSyncRetryMsMin = 100;
 export const inSyncRetryMsMax = 2_000;
 
@@ -19,7 +19,7 @@ export interface InSyncChangesParts {
   readonly logger: Logger;
   readonly lagTimeMaxMs: number;
   readonly changes: Counter;
-  /** Of a member of the set in force that the leader has not heard from. */
+  /** The fallback for ISR members that have not reported to the leader. */
   readonly incarnationOf: (node: NodeId) => string | undefined;
   readonly alterInSync: (
     changes: readonly InSyncChange[],
@@ -36,22 +36,22 @@ interface Asked {
 
 export class InSyncChanges {
   readonly #parts: InSyncChangesParts;
-  /** Led here, with other replicas. */
+  /** Partitions led here that have followers. */
   readonly #watched = new PartitionMap<Partition>();
-  /** To be looked at. */
+  /** Partitions whose ISR needs evaluating. */
   readonly #due = new Set<Partition>();
   readonly #life = new AbortController();
   #fenced: readonly NodeId[] = [];
   #lagTimer: Timer | undefined;
   #isAsking = false;
-  /** Requests without an answer, one after the other. */
+  /** Consecutive requests without a response. */
   #unanswered = 0;
 
   constructor(parts: InSyncChangesParts) {
     this.#parts = parts;
   }
 
-  /** Those of them of which some replica is not in sync. */
+  /** The number of under-replicated partitions led here. */
   get underReplicated(): number {
     let count = 0;
     for (const partition of this.#watched.values()) {
@@ -61,7 +61,7 @@ export class InSyncChanges {
     return count;
   }
 
-  /** Looks after a partition that is led here, from now on and again whenever its metadata has changed. */
+  /** Monitors a partition led here. Call again whenever its metadata changes. */
   watch(partition: Partition): void {
     this.#watched.set(partition.id, partition);
     this.#lagTimer ??= this.#parts.clock.setTimer(this.#parts.lagTimeMaxMs / lagChecks, () => this.#checkLag());
@@ -72,13 +72,16 @@ export class InSyncChanges {
     this.#watched.delete(id);
   }
 
-  /** Its in-sync set may have to change. */
+  /** Schedules an evaluation of the partition's ISR. */
   consider(partition: Partition): void {
     this.#due.add(partition);
     if (!this.#isAsking) void this.#askAll();
   }
 
-  /** These brokers are fenced, and no others. One that is back may have copied everything meanwhile, and has nothing more to say. */
+  /**
+   * Re-evaluates all ISRs when a broker is unfenced: it may be caught up and send no further
+   * progress.
+   */
   setFenced(fenced: readonly NodeId[]): void {
     const isOneBack = this.#fenced.some((node) => !fenced.includes(node));
     this.#fenced = fenced;
@@ -140,7 +143,7 @@ export class InSyncChanges {
     return asked;
   }
 
-  /** @returns whether all was granted. */
+  /** @returns whether every change was accepted. */
   async #ask(asked: readonly Asked[]): Promise<boolean> {
     const { clock, logger, changes, alterInSync } = this.#parts;
     const waiting = new AbortController();
@@ -175,8 +178,8 @@ export class InSyncChanges {
 }
 
 /**
- * A request is repeated when no answer comes: that the partition has changed meanwhile may be said of this very change. Only a replica is refused in the
- * epoch that the request names.
+ * Only INELIGIBLE_REPLICA is a definite rejection. Requests are retried, so a stale epoch may mean
+ * that an earlier attempt succeeded.
  */
 function answerOf(outcome: Outcome<{ readonly partitionEpoch: number }> | undefined): InSyncAnswer {
   if (outcome?.kind === "ok") return { kind: "changed", partitionEpoch: outcome.value.partitionEpoch };

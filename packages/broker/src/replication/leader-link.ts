@@ -1,12 +1,11 @@
-// The way to one broker that leads partitions which are copied here: a connection and one stream on it, opened again whenever it ends.
-// What travels on it is the partition package's.
+// A follower's connection and replication stream to one leader broker, reopened whenever it closes.
 
 import type { ConnectPeer, PeerConnection } from "@varve/api";
 import { type ClusterError, type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import { FollowerStream, type Followership } from "@varve/partition";
 import type { Clock, Logger, Timer } from "@varve/runtime";
 
-/** Before a stream that has ended is opened again; twice as long each time that it does not last, up to the other. */
+/** Bounds of the reconnect backoff, which doubles after each short-lived stream. */
 export const reopenMsMin = 10;
 export const reopenMsMax = 1_000;
 
@@ -20,12 +19,11 @@ export interface LeaderLinkParts {
 export class LeaderLink {
   readonly #parts: LeaderLinkParts;
   readonly #followed = new Map<string, Followership>();
-  /** Where the leader is, and in which life. */
   #place: { readonly address: string; readonly incarnation: string } | undefined;
   #connection: PeerConnection | undefined;
   #stream: FollowerStream | undefined;
   #openedMs = 0;
-  /** Streams that did not last, one after the other. */
+  /** Consecutive short-lived streams. */
   #failures = 0;
   #reopening: Timer | undefined;
 
@@ -33,12 +31,11 @@ export class LeaderLink {
     this.#parts = parts;
   }
 
-  /** Nothing is copied over it. */
   get isIdle(): boolean {
     return this.#followed.size === 0;
   }
 
-  /** Goes there from now on; a no-op when it does already. */
+  /** Reconnects if the leader's address or incarnation changed. */
   goTo(address: string, incarnation: string): void {
     if (this.#place?.address === address && this.#place.incarnation === incarnation) return;
     this.close();
@@ -47,7 +44,7 @@ export class LeaderLink {
     if (!this.isIdle) this.#open();
   }
 
-  /** Copies a partition from now on; a no-op for a followership that it has. */
+  /** Starts replicating a partition. Idempotent. */
   follow(followership: Followership): void {
     const key = partitionKey(followership.id);
     if (this.#followed.get(key) === followership) return;
@@ -60,7 +57,7 @@ export class LeaderLink {
     if (this.#followed.delete(partitionKey(id))) this.#stream?.leave(id);
   }
 
-  /** Ends the stream and the connection. What is followed stays known. */
+  /** Closes the stream and connection, but remembers the followed partitions. */
   close(): void {
     this.#reopening?.cancel();
     this.#reopening = undefined;

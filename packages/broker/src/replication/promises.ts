@@ -1,12 +1,13 @@
-// What a topic asks for, as the partitions of it that are here take it.
+// Applies topic config to local partitions.
 
 import type { TopicImage } from "@varve/metadata";
 import type { Partition } from "@varve/partition";
 
-/** Before they take the sets of the same image: the controller has decided those with what the topic asks for now. */
+/** Call before applying the same image's ISRs, which the controller chose under the new config. */
 export function promiseAll(partitions: Iterable<Partition>, topic: TopicImage): void {
   for (const partition of partitions) {
-    // That says nothing of a leadership that is over: others may have led since, without what it has.
+    // End a stale leadership first, or a relaxed config could commit records that later leaders
+    // lack.
     if (isOver(partition, topic)) partition.standBy();
     partition.promise(topic.config);
   }

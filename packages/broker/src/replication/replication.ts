@@ -1,5 +1,5 @@
-// What ties the partitions of one broker to those of others: whom each is copied from, who copies what is led here, and who is in sync.
-// The metadata decides the roles; a broker that is alone has nothing of all this but the roles.
+// Assigns partition roles from the metadata, and owns the broker's replication streams and ISR
+// updates.
 
 import type {
   ConnectPeer,
@@ -21,7 +21,7 @@ import { LeaderLink } from "./leader-link.ts";
 
 export interface ReplicationParts {
   readonly nodeId: NodeId;
-  /** Of this start of the broker. */
+  /** Identifies this start of the broker. */
   readonly incarnation: string;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -29,7 +29,7 @@ export interface ReplicationParts {
   /** Undefined in a cluster of one. */
   readonly connect: ConnectPeer | undefined;
   readonly partitions: Partitions;
-  /** As the controller's, for this broker. */
+  /** The controller call, bound to this broker. */
   readonly alterInSync: (
     changes: readonly InSyncChange[],
     signal: AbortSignal,
@@ -41,11 +41,11 @@ export interface ReplicationParts {
 export class Replication {
   readonly #parts: ReplicationParts;
   readonly #inSync: InSyncChanges;
-  /** To the brokers that lead what is copied here. */
+  /** Outgoing links, by leader. */
   readonly #links = new Map<NodeId, LeaderLink>();
-  /** Over which of them each partition is copied. */
+  /** The link that each followed partition uses. */
   readonly #linkOf = new PartitionMap<LeaderLink>();
-  /** From the brokers that copy what is led here: the newest stream of each. */
+  /** The latest incoming stream from each follower. */
   readonly #served = new Map<NodeId, { readonly incarnation: string; readonly stream: LeaderStream }>();
   #image: MetadataImage | undefined;
   #isClosed = false;
@@ -67,7 +67,7 @@ export class Replication {
     );
   }
 
-  /** Takes what the metadata says of the brokers, before any role that follows from it. */
+  /** Applies broker registrations and fencing. Call before assigning the image's roles. */
   meet(image: MetadataImage): void {
     this.#image = image;
     for (const [nodeId, { incarnation, stream }] of this.#served) {
@@ -80,15 +80,15 @@ export class Replication {
   }
 
   /**
-   * Gives the partition the role that the metadata says: leads here, follows a leader there, or waits. Called for each partition that is new or
-   * has changed, and for those whose leader's broker has changed its address or incarnation.
+   * Makes the partition leader, follower or idle. Call for new and changed partitions, and when the
+   * leader's address or incarnation changes.
    */
   assign(partition: Partition, state: PartitionImage, image: MetadataImage): void {
     if (this.#isClosed) return;
     const { nodeId, logger } = this.#parts;
     const { leaderEpoch, partitionEpoch, replicas, addingReplicas = [], inSyncReplicas } = state;
     const leader = this.#isOfEarlierLife(state.leader, image) ? undefined : state.leader;
-    // Its log may know more than the metadata that a broker hears first after its start.
+    // After a restart, the log may hold a newer epoch than the first metadata received.
     const known = Math.max(partition.leaderEpoch ?? 0, partition.log.latestEpoch?.epoch ?? 0);
     if (leaderEpoch < known) {
       logger.warn("metadata from before what is known already is ignored", { topic: partition.topicName, leaderEpoch, known });
@@ -103,7 +103,7 @@ export class Replication {
     else this.#inSync.forget(partition.id);
   }
 
-  /** The partition is not on this broker any more. */
+  /** Call when a partition is removed from this broker. */
   forget(id: PartitionId): void {
     this.#leaveLink(id);
     this.#inSync.forget(id);
@@ -115,7 +115,7 @@ export class Replication {
     if (this.#isClosed) throw new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down");
     const other = this.#otherLife(from.nodeId, from.incarnation);
     if (other !== undefined) throw other;
-    // A follower has one stream: whatever still comes on an earlier one is of a connection that is over.
+    // A follower has one stream, so any earlier one belongs to a dead connection.
     this.#served.get(from.nodeId)?.stream.close(new ClusterError("NETWORK_EXCEPTION", `broker ${from.nodeId} has opened another stream`));
     const served = new LeaderStream({
       follower: from,
@@ -136,8 +136,8 @@ export class Replication {
   }
 
   /**
-   * An earlier life of a broker may go on beside the present one, on another disk: what it copies is not what the present one has. One that this broker
-   * has not heard of yet tries again.
+   * Returns an error unless the incarnation is the registered one. An old one may still run on
+   * another disk, so its progress must not count. A new one retries until its registration arrives.
    */
   #otherLife(nodeId: NodeId, incarnation: string): ClusterError | undefined {
     if (this.#image?.brokers.get(nodeId)?.incarnation === incarnation) return undefined;
@@ -145,8 +145,9 @@ export class Replication {
   }
 
   /**
-   * Metadata from before this broker's registration gives it what its last life led, in an epoch in which that has written what may be lost.
-   * Other batches would stand at the same offsets in the same epoch, and no comparison of logs would see it.
+   * Whether the leadership belongs to a previous incarnation, whose writes may be lost. Reusing its
+   * epoch would put different batches at the same offsets, a divergence that followers cannot
+   * detect.
    */
   #isOfEarlierLife(leader: NodeId | undefined, image: MetadataImage): boolean {
     const { nodeId, incarnation } = this.#parts;

@@ -1,5 +1,5 @@
-// One partition that this broker copies from its leader: it says where its log ends, cuts it where the leader's differs, says so again until the
-// two match, and then appends what comes. What bears another epoch or generation than the present one is dropped.
+// The follower side of one partition's replication: sends its position, truncates until its log
+// matches the leader's, then appends the batches that the leader pushes.
 
 import type { FollowerEntry, LeaderEntry } from "@varve/api";
 import { type Failure, failureOf, partitionKey } from "@varve/model";
@@ -7,24 +7,24 @@ import { type Clock, type Logger, sleep, type Timer } from "@varve/runtime";
 import type { Cut } from "../comparison.ts";
 import type { Followership } from "../followership.ts";
 
-/** Before a position that was refused is said again; twice as long each time, up to the other. */
+/** Bounds of the exponential backoff before a rejected position is sent again. */
 export const positionRetryMsMin = 10;
 export const positionRetryMsMax = 1_000;
-/** A log that has no room for so long holds no batches any more: their credit is that of all partitions of the stream. */
+/** A log blocked for this long drops its buffered batches, since all partitions share their credit. */
 export const roomWaitMsMax = 1_000;
-/** One more refusal than a new leader that hears late of its epoch comes to: about two seconds of them. */
+/** About two seconds of retries: longer than a new leader normally takes to learn of its epoch. */
 const failuresToWarnOf = 9;
 
-/** What a copy asks of its stream. */
+/** What a fetcher needs from its stream. */
 export interface CopyStream {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** For a position that is about to be said: larger than any before. */
+  /** Returns a generation larger than any before. */
   nextGeneration(): number;
   say(entry: FollowerEntry): void;
-  /** More of the copy is secured than the leader knows. */
+  /** Schedules a progress report. */
   secured(copy: Copy): void;
-  /** So many bytes of batches are in the log, or were dropped. */
+  /** Returns credit for batches that were appended or dropped. */
   consumed(bytes: number): void;
 }
 
@@ -33,22 +33,22 @@ type Batches = Extract<LeaderEntry, { kind: "batches" }>;
 export class Copy {
   readonly followership: Followership;
   readonly #stream: CopyStream;
-  /** Of the last position that it has said; 0 before the first. */
+  /** The generation of the last position sent; 0 before the first. */
   #generation = 0;
-  /** The leader may speak to this generation. */
+  /** Whether entries of the current generation are accepted. */
   #isHeard = false;
-  /** What came while the log had no room, bounded by the credit that it holds back. */
+  /** Batches buffered under backpressure, bounded by the stream's credit. */
   #waiting: Batches[] = [];
-  /** Of the first that waits: the chunks before it are in the log. */
+  /** The next chunk to append from the first buffered entry. */
   #chunk = 0;
-  /** Where the log began when the leader was told last. */
+  /** The log start last reported to the leader. */
   #saidStart = 0;
-  /** Since a message of the leader was last taken whole. */
+  /** Failures since an entry was last appended in full. */
   #failures = 0;
   #retry: Timer | undefined;
-  /** For the log to have room. */
+  /** Settles when the log may have capacity again. */
   #wait = Promise.resolve();
-  /** Runs for as long as nothing can be appended. */
+  /** Runs while appends are blocked. */
   #patience: Timer | undefined;
   #isOver = false;
 
@@ -65,7 +65,7 @@ export class Copy {
     return this.#generation;
   }
 
-  /** What the leader is told of how far it has come; undefined when there is nobody to tell. */
+  /** Builds a progress report; undefined while inactive. */
   takeProgress(): FollowerEntry | undefined {
     if (!this.#isHeard || this.followership.isOver) return undefined;
     const { logEnd, durableEnd, logStart, cleanedOffset } = this.followership.position;
@@ -103,12 +103,12 @@ export class Copy {
       this.#append();
     } else if (entry.byteLength > 0) this.#waiting.push(entry);
     else {
-      // Watermarks take no credit, and come for as long as the log has no room: the newest are enough.
+      // Watermark updates cost no credit, so keep only the latest to bound memory.
       this.#waiting[this.#waiting.length - 1] = { ...entry, chunks: last.chunks, byteLength: last.byteLength };
     }
   }
 
-  /** It is copied here no longer, or not on this stream. */
+  /** Stops replicating on this stream. */
   end(): void {
     this.#isOver = true;
     this.#retry?.cancel();
@@ -119,7 +119,7 @@ export class Copy {
     return { id: this.followership.id, leaderEpoch: this.followership.leaderEpoch, generation: this.#generation };
   }
 
-  /** Says the position, once the log stands still. */
+  /** Sends the position once pending truncations finish. */
   async #begin(): Promise<void> {
     while (this.followership.settled !== undefined) await this.followership.settled;
     if (this.#isOver || this.followership.isOver) return;
@@ -148,13 +148,13 @@ export class Copy {
       this.#waiting.shift();
       this.followership.learnCleaning(entry.cleaning);
       this.followership.learn(entry.highWatermark, entry.logStart, this.#pause);
-      // It may have deleted by itself what the leader asks for.
+      // Local retention may have reached the leader's log start already; report that.
       if (this.#saidStart < entry.logStart && this.followership.position.logStart >= entry.logStart) this.#stream.secured(this);
       this.#stream.consumed(entry.byteLength);
     }
   }
 
-  /** @returns undefined when it is in the log; a promise to wait for and try again. */
+  /** @returns undefined once appended, or a promise to await before retrying. */
   #appendChunk(chunk: Uint8Array): Promise<void> | "failed" | undefined {
     const { followership } = this;
     const room = followership.room(chunk.length);
@@ -179,11 +179,11 @@ export class Copy {
       if (this.followership.isOver) this.#stop();
       else this.#append();
     };
-    // Why a log makes no room is what the append is told.
+    // If the wait fails, the retried append reports the error.
     wait.then(resume, resume);
   }
 
-  /** Is copied no longer, until its log may have room. */
+  /** Leaves the stream until the log may have capacity. */
   #leaveForNow(): void {
     this.#stream.say({ kind: "leave", ...this.#subject });
     this.#stop();
@@ -204,7 +204,6 @@ export class Copy {
     void this.#begin();
   }
 
-  /** Begins again a little later. */
   #stumble({ code, message }: Failure): void {
     this.#stop();
     this.#failures += 1;
@@ -215,7 +214,7 @@ export class Copy {
     this.#retry = this.#stream.clock.setTimer(retryMs(this.#failures), () => void this.#begin());
   }
 
-  /** Hears nothing until the next position is said. */
+  /** Drops buffered batches and ignores the leader until the next position is sent. */
   #stop(): void {
     this.#isHeard = false;
     this.#patience?.cancel();

@@ -1,5 +1,5 @@
-// One partition on its way to one follower: how far it was sent, and what waits to be. It hears of each append in the leader's own turn;
-// when a message leaves, and whose turn it is, is leader-stream.ts's.
+// The leader's send state for one partition and one follower. Appends notify it synchronously;
+// leader-stream.ts schedules the messages.
 
 import type { LeaderEntry, ReplicationSubject } from "@varve/api";
 import type { ReadResult, ReplicaCleaning } from "@varve/log";
@@ -7,30 +7,30 @@ import type { Failure, Offset } from "@varve/model";
 import type { Leadership, LeadershipListener } from "../leadership.ts";
 import type { Partition } from "../partition.ts";
 
-/** What a feed asks of its stream. */
+/** What a sender needs from its stream. */
 export interface FeedStream {
-  /** Whether batches may be put into the message that is being made, past all who wait for their turn. */
+  /** Whether batches may go straight into the pending message, without queueing. */
   readonly takesBatches: boolean;
-  /** Puts batches of `feed` into the message that is being made. */
+  /** Adds batches to the pending message. */
   put(feed: Feed, chunks: readonly Uint8Array[], byteLength: number): void;
-  /** There is more in the log than was put. */
+  /** Queues the sender to catch up from the log. */
   enqueue(feed: Feed): void;
-  /** The follower may know less of the watermarks than this leader. */
+  /** Schedules a watermark update. */
   watermarksMoved(feed: Feed): void;
   /** The leadership is over. */
   ended(feed: Feed): void;
 }
 
-/** What a read of the disk has brought, until its turn comes. */
+/** The result of a disk read, held until the sender is served again. */
 export type Fetched = ReadResult | { readonly kind: "failed"; readonly failure: Failure };
 
 export class Feed implements LeadershipListener {
   readonly subject: ReplicationSubject;
   readonly partition: Partition;
   readonly leadership: Leadership;
-  /** Behind the last batch that was put into a message. */
+  /** The next offset to send. */
   next: Offset;
-  /** In the message that is being made. */
+  /** This partition's batches in the pending message. */
   chunks: Uint8Array[] = [];
   byteLength = 0;
   isInMessage = false;
@@ -44,7 +44,7 @@ export class Feed implements LeadershipListener {
   #sentLogStart = -1;
   #sentCleaning: ReplicaCleaning | undefined;
 
-  /** @param next where the follower's log ends, which is the leader's up to there. */
+  /** @param next the follower's log end. Its log matches the leader's up to there. */
   constructor(stream: FeedStream, subject: ReplicationSubject, partition: Partition, leadership: Leadership, next: Offset) {
     this.#stream = stream;
     this.subject = subject;
@@ -55,7 +55,7 @@ export class Feed implements LeadershipListener {
   }
 
   appended(batch: Uint8Array, baseOffset: Offset, end: Offset): void {
-    // Whoever has everything before it gets the very bytes; the others are served from the log when their turn comes.
+    // A caught-up follower gets the appended buffer directly. Others are served from the log.
     if (this.next !== baseOffset || this.isReading || !this.#stream.takesBatches) return this.#stream.enqueue(this);
     this.next = end;
     this.#stream.put(this, [batch], batch.length);
@@ -69,13 +69,13 @@ export class Feed implements LeadershipListener {
     this.#stream.ended(this);
   }
 
-  /** Whether the follower knows the watermarks as they are. */
+  /** Whether the current watermarks have been sent. */
   get isUpToDate(): boolean {
     if (this.#sentCleaning !== this.leadership.cleaning) return false;
     return this.#sentHighWatermark === this.leadership.highWatermark && this.#sentLogStart === this.partition.log.logStart;
   }
 
-  /** What was put since the last message, for the one that leaves now. */
+  /** Moves the pending batches and current watermarks into an entry. */
   takeEntry(): LeaderEntry {
     const { chunks, byteLength } = this;
     const { highWatermark, cleaning } = this.leadership;

@@ -1,5 +1,5 @@
-// The follower's side of a replication stream: one leader's broker, and all partitions that are copied from it. What all of them have secured
-// in one round of syncs goes up in one message, with the credit for what was appended. Who opens a stream again: the broker.
+// The follower end of a replication stream, shared by all partitions with the same leader. Progress
+// from one group commit is sent in one message, with new credit. The broker handles reconnects.
 
 import type { FollowerEntry, FollowerMessage, LeaderMessage, PeerStream, PeerStreamEvents } from "@varve/api";
 import { ClusterError, type PartitionId, topicConfigTable } from "@varve/model";
@@ -10,18 +10,18 @@ import { replicationEntriesMax } from "./leader-stream.ts";
 import { LinkWindow } from "./link-window.ts";
 import { PartitionMap } from "./partition-map.ts";
 
-/** Batches that may be under way to this broker from another one, or wait here for room in their logs; one may exceed it. */
+/** Batch bytes in flight or buffered per stream. A single batch may exceed it. */
 export const replicationWindowBytes = 4_194_304;
-/** A leader sends while it has any credit, so its last batch may take that below zero: by the largest that a topic may allow. */
+/** A leader sends while it has any credit, so it can overdraw by one batch of the maximum size. */
 export const replicationOverdraftBytesMax: number = topicConfigTable["max.message.bytes"].max;
-/** Credit is given back in pieces of this size, or with whatever there is to say. */
+/** Credit is returned once this much is free, or along with other entries. */
 const creditPieceBytes = replicationWindowBytes / 8;
 
 export interface FollowerStreamOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly open: (events: PeerStreamEvents<LeaderMessage>) => PeerStream<FollowerMessage>;
-  /** Told once, after an end that the owner has not asked for. */
+  /** Called once if the stream ends other than by `close`. */
   readonly closed: (error: ClusterError | undefined) => void;
 }
 
@@ -32,16 +32,16 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
   readonly #closed: (error: ClusterError | undefined) => void;
   readonly #link: LinkWindow;
   readonly #copies = new PartitionMap<Copy>();
-  /** Positions and farewells, in order. */
+  /** Unsent "position" and "leave" entries, in order. */
   #said: FollowerEntry[] = [];
   readonly #secured = new Set<Copy>();
-  /** Free, and granted as far as the link window allows. */
+  /** Credit not yet granted. The link window limits each grant. */
   #creditBytes = replicationWindowBytes;
-  /** Given, and not used by any batch that has come. */
+  /** Credit granted but not yet used. */
   #unusedBytes = 0;
-  /** Of the last position that was said, of whichever partition. */
+  /** The last generation issued for any partition. */
   #generation = 0;
-  /** The transport holds enough. */
+  /** The transport's buffer is full. */
   #isFull = false;
   #isDue = false;
   #isClosed = false;
@@ -54,14 +54,14 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
     this.#stream = open(this);
   }
 
-  /** Copies a partition from now on; takes the place of an earlier followership of it. */
+  /** Starts replicating a partition, replacing any earlier fetcher. */
   follow(followership: Followership): void {
     const { id } = followership;
     this.#end(id);
     this.#copies.set(id, new Copy(this, followership));
   }
 
-  /** Copies it no longer. */
+  /** Stops replicating a partition. */
   leave(id: PartitionId): void {
     const copy = this.#copies.get(id);
     if (copy === undefined) return;
@@ -76,7 +76,7 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
     for (const entry of entries) if (entry.kind === "batches") bytes += entry.byteLength;
     this.#unusedBytes -= bytes;
     this.#link.received(bytes, this.clock.monotonicMs());
-    // While the disk stands still, nothing but the credit keeps batches from filling the memory.
+    // Enforce the credit: it is the only bound on memory while the disk stalls.
     if (this.#unusedBytes + this.#creditBytes < -replicationOverdraftBytesMax) {
       const message = `the leader has sent ${-this.#unusedBytes} bytes of batches without credit, more than the largest batch`;
       return this.#stream.close(new ClusterError("INVALID_REQUEST", message));
@@ -147,7 +147,7 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
     for (const copy of this.#copies.values()) copy.end();
   }
 
-  /** When whoever speaks now has ended: all partitions of a sync round are told one after the other, and leave together. */
+  /** Flushes in a microtask, so that all partitions of a group commit share one message. */
   #leaveSoon(): void {
     if (this.#isDue || this.#isFull || this.#isClosed) return;
     this.#isDue = true;

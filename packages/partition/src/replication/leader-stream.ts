@@ -1,6 +1,6 @@
-// The leader's side of a replication stream: one follower's broker, and all partitions that it copies from here. Positions are compared
-// before the first byte; then batches leave as they are appended, in one message for all that a turn of the loop has brought. What a follower
-// lacks beyond that is read from the log, a quantum for each partition in turn. The disk keeps nobody waiting but its own reader.
+// The leader end of a replication stream to one follower broker. Appends are pushed in one message
+// per event loop turn. Lagging partitions are read round-robin; a disk read blocks only its
+// partition.
 
 import type {
   FollowerEntry,
@@ -22,17 +22,17 @@ import { Feed, type FeedStream } from "./feed.ts";
 import { linkWindowBytesMin } from "./link-window.ts";
 import { PartitionMap } from "./partition-map.ts";
 
-/** Batches in one message; a single one that is larger has a message for itself. Of one partition so much is read in its turn. */
+/** Batch bytes per message, and per catch-up read. A larger batch is sent alone. */
 export const replicationMessageBytesMax = 262_144;
-/** Partitions in one message, either way. */
+/** Entries per message, in either direction. */
 export const replicationEntriesMax = 1_000;
-/** Reads of the disk for one follower's broker at a time: so many quanta may wait in memory. */
+/** Concurrent disk reads per stream, including results not yet sent. */
 export const coldReadsMax = 4;
-/** Credit that a follower's broker adds up. */
+/** The cap on a follower's accumulated credit. */
 export const replicationCreditBytesMax = 67_108_864;
-/** Answers to positions that wait to be sent; a follower with more has said positions without reading what became of them. */
+/** The cap on unsent responses, against a follower that sends positions but never reads. */
 export const replicationAnswersMax = 200_000;
-/** How long a follower may know less of the watermarks than its leader, when no batch tells it. */
+/** How long a watermark update waits for a batch to carry it. */
 export const watermarkDelayMs = 50;
 
 export interface LeaderStreamOptions {
@@ -40,27 +40,27 @@ export interface LeaderStreamOptions {
   readonly stream: PeerStream<LeaderMessage>;
   readonly clock: Clock;
   readonly find: (id: PartitionId) => Partition | undefined;
-  /** A follower of this partition could join its in-sync set. */
+  /** Called when the follower could join the partition's ISR. */
   readonly mayJoin: (partition: Partition) => void;
 }
 
 export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStream {
   readonly #options: LeaderStreamOptions;
   readonly #feeds = new PartitionMap<Feed>();
-  /** Answers to positions, at most one for each that was said. */
+  /** Unsent responses, at most one per position. */
   #answers: LeaderEntry[] = [];
-  /** Those with an entry in the message that is being made. */
+  /** Senders with an entry in the pending message. */
   #message: Feed[] = [];
   #messageBytes = 0;
-  /** Those whose follower lacks more than that, in turn. */
+  /** Lagging senders, in round-robin order. */
   readonly #queue = new Set<Feed>();
-  /** Those of them that need the disk, while it is busy for others. */
+  /** Lagging senders waiting for a disk read slot. */
   readonly #cold = new Set<Feed>();
   #reads = 0;
   #stale: Feed[] = [];
   #staleTimer: Timer | undefined;
   #creditBytes = 0;
-  /** The transport holds enough. */
+  /** The transport's buffer is full. */
   #isFull = false;
   #isDue = false;
   #isClosed = false;
@@ -90,7 +90,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStre
     for (const feed of this.#feeds.values()) this.#detach(feed);
   }
 
-  /** Ends the stream for both. */
+  /** Closes both ends. */
   close(error?: ClusterError): void {
     if (this.#isClosed) return;
     this.closed();
@@ -102,7 +102,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStre
   }
 
   put(feed: Feed, chunks: readonly Uint8Array[], byteLength: number): void {
-    // A message takes only so many entries, and those that have these bytes may come last.
+    // Entries per message are capped, so flushing the pending bytes may take several sends.
     while (this.#messageBytes > 0 && this.#messageBytes + byteLength > replicationMessageBytesMax) this.#send();
     for (const chunk of chunks) feed.chunks.push(chunk);
     feed.byteLength += byteLength;
@@ -136,7 +136,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStre
   #take(entry: FollowerEntry): void {
     if (entry.kind === "position") return this.#compare(entry);
     const feed = this.#feeds.get(entry.id);
-    // What speaks of another epoch, or of a time before the follower began again, says nothing about this log.
+    // Ignore entries from another epoch or generation.
     if (feed?.subject.leaderEpoch !== entry.leaderEpoch || feed.subject.generation !== entry.generation) return;
     if (entry.kind === "leave") return this.#end(feed);
     this.#hear(feed, entry);
@@ -152,7 +152,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStre
       const message = `${partitionKey(id)} is not on this broker`;
       return this.#answer({ ...subject, kind: "refused", failure: { code: "UNKNOWN_TOPIC_OR_PARTITION", message } });
     }
-    // Only in the epoch that the follower names: a leader of another one may have to cut its own log yet.
+    // The epochs must match: a leader of another epoch may yet have to truncate its own log.
     const led = partition.led(leaderEpoch);
     if (led.kind === "failed") return this.#answer({ ...subject, kind: "refused", failure: led.failure });
     const comparison = comparePosition(partition.log, entry);
@@ -197,11 +197,11 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStre
     this.#queue.delete(feed);
     this.#cold.delete(feed);
     if (feed.fetched !== undefined) this.#readIsOver(feed);
-    // It may have been the one whose turn it was.
+    // This sender may have been next for a read slot; pass it on.
     else this.#nextCold();
   }
 
-  /** Whatever the message says of the feed's partition, it has the newest watermarks. */
+  /** Adds an entry to the pending message. Every entry carries the latest watermarks. */
   #mention(feed: Feed): void {
     if (!feed.isInMessage) {
       feed.isInMessage = true;
@@ -220,7 +220,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStre
     }
   }
 
-  /** When this turn of the loop is over, and with it all appends that it brings. */
+  /** Flushes at the end of the event loop turn, to coalesce its appends. */
   #leaveSoon(): void {
     if (this.#isDue || this.#isFull) return;
     this.#isDue = true;
@@ -231,7 +231,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStre
   }
 
   #leave(): void {
-    // Whoever lacks more goes to the end of the queue, and is met again in this very loop.
+    // A sender that still lags is re-queued, and this loop visits it again.
     for (const feed of this.#queue) {
       if (!this.#hasCredit) break;
       this.#queue.delete(feed);
@@ -253,7 +253,8 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStre
       return;
     }
     try {
-      // A follower's segments are to end about where the leader's do.
+      // Cap reads at `segment.bytes`, so that the follower rolls segments near where the leader
+      // does.
       const bytesMax = Math.min(replicationMessageBytesMax, config["segment.bytes"], Math.max(this.#creditBytes, linkWindowBytesMin));
       const read = log.read(feed.next, bytesMax, log.logEnd);
       if (read instanceof Promise) void this.#fetch(feed, read);

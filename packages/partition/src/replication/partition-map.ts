@@ -1,4 +1,4 @@
-// Values by partition, without a key to be made for each look-up: it is on the way of every batch.
+// A map keyed by partition. Lookups run for every batch, so they avoid building a string key.
 
 import type { PartitionId, TopicId } from "@varve/model";
 

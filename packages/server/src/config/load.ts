@@ -1,4 +1,5 @@
-// A server's configuration from its three sources: flags over environment over file over defaults. Every problem is told at once.
+// Loads the server config and reports all problems at once. Precedence: flags, environment, file,
+// defaults.
 
 import {
   defaults,
@@ -14,11 +15,11 @@ import {
 import { clusterProblems } from "./voters.ts";
 
 export interface ConfigSources {
-  /** Keys of the table with their values, as read from the file, and the file's name for messages. */
+  /** Values from the config file, and its name for error messages. */
   readonly file?: { readonly name: string; readonly values: ReadonlyMap<string, unknown> };
-  /** The environment: `VARVE_NODE_ID` is `node.id`. Names that do not begin with `VARVE_` are not looked at. */
+  /** `VARVE_NODE_ID` sets `node.id`. Variables without the prefix are ignored. */
   readonly environment: ReadonlyMap<string, string>;
-  /** Keys of the table with their texts. */
+  /** Unparsed values by setting key. */
   readonly flags: ReadonlyMap<string, string>;
 }
 
@@ -26,11 +27,12 @@ export type LoadedConfig =
   | { readonly kind: "ok"; readonly config: ServerConfig; readonly sourceOf: ReadonlyMap<ServerConfigKey, string> }
   | { readonly kind: "problems"; readonly problems: readonly string[] };
 
-/** Variables with our prefix that configure something else than the server: the client, the launcher, the tests, deploy/compose.yaml. */
+/** Variables meant for the client, the launcher, the tests or deploy/compose.yaml. */
 const otherVariables = /^VARVE_(?:BOOTSTRAP|CONFIG|FORMAT|TIMEOUT|TEST_.*|IMAGE|PORT_[1-3])$/;
 /**
- * What Kubernetes tells each container of a Service whose name begins with ours, as `VARVE_PORT=tcp://10.96.0.7:7070`. With a mere number that one
- * is a person's, who takes it for a setting.
+ * Variables that Kubernetes injects for a Service named varve*, such as
+ * `VARVE_PORT=tcp://10.96.0.7:7070`. A numeric `VARVE_PORT` is a user's mistake and is still
+ * reported.
  */
 const serviceLink =
   /^VARVE_(?:\w+_)?(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?|PORT(?==\w+:\/\/))=/;

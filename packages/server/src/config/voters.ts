@@ -1,19 +1,19 @@
-// The controllers of a cluster as the configuration names them: `1@host:port`, one for each.
+// Parses `controller.quorum.voters` (`id@host:port`) and validates the cluster settings.
 
 import { hostOf, isWildcard, type NodeId, type ServerConfig } from "@varve/model";
 
 export interface Voter {
   readonly nodeId: NodeId;
-  /** `host:port` of its listener for the cluster. */
+  /** `host:port` of the cluster listener. */
   readonly address: string;
 }
 
-/** Of a configuration without problems. Empty for a node that is a cluster by itself. */
+/** Requires a validated config. Empty for a standalone node. */
 export function votersOf(config: ServerConfig): readonly Voter[] {
   return config["controller.quorum.voters"].map((text) => parseVoter(text)!);
 }
 
-/** What is wrong with the part that the configuration gives this node in its cluster. */
+/** Returns the errors in this node's roles and cluster settings. */
 export function clusterProblems(config: ServerConfig): readonly string[] {
   const key = "controller.quorum.voters";
   const texts = config[key];
@@ -32,7 +32,7 @@ export function clusterProblems(config: ServerConfig): readonly string[] {
   const ids = voters.map(({ nodeId }) => nodeId);
   if (new Set(ids).size < ids.length) problems.push(`${key}: a node is named twice: ${ids.join(", ")}`);
   const isNamed = ids.includes(config["node.id"]);
-  // One that is not named waits until it is added to those that are.
+  // An unlisted controller waits to be added to the listed quorum.
   if (isController && problems.length === 0 && !isNamed && ids.length === 1)
     problems.push(
       `${key} names only controller ${ids[0]}, and this controller is ${config["node.id"]}: to grow the quorum, list all controllers on every node`,
@@ -50,7 +50,7 @@ export function clusterProblems(config: ServerConfig): readonly string[] {
     );
   const intervalMs = config["broker.heartbeat.interval.ms"];
   const timeoutMs = config["broker.session.timeout.ms"];
-  // After half of it the controller takes a heartbeat for missed.
+  // The controller counts a heartbeat as missed after half the session timeout.
   if (2 * intervalMs >= timeoutMs)
     problems.push(`broker.heartbeat.interval.ms is less than half of broker.session.timeout.ms, not ${intervalMs} of ${timeoutMs}`);
   return problems;

@@ -4,11 +4,14 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { hostOf } from "@varve/model";
 import type { HttpListener, Observed } from "../observed.ts";
 
-/** Probes are short: more open connections than this are refused. */
+/** Probes are short-lived, so a low cap is enough. */
 const connectionsMax = 64;
 const requestTimeoutMs = 10_000;
 
-/** @param address `host:port`; port 0 takes a free one. @throws when it is taken. */
+/**
+ * @param address `host:port`; port 0 picks a free one.
+ * @throws if the address is in use.
+ */
 export async function serveHttp(address: string, observed: Observed): Promise<HttpListener> {
   const server = createServer(
     { requestTimeout: requestTimeoutMs, headersTimeout: requestTimeoutMs, maxHeaderSize: 8192 },
