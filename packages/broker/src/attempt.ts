@@ -18,7 +18,7 @@ export function attempt<T>(clock: Clock, timeoutMs: number, signal: AbortSignal,
     };
     const abort = () => end(signal.reason);
     const timer = clock.setTimer(timeoutMs, () => {
-      end(new ClusterError("REQUEST_TIMED_OUT", `no answer within ${timeoutMs} ms; whether the request took effect is unknown`));
+      end(new ClusterError("REQUEST_TIMED_OUT", `no response within ${timeoutMs} ms; whether the request took effect is unknown`));
     });
     const stop = () => {
       timer.cancel();

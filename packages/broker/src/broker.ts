@@ -25,8 +25,7 @@ import {
 } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { Ports } from "@varve/runtime";
-import { AnswerDeadlines } from "./answer-deadlines.ts";
-import { stateOf } from "./appliers/concerned.ts";
+import { stateOf } from "./appliers/affected-partitions.ts";
 import { RemovalReports } from "./appliers/removal-reports.ts";
 import { Repairs } from "./appliers/repairs.ts";
 import { TopicsApplier } from "./appliers/topics.ts";
@@ -36,21 +35,22 @@ import type { BrokerCluster, MetadataListener } from "./cluster.ts";
 import { type BrokerContext, brokerMetrics } from "./context.ts";
 import { controllerLink } from "./controller-link/controller-link.ts";
 import { Controllers } from "./controller-link/controllers.ts";
-import { FetchRoom } from "./fetch-room.ts";
+import { FetchBudget } from "./fetch-budget.ts";
 import { exportGroupLag } from "./group-lag/group-lag.ts";
 import { logBounds } from "./group-lag/log-bounds.ts";
 import { groupApi } from "./groups/group-api.ts";
 import { GroupCoordinator, type GroupOptions } from "./groups/group-coordinator.ts";
 import { logPositions } from "./handlers/log-positions.ts";
-import { type DrainingParts, drain, waitForRelease } from "./membership/draining.ts";
-import { LeadWatch } from "./membership/lead-watch.ts";
+import { type DrainingOptions, drain, waitForRelease } from "./membership/draining.ts";
 import { Membership } from "./membership/membership.ts";
+import { StallMonitor } from "./membership/stall-monitor.ts";
 import { AppliedMetadata } from "./metadata/applied-metadata.ts";
 import { followMetadata } from "./metadata/metadata-follower.ts";
 import { QuorumWatch } from "./metadata/quorum-watch.ts";
 import { Partitions } from "./partitions.ts";
 import { ProducerIds } from "./producer-ids.ts";
 import { Replication } from "./replication/replication.ts";
+import { RequestDeadlines } from "./request-deadlines.ts";
 
 export interface BrokerOptions {
   readonly nodeId: NodeId;
@@ -117,7 +117,7 @@ export function createBroker(
   const { clock, entropy, metrics } = ports;
   const { nodeId, incarnation, rack, host, checkpoint } = options;
   const logger = ports.logger.with({ component: "broker" });
-  const life = new AbortController();
+  const lifetime = new AbortController();
   const partitions = new Partitions(() => topics.image);
   const metadata: AppliedMetadata = new AppliedMetadata((image) => topics.apply(image));
   const localId = cluster.metadata === undefined ? undefined : nodeId;
@@ -125,17 +125,27 @@ export function createBroker(
   const quorum = localId === undefined ? new QuorumWatch(nodeId, logger) : undefined;
   const link = controllerLink({ clock, entropy, controllers, localId, metadata, quorum });
   const { heartbeatIntervalMs, lagTimeMaxMs } = options;
-  const leads = new LeadWatch({
+  const stallMonitor = new StallMonitor({
     nodeId,
     clock,
     logger,
     partitions,
-    unsettled: () => topics.unsettled(),
-    making: () => topics.making(),
+    pending: () => topics.pending(),
+    creating: () => topics.creating(),
     stateOf: (id) => stateOf(topics.image, id),
   });
-  const { isLed } = cluster;
-  const membership = new Membership({ clock, entropy, logger, link, isLed, logs, leads, heartbeatIntervalMs, life: life.signal });
+  const { hasQuorumLeader: isLed } = cluster;
+  const membership = new Membership({
+    clock,
+    entropy,
+    logger,
+    link,
+    hasQuorumLeader: isLed,
+    logs,
+    stallMonitor,
+    heartbeatIntervalMs,
+    closeSignal: lifetime.signal,
+  });
   const replication = new Replication({
     nodeId,
     incarnation,
@@ -147,7 +157,7 @@ export function createBroker(
     alterInSync: (changes, signal) => link.alterInSync(nodeId, membership.epoch, changes, signal),
     lagTimeMaxMs,
   });
-  const reports = new RemovalReports({ nodeId, clock, logger, link, life: life.signal });
+  const reports = new RemovalReports({ nodeId, clock, logger, link, closeSignal: lifetime.signal });
   const removed = (topicIds: readonly TopicId[]) => reports.add(topicIds);
   const repairs =
     cluster.connect &&
@@ -158,8 +168,8 @@ export function createBroker(
       logs,
       reportDamage: (replicas, signal) => link.reportDamage(nodeId, membership.epoch, replicas, signal),
       stateOf: (id) => stateOf(topics.image, id),
-      changed: (id) => topics.reconsider(id),
-      life: life.signal,
+      changed: (id) => topics.refreshRole(id),
+      closeSignal: lifetime.signal,
     });
   const topics: TopicsApplier = new TopicsApplier({
     nodeId,
@@ -173,7 +183,7 @@ export function createBroker(
     logger,
     removed,
   });
-  const deadlines = new AnswerDeadlines(clock);
+  const deadlines = new RequestDeadlines(clock);
   const context: BrokerContext = {
     nodeId,
     clock,
@@ -184,31 +194,28 @@ export function createBroker(
     link,
     membership,
     deadlines,
-    fetchRoom: new FetchRoom(clock),
-    producerIds: new ProducerIds(link, life.signal),
+    fetchBudget: new FetchBudget(clock),
+    producerIds: new ProducerIds(link, lifetime.signal),
     metrics: brokerMetrics(metrics),
   };
   const localBounds = (ids: readonly PartitionId[]) => logBounds(partitions, ids);
   const groups = new GroupCoordinator(context, logger, metrics, options.groups);
-  const draining: DrainingParts = { clock, nodeId, membership, image: () => metadata.image, held: () => partitions.all() };
+  const draining: DrainingOptions = { clock, nodeId, membership, image: () => metadata.image, held: () => partitions.all() };
   metrics.gauge({ name: "varve_partitions", help: "Partitions on this broker." }, () => partitions.count);
-  metrics.gauge(
-    { name: "varve_damaged_logs", help: "Logs here of which a range is offline, until they are copied anew." },
-    () => repairs?.count ?? 0,
-  );
-  metrics.gauge({ name: "varve_waiting_writes", help: "Writes that wait for their commit." }, () => deadlines.count);
+  metrics.gauge({ name: "varve_damaged_logs", help: "Local logs with a corrupt range, awaiting repair." }, () => repairs?.count ?? 0);
+  metrics.gauge({ name: "varve_waiting_writes", help: "Produce requests awaiting a commit." }, () => deadlines.count);
 
   function follow(listener: MetadataListener): void {
     const { metadata: local, connect } = cluster;
     if (local !== undefined) {
       const stop = local(listener);
-      life.signal.addEventListener("abort", stop, { once: true });
+      lifetime.signal.addEventListener("abort", stop, { once: true });
       return;
     }
-    if (connect === undefined) throw new InvariantError("a broker without a controller in its process has to reach one elsewhere");
+    if (connect === undefined) throw new InvariantError("a broker without a local controller needs peer connections");
     const { clusterId } = logs.identity;
     const { committedIndex } = link;
-    void followMetadata({ clock, entropy, logger, connect, controllers, clusterId, committedIndex }, listener, life.signal);
+    void followMetadata({ clock, entropy, logger, connect, controllers, clusterId, committedIndex }, listener, lifetime.signal);
   }
 
   /** Waits for the first image's logs, with a timeout so that one stuck log cannot block the rest. */
@@ -217,7 +224,7 @@ export function createBroker(
       await attempt(clock, firstLogsMsMax, signal, (within) => metadata.waitApplied(1, within));
     } catch (error) {
       if (signal.aborted || !(error instanceof ClusterError)) throw error;
-      logger.warn("the disk has not made all logs yet: the others are served");
+      logger.warn("some logs are still being created; serving the others");
     }
   }
 
@@ -238,7 +245,7 @@ export function createBroker(
       return metadata.index;
     },
     async start(addresses, clusterAddress, startSignal) {
-      const signal = AbortSignal.any([startSignal, life.signal]);
+      const signal = AbortSignal.any([startSignal, lifetime.signal]);
       let isKnown = false;
       follow((image, index) => {
         if (quorum?.accepts(image) === false) return;
@@ -258,12 +265,12 @@ export function createBroker(
       logs.noteLossTold();
       await metadata.waitImage(1, signal);
       // A single node has no broker to hand leadership to.
-      if (cluster.connect !== undefined) leads.start();
+      if (cluster.connect !== undefined) stallMonitor.start();
       await firstLogs(signal);
       repairs?.start();
       groups.start(metadata);
       const bounds = { nodeId, clock, connect: cluster.connect, image: () => metadata.image, localBounds };
-      void exportGroupLag({ ...bounds, metrics, offsets: () => groups.committedOffsets() }, life.signal);
+      void exportGroupLag({ ...bounds, metrics, offsets: () => groups.committedOffsets() }, lifetime.signal);
     },
     acceptReplication: (from, stream) => replication.accept(from, stream),
     logBounds: localBounds,
@@ -275,10 +282,10 @@ export function createBroker(
     },
     waitForRelease: () => waitForRelease(draining),
     close() {
-      life.abort(new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down"));
+      lifetime.abort(new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down"));
       groups.close();
       membership.close();
-      leads.close();
+      stallMonitor.close();
       topics.close();
       replication.close();
       for (const partition of partitions.all()) partition.close({ code: "NOT_LEADER_OR_FOLLOWER", message: "the broker shuts down" });

@@ -25,7 +25,7 @@ export function clientApi(context: BrokerContext, listener: number): ClusterApi 
     describeTopics: async (topics) => describeTopics(context, topics),
     describeConfigs: async (topicName) => describeConfigs(context, topicName),
     createTopics: async (topics, validateOnly, signal) => {
-      refuseWithoutRoom(context);
+      rejectIfDiskFull(context);
       const { image } = metadata;
       const isReserved = ({ name }: NewTopic) => isInternal(image, name);
       const outcomes = [
@@ -39,7 +39,7 @@ export function clientApi(context: BrokerContext, listener: number): ClusterApi 
     },
     deleteTopics: (topics, signal) => link.deleteTopics(topics, signal),
     createPartitions: async (name, count, validateOnly, signal) => {
-      refuseWithoutRoom(context);
+      rejectIfDiskFull(context);
       rejectInternal(metadata.image, name);
       return link.createPartitions(name, count, validateOnly, signal);
     },
@@ -64,7 +64,7 @@ export function clientApi(context: BrokerContext, listener: number): ClusterApi 
  * Rejects new partitions if the only broker's disk is full.
  * @throws {ClusterError} KAFKA_STORAGE_ERROR
  */
-function refuseWithoutRoom({ logs, metadata }: BrokerContext): void {
+function rejectIfDiskFull({ logs, metadata }: BrokerContext): void {
   const { writeRefusal } = logs;
   if (writeRefusal !== undefined && metadata.image.brokers.size <= 1) throw new ClusterError(writeRefusal.code, writeRefusal.message);
 }

@@ -22,7 +22,7 @@ export interface BrokerCluster {
    */
   readonly metadata: ((listener: MetadataListener) => () => void) | undefined;
   /** False while an in-process controller knows no quorum leader, and so gets no new metadata. */
-  readonly isLed: () => boolean;
+  readonly hasQuorumLeader: () => boolean;
   /** Undefined in a cluster of one node. */
   readonly connect: ConnectPeer | undefined;
   /** The configured controller addresses. */

@@ -3,18 +3,18 @@
 import type { LogStore } from "@varve/log";
 import type { Compression, NodeId } from "@varve/model";
 import type { Clock, Counter, Metrics } from "@varve/runtime";
-import type { AnswerDeadlines } from "./answer-deadlines.ts";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
-import type { FetchRoom } from "./fetch-room.ts";
+import type { FetchBudget } from "./fetch-budget.ts";
 import type { Membership } from "./membership/membership.ts";
 import type { AppliedMetadata } from "./metadata/applied-metadata.ts";
 import type { Partitions } from "./partitions.ts";
 import type { ProducerIds } from "./producer-ids.ts";
+import type { RequestDeadlines } from "./request-deadlines.ts";
 
 export interface BrokerMetrics {
   readonly producedBytes: Counter;
   readonly producedBatches: Counter;
-  readonly refusedBatches: Counter<"code">;
+  readonly rejectedBatches: Counter<"code">;
   readonly fetchedBytes: Counter;
 }
 
@@ -29,8 +29,8 @@ export interface BrokerContext {
   readonly link: ControllerLink;
   readonly membership: Membership;
   readonly producerIds: ProducerIds;
-  readonly deadlines: AnswerDeadlines;
-  readonly fetchRoom: FetchRoom;
+  readonly deadlines: RequestDeadlines;
+  readonly fetchBudget: FetchBudget;
   readonly metrics: BrokerMetrics;
 }
 
@@ -38,11 +38,11 @@ export function brokerMetrics(metrics: Metrics): BrokerMetrics {
   return {
     producedBytes: metrics.counter({ name: "varve_produced_bytes_total", help: "Bytes of record batches that were appended." }),
     producedBatches: metrics.counter({ name: "varve_produced_batches_total", help: "Record batches that were appended." }),
-    refusedBatches: metrics.counter({
+    rejectedBatches: metrics.counter({
       name: "varve_refused_batches_total",
-      help: "Record batches that were refused, by code.",
+      help: "Record batches rejected, by error code.",
       labels: ["code"],
     }),
-    fetchedBytes: metrics.counter({ name: "varve_fetched_bytes_total", help: "Bytes of record batches that were answered to fetches." }),
+    fetchedBytes: metrics.counter({ name: "varve_fetched_bytes_total", help: "Bytes of record batches returned by fetches." }),
   };
 }

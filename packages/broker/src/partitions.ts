@@ -2,7 +2,7 @@
 
 import { emptyImage, type MetadataImage } from "@varve/metadata";
 import type { Failure, PartitionId, TopicId } from "@varve/model";
-import type { Led, Partition } from "@varve/partition";
+import type { LeaderLookup, Partition } from "@varve/partition";
 
 export class Partitions {
   readonly #image: () => MetadataImage;
@@ -64,14 +64,14 @@ export class Partitions {
     const { name, partitions } = topic;
     const state = partitions.get(id.partition);
     if (state === undefined) return { code: "UNKNOWN_TOPIC_OR_PARTITION", message: `topic ${name} has no partition ${id.partition}` };
-    return { code: "NOT_LEADER_OR_FOLLOWER", message: `${name}-${id.partition} is led by ${state.leader ?? "nobody"}, and not here` };
+    return { code: "NOT_LEADER_OR_FOLLOWER", message: `${name}-${id.partition} is not on this broker (leader: ${state.leader ?? "none"})` };
   }
 
   /** Looks up a partition that this broker leads, or returns the error for the client. */
   led(
     id: PartitionId,
     leaderEpoch: number | undefined,
-  ): (Extract<Led, { kind: "leader" }> & { readonly partition: Partition }) | Extract<Led, { kind: "failed" }> {
+  ): (Extract<LeaderLookup, { kind: "leader" }> & { readonly partition: Partition }) | Extract<LeaderLookup, { kind: "failed" }> {
     const partition = this.get(id);
     if (partition === undefined) return { kind: "failed", failure: this.missing(id) };
     const led = partition.led(leaderEpoch);

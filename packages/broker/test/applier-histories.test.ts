@@ -1,4 +1,4 @@
-// Random histories of the metadata, a disk that fills up and stands still, and what a broker has made of it in the end.
+// Applies random metadata histories on a disk that fills up and stalls.
 
 import { openLogStore } from "@varve/log";
 import { emptyImage, type MetadataImage, type MetadataRecord, type PartitionImage, replayAll } from "@varve/metadata";
@@ -105,7 +105,7 @@ async function history(seed: number): Promise<{ readonly dropped: number; readon
       replication: {
         assign: (partition, state, image) => roles.set(partitionKey(partition.id), { ...roleOf(image, partition.id), state }),
         forget: (id) => roles.delete(partitionKey(id)),
-        meet: () => {},
+        updateBrokers: () => {},
       },
       removed: (topicIds) => {
         for (const id of topicIds) told.add(id);
@@ -169,7 +169,7 @@ async function history(seed: number): Promise<{ readonly dropped: number; readon
   return tally;
 }
 
-test("logs, partitions and roles are those of the metadata in the end, and nothing was deleted that it had not given away", async () => {
+test("logs and roles converge on the metadata, and only unassigned logs are deleted", async () => {
   const total = { dropped: 0, refused: 0 };
   for (let seed = 1; seed <= seeds; seed += 1) {
     const { dropped, refused } = await history(seed);

@@ -1,4 +1,4 @@
-// What a broker says that it holds: the same for the same batches, in parts that end where they do everywhere.
+// Replica checksums and their paging.
 
 import { toOffset } from "@varve/model";
 import { expect, test } from "vitest";
@@ -16,7 +16,7 @@ async function write({ broker }: Rig, ...values: readonly string[]): Promise<voi
   }
 }
 
-test("the checksum of a range is that of its batches alone", () =>
+test("a checksum depends only on the range's batches", () =>
   withTopic(async (rig) => {
     await write(rig, "a", "b", "c");
     const sum = (from: number, below: number) => rig.broker.api(0).checksumRecords(brokerId, range(from, below), signal);
@@ -27,7 +27,7 @@ test("the checksum of a range is that of its batches alone", () =>
     expect(await sum(3, 9)).toEqual({ checksum: 0, nextOffset: 3, byteLength: 0 });
   }));
 
-test("a long range is answered up to a bound, and goes on behind it", () =>
+test("a long range is paged", () =>
   withTopic(async (rig) => {
     const value = "x".repeat(900_000);
     const count = Math.ceil(checksumBytesMax / value.length);
@@ -39,7 +39,7 @@ test("a long range is answered up to a bound, and goes on behind it", () =>
     expect(rest.nextOffset).toBe(count);
   }));
 
-test("whoever asks the wrong broker, for what is not here, or past the end is told so", () =>
+test("rejects the wrong broker, a missing partition and an offset past the end", () =>
   withTopic(async (rig) => {
     await write(rig, "a");
     const ask = (nodeId: number, ...asked: Parameters<typeof range>) => rig.broker.api(0).checksumRecords(nodeId, range(...asked), signal);

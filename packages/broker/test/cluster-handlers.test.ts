@@ -1,4 +1,4 @@
-// What clients and operators are told of a cluster in which this broker is one of several.
+// Request handlers in a multi-broker cluster.
 
 import type { MetadataRecord, PartitionRecord } from "@varve/metadata";
 import { ClusterError, toOffset } from "@varve/model";
@@ -56,7 +56,7 @@ describe("the brokers of a cluster", () => {
       expect(await broker.api(0).describeCluster(signal)).toMatchObject({ controllerId: 1 });
     }));
 
-  test("are told apart by a partition that another one holds, and by one that nobody has", () =>
+  test("distinguish a partition on another broker from an unknown one", () =>
     inCluster([{ replicas: [2, 3] }], async ({ broker }) => {
       const unknown = { topicId: topicId(99), partition: 0 };
       const entries = [ordersPartition, { topicId: orders, partition: 7 }, unknown].map((id) => ({
@@ -66,7 +66,7 @@ describe("the brokers of a cluster", () => {
         leaderEpoch: undefined,
       }));
       expect(await broker.api(0).fetch({ ...read(0), entries }, signal)).toMatchObject([
-        { failure: { code: "NOT_LEADER_OR_FOLLOWER", message: expect.stringContaining("led by 2") } },
+        { failure: { code: "NOT_LEADER_OR_FOLLOWER", message: expect.stringContaining("leader: 2") } },
         { failure: { code: "UNKNOWN_TOPIC_OR_PARTITION" } },
         { failure: { code: "UNKNOWN_TOPIC_ID" } },
       ]);
@@ -74,7 +74,7 @@ describe("the brokers of a cluster", () => {
     }));
 });
 
-describe("a new leader whose followers have said nothing yet", () => {
+describe("a new leader with no follower reports yet", () => {
   /** It took over two records, of which it does not know that they are committed. */
   const takenOver = (script: (rig: Rig) => Promise<void>) =>
     inCluster([{ replicas: [1, 2, 3], inSyncReplicas: [1] }], async (rig) => {
@@ -83,7 +83,7 @@ describe("a new leader whose followers have said nothing yet", () => {
       await script(rig);
     });
 
-  test("lets a consumer that has read further wait, and refuses one that is behind its log", () =>
+  test("makes a fetch above the high watermark wait, and rejects one past the log end", () =>
     takenOver(async ({ broker, sleep }) => {
       let isAnswered = false;
       const waiting = broker.api(0).fetch(read(2, 5_000), signal);
@@ -96,7 +96,7 @@ describe("a new leader whose followers have said nothing yet", () => {
       expect(await broker.api(0).fetch(read(3), signal)).toMatchObject([{ failure: { code: "OFFSET_OUT_OF_RANGE" } }]);
     }));
 
-  test("does not say where the committed records end, nor deletes up to there", () =>
+  test("withholds the end offset and rejects deleting up to it", () =>
     takenOver(async ({ broker }) => {
       const api = broker.api(0);
       const at = (position: { kind: "earliest" } | { kind: "latest" } | { kind: "timestamp"; timestampMs: number }) =>
@@ -114,7 +114,7 @@ describe("a new leader whose followers have said nothing yet", () => {
       ]);
     }));
 
-  test("appends nothing that it could not promise", () =>
+  test("appends nothing that it could not commit", () =>
     takenOver(async ({ broker, logs }) => {
       expect(await broker.api(0).produce(written("all"), signal)).toMatchObject([{ failure: { code: "NOT_ENOUGH_REPLICAS" } }]);
       expect(logs.get(ordersPartition)!.logEnd).toBe(2);
@@ -133,8 +133,8 @@ test("a replica that was moved away goes with its log, and comes back empty", ()
     expect(await broker.api(0).produce(written("all"), signal)).toMatchObject([{ baseOffset: 0 }]);
   }));
 
-describe("a broker that will not come back", () => {
-  test("is removed by the controller, and no longer known here when that is answered", () =>
+describe("a decommissioned broker", () => {
+  test("is gone from the local metadata when the removal returns", () =>
     inCluster([], async ({ broker, controller }) => {
       controller.api.removeBroker = async (brokerId) => controller.commit({ kind: "remove-broker", brokerId });
       controller.api.removeController = async () => false;
@@ -142,7 +142,7 @@ describe("a broker that will not come back", () => {
       expect([...broker.image.brokers.keys()]).toEqual([1, 2]);
     }));
 
-  test("votes no more when it was a controller, also when an earlier answer was lost and only that is left to do", () =>
+  test("also leaves the quorum, even when retrying a partial removal", () =>
     inCluster([], async ({ broker, controller }) => {
       const asked: string[] = [];
       let isController = true;
@@ -166,7 +166,7 @@ describe("a broker that will not come back", () => {
     }));
 });
 
-test("operators see every broker, and which partitions want something: counted, and the first hundred by name", () => {
+test("health lists all brokers, counts unhealthy partitions and names the first 100", () => {
   const partitions: Partial<PartitionRecord>[] = [
     {},
     { replicas: [2, 3], inSyncReplicas: [] },

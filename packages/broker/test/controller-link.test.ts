@@ -1,4 +1,4 @@
-// The active controller is found whoever it is; what may be repeated is, what may not is sent once, and an answer means that this broker knows.
+// Finding the active controller, retries, and at-most-once changes.
 
 import type { ControllerApi, HeartbeatAnswer } from "@varve/api";
 import type { KnownController } from "@varve/broker";
@@ -7,8 +7,8 @@ import { ClusterError, type ErrorCode, type TopicId } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 import { Random } from "@varve/sim";
 import { describe, expect, test } from "vitest";
-import { answerMsMax, repeatableMsMax, searchMsMax } from "../src/controller-link/active-controller.ts";
-import { type ControllerLink, controllerLink, effectMsMax } from "../src/controller-link/controller-link.ts";
+import { idempotentTimeoutMs, requestTimeoutMs, searchMsMax } from "../src/controller-link/active-controller.ts";
+import { applyTimeoutMs, type ControllerLink, controllerLink } from "../src/controller-link/controller-link.ts";
 import { AppliedMetadata } from "../src/metadata/applied-metadata.ts";
 import { machine, signal } from "./broker-rig.ts";
 
@@ -41,7 +41,7 @@ async function withLink(
   expect(outcome.kind).toBe("finished");
 }
 
-describe("a request that may be repeated", () => {
+describe("an idempotent request", () => {
   test("goes to the controller in this process first, then to the others, and from then on to the one that answered", async () => {
     const asked: number[] = [];
     const others = [1, 2, 3].map((nodeId) =>
@@ -63,7 +63,7 @@ describe("a request that may be repeated", () => {
     expect(asked).toEqual([2, 3, 1, 1, 1]);
   });
 
-  test("that a replica is refused says nothing of an earlier request for it, which may come true later", async () => {
+  test("has an unknown outcome when only its retry is rejected as ineligible", async () => {
     const refused = { kind: "failed", failure: { code: "INELIGIBLE_REPLICA", message: "broker 2 is fenced" } } as const;
     let attempts = 0;
     const active = controller(1, {
@@ -86,15 +86,15 @@ describe("a request that may be repeated", () => {
     }),
   );
 
-  test("leaves a controller on another node that stands still after two seconds", () => {
+  test("abandons a stalled remote controller after two seconds", () => {
     let asked = 0;
     const heartbeatOf = () => (++asked === 1 ? never() : Promise.resolve(alive));
     return withLink([controller(1, { heartbeat: heartbeatOf }), controller(2, { heartbeat: heartbeatOf })], async ({ link, clock }) => {
       const beganMs = clock.monotonicMs();
       expect(await link.heartbeat(heartbeat, signal)).toEqual(alive);
       const tookMs = clock.monotonicMs() - beganMs;
-      expect(tookMs).toBeGreaterThanOrEqual(repeatableMsMax);
-      expect(tookMs).toBeLessThan(repeatableMsMax + 10);
+      expect(tookMs).toBeGreaterThanOrEqual(idempotentTimeoutMs);
+      expect(tookMs).toBeLessThan(idempotentTimeoutMs + 10);
     });
   });
 
@@ -111,7 +111,7 @@ describe("a request that may be repeated", () => {
       await expect(asking).rejects.toThrow("nobody waits");
     }));
 
-  test("hands on what the active controller refuses", () =>
+  test("passes on the active controller's error", () =>
     withLink([controller(1, { heartbeat: failing("STALE_BROKER_EPOCH") })], async ({ link }) => {
       await expect(link.heartbeat(heartbeat, signal)).rejects.toMatchObject({ code: "STALE_BROKER_EPOCH" });
       expect(link.likelyId).toBe(1);
@@ -154,12 +154,12 @@ describe("a change", () => {
       async ({ link, clock }) => {
         const beganMs = clock.monotonicMs();
         await expect(remove(link)).rejects.toMatchObject({ code: "REQUEST_TIMED_OUT" });
-        expect(clock.monotonicMs() - beganMs).toBeGreaterThanOrEqual(answerMsMax);
+        expect(clock.monotonicMs() - beganMs).toBeGreaterThanOrEqual(requestTimeoutMs);
       },
       { localId: 1 },
     ));
 
-  test("that another node's controller made is answered when it is in force here", () =>
+  test("on a remote controller resolves once applied locally", () =>
     withLink([controller(1, { committedIndex: async () => 7, deleteTopics: async () => [] })], async ({ link, metadata, clock }) => {
       let isAnswered = false;
       const removing = remove(link).then(() => {
@@ -172,20 +172,20 @@ describe("a change", () => {
       await removing;
     }));
 
-  test("is answered after twenty seconds though it is not in force here: it was made", () =>
+  test("succeeds after twenty seconds even if not applied locally", () =>
     withLink([controller(1, { committedIndex: async () => 7, deleteTopics: async () => [] })], async ({ link, clock }) => {
       const beganMs = clock.monotonicMs();
       expect(await remove(link)).toEqual([]);
-      expect(clock.monotonicMs() - beganMs).toBeGreaterThanOrEqual(effectMsMax);
+      expect(clock.monotonicMs() - beganMs).toBeGreaterThanOrEqual(applyTimeoutMs);
     }));
 
-  test("that the controller in this process made costs no question", async () => {
+  test("on the local controller needs no extra request", async () => {
     const local = controller(1, { committedIndex: failing("UNKNOWN_SERVER_ERROR"), deleteTopics: async () => [] });
     await withLink([local, controller(2)], async ({ link }) => expect(await remove(link)).toEqual([]), { localId: 1 });
   });
 });
 
-describe("whatever becomes of controllers and messages", () => {
+describe("under random controller and network faults", () => {
   interface Tally {
     made: number;
     refused: number;
@@ -257,7 +257,7 @@ describe("whatever becomes of controllers and messages", () => {
   }
   let carryOut: (nodeId: number, request: string | undefined) => Promise<number>;
 
-  test("a change is made at most once: never when it was refused; when it was answered, this broker knows", async () => {
+  test("a change runs at most once, never if rejected, and is visible locally once acknowledged", async () => {
     const total = { made: 0, unknown: 0 };
     for (let seed = 1; seed <= 30; seed += 1) {
       const { made, unknown } = await history(seed);

@@ -9,7 +9,7 @@ const place = (nodeId: number) => ({ nodeId, address: `c${nodeId}:7071` });
 const imageOf = (...ids: number[]): MetadataImage => ({ ...emptyImage, clusterId: "c", controllers: ids.map(place) });
 const idsOf = (some: readonly { readonly nodeId: number }[]) => some.map(({ nodeId }) => nodeId);
 
-test("those of the metadata are asked; an older image, of a controller that stands still in the past, hides none of them", () => {
+test("uses the controllers in the metadata and ignores older images", () => {
   const closed: number[] = [];
   const known = new Controllers({
     controllers: [1, 2, 3].map((nodeId) => ({ nodeId, api: {} })),
@@ -21,7 +21,7 @@ test("those of the metadata are asked; an older image, of a controller that stan
   known.follow(imageOf(1, 2, 3), 10);
   expect(idsOf(known.all)).toEqual([3, 4, 5]);
   // Where to follow the metadata from, the settings' own have their turn, too.
-  expect(idsOf(known.places)).toEqual([3, 4, 5, 1, 2]);
+  expect(idsOf(known.endpoints)).toEqual([3, 4, 5, 1, 2]);
   known.follow(imageOf(3, 5), 30);
   expect([idsOf(known.all), closed]).toEqual([[3, 5], [4]]);
 });

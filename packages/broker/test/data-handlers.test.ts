@@ -1,4 +1,4 @@
-// Writes and reads through a broker: the outcome of each entry, waits that end, and offsets by position and time.
+// Produce and fetch through a broker: results, timeouts and memory budgets.
 
 import type { FetchResult, ProduceResult } from "@varve/api";
 import type { PartitionLog } from "@varve/log";
@@ -6,7 +6,7 @@ import { toOffset } from "@varve/model";
 import { readRecords } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { describe, expect, test } from "vitest";
-import { diskGatheringBytesMax, gatheringBytesMax } from "../src/fetch-room.ts";
+import { diskBudgetBytes, turnBudgetBytes } from "../src/fetch-budget.ts";
 import { deletionMsMax } from "../src/handlers/delete-records.ts";
 import {
   batchOf,
@@ -139,7 +139,7 @@ describe("a write", () => {
       ]);
     }));
 
-  test("with acks=leader is answered before it is durable, and is shown to nobody before it is", () =>
+  test("with acks=leader is acked before it is durable, but not readable until then", () =>
     run(async ({ broker, logs, sleep }) => {
       const [stored] = await broker.api(0).produce({ acks: "leader", timeoutMs: 1_000, entries: [entry(batchOf(["a"]))] }, signal);
       expect(outcome(stored!)).toBe(0);
@@ -149,7 +149,7 @@ describe("a write", () => {
       expect(valuesOf(await broker.api(0).fetch(fetchOf(0), signal))).toEqual(["a"]);
     }));
 
-  test("that is not settled in its time is answered REQUEST_TIMED_OUT, though it may be stored later", async () => {
+  test("times out with REQUEST_TIMED_OUT, though it may be stored later", async () => {
     const host = machine();
     await withBroker(host, new FakeController(topicRecords()), async ({ broker, sleep }) => {
       host.disk.stall(10_000);
@@ -160,7 +160,7 @@ describe("a write", () => {
     });
   });
 
-  test("bears the broker's time where the topic says LogAppendTime", async () => {
+  test("gets the broker's timestamp under LogAppendTime", async () => {
     const config = { kind: "topic-config", topicId: orders, key: "message.timestamp.type", value: "LogAppendTime" } as const;
     await withBroker(machine(), new FakeController([...topicRecords(), config]), async ({ broker }) => {
       const [stored] = await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf(["a"], 1))] }, signal);
@@ -182,20 +182,20 @@ describe("a fetch", () => {
       expect(valuesOf(await waiting)).toEqual(["news"]);
     }));
 
-  test("of the thousand that wake at one append, those gather whose answers fit into the room for it, then the next", async () => {
+  test("woken with a thousand others is admitted within the per-turn budget", async () => {
     const maxBytes = 6_000_000;
     const { answers, most } = await wakeAtOnce(1_000, maxBytes, "first");
     expect(new Set(answers.map((results) => String(valuesOf(results))))).toEqual(new Set(["first"]));
     expect(most).toBeGreaterThan(1);
-    expect(most).toBeLessThanOrEqual(Math.floor(gatheringBytesMax / maxBytes));
+    expect(most).toBeLessThanOrEqual(Math.floor(turnBudgetBytes / maxBytes));
   });
 
-  test("of a batch that is larger than what was asked for counts with all of it", async () => {
+  test("is charged in full for an oversized batch", async () => {
     const valueBytes = 900_000;
     const { answers, most } = await wakeAtOnce(150, 1_000, "x".repeat(valueBytes));
     for (const [result] of answers) expect(result?.kind === "batches" && result.byteLength).toBeGreaterThan(valueBytes);
     expect(most).toBeGreaterThan(1);
-    expect(most).toBeLessThanOrEqual(Math.ceil(gatheringBytesMax / valueBytes));
+    expect(most).toBeLessThanOrEqual(Math.ceil(turnBudgetBytes / valueBytes));
   });
 
   test("that wants more than fits into its answer does not wait for it", () =>
@@ -208,16 +208,16 @@ describe("a fetch", () => {
       expect(await Promise.race([answer, sleep(1_000)])).toMatchObject([{ kind: "batches" }]);
     }));
 
-  test("that asks for more than there is room for gathers alone", () =>
+  test("larger than the budget runs alone", () =>
     run(async ({ broker }) => {
       await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf(["a"]))] }, signal);
-      const answers = [2, 1, 2].map((times) => broker.api(0).fetch(fetchOf(0, { maxBytes: times * gatheringBytesMax }), signal));
+      const answers = [2, 1, 2].map((times) => broker.api(0).fetch(fetchOf(0, { maxBytes: times * turnBudgetBytes }), signal));
       expect((await Promise.all(answers)).map(valuesOf)).toEqual([["a"], ["a"], ["a"]]);
     }));
 
-  test("of the newest records is answered while those of the oldest hold all of the disk's share; these end with their wait or caller", () =>
+  test("of cached records bypasses an exhausted disk budget, whose waiters time out or abort", () =>
     withOldRecords(async ({ broker, logs, sleep, stall }) => {
-      const maxBytes = Math.floor(diskGatheringBytesMax / 4);
+      const maxBytes = Math.floor(diskBudgetBytes / 4);
       stall(10_000);
       const underWay = Array.from({ length: 4 }, () => broker.api(0).fetch(fetchOf(0, { maxBytes }), signal));
       await sleep(1);
@@ -242,10 +242,10 @@ describe("a fetch", () => {
       expect(reads.from(0)).toBe(1);
     }));
 
-  test("of old and new records is answered with the new ones while the disk's share is taken", () =>
+  test("returns only its cached records while the disk budget is exhausted", () =>
     withOldRecords(async ({ broker, sleep, stall }) => {
       stall(10_000);
-      const underWay = broker.api(0).fetch(fetchOf(0, { maxBytes: diskGatheringBytesMax }), signal);
+      const underWay = broker.api(0).fetch(fetchOf(0, { maxBytes: diskBudgetBytes }), signal);
       await sleep(1);
       const [fresh] = fetchOf(oldBatches - 1).entries;
       const [old] = fetchOf(0).entries;
@@ -257,10 +257,10 @@ describe("a fetch", () => {
       expect(valuesOf(await underWay).length).toBeGreaterThan(0);
     }));
 
-  test("of records that only the disk can bring reads nothing while the disk's share is taken", () =>
+  test("reads nothing from disk while the disk budget is exhausted", () =>
     withOldRecords(async ({ broker, logs, sleep, stall }) => {
       stall(10_000);
-      const underWay = broker.api(0).fetch(fetchOf(0, { maxBytes: diskGatheringBytesMax }), signal);
+      const underWay = broker.api(0).fetch(fetchOf(0, { maxBytes: diskBudgetBytes }), signal);
       await sleep(1);
       const reads = countReads(logs.get(ordersPartition)!);
       const ends = [1, 2, 3].map((from) => broker.api(0).fetch(fetchOf(from, { maxWaitMs: 100 }), signal));
@@ -269,7 +269,7 @@ describe("a fetch", () => {
       expect(valuesOf(await underWay).length).toBeGreaterThan(0);
     }));
 
-  test("whose answer has no room for the next batch does not wait for more bytes", () =>
+  test("returns at once if the next batch does not fit", () =>
     run(async ({ broker, sleep }) => {
       for (const value of ["a", "b", "c"]) {
         await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf([value.repeat(40_000)]))] }, signal);
@@ -299,13 +299,13 @@ describe("a fetch", () => {
     });
   });
 
-  test("that does not get its bytes is answered with what there is when its wait is over", () =>
+  test("returns the available bytes after maxWaitMs", () =>
     run(async ({ broker }) => {
       await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf(["a"]))] }, signal);
       expect(valuesOf(await broker.api(0).fetch(fetchOf(0, { maxWaitMs: 300, minBytes: 100_000 }), signal))).toEqual(["a"]);
     }));
 
-  test("ends when nobody waits for it any more", () =>
+  test("ends when aborted", () =>
     run(async ({ broker, sleep }) => {
       const caller = new AbortController();
       const waiting = broker.api(0).fetch(fetchOf(0, { maxWaitMs: 86_400_000 }), caller.signal);
@@ -322,7 +322,7 @@ describe("a fetch", () => {
       expect(await waiting).toMatchObject([{ kind: "failed", failure: { code: "UNKNOWN_TOPIC_ID" } }]);
     }));
 
-  test("behind the high watermark is out of range, and says what there is", () =>
+  test("past the high watermark is out of range and reports the bounds", () =>
     run(async ({ broker }) => {
       await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf(["a"]))] }, signal);
       expect(await broker.api(0).fetch(fetchOf(2), signal)).toMatchObject([
@@ -338,7 +338,7 @@ describe("a fetch", () => {
     }));
 });
 
-test("a deletion that another replica does not make is answered all the same, as one that may be made later", () =>
+test("a deletion that a follower does not confirm times out", () =>
   withBroker(machine(), new FakeController(topicRecords()), async ({ broker, commit, controller, sleep }) => {
     controller.api.alterInSync = async () => [{ kind: "failed", failure: { code: "NOT_CONTROLLER", message: "nobody leads" } }];
     const shared = { replicas: [1, 2], inSyncReplicas: [1, 2], partitionEpoch: 1 };

@@ -1,5 +1,4 @@
-// A controller of a few lines, in the broker's process or on another node: what it is told is committed at once. A test replaces what it wants
-// to be done otherwise.
+// A minimal local or remote controller that commits at once. Tests override its methods.
 
 import type { BrokerHeartbeat, BrokerRegistration, ConnectPeer, ControllerApi } from "@varve/api";
 import type { BrokerCluster, MetadataListener } from "@varve/broker";
@@ -25,7 +24,7 @@ export class FakeController {
   image: MetadataImage;
   index = 1;
   /** It knows of a leader, or is the only one. */
-  isLed = true;
+  hasQuorumLeader = true;
   readonly registrations: BrokerRegistration[] = [];
   readonly heartbeats: BrokerHeartbeat[] = [];
   readonly confirmed: string[] = [];
@@ -68,7 +67,7 @@ export class FakeController {
   /** A cluster of which this is the only controller, in the broker's own process. */
   get cluster(): BrokerCluster {
     const metadata: BrokerCluster["metadata"] = (listener) => this.follow(listener);
-    return { controllers: [this], metadata, isLed: () => this.isLed, connect: undefined, voters: [] };
+    return { controllers: [this], metadata, hasQuorumLeader: () => this.hasQuorumLeader, connect: undefined, voters: [] };
   }
 
   /** The same as the only controller of a broker on another node; each commit is sent as a snapshot. */
@@ -95,7 +94,7 @@ export class FakeController {
       close: async () => {},
     });
     const voters = [{ nodeId: this.nodeId, address: "controller:7071" }];
-    return { controllers: [this], metadata: undefined, isLed: () => true, connect, voters };
+    return { controllers: [this], metadata: undefined, hasQuorumLeader: () => true, connect, voters };
   }
 
   follow(listener: MetadataListener): () => void {

@@ -1,4 +1,4 @@
-// Controllers on other nodes, as far as the metadata is followed from them: each knows a part of one log, and sends it as the real ones do.
+// Fake remote controllers, each streaming a prefix of one metadata log.
 
 import type { ConnectPeer, MetadataUpdate, PeerConnection, PeerStreamEvents } from "@varve/api";
 import { emptyImage, encodeRecords, type MetadataImage, type MetadataRecord, replayAll, snapshotRecords } from "@varve/metadata";

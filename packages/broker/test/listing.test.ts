@@ -1,4 +1,4 @@
-// Listings of topics come in pages, however much is asked for.
+// Paging of topic listings.
 
 import type { MetadataRecord } from "@varve/metadata";
 import { toTopicId, uuidToText } from "@varve/model";
@@ -7,7 +7,7 @@ import { topicsPerPageMax } from "../src/handlers/topics.ts";
 import { machine, signal, withBroker } from "./broker-rig.ts";
 import { FakeController } from "./fake-controller.ts";
 
-test("a page holds 1,000 topics, whoever asks for more, and the next page goes on behind it", () => {
+test("pages are capped at 1,000 topics and continue where the last one ended", () => {
   const names = Array.from({ length: topicsPerPageMax + 1 }, (_, at) => `t${String(at).padStart(5, "0")}`);
   const idOf = (at: number) => {
     const bytes = new Uint8Array(16);

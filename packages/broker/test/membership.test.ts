@@ -1,4 +1,4 @@
-// A broker registers, is heard from, comes back when it was forgotten, and hands over what it leads before it goes.
+// Broker registration, heartbeats and draining.
 
 import { ClusterError, type ErrorCode } from "@varve/model";
 import { expect, test } from "vitest";
@@ -36,14 +36,14 @@ test("a broker of another cluster does not start", async () => {
   await expect(starting).rejects.toMatchObject({ code: "INCONSISTENT_CLUSTER_ID" });
 });
 
-test("the controller hears from a broker every second", () =>
+test("a broker heartbeats every second", () =>
   withBroker(machine(), new FakeController(), async ({ controller, sleep }) => {
     await sleep(5_500);
     expect(controller.heartbeats).toHaveLength(5);
     expect(controller.heartbeats[0]).toEqual({ brokerId: 1, brokerEpoch: 1, isDraining: false, problem: undefined });
   }));
 
-test("the controller hears what is wrong with a broker's disk", () =>
+test("heartbeats report disk problems", () =>
   withBroker(
     machine(),
     new FakeController(),
@@ -77,7 +77,7 @@ test.each([1_000, 60_000])(
   },
 );
 
-test.each(["STALE_BROKER_EPOCH", "BROKER_ID_NOT_REGISTERED"] as const)("%s: the same life of the broker is registered again", (code) =>
+test.each(["STALE_BROKER_EPOCH", "BROKER_ID_NOT_REGISTERED"] as const)("%s: the same incarnation registers again", (code) =>
   withBroker(machine(), new FakeController(), async ({ controller, sleep }) => {
     const { heartbeat } = controller.api;
     controller.api.heartbeat = () => {
@@ -91,12 +91,12 @@ test.each(["STALE_BROKER_EPOCH", "BROKER_ID_NOT_REGISTERED"] as const)("%s: the 
   }),
 );
 
-test("a broker is not registered, also not again, while the controller in its process knows of no leader: it would not hear of its partitions", () => {
+test("registration and re-registration wait until the local controller knows a leader", () => {
   const host = machine();
-  const waits = /this broker waits to be registered .*varve controller add/g;
+  const waits = /waiting to register with the controller .*varve controller add/g;
   const script = async ({ controller, sleep }: Rig) => {
     const { heartbeat } = controller.api;
-    controller.isLed = false;
+    controller.hasQuorumLeader = false;
     controller.api.heartbeat = () => refuse("BROKER_ID_NOT_REGISTERED");
     // An election is nothing to speak of.
     await sleep(9_000);
@@ -105,7 +105,7 @@ test("a broker is not registered, also not again, while the controller in its pr
     expect(host.machine.logBook.text().match(waits)).toHaveLength(1);
     expect(controller.registrations).toHaveLength(1);
     controller.api.heartbeat = heartbeat;
-    controller.isLed = true;
+    controller.hasQuorumLeader = true;
     await sleep(100);
     expect(controller.registrations).toHaveLength(2);
   };
@@ -166,7 +166,7 @@ test("a broker drains at once where nobody else could lead: it is alone, or all 
   await withBroker(machine(), led([1]), async (rig) => expect(await drainMs(rig)).toBe(0));
 });
 
-test("a broker that drains waits for its time at most, and two seconds for a controller that does not answer", async () => {
+test("draining ends after the grace period, or after two seconds without a controller", async () => {
   await withBroker(machine(), led(), async (rig) => expect(await drainMs(rig)).toBeGreaterThanOrEqual(10_000));
   await withBroker(machine(), led(), async (rig) => {
     rig.controller.api.heartbeat = () => refuse("NOT_CONTROLLER");
@@ -176,7 +176,7 @@ test("a broker that drains waits for its time at most, and two seconds for a con
   });
 });
 
-test("a broker that stops copies on until it is fenced, for a second at most", async () => {
+test("a stopping broker replicates until fenced, for at most a second", async () => {
   const releaseMs = async ({ broker, sleep }: Rig, act: () => void) => {
     let isReleased = false;
     const waiting = broker.waitForRelease().then(() => {
@@ -203,7 +203,7 @@ test("a broker that stops copies on until it is fenced, for a second at most", a
   });
 });
 
-test("an operator drains the broker that he asks, and is sent on when he means another", () =>
+test("a drain request applies to the receiving broker, or gives the right broker's address", () =>
   withBroker(machine(), led(), async ({ broker, controller, sleep }) => {
     const api = broker.api(0);
     await api.setDraining(1, true, signal);

@@ -1,4 +1,4 @@
-// A broker without a controller in its process follows the metadata from whoever has it, and never believes less than it knew, nor another cluster.
+// Following metadata from remote controllers.
 
 import type { MetadataUpdate } from "@varve/api";
 import { encodeRecords, type MetadataImage, type MetadataRecord, snapshotRecords } from "@varve/metadata";
@@ -7,7 +7,7 @@ import { type Clock, sleep } from "@varve/runtime";
 import { Random } from "@varve/sim";
 import { expect, test } from "vitest";
 import { AppliedMetadata } from "../src/metadata/applied-metadata.ts";
-import { followMetadata, standstillMsMax } from "../src/metadata/metadata-follower.ts";
+import { followMetadata, stallMsMax } from "../src/metadata/metadata-follower.ts";
 import { waitingMetadataBytesMax } from "../src/metadata/metadata-replay.ts";
 import { machine, signal, topicId } from "./broker-rig.ts";
 import { CommittedLog, connectTo, FakeVoter } from "./fake-voters.ts";
@@ -48,7 +48,7 @@ async function following(
       logger,
       clusterId,
       connect: connectTo(voters),
-      controllers: { places: voters.map((_, nodeId) => ({ nodeId, address: `voter-${nodeId}` })) },
+      controllers: { endpoints: voters.map((_, nodeId) => ({ nodeId, address: `voter-${nodeId}` })) },
       committedIndex: async () => log.index,
     };
     const over = followMetadata(parts, (image, index) => metadata.commit(image, index), life.signal);
@@ -76,7 +76,7 @@ test("the metadata is followed from one controller, and from the next when that 
     expect(voters.map(({ opened }) => opened).sort()).toEqual([0, 1, 1]);
   }));
 
-test("a controller that knows less than the one before it takes nothing back", () =>
+test("a lagging controller does not roll the metadata back", () =>
   following(async ({ clock, log, voters, metadata }) => {
     log.append(topic(1));
     const ahead = followed(voters);
@@ -87,14 +87,14 @@ test("a controller that knows less than the one before it takes nothing back", (
     expect(metadata.image.topics.size).toBe(1);
   }));
 
-test("a controller that stands still while the cluster goes on is left; one that has nothing to say is not", () =>
+test("switches away from a stalled controller, but not an idle one", () =>
   following(async ({ clock, log, voters, metadata }) => {
     await sleep(clock, 60_000);
     expect(voters.map(({ opened }) => opened).sort()).toEqual([0, 0, 1]);
     log.append(topic(1));
     const stuck = followed(voters);
     for (const voter of voters) if (voter !== stuck) voter.learn();
-    await sleep(clock, 3 * standstillMsMax);
+    await sleep(clock, 3 * stallMsMax);
     expect(metadata.image.topics.size).toBe(1);
   }));
 
@@ -127,7 +127,7 @@ test.each<readonly [string, readonly MetadataUpdate[]]>([
       isLast: false,
     })),
   ],
-])("metadata %s is not believed, and another controller is asked", (_, updates) =>
+])("metadata %s is rejected, and another controller is tried", (_, updates) =>
   following(
     async ({ clock, voters, applied }) => {
       await sleep(clock, 10);
@@ -140,7 +140,7 @@ test.each<readonly [string, readonly MetadataUpdate[]]>([
   ),
 );
 
-test("whatever becomes of controllers and streams, what is in force was committed, never goes back, and ends with all of it", async () => {
+test("under random faults, applied metadata is committed, monotonic and eventually complete", async () => {
   for (let seed = 1; seed <= 40; seed += 1) {
     const random = new Random(seed, "history");
     await following(

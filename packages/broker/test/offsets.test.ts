@@ -1,4 +1,4 @@
-// Offsets by position and by time: which record is the first of a time, also where batches lie about theirs.
+// Offset lookups by position and timestamp, including batches with false headers.
 
 import { type Offset, toOffset } from "@varve/model";
 import { BatchBuilder } from "@varve/record";
@@ -57,7 +57,7 @@ describe("offsets", () => {
     }),
   );
 
-  test("are looked for behind a batch whose records of that time were deleted", () =>
+  test("skip a batch whose matching records were deleted", () =>
     run(async ({ broker }) => {
       const mixed = new BatchBuilder({ bytesTarget: 10_000, bytesMax: 10_000 }, nodeCompression);
       for (const time of [1_000, 10, 10]) mixed.append(time, null, "x");

@@ -1,11 +1,11 @@
-// What becomes of a replica whose log is damaged: what the controller is asked, and what this broker does with the replica until its answer is in force.
+// Reporting and recreating corrupt replicas.
 
 import type { DamagedReplica, Outcome } from "@varve/api";
 import type { PartitionImage } from "@varve/metadata";
 import { ClusterError, type PartitionId, partitionKey, toTopicId } from "@varve/model";
 import { createWorld } from "@varve/sim";
 import { expect, test } from "vitest";
-import { damagedReplicasMax, Repairs, repairPauseMsMax } from "../src/appliers/repairs.ts";
+import { corruptReplicasMax, Repairs, repairBackoffMsMax } from "../src/appliers/repairs.ts";
 
 type Answer = readonly Outcome<{ readonly leaderEpoch: number }>[];
 type Reply = (replicas: readonly DamagedReplica[]) => Promise<Answer>;
@@ -54,64 +54,64 @@ function damaged(reply: Reply, count = 1) {
     },
     stateOf: () => stage.state,
     changed: (one) => changed.push(one),
-    life: life.signal,
+    closeSignal: life.signal,
   });
   repairs.start();
   return Object.assign(stage, { repairs });
 }
 
-test("from the question on a follower says nothing in a later epoch, and begins anew in the one that the answer names", async () => {
+test("a follower is suspended in later epochs, and recreates its log in the granted one", async () => {
   const answer = Promise.withResolvers<Answer>();
   const stage = damaged(() => answer.promise);
   const { repairs, world, asked } = stage;
   expect(asked[0]!.replicas).toEqual([{ id, leaderEpoch: 3 }]);
   const later = { ...image, inSyncReplicas: [2, 3], leaderEpoch: 4 };
-  expect([repairs.judge(id, image), repairs.judge(id, later)]).toEqual(["works", "says nothing"]);
+  expect([repairs.actionFor(id, image), repairs.actionFor(id, later)]).toEqual(["serve", "suspend"]);
   answer.resolve([{ kind: "ok", value: { leaderEpoch: 4 } }]);
   await world.runFor(10);
-  expect([stage.changed, repairs.judge(id, image), repairs.judge(id, later)]).toEqual([[id], "works", "begins anew"]);
+  expect([stage.changed, repairs.actionFor(id, image), repairs.actionFor(id, later)]).toEqual([[id], "serve", "recreate"]);
   repairs.forget(id);
-  expect([repairs.count, repairs.judge(id, later)]).toEqual([0, "works"]);
+  expect([repairs.count, repairs.actionFor(id, later)]).toEqual([0, "serve"]);
 });
 
 test("a leader leads on until another one does", async () => {
   const { repairs } = damaged(() => new Promise(() => {}));
   const leading = { ...image, leader: 1 };
-  expect(repairs.judge(id, { ...leading, leaderEpoch: 4 })).toBe("works");
-  expect(repairs.judge(id, { ...leading, leader: 2, leaderEpoch: 5 })).toBe("says nothing");
+  expect(repairs.actionFor(id, { ...leading, leaderEpoch: 4 })).toBe("serve");
+  expect(repairs.actionFor(id, { ...leading, leader: 2, leaderEpoch: 5 })).toBe("suspend");
 });
 
-test("where nobody else has everything the replica works as it is, and the question comes again, less and less often", async () => {
+test("without another complete replica the log is kept, and the report retried with backoff", async () => {
   const { repairs, world, asked, changed } = damaged(refused);
   await world.runFor(10);
-  expect([changed, repairs.judge(id, { ...image, leaderEpoch: 9 })]).toEqual([[id], "works"]);
-  await world.runFor(10 * repairPauseMsMax);
+  expect([changed, repairs.actionFor(id, { ...image, leaderEpoch: 9 })]).toEqual([[id], "serve"]);
+  await world.runFor(10 * repairBackoffMsMax);
   const pauses = asked.slice(1).map(({ atMs }, at) => Math.round((atMs - asked[at]!.atMs) / 1_000));
   expect(pauses.slice(0, 8)).toEqual([1, 2, 4, 8, 16, 32, 60, 60]);
 });
 
-test("a question without an answer changes nothing, and is asked again in the epoch that is in force then", async () => {
+test("a lost report changes nothing and is retried in the current epoch", async () => {
   const stage = damaged(() => Promise.reject(new ClusterError("NOT_CONTROLLER", "nobody")));
   await stage.world.runFor(10);
   const later = { ...image, leaderEpoch: 4 };
-  expect(stage.repairs.judge(id, later)).toBe("works");
+  expect(stage.repairs.actionFor(id, later)).toBe("serve");
   stage.state = later;
   stage.reply = granted;
   await stage.world.runFor(2_000);
   expect(stage.asked.at(-1)!.replicas).toEqual([{ id, leaderEpoch: 4 }]);
-  expect(stage.repairs.judge(id, { ...image, inSyncReplicas: [2], leaderEpoch: 5 })).toBe("begins anew");
+  expect(stage.repairs.actionFor(id, { ...image, inSyncReplicas: [2], leaderEpoch: 5 })).toBe("recreate");
 });
 
-test("one that was elected although it lacks records keeps its log, which is the most that is left, and asks again", async () => {
+test("an uncleanly elected replica keeps its log and reports again", async () => {
   const { repairs, world, asked } = damaged(granted);
   await world.runFor(10);
   const elected = { ...image, leader: 1, inSyncReplicas: [1], leaderEpoch: 6 };
-  expect(repairs.judge(id, elected)).toBe("works");
-  expect(repairs.judge(id, { ...elected, leader: 2, inSyncReplicas: [2], leaderEpoch: 7 })).not.toBe("begins anew");
+  expect(repairs.actionFor(id, elected)).toBe("serve");
+  expect(repairs.actionFor(id, { ...elected, leader: 2, inSyncReplicas: [2], leaderEpoch: 7 })).not.toBe("recreate");
   expect(asked).toHaveLength(2);
 });
 
-test("nobody is asked about a partition of one replica, one that is elsewhere now, or a log without its damaged records", async () => {
+test("skips sole replicas, moved partitions and logs that are no longer corrupt", async () => {
   for (const state of [
     { ...image, replicas: [1], inSyncReplicas: [1] },
     { ...image, replicas: [2, 3], inSyncReplicas: [2, 3] },
@@ -119,7 +119,7 @@ test("nobody is asked about a partition of one replica, one that is elsewhere no
     const stage = damaged(granted);
     stage.state = state;
     const before = stage.asked.length;
-    await stage.world.runFor(repairPauseMsMax);
+    await stage.world.runFor(repairBackoffMsMax);
     expect(stage.asked.length).toBe(before);
   }
   const { repairs, whole, world } = damaged(refused);
@@ -128,12 +128,12 @@ test("nobody is asked about a partition of one replica, one that is elsewhere no
   expect(repairs.count).toBe(0);
 });
 
-test("of many damaged logs 1,000 go into one question, and all of them are asked about", async () => {
-  const { repairs, world, asked } = damaged(granted, 2 * damagedReplicasMax + 1);
+test("reports all corrupt logs in batches of 1,000", async () => {
+  const { repairs, world, asked } = damaged(granted, 2 * corruptReplicasMax + 1);
   await world.runFor(10_000);
-  expect(Math.max(...asked.map(({ replicas }) => replicas.length))).toBeLessThanOrEqual(damagedReplicasMax);
+  expect(Math.max(...asked.map(({ replicas }) => replicas.length))).toBeLessThanOrEqual(corruptReplicasMax);
   const begun = Array.from({ length: repairs.count }, (_, partition) =>
-    repairs.judge(idOf(partition), { ...image, inSyncReplicas: [2], leaderEpoch: 4 }),
+    repairs.actionFor(idOf(partition), { ...image, inSyncReplicas: [2], leaderEpoch: 4 }),
   );
-  expect(new Set(begun)).toEqual(new Set(["begins anew"]));
+  expect(new Set(begun)).toEqual(new Set(["recreate"]));
 });

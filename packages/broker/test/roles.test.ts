@@ -1,4 +1,4 @@
-// Who is told of which change of the metadata: each partition whose own state, or whose leader's broker, is another.
+// Which partitions get a new role after a metadata change.
 
 import type { LogStore, PartitionLog } from "@varve/log";
 import { emptyImage, type MetadataImage, type MetadataRecord, type PartitionImage, replayAll } from "@varve/metadata";
@@ -30,7 +30,7 @@ async function withRoles(script: (rig: RolesRig) => Promise<void>): Promise<void
       logger,
       partitions,
       logs: { get: logOf, logs: () => [], drop: async () => {} } as unknown as LogStore,
-      replication: { assign: ({ id }, state) => void given.push([id.partition, state]), forget: () => {}, meet: () => {} },
+      replication: { assign: ({ id }, state) => void given.push([id.partition, state]), forget: () => {}, updateBrokers: () => {} },
       removed: () => {},
     });
     let image: MetadataImage = emptyImage;
@@ -52,7 +52,7 @@ const [ordersTopic] = topicRecords();
 const ledBy = (partition: number, leader: number) => partitionRecord({ partition, replicas: [1, 2, 3], leader });
 const numbers = (given: readonly (readonly [number, PartitionImage])[]) => given.map(([partition]) => partition);
 
-test("partitions get a role when they are new or have changed, and when the broker that leads them lives again or elsewhere", () =>
+test("roles are assigned when a partition is new or changed, or its leader restarts or moves", () =>
   withRoles(async ({ apply }) => {
     expect(numbers(await apply(ordersTopic!, ledBy(0, 1), ledBy(1, 2), ledBy(2, 3)))).toEqual([0, 1, 2]);
     const change = { ...ledBy(1, 1), leaderEpoch: 1, partitionEpoch: 1, kind: "partition-change" } as const;
@@ -62,7 +62,7 @@ test("partitions get a role when they are new or have changed, and when the brok
     expect(numbers(await apply(brokerRecord(2, { epoch: 5 })))).toEqual([]);
   }));
 
-test("while the metadata knows another life of this broker, this one leads and follows nothing; then it gets all its roles again", () =>
+test("partitions are idle only while another incarnation is registered", () =>
   withRoles(async ({ apply }) => {
     await apply(ordersTopic!, ledBy(0, 1), ledBy(1, 2));
     const other = { ...ledBy(0, 1), leaderEpoch: 1, partitionEpoch: 1, kind: "partition-change" } as const;
@@ -78,7 +78,7 @@ test("while the metadata knows another life of this broker, this one leads and f
     ]);
   }));
 
-test("a start with 10,000 partitions lets others have their turn", () =>
+test("starting 10,000 partitions yields to the event loop", () =>
   withRoles(async ({ apply, partitions, clock }) => {
     const all = Array.from({ length: 10_000 }, (_, partition) => ledBy(partition, 1));
     let turns = 0;

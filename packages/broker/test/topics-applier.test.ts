@@ -1,9 +1,9 @@
-// A broker becomes what the metadata says: logs are made, leaderships rise, removed topics go, also those of a life before.
+// Creating and deleting local logs to match the metadata.
 
 import { ClusterError, type TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { removedAtOnceMax, settledAtOnceMax } from "../src/appliers/holdings.ts";
+import { concurrentCreationsMax, concurrentRemovalsMax } from "../src/appliers/local-replicas.ts";
 import { RemovalReports, reportedTopicsMax, reportIntervalMs } from "../src/appliers/removal-reports.ts";
 import {
   batchOf,
@@ -48,7 +48,7 @@ test("the logs of a removed topic are deleted, and the controller is told", () =
     expect(await broker.api(0).produce(written(undefined), signal)).toMatchObject([{ failure: { code: "UNKNOWN_TOPIC_ID" } }]);
   }));
 
-test("a controller that was not told that a removed topic is gone is told again after five seconds", () =>
+test("a failed deletion report is retried after five seconds", () =>
   withBroker(machine(), new FakeController(topicRecords()), async ({ controller, commit, sleep }) => {
     const { confirmRemoval } = controller.api;
     controller.api.confirmRemoval = () => Promise.reject(new ClusterError("POLICY_VIOLATION", "not now"));
@@ -66,14 +66,14 @@ test("the controller is told of a thousand removed topics at once, then of the r
   const topicIds = Array.from({ length: reportedTopicsMax + 1 }, (_, at) => String(at) as TopicId);
   const outcome = await machine().run(async ({ clock, logger }) => {
     const confirmRemoval = async (_brokerId: number, { length }: readonly TopicId[]) => void told.push(length);
-    new RemovalReports({ nodeId: 1, clock, logger, link: { confirmRemoval }, life: signal }).add(topicIds);
+    new RemovalReports({ nodeId: 1, clock, logger, link: { confirmRemoval }, closeSignal: signal }).add(topicIds);
     await sleep(clock, 1);
   });
   expect(outcome.kind).toBe("finished");
   expect(told).toEqual([reportedTopicsMax, 1]);
 });
 
-test("what a broker that was down missed to delete goes at its next start, and nothing else does", async () => {
+test("a restart applies exactly the deletions missed while down", async () => {
   const host = machine();
   const other = topicId(8);
   const both = [...topicRecords(), ...topicRecords(other, "payments")];
@@ -95,7 +95,7 @@ test("a log that the metadata does not mention is left alone", async () => {
   });
 });
 
-test("a partition that the disk has no room for says so, and is there once there is room", async () => {
+test("a partition reports a full disk, and is created once space is free", async () => {
   const host = machine();
   await withBroker(host, new FakeController(), async ({ broker, commit, sleep }) => {
     host.disk.capacityBytes = host.disk.usedBytes;
@@ -107,7 +107,7 @@ test("a partition that the disk has no room for says so, and is there once there
   });
 });
 
-test("a broker without a controller in its process leads a topic that was made through it when the answer comes", async () => {
+test("a broker-only node leads a new topic by the time its creation returns", async () => {
   const controller = new FakeController(topicRecords(), 9);
   const payments = topicId(8);
   controller.api.createTopics = async () => {
@@ -138,13 +138,13 @@ test("the logs of a large topic are made and removed several at a time, and neve
       };
     };
     Object.assign(logs, { create: watched(logs.create.bind(logs)), drop: watched(logs.drop.bind(logs)) });
-    const count = 3 * settledAtOnceMax;
+    const count = 3 * concurrentCreationsMax;
     await commit(...topicRecords(topicId(9), "large", count));
-    expect([broker.partitionCount, most]).toEqual([1 + count, settledAtOnceMax]);
+    expect([broker.partitionCount, most]).toEqual([1 + count, concurrentCreationsMax]);
     most = 0;
     await commit({ kind: "remove-topic", topicId: topicId(9) });
     await sleep(1_000);
-    expect([broker.partitionCount, [...logs.logs()].length, most]).toEqual([1, 1, removedAtOnceMax]);
+    expect([broker.partitionCount, [...logs.logs()].length, most]).toEqual([1, 1, concurrentRemovalsMax]);
   }));
 
 test("a partition that comes back waits for its old log to go, and no other partition does", () =>
@@ -167,7 +167,7 @@ test("a partition that comes back waits for its old log to go, and no other part
     expect(await broker.api(0).produce(written(2), signal)).toMatchObject([{ kind: "stored", baseOffset: 0 }]);
   }));
 
-test("a partition that comes back begins anew, also when the disk has refused to remove its old log", () =>
+test("a reassigned partition starts empty, even if removing its old log failed at first", () =>
   withBroker(machine(), new FakeController(topicRecords()), async ({ broker, commit, logs, sleep }) => {
     expect(await broker.api(0).produce(written(undefined), signal)).toMatchObject([{ kind: "stored", baseOffset: 0 }]);
     logs.drop = () => Promise.reject(new ClusterError("KAFKA_STORAGE_ERROR", "no more files can be opened"));
@@ -179,7 +179,7 @@ test("a partition that comes back begins anew, also when the disk has refused to
     expect([...broker.partitions()].map(({ log }) => log.logEnd)).toEqual([0]);
   }));
 
-test("a log that the disk does not make keeps no other from being made, and goes when its topic was removed meanwhile", async () => {
+test("a stalled log creation blocks no other, and is undone if its topic is deleted", async () => {
   const host = machine();
   await withBroker(host, new FakeController(), async ({ broker, controller, commit, logs, sleep }) => {
     host.disk.stallFolder(`${orders}-0`, 60_000);
@@ -196,7 +196,7 @@ test("a log that the disk does not make keeps no other from being made, and goes
   });
 });
 
-test("a log that the disk does not make keeps a broker from serving the others for a few seconds only", async () => {
+test("a stalled log creation delays startup only briefly", async () => {
   const host = machine();
   host.disk.stallFolder(`${orders}-0`, 60_000);
   await withBroker(host, new FakeController([...topicRecords(), ...topicRecords(topicId(8), "other")]), async ({ broker, sleep }) => {

@@ -21,7 +21,7 @@ class Waiter implements CommitWait {
     this.#done = done;
   }
 
-  get isOver(): boolean {
+  get isSettled(): boolean {
     return this.#done === undefined;
   }
 
@@ -69,7 +69,7 @@ export class CommitWaiters {
   cancelled(): void {
     this.#cancelled += 1;
     if (this.#cancelled <= Math.max(cancelledMax, this.count)) return;
-    this.#waiters = this.#waiters.slice(this.#first).filter(({ isOver }) => !isOver);
+    this.#waiters = this.#waiters.slice(this.#first).filter(({ isSettled }) => !isSettled);
     this.#first = 0;
     this.#cancelled = 0;
   }
@@ -80,7 +80,7 @@ export class CommitWaiters {
     while (this.#first < waiters.length && waiters[this.#first]!.end <= highWatermark) {
       const waiter = waiters[this.#first]!;
       this.#first += 1;
-      if (waiter.isOver) this.#cancelled -= 1;
+      if (waiter.isSettled) this.#cancelled -= 1;
       else waiter.settle(undefined);
     }
     this.#compact();

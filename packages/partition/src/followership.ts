@@ -5,9 +5,9 @@ import type { ReplicaCleaning } from "@varve/log";
 import type { NodeId, Offset, PartitionId, TopicConfig } from "@varve/model";
 import { invariant, partitionKey } from "@varve/model";
 import { baseOffsetOf } from "@varve/record";
-import { type Cut, cutAt, type Divergence, type FollowerPosition } from "./comparison.ts";
+import { type Divergence, type FollowerPosition, type Truncation, truncationFor } from "./divergence.ts";
 import type { ReplicaEnds } from "./high-watermark.ts";
-import type { Pause, Replica } from "./replica.ts";
+import type { Replica, RetryBackoff } from "./replica.ts";
 
 export interface FollowerState {
   readonly leader: NodeId;
@@ -19,28 +19,28 @@ export class Followership {
   readonly leaderEpoch: number;
   readonly #replica: Replica;
   #config: TopicConfig;
-  #secured: (() => void) | undefined;
-  #isOver = false;
+  #onSecured: (() => void) | undefined;
+  #isEnded = false;
 
   constructor(replica: Replica, state: FollowerState, config: TopicConfig) {
     this.#replica = replica;
     this.leader = state.leader;
     this.leaderEpoch = state.leaderEpoch;
     this.#config = config;
-    replica.log.onDurable(() => this.#secured?.());
+    replica.log.onDurable(() => this.#onSecured?.());
   }
 
   get id(): PartitionId {
     return this.#replica.log.id;
   }
 
-  get isOver(): boolean {
-    return this.#isOver;
+  get isEnded(): boolean {
+    return this.#isEnded;
   }
 
   /** The truncation in progress, if any. `position` is not valid until it resolves. */
-  get settled(): Promise<void> | undefined {
-    return this.#replica.settled;
+  get pendingTruncation(): Promise<void> | undefined {
+    return this.#replica.pendingTruncation;
   }
 
   get highWatermark(): Offset {
@@ -62,19 +62,19 @@ export class Followership {
    * group commit it runs synchronously, once all partitions in the commit are updated.
    */
   onSecured(secured: () => void): void {
-    this.#secured = secured;
+    this.#onSecured = secured;
   }
 
   /** Backpressure: true if an append may proceed now, otherwise a promise to await before retrying. */
-  room(bytes: number): true | Promise<void> {
-    return this.#replica.settled ?? this.#replica.log.room(bytes);
+  capacity(bytes: number): true | Promise<void> {
+    return this.#replica.pendingTruncation ?? this.#replica.log.room(bytes);
   }
 
   /**
    * Returns the reset needed before an append, if any. If the log start lies inside a batch, an
    * empty log must restart at that batch's base offset.
    */
-  cutBefore(batches: Uint8Array): Cut | undefined {
+  resetNeededFor(batches: Uint8Array): Truncation | undefined {
     const { logStart, logEnd } = this.#replica.log;
     const start = baseOffsetOf(batches, 0) as Offset;
     return logStart === logEnd && start < logEnd ? { kind: "reset", start } : undefined;
@@ -82,20 +82,20 @@ export class Followership {
 
   /** Appends the leader's batches. The caller must have just checked for capacity. */
   append(batches: Uint8Array): void {
-    invariant(!this.#isOver, `${partitionKey(this.id)}: an append of epoch ${this.leaderEpoch} after it ended`);
+    invariant(!this.#isEnded, `${partitionKey(this.id)}: an append of epoch ${this.leaderEpoch} after it ended`);
     this.#replica.log.appendAsFollower(batches);
-    if (this.#config.durability === "replicated") this.#secured?.();
+    if (this.#config.durability === "replicated") this.#onSecured?.();
   }
 
   /** As `PartitionLog.noteReplicaCleaning`. */
-  learnCleaning(replicas: ReplicaCleaning | undefined): void {
+  updateCleaning(replicas: ReplicaCleaning | undefined): void {
     this.#replica.log.noteReplicaCleaning(replicas);
   }
 
   /** Adopts the leader's high watermark and log start, capped at the local log end. */
-  learn(highWatermark: Offset, logStart: Offset, pause: Pause): void {
-    this.#replica.committed(Math.min(highWatermark, this.#replica.log.logEnd) as Offset);
-    void this.#replica.deletedBelow(logStart, pause)?.then(() => this.#secured?.());
+  updateWatermarks(highWatermark: Offset, logStart: Offset, backoff: RetryBackoff): void {
+    this.#replica.raiseHighWatermark(Math.min(highWatermark, this.#replica.log.logEnd) as Offset);
+    void this.#replica.deleteBelow(logStart, backoff)?.then(() => this.#onSecured?.());
   }
 
   /**
@@ -103,20 +103,20 @@ export class Followership {
    * of the current epoch are never truncated: a leader that had lost them would have a new epoch.
    * Only an unclean election can cause truncation below the high watermark.
    */
-  cutAt(divergence: Divergence): Cut | undefined {
+  truncationFor(divergence: Divergence): Truncation | undefined {
     const { log } = this.#replica;
     if (log.latestEpoch !== undefined && log.latestEpoch.epoch >= this.leaderEpoch) return undefined;
-    return cutAt(log, divergence);
+    return truncationFor(log, divergence);
   }
 
   /** See `Replica.truncate`. */
-  cut(cut: Cut, pause: Pause): Promise<void> {
-    return this.#replica.cut(cut, this.leaderEpoch, pause);
+  truncate(truncation: Truncation, backoff: RetryBackoff): Promise<void> {
+    return this.#replica.truncate(truncation, this.leaderEpoch, backoff);
   }
 
   end(): void {
-    this.#isOver = true;
+    this.#isEnded = true;
     this.#replica.log.onDurable(undefined);
-    this.#secured = undefined;
+    this.#onSecured = undefined;
   }
 }

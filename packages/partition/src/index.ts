@@ -4,9 +4,9 @@
 export type { CommitCallback } from "./commit-waiters.ts";
 export { type FollowerState, Followership } from "./followership.ts";
 export { leastSecuredEnd } from "./high-watermark.ts";
-export type { InSyncAnswer, InSyncRequest } from "./in-sync-set.ts";
+export type { IsrProposal, IsrResponse } from "./isr-state.ts";
 export { type LeaderState, Leadership, lagChecks } from "./leadership.ts";
-export { type AppendTurn, type Led, Partition, waitingAppendsMax } from "./partition.ts";
+export { type AppendAdmission, type LeaderLookup, Partition, waitingAppendsMax } from "./partition.ts";
 export { FollowerStream } from "./replication/follower-stream.ts";
 export { LeaderStream } from "./replication/leader-stream.ts";
 export { PartitionMap } from "./replication/partition-map.ts";

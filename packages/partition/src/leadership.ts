@@ -7,8 +7,8 @@ import type { Failure, NodeId, Offset, TopicConfig } from "@varve/model";
 import { invariant, offsetZero, partitionKey } from "@varve/model";
 import { type CommitCallback, type CommitWait, CommitWaiters } from "./commit-waiters.ts";
 import { leastSecuredEnd, type ReplicaEnds, securedEnd } from "./high-watermark.ts";
-import { inSyncSet, mayJoin } from "./in-sync-rule.ts";
-import { type InSyncAnswer, type InSyncRequest, InSyncSet } from "./in-sync-set.ts";
+import { desiredIsr, mayJoin } from "./isr-rule.ts";
+import { type IsrProposal, type IsrResponse, IsrState } from "./isr-state.ts";
 import { summarizeCleaning } from "./replica-cleaning.ts";
 
 export interface LeaderState {
@@ -41,10 +41,10 @@ interface FollowerReport extends ReplicaEnds {
   logStart: Offset | undefined;
   cleanedOffset: number;
   /** The follower is replicating this partition on an open stream. */
-  isCopying: boolean;
+  isReplicating: boolean;
 }
 
-interface AwaitedDeletion {
+interface PendingDeletion {
   /** The log start offset to wait for. */
   readonly start: Offset;
   readonly done: CommitCallback;
@@ -70,16 +70,16 @@ export class Leadership {
   readonly #log: PartitionLog;
   readonly #waiters = new CommitWaiters();
   /** DeleteRecords requests waiting for the ISR. */
-  readonly #deletions = new Set<AwaitedDeletion>();
+  readonly #deletions = new Set<PendingDeletion>();
   readonly #advanced: () => void;
-  readonly #inSync: InSyncSet;
+  readonly #isr: IsrState;
   readonly #reports = new Map<NodeId, FollowerReport>();
   /** The reports of the followers in the maximal ISR. */
-  #awaited: (FollowerReport | undefined)[] = [];
+  #isrReports: (FollowerReport | undefined)[] = [];
   #listeners: readonly LeadershipListener[] = [];
   /** Where the log ended at the last checks, oldest first. */
   readonly #pastEnds: Offset[] = [];
-  #endBefore: Offset | undefined;
+  #lagThreshold: Offset | undefined;
   #state: LeaderState;
   #config: TopicConfig;
   #highWatermark: Offset;
@@ -87,10 +87,10 @@ export class Leadership {
    * Records below this may have been acked under `durability=fsync`. Even if the setting changes, a
    * replica must fsync them before it joins the ISR.
    */
-  #syncPromisedEnd: Offset;
+  #fsyncRequiredEnd: Offset;
   #tooFewInSync: Failure | undefined;
   /** The log start last announced to followers. */
-  #toldStart: Offset;
+  #announcedLogStart: Offset;
   #cleaning: ReplicaCleaning | undefined;
   /** Why the leadership is over. */
   #resigned: Failure | undefined;
@@ -105,18 +105,18 @@ export class Leadership {
     this.#state = state;
     this.leaderEpoch = state.leaderEpoch;
     this.epochStart = log.logEnd;
-    this.#syncPromisedEnd = log.logEnd;
-    this.#toldStart = log.logStart;
+    this.#fsyncRequiredEnd = log.logEnd;
+    this.#announcedLogStart = log.logStart;
     this.#config = config;
     this.#advanced = advanced;
     this.#highWatermark = Math.max(log.logStart, highWatermark) as Offset;
-    this.#inSync = new InSyncSet(state.partitionEpoch, state.inSyncReplicas);
+    this.#isr = new IsrState(state.partitionEpoch, state.inSyncReplicas);
     log.noteReplicaCleaning(undefined);
     log.onDurable(() => {
-      this.#advance();
+      this.#advanceHighWatermark();
       if (log.cleaning.targetOffset > 0) this.#updateCleaning();
     });
-    this.#setChanged();
+    this.#recompute();
   }
 
   /** Records below it are committed. Monotonic within the epoch. */
@@ -144,8 +144,8 @@ export class Leadership {
    */
   get endUnknown(): Failure | undefined {
     if (this.#highWatermark >= this.epochStart) return undefined;
-    const what = `epoch ${this.leaderEpoch} began at ${this.epochStart}, committed is known up to ${this.#highWatermark}`;
-    return { code: "OFFSET_NOT_AVAILABLE", message: `${partitionKey(this.#log.id)}: ${what}` };
+    const detail = `high watermark ${this.#highWatermark} has not reached offset ${this.epochStart}, where leader epoch ${this.leaderEpoch} began`;
+    return { code: "OFFSET_NOT_AVAILABLE", message: `${partitionKey(this.#log.id)}: ${detail}` };
   }
 
   get replicas(): readonly NodeId[] {
@@ -154,19 +154,19 @@ export class Leadership {
 
   /** The committed ISR. */
   get inSyncReplicas(): readonly NodeId[] {
-    return this.#inSync.inForce;
+    return this.#isr.committed;
   }
 
   /** Applies a replica set and ISR within this leader epoch, unless they are stale. */
   update(state: LeaderState): void {
-    if (!this.#inSync.update(state.partitionEpoch, state.inSyncReplicas)) return;
+    if (!this.#isr.update(state.partitionEpoch, state.inSyncReplicas)) return;
     this.#state = state;
-    this.#setChanged();
+    this.#recompute();
   }
 
   configure(config: TopicConfig): void {
     this.#config = config;
-    this.#setChanged();
+    this.#recompute();
   }
 
   /** As `PartitionLog.appendAsLeader`, in this epoch. */
@@ -175,7 +175,7 @@ export class Leadership {
     const result = this.#log.appendAsLeader(batch, this.leaderEpoch, nowMs);
     if (result.kind !== "appended") return result;
     for (const listener of this.#listeners) listener.appended(batch, result.baseOffset, (result.lastOffset + 1) as Offset);
-    if (this.#config.durability === "replicated") this.#advance();
+    if (this.#config.durability === "replicated") this.#advanceHighWatermark();
     return result;
   }
 
@@ -191,7 +191,7 @@ export class Leadership {
 
   /** Announces a new log start offset to followers. */
   logStartRaised(): void {
-    this.#toldStart = this.#log.logStart;
+    this.#announcedLogStart = this.#log.logStart;
     for (const listener of this.#listeners) listener.watermarksMoved();
   }
 
@@ -202,7 +202,7 @@ export class Leadership {
    * @returns a function that cancels the wait.
    */
   whenDeleted(start: Offset, done: CommitCallback): () => void {
-    const deletion: AwaitedDeletion = { start, done };
+    const deletion: PendingDeletion = { start, done };
     if (this.#resigned === undefined) {
       this.#deletions.add(deletion);
       this.#settleDeletions();
@@ -225,7 +225,11 @@ export class Leadership {
    * epochs.
    * @returns whether the follower could join the ISR.
    */
-  hear(follower: NodeId, incarnation: string, { logEnd, durableEnd, logStart, cleanedOffset = offsetZero }: FollowerEnds): boolean {
+  updateFollowerState(
+    follower: NodeId,
+    incarnation: string,
+    { logEnd, durableEnd, logStart, cleanedOffset = offsetZero }: FollowerEnds,
+  ): boolean {
     if (this.#resigned !== undefined) return false;
     let report = this.#reports.get(follower);
     if (report?.incarnation === incarnation) {
@@ -233,16 +237,16 @@ export class Leadership {
       report.durableEnd = durableEnd;
       report.logStart = logStart;
       report.cleanedOffset = cleanedOffset;
-      report.isCopying = true;
+      report.isReplicating = true;
     } else {
-      report = { incarnation, logEnd, durableEnd, logStart, cleanedOffset, isCopying: true };
+      report = { incarnation, logEnd, durableEnd, logStart, cleanedOffset, isReplicating: true };
       this.#reports.set(follower, report);
-      this.#await();
+      this.#refreshIsrReports();
     }
-    this.#advance();
+    this.#advanceHighWatermark();
     if (this.#deletions.size > 0) this.#settleDeletions();
     if (cleanedOffset > 0 || this.#cleaning !== undefined) this.#updateCleaning();
-    if (this.#inSync.maximal.includes(follower) || !this.#state.replicas.includes(follower)) return false;
+    if (this.#isr.maximal.includes(follower) || !this.#state.replicas.includes(follower)) return false;
     return this.#isCandidate(report) && mayJoin(this, securedEnd(report, this.#config.durability));
   }
 
@@ -250,9 +254,9 @@ export class Leadership {
    * A follower stopped replicating. Its offsets stay valid, but it cannot join the ISR until it
    * reports again.
    */
-  lost(follower: NodeId): void {
+  followerDisconnected(follower: NodeId): void {
     const report = this.#reports.get(follower);
-    if (report !== undefined) report.isCopying = false;
+    if (report !== undefined) report.isReplicating = false;
     this.#updateCleaning();
   }
 
@@ -261,8 +265,8 @@ export class Leadership {
    * any log start raised by retention. See `lagChecks`.
    */
   checkLag(): void {
-    if (this.#log.logStart !== this.#toldStart) this.logStartRaised();
-    if (this.#pastEnds.length === lagChecks) this.#endBefore = this.#pastEnds.shift();
+    if (this.#log.logStart !== this.#announcedLogStart) this.logStartRaised();
+    if (this.#pastEnds.length === lagChecks) this.#lagThreshold = this.#pastEnds.shift();
     this.#pastEnds.push(this.#log.logEnd);
   }
 
@@ -272,29 +276,29 @@ export class Leadership {
    * @param fenced brokers not to add: writes would wait for them until the controller rejected the
    * change (KIP-841).
    */
-  askForInSync(fenced: readonly NodeId[] = []): InSyncRequest | undefined {
+  proposeIsr(fenced: readonly NodeId[] = []): IsrProposal | undefined {
     if (this.#resigned !== undefined) return undefined;
-    const { inForce } = this.#inSync;
-    const members = inSyncSet({
+    const { committed } = this.#isr;
+    const members = desiredIsr({
       leader: this.#state.leader,
       replicas: this.#state.replicas,
-      inSyncReplicas: inForce,
+      inSyncReplicas: committed,
       securedEndOf: (follower) => {
         const report = this.#reports.get(follower);
-        const counts = report !== undefined && (inForce.includes(follower) || (this.#isCandidate(report) && !fenced.includes(follower)));
+        const counts = report !== undefined && (committed.includes(follower) || (this.#isCandidate(report) && !fenced.includes(follower)));
         return counts ? securedEnd(report, this.#config.durability) : undefined;
       },
       highWatermark: this.#highWatermark,
       epochStart: this.epochStart,
-      endBefore: this.#endBefore,
+      lagThreshold: this.#lagThreshold,
     });
-    const request = this.#inSync.ask(members);
-    if (request !== undefined) this.#await();
+    const request = this.#isr.propose(members);
+    if (request !== undefined) this.#refreshIsrReports();
     return request;
   }
 
-  inSyncAnswered(request: InSyncRequest, answer: InSyncAnswer): void {
-    if (this.#inSync.answered(request, answer)) this.#setChanged();
+  handleIsrResponse(request: IsrProposal, response: IsrResponse): void {
+    if (this.#isr.handleResponse(request, response)) this.#recompute();
   }
 
   /** Undefined if the follower has not reported in this epoch. */
@@ -314,15 +318,15 @@ export class Leadership {
   }
 
   /** Recomputes derived state after a change to the ISR, replicas or config. */
-  #setChanged(): void {
+  #recompute(): void {
     const needed = effectiveMinInSync(this.#config["min.insync.replicas"], this.#state);
     // Count only the committed ISR: if a proposal were rejected, writes would have had too few
     // replicas.
-    const { length } = this.#inSync.inForce;
+    const { length } = this.#isr.committed;
     const message = `${length} of at least ${needed} replicas are in sync`;
     this.#tooFewInSync = length >= needed ? undefined : { code: "NOT_ENOUGH_REPLICAS", message };
-    this.#await();
-    this.#advance();
+    this.#refreshIsrReports();
+    this.#advanceHighWatermark();
     if (this.#deletions.size > 0) this.#settleDeletions();
     this.#updateCleaning();
   }
@@ -341,15 +345,15 @@ export class Leadership {
    * To join the ISR a follower must be replicating, have fsynced what was acked as fsynced, and
    * have applied all deletions.
    */
-  #isCandidate({ isCopying, logStart, durableEnd }: FollowerReport): boolean {
-    if (this.#config.durability === "replicated" && durableEnd < this.#syncPromisedEnd) return false;
-    return isCopying && (logStart === undefined || logStart >= this.#log.logStart);
+  #isCandidate({ isReplicating, logStart, durableEnd }: FollowerReport): boolean {
+    if (this.#config.durability === "replicated" && durableEnd < this.#fsyncRequiredEnd) return false;
+    return isReplicating && (logStart === undefined || logStart >= this.#log.logStart);
   }
 
   #settleDeletions(): void {
     if ((this.#resigned ?? this.#tooFewInSync) !== undefined) return;
     let least = this.#log.logStart;
-    for (const report of this.#awaited) {
+    for (const report of this.#isrReports) {
       if (report?.logStart === undefined) return;
       if (report.logStart < least) least = report.logStart;
     }
@@ -360,17 +364,17 @@ export class Leadership {
     }
   }
 
-  #await(): void {
+  #refreshIsrReports(): void {
     const { leader } = this.#state;
-    this.#awaited = this.#inSync.maximal.filter((node) => node !== leader).map((node) => this.#reports.get(node));
+    this.#isrReports = this.#isr.maximal.filter((node) => node !== leader).map((node) => this.#reports.get(node));
   }
 
-  #advance(): void {
+  #advanceHighWatermark(): void {
     if ((this.#resigned ?? this.#tooFewInSync) !== undefined) return;
-    const next = leastSecuredEnd(this.#log, this.#awaited, this.#config.durability);
+    const next = leastSecuredEnd(this.#log, this.#isrReports, this.#config.durability);
     if (next === undefined || next <= this.#highWatermark) return;
     this.#highWatermark = next;
-    if (this.#config.durability === "fsync" && next > this.#syncPromisedEnd) this.#syncPromisedEnd = next;
+    if (this.#config.durability === "fsync" && next > this.#fsyncRequiredEnd) this.#fsyncRequiredEnd = next;
     this.#log.noteHighWatermark(next);
     this.#waiters.release(next);
     this.#advanced();

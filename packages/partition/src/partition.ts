@@ -18,7 +18,9 @@ type Role =
 const idle: Role = { kind: "idle" };
 
 /** The local leadership, or the error to return to the caller. */
-export type Led = { readonly kind: "leader"; readonly leadership: Leadership } | { readonly kind: "failed"; readonly failure: Failure };
+export type LeaderLookup =
+  | { readonly kind: "leader"; readonly leadership: Leadership }
+  | { readonly kind: "failed"; readonly failure: Failure };
 
 function boundsOf(config: TopicConfig): ProduceBounds {
   return {
@@ -31,10 +33,13 @@ function boundsOf(config: TopicConfig): ProduceBounds {
 }
 
 /** Whether an append ran, was queued, or was rejected because the queue is full. */
-export type AppendTurn = { readonly kind: "ran" } | { readonly kind: "refused" } | { readonly kind: "waits"; readonly cancel: () => void };
+export type AppendAdmission =
+  | { readonly kind: "ran" }
+  | { readonly kind: "refused" }
+  | { readonly kind: "waits"; readonly cancel: () => void };
 
-const ran: AppendTurn = { kind: "ran" };
-const refused: AppendTurn = { kind: "refused" };
+const ran: AppendAdmission = { kind: "ran" };
+const refused: AppendAdmission = { kind: "refused" };
 
 interface QueuedAppend {
   readonly batchBytes: number;
@@ -58,7 +63,7 @@ export class Partition {
   #closed: Failure | undefined;
   readonly #readers = new Set<() => void>();
   readonly #queue: QueuedAppend[] = [];
-  #queueMoves = false;
+  #isDrainingQueue = false;
 
   /** @param highWatermark from a checkpoint. It enables retention, so `log` must have the topic's config. */
   constructor(topicName: string, log: PartitionLog, config: TopicConfig, highWatermark: Offset = log.logStart) {
@@ -66,7 +71,7 @@ export class Partition {
     this.topicName = topicName;
     this.log = log;
     this.#replica = new Replica(log);
-    this.#replica.committed(highWatermark);
+    this.#replica.raiseHighWatermark(highWatermark);
     this.#config = config;
     this.#batchBounds = boundsOf(config);
   }
@@ -87,7 +92,7 @@ export class Partition {
 
   /** Whether disk I/O blocks becoming leader or appending. Brief blocking is normal. */
   get isHeldUp(): boolean {
-    return this.#replica.settled !== undefined || this.log.isHeldUp;
+    return this.#replica.pendingTruncation !== undefined || this.log.isHeldUp;
   }
 
   /** The highest leader epoch seen; undefined before the first role. */
@@ -109,8 +114,8 @@ export class Partition {
     const isSameEpoch = state.leaderEpoch === this.#leaderEpoch;
     if (isSameEpoch && this.#role.kind === "leader") return this.#role.leadership.update(state);
     const role: Role = { kind: "designated", state };
-    this.#take(role, state.leaderEpoch);
-    this.#beginToLead(role);
+    this.#transitionTo(role, state.leaderEpoch);
+    this.#becomeLeader(role);
   }
 
   /**
@@ -122,8 +127,8 @@ export class Partition {
     const before = this.#role;
     const isSame = before.kind === "follower" && before.followership.leader === state.leader && state.leaderEpoch === this.#leaderEpoch;
     if (isSame) return before.followership;
-    this.#take(idle, state.leaderEpoch);
-    this.#replica.epochBegins();
+    this.#transitionTo(idle, state.leaderEpoch);
+    this.#replica.startEpoch();
     // The log has a single durability listener, so the old role must end first.
     const followership = new Followership(this.#replica, state, this.#config);
     this.#role = { kind: "follower", followership };
@@ -131,38 +136,39 @@ export class Partition {
   }
 
   /** Goes idle, because no leader is known. */
-  standBy(): void {
-    if (this.#closed === undefined && this.#role.kind !== "idle") this.#take(idle, this.#leaderEpoch);
+  becomeIdle(): void {
+    if (this.#closed === undefined && this.#role.kind !== "idle") this.#transitionTo(idle, this.#leaderEpoch);
   }
 
   /**
    * Looks up the local leadership.
    * @param leaderEpoch the caller's epoch; undefined skips the check.
    */
-  led(leaderEpoch: number | undefined): Led {
+  led(leaderEpoch: number | undefined): LeaderLookup {
     if (this.#closed !== undefined) return { kind: "failed", failure: this.#closed };
     if (this.log.offline !== undefined) return { kind: "failed", failure: this.log.offline };
-    if (this.#role.kind !== "leader") return { kind: "failed", failure: this.#failure("NOT_LEADER_OR_FOLLOWER", "not led here") };
+    if (this.#role.kind !== "leader")
+      return { kind: "failed", failure: this.#failure("NOT_LEADER_OR_FOLLOWER", "this broker is not the leader") };
     const { leadership } = this.#role;
     if (leaderEpoch === undefined || leaderEpoch === leadership.leaderEpoch) return this.#role;
     const code = leaderEpoch < leadership.leaderEpoch ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH";
-    return { kind: "failed", failure: this.#failure(code, `epoch ${leaderEpoch} was named, ${leadership.leaderEpoch} is in force`) };
+    return { kind: "failed", failure: this.#failure(code, `requested leader epoch ${leaderEpoch}, current is ${leadership.leaderEpoch}`) };
   }
 
   /**
    * Runs `append` synchronously if the log has capacity, otherwise queues it in order. Leadership
    * may end while it is queued, so `append` must check again.
    */
-  whenRoom(batchBytes: number, append: () => void): AppendTurn {
-    if (!this.#queueMoves && this.log.room(batchBytes) === true) {
+  whenRoom(batchBytes: number, append: () => void): AppendAdmission {
+    if (!this.#isDrainingQueue && this.log.room(batchBytes) === true) {
       append();
       return ran;
     }
     if (this.#queue.length >= waitingAppendsMax) return refused;
     const queued: QueuedAppend = { batchBytes, append };
     this.#queue.push(queued);
-    if (!this.#queueMoves) {
-      this.#queueMoves = true;
+    if (!this.#isDrainingQueue) {
+      this.#isDrainingQueue = true;
       void this.#drainQueue();
     }
     const cancel = () => {
@@ -183,7 +189,7 @@ export class Partition {
   }
 
   /** Applies the config to validation and commit rules only. `configure` also applies it to the log. */
-  promise(config: TopicConfig): void {
+  applyConfig(config: TopicConfig): void {
     this.#config = config;
     this.#batchBounds = boundsOf(config);
     if (this.#role.kind === "leader") this.#role.leadership.configure(config);
@@ -191,7 +197,7 @@ export class Partition {
   }
 
   async configure(config: TopicConfig): Promise<void> {
-    if (config !== this.#config) this.promise(config);
+    if (config !== this.#config) this.applyConfig(config);
     await this.log.configure(config);
   }
 
@@ -205,7 +211,7 @@ export class Partition {
     this.#wakeReaders();
   }
 
-  #take(role: Role, leaderEpoch: number): void {
+  #transitionTo(role: Role, leaderEpoch: number): void {
     invariant(
       leaderEpoch >= this.#leaderEpoch,
       `${this.topicName}-${this.id.partition}: leader epoch ${leaderEpoch} behind ${this.#leaderEpoch}`,
@@ -221,20 +227,20 @@ export class Partition {
     const role = this.#role;
     if (role.kind === "follower") role.followership.end();
     if (role.kind !== "leader") return;
-    this.#replica.committed(role.leadership.highWatermark);
+    this.#replica.raiseHighWatermark(role.leadership.highWatermark);
     role.leadership.resign(failure);
   }
 
   /** Waits for pending truncations first, because a leader's log must only grow. */
-  #beginToLead(role: Extract<Role, { kind: "designated" }>): void {
-    const { settled } = this.#replica;
-    if (settled !== undefined) {
-      void settled.then(() => {
-        if (this.#role === role) this.#beginToLead(role);
+  #becomeLeader(role: Extract<Role, { kind: "designated" }>): void {
+    const { pendingTruncation } = this.#replica;
+    if (pendingTruncation !== undefined) {
+      void pendingTruncation.then(() => {
+        if (this.#role === role) this.#becomeLeader(role);
       });
       return;
     }
-    this.#replica.epochBegins();
+    this.#replica.startEpoch();
     const leadership = new Leadership(this.log, role.state, this.#config, this.#replica.highWatermark, () => this.#wakeReaders());
     this.#role = { kind: "leader", leadership };
     this.#wakeReaders();
@@ -248,23 +254,23 @@ export class Partition {
   async #drainQueue(): Promise<void> {
     for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
       // On a closed or offline partition the append runs at once and reports the error itself.
-      const isOver = next.append === undefined || this.#closed !== undefined || this.log.offline !== undefined;
-      const room = isOver || this.log.room(next.batchBytes);
-      if (room === true) {
+      const skipWait = next.append === undefined || this.#closed !== undefined || this.log.offline !== undefined;
+      const capacity = skipWait || this.log.room(next.batchBytes);
+      if (capacity === true) {
         this.#queue.shift();
         next.append?.();
       } else {
-        await room.catch(() => {});
+        await capacity.catch(() => {});
       }
     }
-    this.#queueMoves = false;
+    this.#isDrainingQueue = false;
   }
 
   #wakeReaders(): void {
     for (const wake of [...this.#readers]) wake();
   }
 
-  #failure(code: Failure["code"], what: string): Failure {
-    return { code, message: `${this.topicName}-${this.id.partition} (${partitionKey(this.id)}): ${what}` };
+  #failure(code: Failure["code"], detail: string): Failure {
+    return { code, message: `${this.topicName}-${this.id.partition} (${partitionKey(this.id)}): ${detail}` };
   }
 }

@@ -13,10 +13,10 @@ import type { NodeId, Offset } from "@varve/model";
 export function summarizeCleaning(
   leader: CleaningProgress,
   followers: readonly NodeId[],
-  reports: ReadonlyMap<NodeId, { readonly cleanedOffset: number; readonly isCopying: boolean }>,
+  reports: ReadonlyMap<NodeId, { readonly cleanedOffset: number; readonly isReplicating: boolean }>,
 ): ReplicaCleaning | undefined {
   const offsets = followers.map((node) => reports.get(node)?.cleanedOffset ?? 0);
-  for (const { isCopying, cleanedOffset } of reports.values()) if (isCopying) offsets.push(cleanedOffset);
+  for (const { isReplicating, cleanedOffset } of reports.values()) if (isReplicating) offsets.push(cleanedOffset);
   const targetOffset = Math.max(leader.targetOffset, ...offsets) as Offset;
   return targetOffset === 0 ? undefined : { targetOffset, cleanedByAll: Math.min(leader.cleanedOffset, ...offsets) as Offset };
 }

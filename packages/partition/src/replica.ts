@@ -3,20 +3,20 @@
 
 import type { PartitionLog } from "@varve/log";
 import { failureOf, type Offset } from "@varve/model";
-import type { Cut } from "./comparison.ts";
+import type { Truncation } from "./divergence.ts";
 
 /**
  * Waits before a disk retry.
  * @param tries failed attempts so far.
  */
-export type Pause = (tries: number) => Promise<void>;
+export type RetryBackoff = (tries: number) => Promise<void>;
 
 export class Replica {
   readonly log: PartitionLog;
   #highWatermark: Offset;
-  #cut: Promise<void> | undefined;
+  #truncation: Promise<void> | undefined;
   /** The leader's log start offset, which the local log may not have reached yet. */
-  #deletedBelow = 0;
+  #leaderLogStart = 0;
   #deleting: Promise<void> | undefined;
 
   constructor(log: PartitionLog) {
@@ -31,7 +31,7 @@ export class Replica {
   }
 
   /** Raises the high watermark. The log must match the leader's up to `end`. */
-  committed(end: Offset): void {
+  raiseHighWatermark(end: Offset): void {
     if (end <= this.#highWatermark) return;
     this.#highWatermark = end;
     this.log.noteHighWatermark(end);
@@ -42,64 +42,69 @@ export class Replica {
    * leader changes, or this broker could become leader and serve them again.
    * @returns a promise for the durable deletion; undefined if none is pending.
    */
-  deletedBelow(start: Offset, pause: Pause): Promise<void> | undefined {
-    if (start > this.#deletedBelow) this.#deletedBelow = start;
-    if (this.#startDue > this.log.logStart && this.log.offline === undefined) this.#deleting ??= this.#delete(pause);
+  deleteBelow(start: Offset, backoff: RetryBackoff): Promise<void> | undefined {
+    if (start > this.#leaderLogStart) this.#leaderLogStart = start;
+    if (this.#targetLogStart > this.log.logStart && this.log.offline === undefined) this.#deleting ??= this.#delete(backoff);
     return this.#deleting;
   }
 
   /** Caps a pending deletion at the log end, since it does not apply to the new epoch's records. */
-  epochBegins(): void {
-    this.#deletedBelow = Math.min(this.#deletedBelow, this.log.logEnd);
+  startEpoch(): void {
+    this.#leaderLogStart = Math.min(this.#leaderLogStart, this.log.logEnd);
   }
 
   /** The truncation in progress, if any. */
-  get settled(): Promise<void> | undefined {
-    return this.#cut;
+  get pendingTruncation(): Promise<void> | undefined {
+    return this.#truncation;
   }
 
   /**
    * Resolves when the truncation is durable or the log is offline.
    * @param leaderEpoch the epoch whose leader requested it.
    */
-  cut(cut: Cut, leaderEpoch: number, pause: Pause): Promise<void> {
-    const made = this.#make(this.#cut, cut, leaderEpoch, pause).then(() => {
+  truncate(truncation: Truncation, leaderEpoch: number, backoff: RetryBackoff): Promise<void> {
+    const pending = this.#runTruncation(this.#truncation, truncation, leaderEpoch, backoff).then(() => {
       this.#highWatermark = Math.min(this.#highWatermark, this.log.logEnd) as Offset;
       // A pending deletion does not apply to records appended after the truncation.
-      this.#deletedBelow = Math.min(this.#deletedBelow, this.log.logEnd);
-      if (this.#cut === made) this.#cut = undefined;
+      this.#leaderLogStart = Math.min(this.#leaderLogStart, this.log.logEnd);
+      if (this.#truncation === pending) this.#truncation = undefined;
     });
-    this.#cut = made;
-    return made;
+    this.#truncation = pending;
+    return pending;
   }
 
-  get #startDue(): Offset {
-    return Math.min(this.#deletedBelow, this.log.logEnd) as Offset;
+  get #targetLogStart(): Offset {
+    return Math.min(this.#leaderLogStart, this.log.logEnd) as Offset;
   }
 
-  async #delete(pause: Pause): Promise<void> {
-    for (let tries = 1; this.#startDue > this.log.logStart && this.log.offline === undefined; tries += 1) {
+  async #delete(backoff: RetryBackoff): Promise<void> {
+    for (let tries = 1; this.#targetLogStart > this.log.logStart && this.log.offline === undefined; tries += 1) {
       try {
-        await this.log.raiseLogStart(this.#startDue);
+        await this.log.raiseLogStart(this.#targetLogStart);
       } catch (error) {
         failureOf(error);
-        await pause(tries);
+        await backoff(tries);
       }
     }
     this.#deleting = undefined;
   }
 
-  async #make(before: Promise<void> | undefined, cut: Cut, leaderEpoch: number, pause: Pause): Promise<void> {
+  async #runTruncation(
+    before: Promise<void> | undefined,
+    truncation: Truncation,
+    leaderEpoch: number,
+    backoff: RetryBackoff,
+  ): Promise<void> {
     await before;
     for (let tries = 1; this.log.offline === undefined; tries += 1) {
       try {
-        if (cut.kind === "truncate") await this.log.truncateTo(cut.end, leaderEpoch);
-        else await this.log.resetTo(cut.start);
+        if (truncation.kind === "truncate") await this.log.truncateTo(truncation.end, leaderEpoch);
+        else await this.log.resetTo(truncation.start);
         return;
       } catch (error) {
         // The log is in an intermediate state, so retry until the truncation succeeds.
         failureOf(error);
-        await pause(tries);
+        await backoff(tries);
       }
     }
   }

@@ -1,15 +1,15 @@
-// The follower's side of a replication stream: what it says of its logs, and what it does with what comes.
+// The follower end of a replication stream.
 
 import type { FollowerMessage, LeaderEntry, LeaderMessage, PeerStreamEvents } from "@varve/api";
 import { ClusterError, toOffset } from "@varve/model";
 import { FollowerStream } from "@varve/partition";
 import { stampBatch } from "@varve/record";
 import { describe, expect, test } from "vitest";
-import { positionRetryMsMin, roomWaitMsMax } from "../src/replication/copy.ts";
 import { replicationOverdraftBytesMax, replicationWindowBytes } from "../src/replication/follower-stream.ts";
 import { linkWindowBytesMin } from "../src/replication/link-window.ts";
+import { capacityWaitMsMax, positionRetryMsMin } from "../src/replication/replica-fetcher.ts";
 import { batchBytes, clientBatch } from "./log-in-memory.ts";
-import { partitionOf, SentMessages, stage } from "./stage.ts";
+import { partitionOf, SentMessages, stage } from "./stream-rig.ts";
 
 /** Some partitions that are copied from broker 2 in epoch 5, their logs filled with `epochs`. */
 function copying(count = 1, ...epochs: readonly number[]) {
@@ -56,7 +56,7 @@ function copying(count = 1, ...epochs: readonly number[]) {
 /** Granted once a burst has shown the link to be fast. */
 const restOfWindow = { entries: [], creditBytes: replicationWindowBytes - linkWindowBytesMin };
 
-test("it says where each log ends, and grants the smallest link window", async () => {
+test("sends each log's position and grants the smallest link window", async () => {
   const { sent, pass, subject } = copying(2, 3, 4);
   await pass();
   const position = { kind: "position", lastEpoch: 4, logEnd: 2, durableEnd: 2, logStart: 0 };
@@ -71,7 +71,7 @@ test("it says where each log ends, and grants the smallest link window", async (
   ]);
 });
 
-test("what all logs have synced in one round goes up in one message", async () => {
+test("progress from one group commit is sent in one message", async () => {
   const { held, sent, hear, batches, pass } = copying(3);
   await pass();
   sent.take();
@@ -95,7 +95,7 @@ test("with durability=replicated what was appended is reported at once", async (
   expect(sent.take()).toMatchObject([{ entries: [{ kind: "progress", logEnd: 2, durableEnd: 0 }] }]);
 });
 
-test("a log that differs is cut, its position said again, and what still comes for the one before is dropped", async () => {
+test("a diverged log is truncated, resends its position and drops stale entries", async () => {
   const { log, sent, hear, subject, batches, pass } = copying(1, 3, 4, 4);
   await pass();
   sent.take();
@@ -108,7 +108,7 @@ test("a log that differs is cut, its position said again, and what still comes f
   expect(log.epochs).toEqual([3, 5, 5]);
 });
 
-test("a log that ends before its leader's begins is begun there", async () => {
+test("a log that ends below the leader's start is reset to it", async () => {
   const { log, sent, hear, subject, pass } = copying(1, 3);
   await pass();
   sent.take();
@@ -118,7 +118,7 @@ test("a log that ends before its leader's begins is begun there", async () => {
   expect(sent.take()).toMatchObject([{ entries: [{ kind: "position", generation: 2, lastEpoch: undefined, logEnd: 40 }] }]);
 });
 
-test("a first batch of which the beginning was deleted begins the log, which then starts where the leader's does", async () => {
+test("a partly deleted first batch is appended, then the log start matches the leader's", async () => {
   const { log, hear, subject, batches, pass } = copying(1, 3);
   await pass();
   hear({ kind: "out-of-range", ...subject(0), logStart: toOffset(41) });
@@ -128,7 +128,7 @@ test("a first batch of which the beginning was deleted begins the log, which the
   expect([log.logStart, log.logEnd]).toEqual([41, 43]);
 });
 
-test("an answer that would cut what the leader itself has written is not followed", async () => {
+test("never truncates batches of the current leader epoch", async () => {
   const { log, hear, subject, pass } = copying(1, 4, 5);
   await pass();
   hear({ kind: "diverging", ...subject(0), epoch: 4, endOffset: toOffset(1) });
@@ -136,7 +136,7 @@ test("an answer that would cut what the leader itself has written is not followe
   expect(log.epochs).toEqual([4, 5]);
 });
 
-test("a leader of an epoch that the log has left behind is not asked", async () => {
+test("sends no position to a leader older than the log", async () => {
   const { sent, pass } = copying(1, 4, 6);
   await pass();
   expect(sent.take()).toEqual([]);
@@ -150,7 +150,7 @@ test("watermarks are learned as far as the log goes", async () => {
   expect([partition.highWatermark, log.highWatermark, log.logStart]).toEqual([3, 3, 1]);
 });
 
-test("records that the leader has deleted go also when the disk refuses it at first, more follow, and another leads by then", async () => {
+test("a deletion survives disk errors, further deletions and a leader change", async () => {
   const { log, partition, hear, batches, pass } = copying();
   await pass();
   const raiseLogStart = log.raiseLogStart.bind(log);
@@ -166,8 +166,8 @@ test("records that the leader has deleted go also when the disk refuses it at fi
   expect([log.logStart, log.logEnd]).toEqual([2, 3]);
 });
 
-describe("a log without room", () => {
-  test("holds back what comes and its credit, and goes on in order", async () => {
+describe("a log under backpressure", () => {
+  test("buffers batches, withholds their credit and resumes in order", async () => {
     const { log, sent, hear, batches, pass } = copying();
     await pass();
     sent.take();
@@ -186,7 +186,7 @@ describe("a log without room", () => {
     expect(sent.take()).toMatchObject([{ entries: [], creditBytes: log.byteLength }]);
   });
 
-  test("is copied no longer after a while, so that the others on the stream have its credit, until it may have room", async () => {
+  test("eventually leaves the stream to free its credit, then rejoins", async () => {
     const { log, sent, hear, subject, batches, pass } = copying();
     await pass();
     sent.take();
@@ -196,7 +196,7 @@ describe("a log without room", () => {
     });
     const held = batches(0, 0, 4, { bytes: replicationWindowBytes / 4 });
     hear(held);
-    await pass(roomWaitMsMax - 100);
+    await pass(capacityWaitMsMax - 100);
     expect(sent.take()).toEqual([restOfWindow]);
     await pass(200);
     expect(sent.take()).toEqual([{ entries: [{ kind: "leave", ...subject(0) }], creditBytes: held.kind === "batches" && held.byteLength }]);
@@ -250,7 +250,7 @@ describe("a log without room", () => {
   });
 });
 
-test("a refused position is said again, after pauses that grow", async () => {
+test("a rejected position is resent with backoff", async () => {
   const { sent, hear, subject, pass } = copying();
   await pass();
   sent.take();
@@ -271,7 +271,7 @@ test("a partition that is left and followed again in the same epoch goes on with
   await pass();
   sent.take();
   stream.leave(partition.id);
-  partition.standBy();
+  partition.becomeIdle();
   stream.follow(partition.follow({ leader: 2, leaderEpoch: 5 })!);
   await pass();
   expect(sent.take()).toMatchObject([
@@ -288,7 +288,7 @@ test("no generation is used twice on a stream, whichever partitions come and go"
   const { held, sent, stream, pass } = copying(3);
   await pass();
   stream.leave(held[1]!.partition.id);
-  held[1]!.partition.standBy();
+  held[1]!.partition.becomeIdle();
   stream.follow(held[1]!.partition.follow({ leader: 2, leaderEpoch: 5 })!);
   await pass();
   const positions = sent.take().flatMap(({ entries }) => entries.filter(({ kind }) => kind === "position"));
@@ -300,7 +300,7 @@ test("no generation is used twice on a stream, whichever partitions come and go"
   ]);
 });
 
-test("the end of the stream is told once, and only when the other side has ended it", async () => {
+test("reports a close once, and only if the peer closed", async () => {
   const one = copying();
   one.stream.closed(undefined);
   one.stream.closed(undefined);

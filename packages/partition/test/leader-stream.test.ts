@@ -1,4 +1,4 @@
-// The leader's side of a replication stream: what leaves when, in which message, and what a follower may say.
+// The leader end of a replication stream.
 
 import type { FollowerEntry, LeaderEntry, LeaderMessage } from "@varve/api";
 import { CorruptionError, toOffset } from "@varve/model";
@@ -6,14 +6,14 @@ import { LeaderStream, type Partition } from "@varve/partition";
 import { describe, expect, test } from "vitest";
 import {
   coldReadsMax,
-  replicationAnswersMax,
   replicationCreditBytesMax,
   replicationEntriesMax,
   replicationMessageBytesMax,
+  replicationResponsesMax,
   watermarkDelayMs,
 } from "../src/replication/leader-stream.ts";
 import { batchBytes, clientBatch, type LogInMemory } from "./log-in-memory.ts";
-import { partitionOf, SentMessages, stage } from "./stage.ts";
+import { partitionOf, SentMessages, stage } from "./stream-rig.ts";
 
 const state = { leader: 1, leaderEpoch: 5, partitionEpoch: 0, replicas: [1, 2], inSyncReplicas: [1, 2] };
 const follower = { clusterId: "cluster", nodeId: 2, incarnation: "first" };
@@ -59,7 +59,7 @@ function bytesOf(messages: readonly LeaderMessage[]): readonly (readonly string[
 }
 
 describe("batches", () => {
-  test("that one turn of the loop appends leave in one message, before the leader's own sync, and are the very bytes", async () => {
+  test("from one event loop turn are sent in one message, uncopied, before the leader syncs", async () => {
     const { held, sent, position, say, append, pass } = served(2);
     say(10_000, position(0, 0, undefined), position(1, 0, undefined));
     await pass();
@@ -89,7 +89,7 @@ describe("batches", () => {
     expect(bytesOf(sent.take())).toEqual([[`0: ${2 * batchBytes}`]]);
   });
 
-  test("wait while the transport holds enough", async () => {
+  test("wait while the transport is full", async () => {
     const { sent, stream, position, say, append, pass } = served();
     sent.hasRoom = false;
     say(10_000, position(0, 0, undefined));
@@ -102,7 +102,7 @@ describe("batches", () => {
     expect(bytesOf(sent.take())).toEqual([[`0: ${batchBytes}`]]);
   });
 
-  test("of a partition that lacks much leave a quantum at a time, and those of others between them", async () => {
+  test("of a lagging partition are interleaved with others", async () => {
     const { held, sent, position, say, pass } = served(2);
     const large = replicationMessageBytesMax / 2;
     for (const { log } of held) for (let count = 0; count < 4; count += 1) log.appendAsLeader(clientBatch(large), 4, 0);
@@ -113,7 +113,7 @@ describe("batches", () => {
     expect(messages).toEqual([[`0: ${quantum}`], [`1: ${quantum}`], [`0: ${quantum}`], [`1: ${quantum}`]]);
   });
 
-  test("of a partition that lacks much come also while others are written to faster than the follower gives credit", async () => {
+  test("of a lagging partition are not starved by busy ones", async () => {
     const { held, sent, position, say, append, pass } = served(2);
     held[1]!.log.fill(4, 4, 4);
     say(1, position(0, 0, undefined), position(1, 0, undefined));
@@ -139,7 +139,7 @@ describe("batches", () => {
     expect(bytesOf(sent.take())).toEqual([[`0: ${batchBytes}`], [`1: ${2 * replicationMessageBytesMax}`], [`0: ${batchBytes}`]]);
   });
 
-  test("that only the disk can bring keep no other partition waiting, and a bounded number of them is read at a time", async () => {
+  test("on disk are read with bounded concurrency and block no other partition", async () => {
     const { held, sent, position, say, append, pass } = served(coldReadsMax + 3);
     let arrive = () => {};
     const disk = new Promise<void>((resolve) => {
@@ -159,7 +159,7 @@ describe("batches", () => {
     expect(bytesOf(sent.take()).flat().sort()).toEqual(cold.map((_, at) => `${at + 1}: ${batchBytes}`));
   });
 
-  test("that only the disk can bring come also when partitions whose turn it was have left the stream", async () => {
+  test("on disk are still read when partitions ahead in the queue leave", async () => {
     const { held, position, say, pass } = served(coldReadsMax * 2 + 3);
     const arrivals: (() => void)[] = [];
     for (const { log } of held) log.fill(4).disk = new Promise<void>((resolve) => arrivals.push(resolve));
@@ -188,7 +188,7 @@ describe("batches", () => {
     expect(sent.take().map(({ entries }) => entries.length)).toEqual([replicationEntriesMax, 1]);
   });
 
-  test("behind a thousand answers are split into messages all the same", async () => {
+  test("after a thousand responses still respect the message size", async () => {
     const { held, sent, position, say, append, pass } = served(replicationEntriesMax + 1);
     const last = replicationEntriesMax;
     say(0, position(last, 0, undefined));
@@ -218,7 +218,7 @@ describe("batches", () => {
     expect(sent.take().length).toBe(1);
   });
 
-  test("that are damaged are refused, and nothing follows them", async () => {
+  test("that are corrupt end replication with an error", async () => {
     const { held, sent, position, say, append, pass } = served();
     const { log } = held[0]!;
     log.fill(4, 4);
@@ -264,7 +264,7 @@ describe("a position", () => {
     return rig.sent.take().flatMap(({ entries }) => entries);
   };
 
-  test("that parts from the leader's log is corrected, and brings no batch", async () => {
+  test("that diverges is corrected and gets no batches", async () => {
     expect(await answerTo(({ say, position }) => say(10_000, position(0, 3, 3)))).toEqual([
       { kind: "diverging", id: expect.anything(), leaderEpoch: 5, generation: 1, epoch: 3, endOffset: 2 },
     ]);
@@ -291,10 +291,10 @@ describe("a position", () => {
     expect(sent.take()).toMatchObject([{ entries: [{ kind: "refused", leaderEpoch: 5, failure: { code: "NOT_LEADER_OR_FOLLOWER" } }] }]);
   });
 
-  test("said again and again without reading the answers ends the stream", () => {
+  test("repeated without reading the responses closes the stream", () => {
     const { sent, position, say } = served();
     const entries = Array.from({ length: 1_000 }, () => position(7, 0, undefined));
-    for (let said = 0; said < replicationAnswersMax; said += 1_000) say(0, ...entries);
+    for (let said = 0; said < replicationResponsesMax; said += 1_000) say(0, ...entries);
     expect(sent.end).toBeUndefined();
     say(0, position(7, 0, undefined));
     expect(sent.end).toMatchObject({ code: "THROTTLING_QUOTA_EXCEEDED" });
@@ -327,7 +327,7 @@ describe("what a follower reports", () => {
     expect(partition.highWatermark).toBe(0);
   });
 
-  test("behind the end of its stream has no effect", () => {
+  test("after its stream closed has no effect", () => {
     const { partition, stream, progress, say } = written();
     stream.close();
     say(0, progress(0, 2));

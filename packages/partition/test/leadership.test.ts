@@ -1,4 +1,4 @@
-// What a leader promises: commits follow durable ends, waiters are answered in order, and nothing after the epoch has ended.
+// The leader's commit rules, ISR proposals and resignation.
 
 import { defaults, type Failure, InvariantError, type TopicConfig, toOffset, topicConfigTable } from "@varve/model";
 import { type LeaderState, Leadership, lagChecks, leastSecuredEnd } from "@varve/partition";
@@ -15,7 +15,7 @@ function led(overrides: Partial<TopicConfig> = {}, state = alone, log = new LogI
   const advanced = () => advances.push(leadership.highWatermark);
   const leadership: Leadership = new Leadership(log, state, { ...config, ...overrides }, toOffset(highWatermark), advanced);
   const hear = (follower: number, durableEnd: number, logEnd = durableEnd, incarnation = "first") =>
-    leadership.hear(follower, incarnation, { logEnd: toOffset(logEnd), durableEnd: toOffset(durableEnd) });
+    leadership.updateFollowerState(follower, incarnation, { logEnd: toOffset(logEnd), durableEnd: toOffset(durableEnd) });
   return { log, leadership, advances, hear };
 }
 
@@ -45,7 +45,7 @@ describe("with durability=fsync", () => {
     expect(leadership.waiting).toBe(0);
   });
 
-  test("those who have given up are not told", () => {
+  test("cancelled waiters are not called", () => {
     const { log, leadership } = led();
     const answered: number[] = [];
     for (let end = 1; end <= 1_000; end++) {
@@ -79,7 +79,7 @@ test("with durability=replicated the append of the only replica commits", () => 
 describe("with fewer replicas in sync than min.insync.replicas", () => {
   const two = { ...alone, replicas: [1, 2] };
 
-  test("the high watermark stands still and writes with acks=all are refused", () => {
+  test("the high watermark stalls and acks=all writes are rejected", () => {
     const { log, leadership } = led({ "min.insync.replicas": 2 }, two);
     leadership.append(batch, 0);
     log.syncTo(1);
@@ -87,7 +87,7 @@ describe("with fewer replicas in sync than min.insync.replicas", () => {
     expect(leadership.tooFewInSync?.code).toBe("NOT_ENOUGH_REPLICAS");
   });
 
-  test("a partition that has no more replicas than are in sync is not held to more", () => {
+  test("the minimum is capped at the replication factor", () => {
     expect(led({ "min.insync.replicas": 2 }).leadership.tooFewInSync).toBeUndefined();
   });
 
@@ -121,7 +121,7 @@ describe("with followers", () => {
     expect(answered).toEqual([1, 2]);
   });
 
-  test("nothing is committed before each of them was heard in this epoch", () => {
+  test("nothing commits until each has reported in this epoch", () => {
     const log = new LogInMemory().fill(4, 4);
     const { leadership, hear } = led({}, three, log, 1);
     hear(2, 2);
@@ -130,7 +130,7 @@ describe("with followers", () => {
     expect(leadership.highWatermark).toBe(2);
   });
 
-  test("a new leader does not say where the committed records end before it knows the last of those of earlier epochs", () => {
+  test("a new leader withholds the end offset until it commits earlier epochs", () => {
     const { leadership, hear } = led({}, three, new LogInMemory().fill(4, 4, 4), 1);
     expect(leadership.endUnknown?.code).toBe("OFFSET_NOT_AVAILABLE");
     hear(2, 3);
@@ -157,36 +157,36 @@ describe("with followers", () => {
     expect(leadership.inSyncReplicas).toEqual([1, 2, 3]);
   });
 
-  test("one that is asked for as a new member is waited for from then on, before anybody has granted it", () => {
+  test("commits wait for a proposed member before it is accepted", () => {
     const { log, leadership, hear } = written(1, { ...three, inSyncReplicas: [1, 2] });
     log.syncTo(1);
     expect(hear(3, 0)).toBe(true);
-    const request = leadership.askForInSync();
+    const request = leadership.proposeIsr();
     expect(request).toEqual({ partitionEpoch: 0, members: [1, 2, 3] });
-    expect(leadership.askForInSync()).toBeUndefined();
+    expect(leadership.proposeIsr()).toBeUndefined();
     hear(2, 1);
     expect(leadership.highWatermark).toBe(0);
-    leadership.inSyncAnswered(request!, { kind: "refused" });
+    leadership.handleIsrResponse(request!, { kind: "refused" });
     expect(leadership.highWatermark).toBe(1);
   });
 
-  test("one that has not secured what the log held for the lag time falls out, also when it has copied all of it", () => {
+  test("a follower that appends but does not sync within the lag time is dropped", () => {
     const { log, leadership, hear } = written(2);
     log.syncTo(2);
     hear(2, 2);
     hear(3, 1, 2);
     for (let check = 0; check < lagChecks; check += 1) leadership.checkLag();
-    expect(leadership.askForInSync()).toBeUndefined();
+    expect(leadership.proposeIsr()).toBeUndefined();
     leadership.checkLag();
-    expect(leadership.askForInSync()?.members).toEqual([1, 2]);
+    expect(leadership.proposeIsr()?.members).toEqual([1, 2]);
   });
 
-  test("a deletion is everybody's when all who are in sync have made it, and never where the leadership is over by then", async () => {
+  test("a deletion completes once the ISR applies it, and fails if leadership ends", async () => {
     const { log, leadership } = led({}, three, new LogInMemory().fill(4, 4, 4));
     const answers: string[] = [];
     const done = (failure: Failure | undefined) => answers.push(failure?.code ?? "deleted");
     const hear = (follower: number, logStart: number) =>
-      leadership.hear(follower, "first", { logEnd: toOffset(3), durableEnd: toOffset(3), logStart: toOffset(logStart) });
+      leadership.updateFollowerState(follower, "first", { logEnd: toOffset(3), durableEnd: toOffset(3), logStart: toOffset(logStart) });
     await log.raiseLogStart(toOffset(2));
     leadership.whenDeleted(toOffset(2), done);
     hear(2, 2);
@@ -200,17 +200,17 @@ describe("with followers", () => {
     expect(answers).toEqual(["deleted", "NOT_LEADER_OR_FOLLOWER", "NOT_LEADER_OR_FOLLOWER"]);
   });
 
-  test("one that would show deleted records again is not asked for as a new member", async () => {
+  test("a follower that still has deleted records is not proposed", async () => {
     const { log, leadership } = led({}, { ...three, inSyncReplicas: [1, 2] }, new LogInMemory().fill(4, 4));
     const ends = { logEnd: toOffset(2), durableEnd: toOffset(2) };
     await log.raiseLogStart(toOffset(1));
-    leadership.hear(2, "first", ends);
-    expect(leadership.hear(3, "first", { ...ends, logStart: toOffset(0) })).toBe(false);
-    expect(leadership.askForInSync()).toBeUndefined();
-    expect(leadership.hear(3, "first", { ...ends, logStart: toOffset(1) })).toBe(true);
+    leadership.updateFollowerState(2, "first", ends);
+    expect(leadership.updateFollowerState(3, "first", { ...ends, logStart: toOffset(0) })).toBe(false);
+    expect(leadership.proposeIsr()).toBeUndefined();
+    expect(leadership.updateFollowerState(3, "first", { ...ends, logStart: toOffset(1) })).toBe(true);
   });
 
-  test("after a change to durability=replicated a new member has on disk what was answered before it, and no more", () => {
+  test("after switching to durability=replicated, a new member must fsync only earlier acks", () => {
     const { log, leadership, hear } = led({}, { ...three, inSyncReplicas: [1, 2] });
     leadership.append(batch, 0);
     log.syncTo(1);
@@ -219,36 +219,36 @@ describe("with followers", () => {
     leadership.append(batch, 0);
     hear(2, 1, 2);
     expect(hear(3, 0, 2)).toBe(false);
-    expect(leadership.askForInSync()).toBeUndefined();
+    expect(leadership.proposeIsr()).toBeUndefined();
     expect(hear(3, 1, 2)).toBe(true);
   });
 
-  test("it has on disk all of earlier epochs, of whose durability this leader knows nothing; cluster seed 899", () => {
+  test("a new member must fsync all earlier epochs, whose durability is unknown", () => {
     const { hear } = led({ durability: "replicated" }, { ...three, inSyncReplicas: [1] }, new LogInMemory().fill(4, 4));
     expect(hear(3, 1, 2)).toBe(false);
     expect(hear(3, 2, 2)).toBe(true);
   });
 
-  test("one that copies no longer is not asked for as a new member", () => {
+  test("a disconnected follower is not proposed", () => {
     const { leadership, hear } = led({}, { ...three, inSyncReplicas: [1, 2] });
     expect(hear(3, 0)).toBe(true);
-    for (const follower of [2, 3]) leadership.lost(follower);
-    expect(leadership.askForInSync()).toBeUndefined();
+    for (const follower of [2, 3]) leadership.followerDisconnected(follower);
+    expect(leadership.proposeIsr()).toBeUndefined();
     hear(3, 0);
-    expect(leadership.askForInSync()?.members).toEqual([1, 2, 3]);
+    expect(leadership.proposeIsr()?.members).toEqual([1, 2, 3]);
   });
 
-  test("what one life of a follower has said is replaced by what its next one says", () => {
+  test("a new incarnation's report replaces the old one's", () => {
     const { leadership, hear } = led({}, { ...three, inSyncReplicas: [1] }, new LogInMemory().fill(4));
     expect(hear(2, 1, 1, "first")).toBe(true);
     expect(hear(2, 0, 0, "second")).toBe(false);
     expect(leadership.incarnationOf(2)).toBe("second");
-    expect(leadership.askForInSync()).toBeUndefined();
+    expect(leadership.proposeIsr()).toBeUndefined();
   });
 });
 
 describe("when the leadership ends", () => {
-  test("whoever waits learns it, and nothing answers later", () => {
+  test("waiters fail, and are not called again", () => {
     const { log, leadership } = led();
     const answers: string[] = [];
     leadership.append(batch, 0);
@@ -266,17 +266,17 @@ describe("when the leadership ends", () => {
     leadership.resign({ code: "NOT_LEADER_OR_FOLLOWER", message: "moved" });
     for (const follower of [2, 3]) expect(hear(follower, 1)).toBe(false);
     expect(leadership.highWatermark).toBe(0);
-    expect(leadership.askForInSync()).toBeUndefined();
+    expect(leadership.proposeIsr()).toBeUndefined();
   });
 
-  test("an append of the old epoch is a fault of the program", () => {
+  test("appending violates an invariant", () => {
     const { leadership } = led();
     leadership.resign({ code: "NOT_LEADER_OR_FOLLOWER", message: "moved" });
     expect(() => leadership.append(batch, 0)).toThrow(InvariantError);
   });
 });
 
-test("the least secured end of the set is the high watermark, and nobody knows it while one has not reported", () => {
+test("the high watermark is the lowest secured end, and unknown until all members report", () => {
   const ends = (durableEnd: number, logEnd: number) => ({ durableEnd: toOffset(durableEnd), logEnd: toOffset(logEnd) });
   expect(leastSecuredEnd(ends(7, 9), [ends(3, 8), ends(9, 9)], "fsync")).toBe(3);
   expect(leastSecuredEnd(ends(7, 9), [ends(3, 8), ends(9, 9)], "replicated")).toBe(8);

@@ -1,5 +1,4 @@
-// A log of batches in memory, for tests of what stands above logs: each batch holds one record, is durable when the test says so, and bears the
-// epoch that wrote it. It keeps the contract of epochs and cuts, and checks nothing else.
+// An in-memory log of single-record batches, with leader epochs, truncation and manual syncs.
 
 import type { AppendResult, EpochEnd, PartitionLog, ReadResult } from "@varve/log";
 import { type Failure, type Offset, toOffset, toTopicId } from "@varve/model";

@@ -1,4 +1,4 @@
-// A partition around its leaderships: its roles and epochs, and who waits at it.
+// A partition's roles, epochs and append queue.
 
 import { defaults, InvariantError, type TopicConfig, toOffset, topicConfigTable } from "@varve/model";
 import { type LeaderState, Partition, waitingAppendsMax } from "@varve/partition";
@@ -16,7 +16,7 @@ describe("a partition", () => {
     return { log, partition: new Partition("orders", log, config) };
   }
 
-  test("refuses requests of another epoch, and says which is in force", () => {
+  test("rejects requests for another epoch and names the current one", () => {
     const { partition: orders } = partition();
     expect(orders.led(undefined)).toMatchObject({ kind: "failed", failure: { code: "NOT_LEADER_OR_FOLLOWER" } });
     orders.lead(alone);
@@ -34,7 +34,7 @@ describe("a partition", () => {
     if (before.kind === "leader") expect(() => before.leadership.append(batch, 0)).toThrow(InvariantError);
   });
 
-  test("takes other sets of replicas in the epoch that it leads in", () => {
+  test("accepts replica changes within its leader epoch", () => {
     const { partition: orders } = partition();
     orders.lead(three);
     const before = orders.led(5);
@@ -43,23 +43,23 @@ describe("a partition", () => {
     expect(before).toMatchObject({ leadership: { inSyncReplicas: [1] } });
   });
 
-  test("knows as a leader what it has learned as a follower to be committed, and the other way round", () => {
+  test("keeps the high watermark across roles", () => {
     const { log, partition: orders } = partition();
     log.fill(4, 4, 4);
     const followership = orders.follow({ leader: 2, leaderEpoch: 5 })!;
     expect([orders.role, orders.leaderEpoch, orders.highWatermark]).toEqual(["follower", 5, 0]);
-    followership.learn(toOffset(2), toOffset(0), async () => {});
+    followership.updateWatermarks(toOffset(2), toOffset(0), async () => {});
     orders.lead({ ...three, leaderEpoch: 6 });
     expect([orders.role, orders.leaderEpoch, orders.highWatermark]).toEqual(["leader", 6, 2]);
-    orders.standBy();
+    orders.becomeIdle();
     expect([orders.role, orders.leaderEpoch, orders.highWatermark]).toEqual(["idle", 6, 2]);
   });
 
-  test("does not lead before its log is cut as the leader before has ordered", async () => {
+  test("finishes a pending truncation before leading", async () => {
     const { log, partition: orders } = partition();
     log.fill(3, 4, 4);
     const followership = orders.follow({ leader: 2, leaderEpoch: 5 })!;
-    const cut = followership.cut({ kind: "truncate", end: toOffset(1) }, async () => {});
+    const cut = followership.truncate({ kind: "truncate", end: toOffset(1) }, async () => {});
     orders.lead({ ...three, leaderEpoch: 6 });
     expect(orders.role).toBe("idle");
     expect(orders.led(6)).toMatchObject({ failure: { code: "NOT_LEADER_OR_FOLLOWER" } });
@@ -74,12 +74,12 @@ describe("a partition", () => {
     const followership = orders.follow({ leader: 2, leaderEpoch: 5 })!;
     expect(orders.follow({ leader: 2, leaderEpoch: 5 })).toBe(followership);
     orders.follow({ leader: 3, leaderEpoch: 6 });
-    expect(followership.isOver).toBe(true);
+    expect(followership.isEnded).toBe(true);
     expect(() => followership.append(clientBatch())).toThrow(InvariantError);
     expect(() => orders.follow({ leader: 2, leaderEpoch: 5 })).toThrow(InvariantError);
   });
 
-  test("appends wait for room in the order in which they came", async () => {
+  test("queues appends in order under backpressure", async () => {
     const { log, partition: orders } = partition();
     const order: string[] = [];
     let relieve = () => {};
@@ -115,7 +115,7 @@ describe("a partition", () => {
     expect(order).toEqual(["second"]);
   });
 
-  test("past the bound of waiting appends further ones are refused", () => {
+  test("rejects appends when the queue is full", () => {
     const { log, partition: orders } = partition();
     log.full = new Promise(() => {});
     for (let count = 0; count < waitingAppendsMax; count += 1) expect(orders.whenRoom(1, () => {}).kind).toBe("waits");

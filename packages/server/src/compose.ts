@@ -18,7 +18,7 @@ import { readinessChecks } from "./readiness.ts";
 import type { ServerView } from "./server-view.ts";
 import { brokerOptions, controllerOptions, logStoreOptions, quorumOptions, transportLimits } from "./settings.ts";
 import { viewOf } from "./view-of.ts";
-import { waitForRoom } from "./wait-for-room.ts";
+import { waitForDiskSpace } from "./wait-for-disk-space.ts";
 
 /** The network is loaded lazily, because on Node it imports a library. */
 export interface ServerPorts extends Omit<Ports, "network"> {
@@ -52,12 +52,12 @@ export interface RunningServer {
 }
 
 /** Closes components in the reverse order of their start. */
-class Parts {
+class Components {
   readonly #closes: (() => Promise<void> | void)[] = [];
 
-  add<Part>(part: Part, close: (part: Part) => Promise<void> | void): Part {
-    this.#closes.push(() => close(part));
-    return part;
+  add<Part>(component: Part, close: (component: Part) => Promise<void> | void): Part {
+    this.#closes.push(() => close(component));
+    return component;
   }
 
   async close(): Promise<void> {
@@ -77,11 +77,11 @@ export async function startServer(
   hooks: ServerHooks,
   signal: AbortSignal,
 ): Promise<RunningServer> {
-  const parts = new Parts();
+  const components = new Components();
   try {
-    return await start(config, ports, hooks, signal, parts);
+    return await start(config, ports, hooks, signal, components);
   } catch (error) {
-    await parts.close();
+    await components.close();
     throw error;
   }
 }
@@ -91,64 +91,65 @@ async function start(
   ports: ServerPorts,
   hooks: ServerHooks,
   signal: AbortSignal,
-  parts: Parts,
+  components: Components,
 ): Promise<RunningServer> {
   const { logger, entropy, clock } = ports;
   const onStorageFailure = (error: Error) =>
     hooks.fatal(error instanceof DiskError && error.kind === "no-space" ? "diskFull" : "diskFailed", error);
-  await waitForRoom(ports, config["disk.free.bytes"], signal);
-  const logs = parts.add(await openLogStore(ports, logStoreOptions(config, onStorageFailure), signal), (store) => store.close());
+  await waitForDiskSpace(ports, config["disk.free.bytes"], signal);
+  const logs = components.add(await openLogStore(ports, logStoreOptions(config, onStorageFailure), signal), (store) => store.close());
   const { clusterId, nodeId } = logs.identity;
   const reachedAt = config["advertised.cluster.listener"] || config["cluster.listener"];
   const identity: PeerIdentity = { clusterId, nodeId, incarnation: uuidToText(entropy.bytes(16)), address: reachedAt };
   const voters = votersOf(config);
 
-  const peers = voters.length === 0 ? undefined : parts.add(connectPeers({ network: await ports.loadNetwork(), clock, identity }), closed);
+  const peers =
+    voters.length === 0 ? undefined : components.add(connectPeers({ network: await ports.loadNetwork(), clock, identity }), closeComponent);
   let broker: Broker | undefined;
   const replicas = () => broker?.partitions() ?? [];
   const checkpoint =
-    peers && parts.add(await HighWatermarkCheckpoint.open(ports, { logs, replicas, onDiskFailure: onStorageFailure }), closed);
+    peers && components.add(await HighWatermarkCheckpoint.open(ports, { logs, replicas, onDiskFailure: onStorageFailure }), closeComponent);
   const quorum = config.roles.includes("controller")
-    ? parts.add(await openQuorum(ports, quorumOptions(config, voters, peers?.connect)), closed)
+    ? components.add(await openQuorum(ports, quorumOptions(config, voters, peers?.connect)), closeComponent)
     : undefined;
   const featureLevelMax = reportedFeatureLevels(config).max;
   const controller =
     quorum &&
-    parts.add(
+    components.add(
       startController(quorum, ports, { ...controllerOptions(config, peers?.connect), clusterId, featureLevelMax, onStorageFailure }),
-      closed,
+      closeComponent,
     );
   const onImage = watchFeatureLevel(ports, logs);
   controller?.follow(onImage);
   broker = config.roles.includes("broker")
-    ? parts.add(
+    ? components.add(
         createBroker(ports, logs, clusterOf(controller, nodeId, voters, peers), {
           ...brokerOptions(config, identity),
           checkpoint,
           onImage,
         }),
-        closed,
+        closeComponent,
       )
     : undefined;
   const clusterListener =
-    peers && parts.add(await listenForPeers(config, ports, identity, { quorum, controller, broker }), (listener) => listener.close(0));
+    peers && components.add(await listenForPeers(config, ports, identity, { quorum, controller, broker }), (listener) => listener.close(0));
   await controller?.whenReady(signal);
   const known = controller?.image.clusterId;
   if (known !== undefined && known !== clusterId) throw foreignMetadata(clusterId, known);
 
   const health = new Health();
-  const listener = broker && parts.add(await listenForClients(config, ports, broker, health), (open) => open.drain(0));
+  const listener = broker && components.add(await listenForClients(config, ports, broker, health), (open) => open.drain(0));
   const addresses = listener?.addresses ?? [];
   const clusterAddress = config["advertised.cluster.listener"] || (clusterListener?.address ?? "");
   const advertised = advertisedAddresses(config, addresses, clusterAddress, logger);
   // Registration needs the bound addresses. Requests are rejected until the broker has started.
-  const [begun, probed] = await Promise.allSettled([
+  const [brokerStart, httpStart] = await Promise.allSettled([
     broker?.start(advertised, clusterAddress, signal),
     serveHttp(config, ports, hooks, { logs, health, broker }),
   ]);
-  const http = probed.status === "fulfilled" ? probed.value : undefined;
-  if (http !== undefined) parts.add(http, closed);
-  for (const result of [begun, probed]) if (result.status === "rejected") throw result.reason;
+  const http = httpStart.status === "fulfilled" ? httpStart.value : undefined;
+  if (http !== undefined) components.add(http, closeComponent);
+  for (const result of [brokerStart, httpStart]) if (result.status === "rejected") throw result.reason;
   health.set(true);
   const summary = { node: nodeId, cluster: clusterId, partitions: broker?.partitionCount ?? 0, clean: logs.startedClean };
   logger.info("serving", { address: addresses[0] ?? clusterAddress, ...summary });
@@ -168,18 +169,23 @@ async function start(
     },
     stop() {
       const hasOthers = voters.some((voter) => voter.nodeId !== nodeId);
-      stopping ??= stop(config, ports, { broker, listener, controller, clusterListener: hasOthers ? clusterListener : undefined }, parts);
+      stopping ??= stop(
+        config,
+        ports,
+        { broker, listener, controller, clusterListener: hasOthers ? clusterListener : undefined },
+        components,
+      );
       return stopping;
     },
   };
 }
 
-function closed(part: { close(): Promise<void> | void }): Promise<void> | void {
-  return part.close();
+function closeComponent(component: { close(): Promise<void> | void }): Promise<void> | void {
+  return component.close();
 }
 
 /** The components involved in a graceful shutdown. */
-interface Leaving {
+interface ShutdownTargets {
   readonly broker: Broker | undefined;
   readonly listener: GrpcListener | undefined;
   readonly controller: Controller | undefined;
@@ -191,8 +197,8 @@ interface Leaving {
 async function stop(
   config: ServerConfig,
   { clock }: ServerPorts,
-  { broker, listener, controller, clusterListener }: Leaving,
-  parts: Parts,
+  { broker, listener, controller, clusterListener }: ShutdownTargets,
+  components: Components,
 ): Promise<void> {
   const untilMs = clock.monotonicMs() + config["shutdown.grace.ms"];
   const leftMs = () => Math.max(0, untilMs - clock.monotonicMs());
@@ -206,7 +212,7 @@ async function stop(
       await broker?.waitForRelease();
     }
   }
-  await parts.close();
+  await components.close();
 }
 
 /** Gives the broker direct calls to a local controller, and connections to remote ones. */
@@ -224,13 +230,13 @@ function clusterOf(
       ...others.map((voter) => ({ nodeId: voter.nodeId, api: peers!.connect(voter.address, voter.nodeId).controller })),
     ],
     metadata: controller === undefined ? undefined : (listener) => controller.follow(listener),
-    isLed: () => controller === undefined || isLed(controller.leadership),
+    hasQuorumLeader: () => controller === undefined || hasQuorumLeader(controller.leadership),
     connect: peers?.connect,
     voters,
   };
 }
 
-function isLed(leadership: Controller["leadership"]): boolean {
+function hasQuorumLeader(leadership: Controller["leadership"]): boolean {
   return leadership.kind === "leader" || (leadership.kind === "follower" && leadership.leader !== undefined);
 }
 
@@ -238,10 +244,10 @@ async function listenForPeers(
   config: ServerConfig,
   { clock, logger, metrics, loadNetwork }: ServerPorts,
   identity: PeerIdentity,
-  offered: { readonly quorum: Quorum | undefined; readonly controller: Controller | undefined; readonly broker: Broker | undefined },
+  roles: { readonly quorum: Quorum | undefined; readonly controller: Controller | undefined; readonly broker: Broker | undefined },
 ): Promise<PeerListener> {
   const address = config["cluster.listener"];
-  const api = peerApi(offered, { incarnation: identity.incarnation, featureLevels: reportedFeatureLevels(config) });
+  const api = peerApi(roles, { incarnation: identity.incarnation, featureLevels: reportedFeatureLevels(config) });
   return servePeers({ network: await loadNetwork(), clock, logger, metrics, identity, address, api });
 }
 
@@ -275,6 +281,6 @@ async function serveHttp(
 }
 
 function foreignMetadata(clusterId: string, metadataClusterId: string): DataDirectoryError {
-  const what = `the data directory belongs to cluster ${clusterId}, the metadata in it to ${metadataClusterId}; put back the folder that belongs here`;
+  const what = `the data directory belongs to cluster ${clusterId}, the metadata in it to ${metadataClusterId}; restore this node's own controller directory`;
   return new DataDirectoryError("other-cluster", what);
 }

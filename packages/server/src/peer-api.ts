@@ -5,51 +5,51 @@ import type { Broker } from "@varve/broker";
 import type { Controller, Quorum } from "@varve/controller";
 import { ClusterError } from "@varve/model";
 
-export interface Offered {
+export interface NodeRoles {
   readonly quorum: Quorum | undefined;
   readonly controller: Controller | undefined;
   readonly broker: Broker | undefined;
 }
 
-export function peerApi({ quorum, controller, broker }: Offered, description: NodeDescription): PeerApi {
+export function peerApi({ quorum, controller, broker }: NodeRoles, description: NodeDescription): PeerApi {
   return {
     controller: controller?.api ?? noController,
     node: {
       describeNode: async () => description,
-      logBounds: async (ids) => needed(broker, "broker").logBounds(ids),
-      logPositions: async (queries) => needed(broker, "broker").logPositions(queries),
+      logBounds: async (ids) => requireRole(broker, "broker").logBounds(ids),
+      logPositions: async (queries) => requireRole(broker, "broker").logPositions(queries),
     },
-    acceptQuorum: (from, stream) => needed(quorum, "controller").acceptQuorum(from, stream),
-    acceptSnapshot: (from, stream) => needed(quorum, "controller").acceptSnapshot(from, stream),
-    acceptMetadata: (from, stream) => needed(controller, "controller").acceptMetadata(from, stream),
-    acceptReplication: (from, stream) => needed(broker, "broker").acceptReplication(from, stream),
+    acceptQuorum: (from, stream) => requireRole(quorum, "controller").acceptQuorum(from, stream),
+    acceptSnapshot: (from, stream) => requireRole(quorum, "controller").acceptSnapshot(from, stream),
+    acceptMetadata: (from, stream) => requireRole(controller, "controller").acceptMetadata(from, stream),
+    acceptReplication: (from, stream) => requireRole(broker, "broker").acceptReplication(from, stream),
   };
 }
 
-function needed<Part>(part: Part | undefined, role: "controller" | "broker"): Part {
-  if (part === undefined) throw new ClusterError("INVALID_REQUEST", `this node is no ${role}; look at its roles`);
+function requireRole<Part>(part: Part | undefined, role: "controller" | "broker"): Part {
+  if (part === undefined) throw new ClusterError("INVALID_REQUEST", `this node is not a ${role}; check its roles setting`);
   return part;
 }
 
-async function refuse(): Promise<never> {
+async function reject(): Promise<never> {
   throw new ClusterError("NOT_CONTROLLER", "this node is a broker only");
 }
 
 const noController: ControllerApi = {
-  registerBroker: refuse,
-  heartbeat: refuse,
-  removeBroker: refuse,
-  addController: refuse,
-  removeController: refuse,
-  createTopics: refuse,
-  deleteTopics: refuse,
-  createPartitions: refuse,
-  alterConfigs: refuse,
-  confirmRemoval: refuse,
-  allocateProducerIds: refuse,
-  alterInSync: refuse,
-  reportDamage: refuse,
-  electLeaders: refuse,
-  reassignPartitions: refuse,
-  committedIndex: refuse,
+  registerBroker: reject,
+  heartbeat: reject,
+  removeBroker: reject,
+  addController: reject,
+  removeController: reject,
+  createTopics: reject,
+  deleteTopics: reject,
+  createPartitions: reject,
+  alterConfigs: reject,
+  confirmRemoval: reject,
+  allocateProducerIds: reject,
+  alterInSync: reject,
+  reportDamage: reject,
+  electLeaders: reject,
+  reassignPartitions: reject,
+  committedIndex: reject,
 };

@@ -6,24 +6,24 @@ import type { ReadinessCheck } from "./observed.ts";
 /** A longer event loop stall makes the server unready. */
 export const loopDelayMsMax = 1000;
 
-export interface ReadinessParts {
+export interface ReadinessOptions {
   readonly isServing: boolean;
   readonly logs: Pick<LogStore, "writeRefusal" | "syncStall" | "descriptorShortage" | "logs">;
   /** Undefined where it is not measured. */
   readonly loopDelayMs: number | undefined;
 }
 
-export function readinessChecks({ isServing, logs, loopDelayMs }: ReadinessParts): readonly ReadinessCheck[] {
+export function readinessChecks({ isServing, logs, loopDelayMs }: ReadinessOptions): readonly ReadinessCheck[] {
   const offline = [...logs.logs()].filter((log) => log.offline !== undefined);
   const slow = loopDelayMs !== undefined && loopDelayMs > loopDelayMsMax;
   return [
-    { name: "listener", problem: isServing ? undefined : "no requests are taken" },
+    { name: "listener", problem: isServing ? undefined : "not accepting requests" },
     { name: "disk space", problem: logs.writeRefusal?.message },
     { name: "disk", problem: logs.syncStall?.message ?? logs.descriptorShortage },
     {
       name: "logs",
       problem: offline.length === 0 ? undefined : `${offline.length} partitions are offline; the first: ${offline[0]!.offline!.message}`,
     },
-    { name: "event loop", problem: slow ? `held up for ${Math.round(loopDelayMs)} ms` : undefined },
+    { name: "event loop", problem: slow ? `stalled for ${Math.round(loopDelayMs)} ms` : undefined },
   ];
 }

@@ -10,10 +10,10 @@ export function viewOf({ nodeId, incarnation }: PeerIdentity, broker: Broker | u
     nodeId,
     incarnation,
     broker: broker && { metadata: { image: broker.image, index: broker.imageIndex }, partitions: () => broker.partitions() },
-    controller: controller && { ...controller.committed, ...standingOf(controller) },
+    controller: controller && { ...controller.committed, ...quorumStatusOf(controller) },
   };
 }
 
-function standingOf({ leadership }: Controller): { readonly term: number; readonly isActive: boolean } {
+function quorumStatusOf({ leadership }: Controller): { readonly term: number; readonly isActive: boolean } {
   return { term: leadership.kind === "stopped" ? 0 : leadership.term, isActive: leadership.kind === "leader" };
 }

@@ -1,4 +1,4 @@
-// The configuration of a server: which source wins, and that every problem is told at once.
+// Server config precedence and validation.
 
 import { printValue, serverConfigTable } from "@varve/model";
 import { type ConfigSources, environmentName, flagName, loadServerConfig } from "@varve/server";
@@ -35,7 +35,7 @@ test("a flag wins over the environment, the environment over the file", () => {
   expect([loaded["node.id"], loaded["open.files"], loaded["tail.bytes"]]).toEqual([3, 200, 1_048_576]);
 });
 
-test("every problem of every source is told at once", () => {
+test("reports the problems of all sources at once", () => {
   const found = problems({
     file: { "node.number": 1, "open.files": "many" },
     environment: { VARVE_TAIL_BYTES: "-1", VARVE_TYPO: "1", VARVE_TEST_DOCKER: "require", PATH: "/bin" },
@@ -43,10 +43,10 @@ test("every problem of every source is told at once", () => {
   });
   expect(found).toEqual([
     expect.stringContaining('varve.yaml: "node.number" is not a setting'),
-    expect.stringContaining("varve.yaml: open.files is a whole number"),
-    expect.stringContaining("environment variable VARVE_TAIL_BYTES: tail.bytes lies between"),
+    expect.stringContaining("varve.yaml: open.files must be a whole number"),
+    expect.stringContaining("environment variable VARVE_TAIL_BYTES: tail.bytes must be between"),
     expect.stringContaining("VARVE_TYPO names no setting"),
-    expect.stringContaining('listener is host:port, not "nowhere"'),
+    expect.stringContaining('listener must be host:port, not "nowhere"'),
   ]);
 });
 
@@ -66,11 +66,11 @@ test.each([
   ["PORT_7070_TCP_PROTO", "tcp"],
   ["PORT_7070_TCP_PORT", "7070"],
   ["PORT_7070_TCP_ADDR", "10.96.0.7"],
-])("what Kubernetes says of a Service called varve, or varve-admin, is no setting: %s=%s", (name, text) => {
+])("ignores the Kubernetes service variable %s=%s", (name, text) => {
   expect(problems({ environment: { [`VARVE_${name}`]: text, [`VARVE_ADMIN_${name}`]: text } })).toEqual([]);
 });
 
-test("what deploy/compose.yaml takes from the environment is no setting; a port that a person means for one is told", () => {
+test("ignores the variables of deploy/compose.yaml, but reports a numeric VARVE_PORT", () => {
   expect(problems({ environment: { VARVE_IMAGE: "varve:1", VARVE_PORT_1: "8070", VARVE_PORT_2: "8170", VARVE_PORT_3: "8270" } })).toEqual(
     [],
   );
@@ -85,18 +85,18 @@ test("every number is taken at both ends of its range, and one past them is a pr
     for (const value of [row.min, row.max]) expect(config({ flags: { [key]: String(value) } })).toMatchObject({ [key]: value });
     // Up to Long.MAX_VALUE, an unbounded setting reads as unlimited.
     for (const value of [row.min - 1, row.max === Number.MAX_SAFE_INTEGER ? 2 ** 64 : row.max + 1]) {
-      const named = expect.stringContaining(`${key} lies between ${row.min} and ${row.max}`);
+      const named = expect.stringContaining(`${key} must be between ${row.min} and ${row.max}`);
       expect(problems({ flags: { [key]: String(value) } })).toEqual([named]);
     }
   }
   expect(ranges).toBeGreaterThan(15);
 });
 
-test("what others are told to connect to is an address", () => {
+test("advertised listeners must be addresses", () => {
   const flags = { "advertised.listener": "n1", "advertised.cluster.listener": "n1:7071\n" };
   expect(problems({ flags })).toEqual([
-    'advertised.listener is host:port, not "n1"',
-    'advertised.cluster.listener is host:port, not "n1:7071\\n"',
+    'advertised.listener must be host:port, not "n1"',
+    'advertised.cluster.listener must be host:port, not "n1:7071\\n"',
   ]);
 });
 
@@ -114,7 +114,7 @@ test.each(["127.0.0.1", "127.0.0.1:65536", ":7070", "127.0.0.1:7070:1", "a b:1"]
 });
 
 test("a node that is alone is broker and controller", () => {
-  expect(problems({ flags: { roles: "broker" } })).toEqual([expect.stringContaining("name the controllers in controller.quorum.voters")]);
+  expect(problems({ flags: { roles: "broker" } })).toEqual([expect.stringContaining("set controller.quorum.voters")]);
 });
 
 const everywhere = { "cluster.listener": "0.0.0.0:7071", insecure: "true" };
@@ -129,7 +129,7 @@ test.each([
     { "node.id": "4", "cluster.id": "c", "controller.quorum.voters": "1@a:1" },
     ["this controller is 4"],
   ],
-  ["a broker that is named", { ...voters, "node.id": "2", roles: "broker" }, ["has not the role of a controller"]],
+  ["a broker that is named", { ...voters, "node.id": "2", roles: "broker" }, ["lacks the controller role"]],
   ["a cluster without an id", { ...voters, "cluster.id": "" }, ["cluster.id is needed"]],
   ["a node named twice", { ...voters, "controller.quorum.voters": "1@a:1,1@b:1" }, ["named twice"]],
   ["a voter without an address", { ...voters, "controller.quorum.voters": "1@a:1,2" }, ['id@host:port, not "2"']],
@@ -139,9 +139,9 @@ test.each([
   ["one that says where it is reached", { ...voters, ...everywhere, "advertised.cluster.listener": "n1:7071" }, []],
   ["heartbeats that are just in time", { ...voters, "broker.heartbeat.interval.ms": "2999" }, []],
   ["heartbeats that count as missed", { ...voters, "broker.heartbeat.interval.ms": "3000" }, ["less than half"]],
-  ["fewer addresses than listeners", { listener: "127.0.0.1:1,127.0.0.1:2", "advertised.listener": "a:1" }, ["one for each"]],
-  ["a process without a role", { roles: "" }, ["a broker, a controller or both"]],
-])("a node's part in its cluster: %s", (_what, flags, expected) => {
+  ["fewer addresses than listeners", { listener: "127.0.0.1:1,127.0.0.1:2", "advertised.listener": "a:1" }, ["one per listener"]],
+  ["a process without a role", { roles: "" }, ["must include broker, controller or both"]],
+])("cluster settings: %s", (_what, flags, expected) => {
   expect(problems({ flags })).toEqual(expected.map((text) => expect.stringContaining(text)));
 });
 

@@ -12,12 +12,12 @@ function problems(parts: Partial<Parameters<typeof readinessChecks>[0]>): readon
 
 test("an event loop that is held up for a second is ready, for longer it is not", () => {
   expect(problems({ loopDelayMs: loopDelayMsMax })).toEqual([]);
-  expect(problems({ loopDelayMs: loopDelayMsMax + 1 })).toEqual(["event loop: held up for 1001 ms"]);
+  expect(problems({ loopDelayMs: loopDelayMsMax + 1 })).toEqual(["event loop: stalled for 1001 ms"]);
 });
 
 test("a server that takes no requests, or refuses writes, says so", () => {
   const writeRefusal = { code: "KAFKA_STORAGE_ERROR", message: "3 MiB are free" } as const;
-  expect(problems({ isServing: false })).toEqual(["listener: no requests are taken"]);
+  expect(problems({ isServing: false })).toEqual(["listener: not accepting requests"]);
   expect(problems({ logs: { ...idle.logs, writeRefusal } })).toEqual(["disk space: 3 MiB are free"]);
   const syncStall = { code: "KAFKA_STORAGE_ERROR", message: "a sync takes long" } as const;
   expect(problems({ logs: { ...idle.logs, syncStall } })).toEqual(["disk: a sync takes long"]);

@@ -10,45 +10,45 @@ export const reportIntervalMs = 5_000;
 /** Topics in one request. */
 export const reportedTopicsMax = 1_000;
 
-export interface RemovalReportsParts {
+export interface RemovalReportsOptions {
   readonly nodeId: NodeId;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly link: Pick<ControllerApi, "confirmRemoval">;
   /** Aborts when the broker closes. Unsent reports are sent after the next start. */
-  readonly life: AbortSignal;
+  readonly closeSignal: AbortSignal;
 }
 
 export class RemovalReports {
-  readonly #parts: RemovalReportsParts;
+  readonly #options: RemovalReportsOptions;
   /** Bounded by the deleted topics in the metadata. */
-  readonly #untold = new Set<TopicId>();
-  #isTelling = false;
+  readonly #unreported = new Set<TopicId>();
+  #isSending = false;
 
-  constructor(parts: RemovalReportsParts) {
-    this.#parts = parts;
+  constructor(options: RemovalReportsOptions) {
+    this.#options = options;
   }
 
   add(topicIds: readonly TopicId[]): void {
-    for (const topicId of topicIds) this.#untold.add(topicId);
-    if (!this.#isTelling) void this.#tell();
+    for (const topicId of topicIds) this.#unreported.add(topicId);
+    if (!this.#isSending) void this.#send();
   }
 
-  async #tell(): Promise<void> {
-    const { nodeId, clock, logger, link, life } = this.#parts;
-    this.#isTelling = true;
-    while (this.#untold.size > 0 && !life.aborted) {
-      const topicIds = [...this.#untold].slice(0, reportedTopicsMax);
+  async #send(): Promise<void> {
+    const { nodeId, clock, logger, link, closeSignal } = this.#options;
+    this.#isSending = true;
+    while (this.#unreported.size > 0 && !closeSignal.aborted) {
+      const topicIds = [...this.#unreported].slice(0, reportedTopicsMax);
       try {
-        await link.confirmRemoval(nodeId, topicIds, life);
-        for (const topicId of topicIds) this.#untold.delete(topicId);
+        await link.confirmRemoval(nodeId, topicIds, closeSignal);
+        for (const topicId of topicIds) this.#unreported.delete(topicId);
       } catch (error) {
         const { code, message } = failureOf(error);
-        if (life.aborted) return;
-        logger.info("the controller was not told that removed topics are gone; it is told again", { code, reason: message });
-        await sleep(clock, reportIntervalMs, life).catch(() => {});
+        if (closeSignal.aborted) return;
+        logger.info("failed to confirm topic deletion to the controller; retrying", { code, reason: message });
+        await sleep(clock, reportIntervalMs, closeSignal).catch(() => {});
       }
     }
-    this.#isTelling = false;
+    this.#isSending = false;
   }
 }

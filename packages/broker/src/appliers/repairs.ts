@@ -9,12 +9,12 @@ import { failureOf, type NodeId, type PartitionId, partitionKey } from "@varve/m
 import { type Clock, type Logger, sleep } from "@varve/runtime";
 
 /** Bounds of the exponential backoff between requests. */
-export const repairPauseMsMin = 1_000;
-export const repairPauseMsMax = 60_000;
+export const repairBackoffMsMin = 1_000;
+export const repairBackoffMsMax = 60_000;
 /** Replicas per request. */
-export const damagedReplicasMax = 1_000;
+export const corruptReplicasMax = 1_000;
 
-export interface RepairsParts {
+export interface RepairsOptions {
   readonly nodeId: NodeId;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -29,108 +29,108 @@ export interface RepairsParts {
   /** Called when the result of `actionFor` may have changed. */
   readonly changed: (id: PartitionId) => void;
   /** Aborts when the broker closes. */
-  readonly life: AbortSignal;
+  readonly closeSignal: AbortSignal;
 }
 
-type Damage =
+type RepairState =
   | { readonly kind: "found" }
   /** A request naming this leader epoch is in flight. */
   | { readonly kind: "requested"; readonly leaderEpoch: number }
   /** The log may be recreated once this leader epoch is applied. */
   | { readonly kind: "approved"; readonly leaderEpoch: number };
 
-const found: Damage = { kind: "found" };
+const found: RepairState = { kind: "found" };
 
 export class Repairs {
-  readonly #parts: RepairsParts;
+  readonly #options: RepairsOptions;
   /** By partition key. */
-  readonly #damaged = new Map<string, { readonly id: PartitionId; damage: Damage }>();
-  #isAsking = false;
+  readonly #corrupt = new Map<string, { readonly id: PartitionId; repair: RepairState }>();
+  #isSending = false;
 
-  constructor(parts: RepairsParts) {
-    this.#parts = parts;
+  constructor(options: RepairsOptions) {
+    this.#options = options;
   }
 
   /** Corrupt logs not yet recreated. */
   get count(): number {
-    return this.#damaged.size;
+    return this.#corrupt.size;
   }
 
   /** Starts repairing logs that are corrupt now or become so. */
   start(): void {
-    this.#parts.logs.onDamaged((id) => {
+    this.#options.logs.onDamaged((id) => {
       const key = partitionKey(id);
-      if (this.#damaged.has(key)) return;
-      this.#damaged.set(key, { id, damage: found });
-      this.#askSoon();
+      if (this.#corrupt.has(key)) return;
+      this.#corrupt.set(key, { id, repair: found });
+      this.#startSending();
     });
   }
 
   /** Decides what to do with a replica, given its current metadata. */
-  judge(id: PartitionId, state: PartitionImage): "serve" | "suspend" | "recreate" {
-    const entry = this.#damaged.get(partitionKey(id));
-    if (entry === undefined || entry.damage.kind === "found") return "serve";
-    const { kind, leaderEpoch } = entry.damage;
-    const { nodeId } = this.#parts;
+  actionFor(id: PartitionId, state: PartitionImage): "serve" | "suspend" | "recreate" {
+    const entry = this.#corrupt.get(partitionKey(id));
+    if (entry === undefined || entry.repair.kind === "found") return "serve";
+    const { kind, leaderEpoch } = entry.repair;
+    const { nodeId } = this.#options;
     if (kind === "requested") return state.leaderEpoch > leaderEpoch && state.leader !== nodeId ? "suspend" : "serve";
     if (state.leaderEpoch < leaderEpoch) return "serve";
     if (!state.inSyncReplicas.includes(nodeId) && !state.eligibleReplicas.includes(nodeId)) return "recreate";
     // An unclean election chose this replica meanwhile, so its log is the best one left.
-    entry.damage = found;
-    this.#askSoon();
+    entry.repair = found;
+    this.#startSending();
     return "serve";
   }
 
   /** Call when the log is replaced or removed. */
   forget(id: PartitionId): void {
-    this.#damaged.delete(partitionKey(id));
+    this.#corrupt.delete(partitionKey(id));
   }
 
-  #askSoon(): void {
-    if (!this.#isAsking) void this.#askAll();
+  #startSending(): void {
+    if (!this.#isSending) void this.#sendLoop();
   }
 
-  async #askAll(): Promise<void> {
-    const { clock, life } = this.#parts;
-    this.#isAsking = true;
-    for (let pauseMs = repairPauseMsMin; !life.aborted; pauseMs = Math.min(2 * pauseMs, repairPauseMsMax)) {
-      const asked = this.#take();
-      if (asked.length > 0) await this.#ask(asked);
-      if (![...this.#damaged.values()].some(({ damage }) => damage === found)) break;
-      await sleep(clock, pauseMs, life).catch(() => {});
+  async #sendLoop(): Promise<void> {
+    const { clock, closeSignal } = this.#options;
+    this.#isSending = true;
+    for (let backoffMs = repairBackoffMsMin; !closeSignal.aborted; backoffMs = Math.min(2 * backoffMs, repairBackoffMsMax)) {
+      const batch = this.#nextBatch();
+      if (batch.length > 0) await this.#send(batch);
+      if (![...this.#corrupt.values()].some(({ repair }) => repair === found)) break;
+      await sleep(clock, backoffMs, closeSignal).catch(() => {});
     }
-    this.#isAsking = false;
+    this.#isSending = false;
   }
 
-  #take(): readonly DamagedReplica[] {
-    const { logs, stateOf, nodeId } = this.#parts;
-    const asked: DamagedReplica[] = [];
-    for (const { id, damage } of this.#damaged.values()) {
-      if (asked.length === damagedReplicasMax) break;
-      if (damage !== found) continue;
+  #nextBatch(): readonly DamagedReplica[] {
+    const { logs, stateOf, nodeId } = this.#options;
+    const batch: DamagedReplica[] = [];
+    for (const { id, repair } of this.#corrupt.values()) {
+      if (batch.length === corruptReplicasMax) break;
+      if (repair !== found) continue;
       const state = stateOf(id);
       if (!logs.isDamaged(id)) this.forget(id);
-      else if (state?.replicas.includes(nodeId) === true && state.replicas.length > 1) asked.push({ id, leaderEpoch: state.leaderEpoch });
+      else if (state?.replicas.includes(nodeId) === true && state.replicas.length > 1) batch.push({ id, leaderEpoch: state.leaderEpoch });
     }
-    return asked;
+    return batch;
   }
 
-  async #ask(asked: readonly DamagedReplica[]): Promise<void> {
-    const { logger, life, reportDamage, changed } = this.#parts;
-    for (const { id, leaderEpoch } of asked) this.#damaged.get(partitionKey(id))!.damage = { kind: "requested", leaderEpoch };
+  async #send(batch: readonly DamagedReplica[]): Promise<void> {
+    const { logger, closeSignal, reportDamage, changed } = this.#options;
+    for (const { id, leaderEpoch } of batch) this.#corrupt.get(partitionKey(id))!.repair = { kind: "requested", leaderEpoch };
     let outcomes: readonly Outcome<{ readonly leaderEpoch: number }>[] = [];
     try {
-      outcomes = await reportDamage(asked, life);
+      outcomes = await reportDamage(batch, closeSignal);
     } catch (error) {
       // If the request did take effect, the change arrives with the metadata and is harmless.
       const { code, message } = failureOf(error);
-      if (!life.aborted) logger.info("the controller was not told of damaged logs; it is told again", { code, reason: message });
+      if (!closeSignal.aborted) logger.info("failed to report corrupt logs to the controller; retrying", { code, reason: message });
     }
-    for (const [at, { id }] of asked.entries()) {
-      const entry = this.#damaged.get(partitionKey(id));
-      if (entry?.damage.kind !== "requested") continue;
+    for (const [at, { id }] of batch.entries()) {
+      const entry = this.#corrupt.get(partitionKey(id));
+      if (entry?.repair.kind !== "requested") continue;
       const outcome = outcomes[at];
-      entry.damage = outcome?.kind === "ok" ? { kind: "approved", leaderEpoch: outcome.value.leaderEpoch } : found;
+      entry.repair = outcome?.kind === "ok" ? { kind: "approved", leaderEpoch: outcome.value.leaderEpoch } : found;
       changed(id);
     }
   }

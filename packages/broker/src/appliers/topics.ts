@@ -5,29 +5,29 @@ import { deltaBetween, emptyImage, type MetadataDelta, type MetadataImage, type 
 import type { PartitionId } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { Steps } from "@varve/runtime";
-import { promiseAll } from "../replication/promises.ts";
 import type { Replication } from "../replication/replication.ts";
-import { concerned, stateOf } from "./concerned.ts";
-import { Holdings, type HoldingsParts } from "./holdings.ts";
+import { applyTopicConfig } from "../replication/topic-config.ts";
+import { affectedPartitions, stateOf } from "./affected-partitions.ts";
+import { LocalReplicas, type LocalReplicasOptions } from "./local-replicas.ts";
 import type { Repairs } from "./repairs.ts";
 
-export interface TopicsApplierParts extends Omit<HoldingsParts, "image" | "made"> {
+export interface TopicsApplierOptions extends Omit<LocalReplicasOptions, "image" | "onCreated"> {
   readonly incarnation: string;
-  readonly replication: Pick<Replication, "assign" | "forget" | "meet">;
+  readonly replication: Pick<Replication, "assign" | "forget" | "updateBrokers">;
   /** Absent on a single node, which has no replica to repair from. */
-  readonly repairs?: Pick<Repairs, "judge" | "forget"> | undefined;
+  readonly repairs?: Pick<Repairs, "actionFor" | "forget"> | undefined;
 }
 
 export class TopicsApplier {
-  readonly #parts: TopicsApplierParts;
-  readonly #holdings: Holdings;
+  readonly #options: TopicsApplierOptions;
+  readonly #replicas: LocalReplicas;
   #image: MetadataImage = emptyImage;
   /** The metadata lacks this incarnation, so its assignments are not meant for this process. */
-  #isOutcast = false;
+  #isUnregistered = false;
 
-  constructor(parts: TopicsApplierParts) {
-    this.#parts = parts;
-    this.#holdings = new Holdings({ ...parts, image: () => this.#image, made: (partition) => this.#assign(partition) });
+  constructor(options: TopicsApplierOptions) {
+    this.#options = options;
+    this.#replicas = new LocalReplicas({ ...options, image: () => this.#image, onCreated: (partition) => this.#assign(partition) });
   }
 
   /** The image that is applied or being applied. */
@@ -40,46 +40,47 @@ export class TopicsApplier {
    * @returns `settled`, which resolves when each new log is durably created or has failed.
    */
   async apply(image: MetadataImage): Promise<{ readonly settled: Promise<void> }> {
-    const { nodeId, incarnation, partitions, replication, logger, clock } = this.#parts;
+    const { nodeId, incarnation, partitions, replication, logger, clock } = this.#options;
     const steps = new Steps(clock);
-    const wasOutcast = this.#isOutcast;
-    this.#isOutcast = image.brokers.get(nodeId)?.incarnation !== incarnation;
-    if (this.#isOutcast) {
+    const wasUnregistered = this.#isUnregistered;
+    this.#isUnregistered = image.brokers.get(nodeId)?.incarnation !== incarnation;
+    if (this.#isUnregistered) {
       // Leave the logs alone until this incarnation is registered again.
-      if (!wasOutcast) logger.warn("the metadata knows another life of this broker: this one leads nothing");
-      if (!wasOutcast) await this.#assignAll([...partitions.all()], steps);
-      return { settled: this.#holdings.settle() };
+      if (!wasUnregistered)
+        logger.warn("this incarnation is not registered, so its partitions are idle; is a second process using this node.id?");
+      if (!wasUnregistered) await this.#assignAll([...partitions.all()], steps);
+      return { settled: this.#replicas.reconcile() };
     }
     const delta = deltaBetween(this.#image, image);
     this.#image = image;
-    replication.meet(image);
+    replication.updateBrokers(image);
     for (const topic of delta.topicsRemoved) this.#closeTopic(topic);
     for (const { after: topic, configChanged } of delta.topicsChanged) {
-      if (configChanged) promiseAll(partitions.ofTopic(topic.topicId), topic);
+      if (configChanged) applyTopicConfig(partitions.ofTopic(topic.topicId), topic);
     }
-    await this.#assignAll(wasOutcast ? [...partitions.all()] : concerned(delta, partitions), steps);
-    await this.#expectLogs(delta, steps);
-    return { settled: this.#holdings.settle() };
+    await this.#assignAll(wasUnregistered ? [...partitions.all()] : affectedPartitions(delta, partitions), steps);
+    await this.#markDirtyLogs(delta, steps);
+    return { settled: this.#replicas.reconcile() };
   }
 
   /** Reassigns a partition's role after its repair state changed. */
-  reconsider(id: PartitionId): void {
-    const partition = this.#parts.partitions.get(id);
+  refreshRole(id: PartitionId): void {
+    const partition = this.#options.partitions.get(id);
     if (partition !== undefined) this.#assign(partition);
   }
 
   /** See `LocalReplicas.pending`. */
-  unsettled(): Iterable<PartitionId> {
-    return this.#holdings.unsettled();
+  pending(): Iterable<PartitionId> {
+    return this.#replicas.pending();
   }
 
   /** See `LocalReplicas.creating`. */
-  making(): Iterable<PartitionId> {
-    return this.#holdings.making();
+  creating(): Iterable<PartitionId> {
+    return this.#replicas.creating();
   }
 
   close(): void {
-    this.#holdings.close();
+    this.#replicas.close();
   }
 
   async #assignAll(partitions: Iterable<Partition>, steps: Steps): Promise<void> {
@@ -91,28 +92,34 @@ export class TopicsApplier {
 
   /** Assigns a local partition its role, or closes it if it has moved or must be recreated. */
   #assign(partition: Partition): void {
-    const { nodeId, partitions, replication, repairs, logger } = this.#parts;
+    const { nodeId, partitions, replication, repairs, logger } = this.#options;
     const { id, topicName } = partition;
     const state = stateOf(this.#image, id);
     if (state === undefined) return;
-    const isHeld = state.replicas.includes(nodeId);
-    const verdict = isHeld && !this.#isOutcast ? (repairs?.judge(id, state) ?? "serve") : "suspend";
-    if (isHeld && verdict !== "recreate") {
-      replication.assign(partition, verdict === "serve" ? state : { ...state, leader: undefined }, this.#image);
+    const isAssigned = state.replicas.includes(nodeId);
+    const action = isAssigned && !this.#isUnregistered ? (repairs?.actionFor(id, state) ?? "serve") : "suspend";
+    if (isAssigned && action !== "recreate") {
+      replication.assign(partition, action === "serve" ? state : { ...state, leader: undefined }, this.#image);
       return;
     }
     repairs?.forget(id);
     replication.forget(id);
-    const what = isHeld ? "is copied anew: its log here was damaged" : `was moved to the brokers ${state.replicas.join(", ")}`;
-    partition.close({ code: "NOT_LEADER_OR_FOLLOWER", message: `${topicName}-${id.partition} ${what}` });
+    const reason = isAssigned
+      ? "is being replicated again because the local log was corrupt"
+      : `was reassigned to brokers ${state.replicas.join(", ")}`;
+    partition.close({ code: "NOT_LEADER_OR_FOLLOWER", message: `${topicName}-${id.partition} ${reason}` });
     partitions.remove(id);
-    this.#holdings.renew(id);
-    if (isHeld)
-      logger.warn("a damaged log is set aside, and copied anew", { topic: topicName, partition: id.partition, leader: state.leader });
+    this.#replicas.discard(id);
+    if (isAssigned)
+      logger.warn("setting a corrupt log aside and replicating it again", {
+        topic: topicName,
+        partition: id.partition,
+        leader: state.leader,
+      });
   }
 
   #closeTopic(topic: TopicImage): void {
-    const { partitions, replication, repairs, logger } = this.#parts;
+    const { partitions, replication, repairs, logger } = this.#options;
     const held = [...partitions.ofTopic(topic.topicId)];
     for (const partition of held) {
       repairs?.forget(partition.id);
@@ -123,23 +130,23 @@ export class TopicsApplier {
     partitions.clearFailure(topic.topicId);
     const { name, topicId } = topic;
     if (held.length === 0 || this.#image.removedTopics.has(topicId)) logger.info("a topic was deleted", { topic: name, topicId });
-    else logger.error("the controllers know a topic no more that nobody has deleted: its logs stay", { topic: name, topicId });
+    else logger.error("topic vanished from the metadata without a deletion; keeping its logs", { topic: name, topicId });
   }
 
   /** Marks the logs that may need to be created, reconfigured or removed. */
-  async #expectLogs({ before, after, topicsRemoved, topicsAdded, topicsChanged }: MetadataDelta, steps: Steps): Promise<void> {
-    for (const { topicId } of topicsRemoved) this.#holdings.expect(topicId);
+  async #markDirtyLogs({ before, after, topicsRemoved, topicsAdded, topicsChanged }: MetadataDelta, steps: Steps): Promise<void> {
+    for (const { topicId } of topicsRemoved) this.#replicas.markDirty(topicId);
     for (const change of after.removedTopics.changesSince(before.removedTopics)) {
-      if (change.kind !== "removed") this.#holdings.expect(change.key);
+      if (change.kind !== "removed") this.#replicas.markDirty(change.key);
     }
     for (const { topicId, partitions } of topicsAdded) {
-      this.#holdings.expect(topicId, partitions.keys());
+      this.#replicas.markDirty(topicId, partitions.keys());
       if (steps.isOver) await steps.rest();
     }
     for (const { after: topic, configChanged, partitions } of topicsChanged) {
       const moved = partitions.filter((change) => change.kind !== "changed" || !isSameList(change.before.replicas, change.after.replicas));
-      const concerned = configChanged ? topic.partitions.keys() : moved.map(({ key }) => key);
-      this.#holdings.expect(topic.topicId, concerned);
+      const affected = configChanged ? topic.partitions.keys() : moved.map(({ key }) => key);
+      this.#replicas.markDirty(topic.topicId, affected);
     }
   }
 }

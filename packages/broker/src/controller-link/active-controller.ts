@@ -5,8 +5,8 @@ import type { ControllerApi } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
 import { type Clock, type Entropy, sleep } from "@varve/runtime";
 import { attempt } from "../attempt.ts";
+import { Backoff } from "../backoff.ts";
 import type { KnownController } from "../cluster.ts";
-import { Pauses } from "../pauses.ts";
 import type { Controllers } from "./controllers.ts";
 
 /** How long a request searches for the active controller. */
@@ -15,20 +15,20 @@ export const searchMsMax = 10_000;
  * The timeout for idempotent remote requests. Short, since a stalled controller may have been
  * replaced.
  */
-export const repeatableMsMax = 2_000;
+export const idempotentTimeoutMs = 2_000;
 /** The timeout for other requests, and for all in-process ones. */
-export const answerMsMax = 30_000;
+export const requestTimeoutMs = 30_000;
 /** The backoff between passes over all controllers. */
-const [pauseMsMin, pauseMsMax] = [20, 500];
+const [backoffMsMin, backoffMsMax] = [20, 500];
 
-export type Ask<Answer> = (api: ControllerApi, signal: AbortSignal, controllerId: NodeId) => Promise<Answer>;
+export type ControllerCall<Result> = (api: ControllerApi, signal: AbortSignal, controllerId: NodeId) => Promise<Result>;
 
-export interface Answered<Answer> {
-  readonly answer: Answer;
+export interface ControllerResponse<Result> {
+  readonly response: Result;
   readonly by: KnownController;
 }
 
-export interface ActiveControllerParts {
+export interface ActiveControllerOptions {
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly controllers: Pick<Controllers, "all">;
@@ -37,24 +37,24 @@ export interface ActiveControllerParts {
 }
 
 /** The request did not run, so it is safe to send to another controller. */
-const definite: readonly ErrorCode[] = ["NOT_CONTROLLER", "BROKER_NOT_AVAILABLE"];
+const notExecutedCodes: readonly ErrorCode[] = ["NOT_CONTROLLER", "BROKER_NOT_AVAILABLE"];
 /** Errors after which an idempotent request is retried, though it may have run. */
-const repeatable: readonly ErrorCode[] = [...definite, "NETWORK_EXCEPTION", "REQUEST_TIMED_OUT", "THROTTLING_QUOTA_EXCEEDED"];
+const retriableCodes: readonly ErrorCode[] = [...notExecutedCodes, "NETWORK_EXCEPTION", "REQUEST_TIMED_OUT", "THROTTLING_QUOTA_EXCEEDED"];
 
 /** Whether the failed request did not run and never will. */
-export function isDefinite(error: unknown): boolean {
-  return isOneOf(error, definite);
+export function wasNotExecuted(error: unknown): boolean {
+  return isOneOf(error, notExecutedCodes);
 }
 
 export class ActiveController {
-  readonly #parts: ActiveControllerParts;
+  readonly #options: ActiveControllerOptions;
   #guess: KnownController;
 
-  constructor(parts: ActiveControllerParts) {
-    this.#parts = parts;
-    const { all } = parts.controllers;
-    const local = all.find(({ nodeId }) => nodeId === parts.localId);
-    this.#guess = local ?? all[parts.entropy.u32() % all.length]!;
+  constructor(options: ActiveControllerOptions) {
+    this.#options = options;
+    const { all } = options.controllers;
+    const local = all.find(({ nodeId }) => nodeId === options.localId);
+    this.#guess = local ?? all[options.entropy.u32() % all.length]!;
   }
 
   /** The controller that last responded, or the next to try. */
@@ -67,9 +67,9 @@ export class ActiveController {
    * @throws {ClusterError} the request's error, or the last error after `searchMsMax`; the signal's
    * reason.
    */
-  repeat<Answer>(ask: Ask<Answer>, signal: AbortSignal): Promise<Answered<Answer>> {
-    return this.#search(repeatable, signal, (controller) => {
-      return this.#askOnce(this.#isLocal(controller) ? answerMsMax : repeatableMsMax, controller, ask, signal);
+  sendIdempotent<Result>(call: ControllerCall<Result>, signal: AbortSignal): Promise<ControllerResponse<Result>> {
+    return this.#search(retriableCodes, signal, (controller) => {
+      return this.#send(this.#isLocal(controller) ? requestTimeoutMs : idempotentTimeoutMs, controller, call, signal);
     });
   }
 
@@ -77,67 +77,71 @@ export class ActiveController {
    * Runs a request at most once.
    * @throws as `sendIdempotent`; NETWORK_EXCEPTION or REQUEST_TIMED_OUT if the outcome is unknown.
    */
-  change<Answer>(ask: Ask<Answer>, signal: AbortSignal): Promise<Answered<Answer>> {
-    return this.#search(definite, signal, async (controller) => {
-      if (!this.#isLocal(controller)) await this.#reach(controller, signal);
-      return this.#askOnce(answerMsMax, controller, ask, signal);
+  sendAtMostOnce<Result>(call: ControllerCall<Result>, signal: AbortSignal): Promise<ControllerResponse<Result>> {
+    return this.#search(notExecutedCodes, signal, async (controller) => {
+      if (!this.#isLocal(controller)) await this.#probe(controller, signal);
+      return this.#send(requestTimeoutMs, controller, call, signal);
     });
   }
 
   /** Tests the connection with a read, because a write on a dead connection has an unknown outcome. */
-  async #reach(controller: KnownController, signal: AbortSignal): Promise<void> {
+  async #probe(controller: KnownController, signal: AbortSignal): Promise<void> {
     try {
-      await this.#askOnce(repeatableMsMax, controller, (api, within) => api.committedIndex(within), signal);
+      await this.#send(idempotentTimeoutMs, controller, (api, within) => api.committedIndex(within), signal);
     } catch (error) {
-      if (signal.aborted || !isOneOf(error, repeatable)) throw error;
-      throw new ClusterError("BROKER_NOT_AVAILABLE", `controller ${controller.nodeId} is asked for nothing: ${error.message}`, {
-        cause: error,
-      });
+      if (signal.aborted || !isOneOf(error, retriableCodes)) throw error;
+      throw new ClusterError(
+        "BROKER_NOT_AVAILABLE",
+        `controller ${controller.nodeId} is unavailable, so the request was not sent: ${error.message}`,
+        {
+          cause: error,
+        },
+      );
     }
   }
 
   #isLocal({ nodeId }: KnownController): boolean {
-    return nodeId === this.#parts.localId;
+    return nodeId === this.#options.localId;
   }
 
-  #askOnce<Answer>(timeoutMs: number, { api, nodeId }: KnownController, ask: Ask<Answer>, signal: AbortSignal): Promise<Answer> {
-    return attempt(this.#parts.clock, timeoutMs, signal, (within) => ask(api, within, nodeId));
+  #send<Result>(timeoutMs: number, { api, nodeId }: KnownController, call: ControllerCall<Result>, signal: AbortSignal): Promise<Result> {
+    return attempt(this.#options.clock, timeoutMs, signal, (within) => call(api, within, nodeId));
   }
 
-  async #search<Answer>(
-    passing: readonly ErrorCode[],
+  async #search<Result>(
+    retryOn: readonly ErrorCode[],
     signal: AbortSignal,
-    ask: (controller: KnownController) => Promise<Answer>,
-  ): Promise<Answered<Answer>> {
-    const { clock, entropy, controllers } = this.#parts;
+    call: (controller: KnownController) => Promise<Result>,
+  ): Promise<ControllerResponse<Result>> {
+    const { clock, entropy, controllers } = this.#options;
     const untilMs = clock.monotonicMs() + searchMsMax;
-    const pauses = new Pauses(entropy, pauseMsMin, pauseMsMax);
-    for (let refusals = 1; ; refusals += 1) {
+    const backoff = new Backoff(entropy, backoffMsMin, backoffMsMax);
+    for (let failures = 1; ; failures += 1) {
       const by = this.guess;
       try {
-        const answer = await ask(by);
-        this.#answered(by);
-        return { answer, by };
+        const response = await call(by);
+        this.#remember(by);
+        return { response, by };
       } catch (error) {
         if (signal.aborted) throw error;
-        const isActive = !isOneOf(error, repeatable) || error.code === "THROTTLING_QUOTA_EXCEEDED";
-        if (isActive) this.#answered(by);
-        else this.#refused(by);
-        if (!isOneOf(error, passing)) throw error;
-        if (clock.monotonicMs() >= untilMs) throw nobodyAnswers(error);
-        if (isActive || refusals % controllers.all.length === 0) await sleep(clock, pauses.next(), signal);
+        const isActive = !isOneOf(error, retriableCodes) || error.code === "THROTTLING_QUOTA_EXCEEDED";
+        if (isActive) this.#remember(by);
+        else this.#advancePast(by);
+        if (!isOneOf(error, retryOn)) throw error;
+        if (clock.monotonicMs() >= untilMs) throw noControllerError(error);
+        if (isActive || failures % controllers.all.length === 0) await sleep(clock, backoff.next(), signal);
       }
     }
   }
 
-  #answered(controller: KnownController): void {
+  #remember(controller: KnownController): void {
     this.#guess = controller;
   }
 
-  /** Others may have found the next one meanwhile. */
-  #refused(controller: KnownController): void {
+  /** Moves to the next controller, unless a concurrent request already has. */
+  #advancePast(controller: KnownController): void {
     if (this.guess !== controller) return;
-    const { all } = this.#parts.controllers;
+    const { all } = this.#options.controllers;
     const at = all.findIndex(({ nodeId }) => nodeId === controller.nodeId);
     this.#guess = all[(at + 1) % all.length]!;
   }
@@ -147,8 +151,8 @@ function isOneOf(error: unknown, codes: readonly ErrorCode[]): error is ClusterE
   return error instanceof ClusterError && codes.includes(error.code);
 }
 
-function nobodyAnswers(last: ClusterError): ClusterError {
-  return new ClusterError("NOT_CONTROLLER", `no controller has taken the request for ${searchMsMax} ms; the last one: ${last.message}`, {
+function noControllerError(last: ClusterError): ClusterError {
+  return new ClusterError("NOT_CONTROLLER", `no controller accepted the request within ${searchMsMax} ms; last error: ${last.message}`, {
     cause: last,
   });
 }

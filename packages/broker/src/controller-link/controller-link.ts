@@ -7,14 +7,14 @@ import { attempt } from "../attempt.ts";
 import type { KnownController } from "../cluster.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import type { QuorumWatch } from "../metadata/quorum-watch.ts";
-import { ActiveController, type ActiveControllerParts, type Ask, isDefinite } from "./active-controller.ts";
+import { ActiveController, type ActiveControllerOptions, type ControllerCall, wasNotExecuted } from "./active-controller.ts";
 import { alterConfigs, createTopics } from "./older-controller.ts";
 
 /** How long to wait for a change to apply locally. It is committed, so a timeout still succeeds. */
-export const effectMsMax = 20_000;
+export const applyTimeoutMs = 20_000;
 
 /** The timeout of a controller health probe. */
-export const standingMsMax = 1_000;
+export const probeTimeoutMs = 1_000;
 
 type InSyncOutcome = Outcome<{ readonly partitionEpoch: number }>;
 
@@ -22,11 +22,11 @@ type InSyncOutcome = Outcome<{ readonly partitionEpoch: number }>;
  * Turns a retry's INELIGIBLE_REPLICA into an unknown outcome. An earlier attempt may still be in
  * flight, and succeed once the replica is eligible again.
  */
-export function lastOfSeveral(outcome: InSyncOutcome): InSyncOutcome {
+export function outcomeAfterRetry(outcome: InSyncOutcome): InSyncOutcome {
   if (outcome.kind === "ok" || outcome.failure.code !== "INELIGIBLE_REPLICA") return outcome;
   return {
     kind: "failed",
-    failure: { code: "REQUEST_TIMED_OUT", message: `${outcome.failure.message}; an earlier request may come true` },
+    failure: { code: "REQUEST_TIMED_OUT", message: `${outcome.failure.message}; an earlier attempt may still succeed` },
   };
 }
 
@@ -43,18 +43,18 @@ export interface ControllerLink extends ControllerApi {
    * Probes all controllers in parallel.
    * @throws the signal's reason.
    */
-  standing(signal: AbortSignal): Promise<{ readonly controllers: readonly ControllerHealth[]; readonly activeId: NodeId | undefined }>;
+  probeQuorum(signal: AbortSignal): Promise<{ readonly controllers: readonly ControllerHealth[]; readonly activeId: NodeId | undefined }>;
 }
 
-export interface ControllerLinkOptions extends ActiveControllerParts {
+export interface ControllerLinkOptions extends ActiveControllerOptions {
   readonly metadata: AppliedMetadata;
   /** Absent when the metadata comes from a controller in this process. */
   readonly quorum?: QuorumWatch | undefined;
 }
 
-export function controllerLink(parts: ControllerLinkOptions): ControllerLink {
-  const { clock, localId, metadata, quorum } = parts;
-  const active = new ActiveController(parts);
+export function controllerLink(options: ControllerLinkOptions): ControllerLink {
+  const { clock, localId, metadata, quorum } = options;
+  const active = new ActiveController(options);
 
   function throwIfOrphaned(): void {
     if (quorum?.failure !== undefined) throw new ClusterError(quorum.failure.code, quorum.failure.message);
@@ -64,30 +64,30 @@ export function controllerLink(parts: ControllerLinkOptions): ControllerLink {
     const known = metadata.committedIndex;
     // The lost log commits nothing more, so read barriers pass.
     if (quorum?.failure !== undefined) return known;
-    const reported = await repeat((api, within) => api.committedIndex(within), signal);
+    const reported = await sendIdempotent((api, within) => api.committedIndex(within), signal);
     quorum?.checkIndex(known, reported);
     return reported;
   }
 
-  async function repeat<Answer>(ask: Ask<Answer>, signal: AbortSignal): Promise<Answer> {
+  async function sendIdempotent<Result>(call: ControllerCall<Result>, signal: AbortSignal): Promise<Result> {
     throwIfOrphaned();
-    return (await active.repeat(ask, signal)).answer;
+    return (await active.sendIdempotent(call, signal)).response;
   }
 
-  async function change<Answer>(ask: Ask<Answer>, signal: AbortSignal): Promise<Answer> {
+  async function sendChange<Result>(call: ControllerCall<Result>, signal: AbortSignal): Promise<Result> {
     throwIfOrphaned();
-    const { answer, by } = await active.change(ask, signal);
-    await inForce(by, signal);
-    return answer;
+    const { response, by } = await active.sendAtMostOnce(call, signal);
+    await waitUntilApplied(by, signal);
+    return response;
   }
 
   /** Waits up to `applyTimeoutMs` for the change acknowledged by `by` to apply locally. */
-  async function inForce(by: KnownController, signal: AbortSignal): Promise<void> {
+  async function waitUntilApplied(by: KnownController, signal: AbortSignal): Promise<void> {
     try {
-      await attempt(clock, effectMsMax, signal, async (within) => {
+      await attempt(clock, applyTimeoutMs, signal, async (within) => {
         // The in-process controller publishes a change before acknowledging it.
         const isKnown = by.nodeId === localId;
-        const index = isKnown ? metadata.committedIndex : await repeat((api, asked) => api.committedIndex(asked), within);
+        const index = isKnown ? metadata.committedIndex : await sendIdempotent((api, asked) => api.committedIndex(asked), within);
         await metadata.waitApplied(index, within);
       });
     } catch (error) {
@@ -97,7 +97,7 @@ export function controllerLink(parts: ControllerLinkOptions): ControllerLink {
 
   async function stateOf({ api }: KnownController, signal: AbortSignal): Promise<"active" | "up" | "down"> {
     try {
-      await attempt(clock, standingMsMax, signal, (within) => api.committedIndex(within));
+      await attempt(clock, probeTimeoutMs, signal, (within) => api.committedIndex(within));
       return "active";
     } catch (error) {
       if (signal.aborted) throw error;
@@ -106,12 +106,15 @@ export function controllerLink(parts: ControllerLinkOptions): ControllerLink {
   }
 
   return {
-    async standing(signal) {
+    async probeQuorum(signal) {
       throwIfOrphaned();
-      const asked = parts.controllers.all.map(async (controller) => ({ id: controller.nodeId, state: await stateOf(controller, signal) }));
-      const answered = await Promise.all(asked);
-      const controllers = answered.map(({ id, state }) => ({ id, isUp: state !== "down" }));
-      return { controllers, activeId: answered.find(({ state }) => state === "active")?.id };
+      const asked = options.controllers.all.map(async (controller) => ({
+        id: controller.nodeId,
+        state: await stateOf(controller, signal),
+      }));
+      const states = await Promise.all(asked);
+      const controllers = states.map(({ id, state }) => ({ id, isUp: state !== "down" }));
+      return { controllers, activeId: states.find(({ state }) => state === "active")?.id };
     },
     get likelyId() {
       return active.guess.nodeId;
@@ -122,37 +125,37 @@ export function controllerLink(parts: ControllerLinkOptions): ControllerLink {
     async registerBroker(registration, signal) {
       // Controllers that have forgotten this broker may have forgotten everything.
       if (quorum !== undefined && metadata.committedIndex > 0) await committedIndex(signal);
-      return repeat((api, within) => api.registerBroker(registration, within), signal);
+      return sendIdempotent((api, within) => api.registerBroker(registration, within), signal);
     },
-    heartbeat: (heartbeat, signal) => repeat((api, within) => api.heartbeat(heartbeat, within), signal),
-    confirmRemoval: (brokerId, topicIds, signal) => repeat((api, within) => api.confirmRemoval(brokerId, topicIds, within), signal),
-    allocateProducerIds: (signal) => repeat((api, within) => api.allocateProducerIds(within), signal),
+    heartbeat: (heartbeat, signal) => sendIdempotent((api, within) => api.heartbeat(heartbeat, within), signal),
+    confirmRemoval: (brokerId, topicIds, signal) => sendIdempotent((api, within) => api.confirmRemoval(brokerId, topicIds, within), signal),
+    allocateProducerIds: (signal) => sendIdempotent((api, within) => api.allocateProducerIds(within), signal),
     async alterInSync(brokerId, brokerEpoch, changes, signal) {
       let inDoubt = 0;
-      const ask: Ask<readonly InSyncOutcome[]> = async (api, within) => {
+      const call: ControllerCall<readonly InSyncOutcome[]> = async (api, within) => {
         inDoubt += 1;
         try {
           return await api.alterInSync(brokerId, brokerEpoch, changes, within);
         } catch (error) {
-          if (isDefinite(error)) inDoubt -= 1;
+          if (wasNotExecuted(error)) inDoubt -= 1;
           throw error;
         }
       };
-      const outcomes = await repeat(ask, signal);
-      return inDoubt === 1 ? outcomes : outcomes.map(lastOfSeveral);
+      const outcomes = await sendIdempotent(call, signal);
+      return inDoubt === 1 ? outcomes : outcomes.map(outcomeAfterRetry);
     },
     reportDamage: (brokerId, brokerEpoch, replicas, signal) =>
-      repeat((api, within) => api.reportDamage(brokerId, brokerEpoch, replicas, within), signal),
+      sendIdempotent((api, within) => api.reportDamage(brokerId, brokerEpoch, replicas, within), signal),
     committedIndex,
-    createTopics: (topics, validateOnly, signal) => change(createTopics(topics, validateOnly, metadata.image.featureLevel), signal),
-    deleteTopics: (topics, signal) => change((api, within) => api.deleteTopics(topics, within), signal),
+    createTopics: (topics, validateOnly, signal) => sendChange(createTopics(topics, validateOnly, metadata.image.featureLevel), signal),
+    deleteTopics: (topics, signal) => sendChange((api, within) => api.deleteTopics(topics, within), signal),
     createPartitions: (topicName, partitionCount, validateOnly, signal) =>
-      change((api, within) => api.createPartitions(topicName, partitionCount, validateOnly, within), signal),
-    alterConfigs: (configChange, signal) => change(alterConfigs(configChange, metadata.image.featureLevel), signal),
-    electLeaders: (partitions, kind, signal) => change((api, within) => api.electLeaders(partitions, kind, within), signal),
-    reassignPartitions: (changes, signal) => change((api, within) => api.reassignPartitions(changes, within), signal),
-    removeBroker: (brokerId, signal) => change((api, within) => api.removeBroker(brokerId, within), signal),
-    addController: (nodeId, address, signal) => change((api, within) => api.addController(nodeId, address, within), signal),
-    removeController: (nodeId, signal) => change((api, within) => api.removeController(nodeId, within), signal),
+      sendChange((api, within) => api.createPartitions(topicName, partitionCount, validateOnly, within), signal),
+    alterConfigs: (configChange, signal) => sendChange(alterConfigs(configChange, metadata.image.featureLevel), signal),
+    electLeaders: (partitions, kind, signal) => sendChange((api, within) => api.electLeaders(partitions, kind, within), signal),
+    reassignPartitions: (changes, signal) => sendChange((api, within) => api.reassignPartitions(changes, within), signal),
+    removeBroker: (brokerId, signal) => sendChange((api, within) => api.removeBroker(brokerId, within), signal),
+    addController: (nodeId, address, signal) => sendChange((api, within) => api.addController(nodeId, address, within), signal),
+    removeController: (nodeId, signal) => sendChange((api, within) => api.removeController(nodeId, within), signal),
   };
 }

@@ -3,13 +3,13 @@
 
 import type { ConfigChange, NewTopic, Outcome, TopicSummary } from "@varve/api";
 import { ClusterError, closedGate, failureOf, gateError, type NodeId, parseTopicConfig, topicConfigTable } from "@varve/model";
-import type { Ask } from "./active-controller.ts";
+import type { ControllerCall } from "./active-controller.ts";
 
 export function createTopics(
   topics: readonly NewTopic[],
   validateOnly: boolean,
   clusterLevel: number,
-): Ask<readonly Outcome<TopicSummary>[]> {
+): ControllerCall<readonly Outcome<TopicSummary>[]> {
   return async (api, signal, controllerId) => {
     const outcomes = await api.createTopics(topics, validateOnly, signal);
     return outcomes.map((outcome, at) => {
@@ -21,7 +21,7 @@ export function createTopics(
   };
 }
 
-export function alterConfigs(change: ConfigChange, clusterLevel: number): Ask<void> {
+export function alterConfigs(change: ConfigChange, clusterLevel: number): ControllerCall<void> {
   return async (api, signal, controllerId) => {
     try {
       await api.alterConfigs(change, signal);

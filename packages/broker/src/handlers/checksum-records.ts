@@ -24,7 +24,7 @@ export async function checksumRecords(
   if (partition === undefined) throw failed(partitions.missing(id));
   const name = `${partition.topicName}-${id.partition}`;
   const { cleanedOffset } = partition.log.cleaning;
-  const summer = new Summer(compression);
+  const chain = new ChecksumChain(compression);
   const steps = new Steps(clock);
   let sum: Sum = { checksum: 0, byteLength: 0 };
   let firstOffset = Number.POSITIVE_INFINITY;
@@ -51,7 +51,7 @@ export async function checksumRecords(
       for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
         const batch = chunk.subarray(at, at + batchSize(chunk, at));
         firstOffset = Math.min(firstOffset, baseOffsetOf(batch, 0));
-        const next = baseOffsetOf(batch, 0) < cleanedOffset ? summer.addRecords(sum, batch, from) : summer.addHeader(sum, batch);
+        const next = baseOffsetOf(batch, 0) < cleanedOffset ? chain.addRecords(sum, batch, from) : chain.addHeader(sum, batch);
         if (sum.byteLength > 0 && next.byteLength > Math.max(sum.byteLength, checksumBytesMax)) return result();
         sum = next;
         nextOffset = (lastOffsetOf(batch, 0) + 1) as Offset;
@@ -65,7 +65,7 @@ export async function checksumRecords(
 type Sum = Pick<RangeChecksum, "checksum" | "byteLength">;
 
 /** Chains checksums: each header or record is summed together with the checksum before it. */
-class Summer {
+class ChecksumChain {
   readonly #compression: Compression;
   readonly #reader: RecordReader;
   readonly #link = new Uint8Array(4 + batchHeaderBytes);

@@ -16,9 +16,9 @@ export async function setDraining(
 ): Promise<void> {
   if (brokerId !== nodeId) {
     const address = metadata.image.brokers.get(brokerId)?.addresses[listener];
-    const where = address === undefined ? "there is no such broker here" : `ask it at ${address}`;
+    const where = address === undefined ? "no such broker is registered" : `ask it at ${address}`;
     throw new ClusterError("INVALID_REQUEST", `this is broker ${nodeId}, not ${brokerId}: ${where}`);
   }
-  const isHeard = await membership.setDraining(isDraining);
-  if (!isHeard) throw new ClusterError("NOT_CONTROLLER", "no controller answers; it is told as soon as one does");
+  const isAcknowledged = await membership.setDraining(isDraining);
+  if (!isAcknowledged) throw new ClusterError("NOT_CONTROLLER", "no controller responded; the change will be sent with the next heartbeat");
 }

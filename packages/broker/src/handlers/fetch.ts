@@ -4,24 +4,24 @@ import type { FetchRequest, FetchResult } from "@varve/api";
 import type { Failure } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
-import { Gathering } from "./gathering.ts";
+import { FetchAttempt } from "./fetch-attempt.ts";
 
 export async function fetch(context: BrokerContext, request: FetchRequest, signal: AbortSignal): Promise<readonly FetchResult[]> {
   const untilMs = context.clock.monotonicMs() + request.maxWaitMs;
   for (;;) {
-    const gathering = new Gathering(context, request, { untilMs, signal });
-    const results = await gathering.run();
+    const attempt = new FetchAttempt(context, request, { untilMs, signal });
+    const results = await attempt.run();
     const waitMs = untilMs - context.clock.monotonicMs();
-    if (gathering.isEnough || waitMs <= 0 || signal.aborted) {
-      context.metrics.fetchedBytes.add(gathering.bytes);
+    if (attempt.isEnough || waitMs <= 0 || signal.aborted) {
+      context.metrics.fetchedBytes.add(attempt.bytes);
       return results;
     }
-    await change(context, request, gathering.bytes, waitMs, signal);
+    await waitForData(context, request, attempt.bytes, waitMs, signal);
   }
 }
 
 /** Resolves when enough data may be available, on timeout, or on abort. */
-function change(context: BrokerContext, request: FetchRequest, gatheredBytes: number, waitMs: number, signal: AbortSignal): Promise<void> {
+function waitForData(context: BrokerContext, request: FetchRequest, readBytes: number, waitMs: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const partitions = request.entries.map(({ id }) => context.partitions.get(id)).filter((partition) => partition !== undefined);
     const before = partitions.map(({ log }) => log.byteLength);
@@ -40,7 +40,7 @@ function change(context: BrokerContext, request: FetchRequest, gatheredBytes: nu
     // Appended bytes are an upper bound on committed bytes; skip the read while they are too few.
     const changed = () => {
       const moved = partitions.some((partition, at) => roleOf(partition) !== rolesBefore[at]);
-      if (moved || hasUncommitted || gatheredBytes + grownBytes() >= request.minBytes) done();
+      if (moved || hasUncommitted || readBytes + grownBytes() >= request.minBytes) done();
     };
     const stops = partitions.map((partition) => partition.onChange(changed));
     const timer = context.clock.setTimer(waitMs, done);

@@ -15,7 +15,7 @@ export async function describeHealth(
   signal: AbortSignal,
 ): Promise<ClusterHealth> {
   const { clusterId, featureLevel, brokers, topicIds, topics, partitionCount } = metadata.image;
-  if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "the cluster's metadata is not there yet");
+  if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "cluster metadata has not loaded yet");
   const leaderless = new Affected();
   const underReplicated = new Affected();
   const belowMinInSync = new Affected();
@@ -30,7 +30,7 @@ export async function describeHealth(
     }
     if (steps.isOver) await steps.rest();
   }
-  const { controllers, activeId } = await link.standing(signal);
+  const { controllers, activeId } = await link.probeQuorum(signal);
   return {
     clusterId,
     featureLevel,

@@ -8,24 +8,24 @@ import { baseOffsetOf, RecordReader } from "@varve/record";
 import { Steps } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
-import { damageFailure, unreadable } from "./unreadable.ts";
+import { corruptionFailure, unreadable } from "./unreadable.ts";
 
 export async function listOffsets(
   context: BrokerContext,
   entries: readonly ListOffsetsEntry[],
   signal: AbortSignal,
 ): Promise<readonly Outcome<ListedOffset>[]> {
-  const doubt = entries.some(asksForEnd) ? await awaitCurrentMetadata(context, signal) : undefined;
+  const barrierFailure = entries.some(dependsOnEnd) ? await awaitCurrentMetadata(context, signal) : undefined;
   const outcomes: Outcome<ListedOffset>[] = [];
   for (const entry of entries) {
-    const isDoubtful = doubt !== undefined && asksForEnd(entry);
-    outcomes.push(isDoubtful ? { kind: "failed", failure: doubt } : await listOne(context, entry, signal));
+    const mayBeStale = barrierFailure !== undefined && dependsOnEnd(entry);
+    outcomes.push(mayBeStale ? { kind: "failed", failure: barrierFailure } : await listOne(context, entry, signal));
   }
   return outcomes;
 }
 
 /** Includes timestamp lookups, since finding no match also depends on the end offset. */
-function asksForEnd({ position }: ListOffsetsEntry): boolean {
+function dependsOnEnd({ position }: ListOffsetsEntry): boolean {
   return position.kind !== "earliest";
 }
 
@@ -71,7 +71,7 @@ async function byTime(
     }
     if ("code" in found) return { kind: "failed", failure: found };
     if (found.kind === "damaged") {
-      const failure = damageFailure(leadership, found);
+      const failure = corruptionFailure(leadership, found);
       if (failure.code !== "CORRUPT_MESSAGE") return { kind: "failed", failure };
       // Return the start of the corrupt range. A fetch there reports it, and the consumer can skip
       // it.
@@ -111,5 +111,8 @@ function firstAtTime(
 }
 
 function moved(partition: Partition): Failure {
-  return { code: "OFFSET_NOT_AVAILABLE", message: `${partition.topicName}-${partition.id.partition}: the log moved during the look-up` };
+  return {
+    code: "OFFSET_NOT_AVAILABLE",
+    message: `${partition.topicName}-${partition.id.partition}: the log's bounds changed during the lookup`,
+  };
 }

@@ -5,33 +5,33 @@ import type { Acks, ProduceEntry, ProduceRequest, ProduceResult } from "@varve/a
 import type { Failure, Offset } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { checkProducedBatch } from "@varve/record";
-import type { Waiting } from "../answer-deadlines.ts";
 import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../groups/internal-topic.ts";
+import type { PendingRequest } from "../request-deadlines.ts";
 
 export function produce(context: BrokerContext, request: ProduceRequest): Promise<readonly ProduceResult[]> {
   return new Promise((resolve) => {
-    const answer = new ProduceAnswer(context, request, resolve);
-    for (let entry = 0; entry < request.entries.length; entry += 1) write(context, request.acks, request.entries[entry]!, entry, answer);
-    answer.begun();
+    const pending = new PendingProduce(context, request, resolve);
+    for (let entry = 0; entry < request.entries.length; entry += 1) write(context, request.acks, request.entries[entry]!, entry, pending);
+    pending.markSubmitted();
   });
 }
 
 /** Collects a request's per-partition results until all are in or the request times out. */
-class ProduceAnswer implements Waiting {
+class PendingProduce implements PendingRequest {
   readonly deadlineMs: number;
   readonly #context: BrokerContext;
   readonly #results: Array<ProduceResult | undefined>;
   readonly #resolve: (results: readonly ProduceResult[]) => void;
   /** Pending waits for log capacity or for a commit. */
   readonly #waits: { cancel(): void }[] = [];
-  #open: number;
-  #hasBegun = false;
+  #remaining: number;
+  #isSubmitted = false;
 
   constructor(context: BrokerContext, request: ProduceRequest, resolve: (results: readonly ProduceResult[]) => void) {
     this.#context = context;
     this.deadlineMs = context.clock.monotonicMs() + request.timeoutMs;
-    this.#open = request.entries.length;
+    this.#remaining = request.entries.length;
     this.#results = new Array(request.entries.length).fill(undefined);
     this.#resolve = resolve;
   }
@@ -39,22 +39,22 @@ class ProduceAnswer implements Waiting {
   settle(entry: number, result: ProduceResult): void {
     if (this.#results[entry] !== undefined) return;
     this.#results[entry] = result;
-    this.#open -= 1;
-    if (this.#open === 0 && this.#hasBegun) {
+    this.#remaining -= 1;
+    if (this.#remaining === 0 && this.#isSubmitted) {
       this.#context.deadlines.remove(this);
       this.#resolve(this.#results as ProduceResult[]);
     }
   }
 
   fail(entry: number, failure: Failure): void {
-    this.#context.metrics.refusedBatches.add(1, { code: failure.code });
+    this.#context.metrics.rejectedBatches.add(1, { code: failure.code });
     this.settle(entry, { kind: "failed", failure });
   }
 
   /** Marks all entries as submitted, which allows the response to complete. */
-  begun(): void {
-    this.#hasBegun = true;
-    if (this.#open === 0) this.#resolve(this.#results as ProduceResult[]);
+  markSubmitted(): void {
+    this.#isSubmitted = true;
+    if (this.#remaining === 0) this.#resolve(this.#results as ProduceResult[]);
     else this.#context.deadlines.add(this);
   }
 
@@ -65,27 +65,30 @@ class ProduceAnswer implements Waiting {
 
   expire(): void {
     for (const wait of this.#waits) wait.cancel();
-    const failure: Failure = { code: "REQUEST_TIMED_OUT", message: "the write was not settled in the time that the request allows" };
+    const failure: Failure = {
+      code: "REQUEST_TIMED_OUT",
+      message: "the write did not complete within the request timeout; it may still be stored",
+    };
     for (let entry = 0; entry < this.#results.length; entry += 1) this.settle(entry, { kind: "failed", failure });
   }
 }
 
-function write(context: BrokerContext, acks: Acks, entry: ProduceEntry, index: number, answer: ProduceAnswer): void {
-  const refusal = refusalOf(context, acks, entry);
-  if ("code" in refusal) return answer.fail(index, refusal);
-  const { partition } = refusal;
-  const turn = partition.whenRoom(entry.batch.length, () => append(context, acks, entry, index, answer));
-  if (turn.kind === "waits") answer.waitsFor(turn);
-  if (turn.kind === "refused") {
-    answer.fail(index, {
+function write(context: BrokerContext, acks: Acks, entry: ProduceEntry, index: number, pending: PendingProduce): void {
+  const validated = validate(context, acks, entry);
+  if ("code" in validated) return pending.fail(index, validated);
+  const { partition } = validated;
+  const admission = partition.whenRoom(entry.batch.length, () => append(context, acks, entry, index, pending));
+  if (admission.kind === "waits") pending.waitsFor(admission);
+  if (admission.kind === "refused") {
+    pending.fail(index, {
       code: "THROTTLING_QUOTA_EXCEEDED",
-      message: `${partition.topicName}-${entry.id.partition}: too many writes wait for the disk`,
+      message: `${partition.topicName}-${entry.id.partition}: too many writes are waiting for the disk`,
     });
   }
 }
 
 /** Returns the entry's partition, or the reason to reject it. */
-function refusalOf(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | { readonly partition: Partition } {
+function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | { readonly partition: Partition } {
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
   if (led.kind === "failed") return led.failure;
   if (isInternal(context.metadata.image, led.partition.topicName)) return internalTopicFailure;
@@ -98,29 +101,29 @@ function refusalOf(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fai
   return failure ?? { partition: led.partition };
 }
 
-function append(context: BrokerContext, acks: Acks, entry: ProduceEntry, index: number, answer: ProduceAnswer): void {
+function append(context: BrokerContext, acks: Acks, entry: ProduceEntry, index: number, pending: PendingProduce): void {
   // Check again: leadership or the ISR may have changed while the append was queued.
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
-  if (led.kind === "failed") return answer.fail(index, led.failure);
+  if (led.kind === "failed") return pending.fail(index, led.failure);
   const { leadership, partition } = led;
   const tooFew = acks === "all" ? leadership.tooFewInSync : undefined;
-  if (tooFew !== undefined) return answer.fail(index, tooFew);
+  if (tooFew !== undefined) return pending.fail(index, tooFew);
   const result = leadership.append(entry.batch, context.clock.wallMs());
-  if (result.kind === "refused") return answer.fail(index, result.failure);
+  if (result.kind === "refused") return pending.fail(index, result.failure);
   if (result.kind === "appended") {
     context.metrics.producedBatches.add(1);
     context.metrics.producedBytes.add(entry.batch.length);
   }
   const appendTimeMs = partition.config["message.timestamp.type"] === "LogAppendTime" ? result.appendTimeMs : undefined;
   const stored: ProduceResult = { kind: "stored", baseOffset: result.baseOffset, appendTimeMs, logStart: partition.log.logStart };
-  if (acks === "all") whenCommitted(leadership, result.lastOffset, stored, index, answer);
-  else answer.settle(index, stored);
+  if (acks === "all") whenCommitted(leadership, result.lastOffset, stored, index, pending);
+  else pending.settle(index, stored);
 }
 
-function whenCommitted(leadership: Leadership, lastOffset: Offset, stored: ProduceResult, index: number, answer: ProduceAnswer): void {
+function whenCommitted(leadership: Leadership, lastOffset: Offset, stored: ProduceResult, index: number, pending: PendingProduce): void {
   const wait = leadership.whenCommitted((lastOffset + 1) as Offset, (failure) => {
-    if (failure === undefined) answer.settle(index, stored);
-    else answer.fail(index, failure);
+    if (failure === undefined) pending.settle(index, stored);
+    else pending.fail(index, failure);
   });
-  if (wait !== undefined) answer.waitsFor(wait);
+  if (wait !== undefined) pending.waitsFor(wait);
 }

@@ -12,7 +12,7 @@ export const topicsPerPageMax = 1000;
 /** As in Kafka, omits brokers that are fenced or lack this listener. */
 export function describeCluster({ metadata, link }: BrokerContext, listener: number): ClusterDescription {
   const { clusterId, brokers } = metadata.image;
-  if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "the cluster's metadata is not there yet");
+  if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "cluster metadata has not loaded yet");
   return {
     clusterId,
     controllerId: link.likelyId,

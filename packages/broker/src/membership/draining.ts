@@ -6,16 +6,16 @@ import type { NodeId, PartitionId } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 import type { Membership } from "./membership.ts";
 
-const lookIntervalMs = 20;
+const pollIntervalMs = 20;
 /** Give up after this long without a controller response, as when the whole cluster is stopping. */
 export const silenceMsMax = 2_000;
 /** How long to wait to be fenced after announcing shutdown. */
 export const releaseMsMax = 1_000;
 
-export interface DrainingParts {
+export interface DrainingOptions {
   readonly clock: Clock;
   readonly nodeId: NodeId;
-  readonly membership: Pick<Membership, "setDraining" | "heardAtMs">;
+  readonly membership: Pick<Membership, "setDraining" | "lastResponseMs">;
   readonly image: () => MetadataImage;
   /** The local partitions. */
   readonly held: () => Iterable<{ readonly id: PartitionId }>;
@@ -25,16 +25,16 @@ export interface DrainingParts {
  * Resolves when no leadership is left to hand over, when no controller responds, or after
  * `graceMs`.
  */
-export async function drain(parts: DrainingParts, graceMs: number): Promise<void> {
-  const { clock, membership } = parts;
-  if (othersOf(parts).size === 0) return;
+export async function drain(options: DrainingOptions, graceMs: number): Promise<void> {
+  const { clock, membership } = options;
+  if (otherActiveBrokers(options).size === 0) return;
   void membership.setDraining(true);
   const beganMs = clock.monotonicMs();
-  while (canHandOver(parts)) {
+  while (canHandOver(options)) {
     const nowMs = clock.monotonicMs();
-    const silentMs = nowMs - Math.max(beganMs, membership.heardAtMs);
+    const silentMs = nowMs - Math.max(beganMs, membership.lastResponseMs);
     if (nowMs - beganMs >= graceMs || silentMs >= silenceMsMax) return;
-    await sleep(clock, lookIntervalMs);
+    await sleep(clock, pollIntervalMs);
   }
 }
 
@@ -42,27 +42,27 @@ export async function drain(parts: DrainingParts, graceMs: number): Promise<void
  * Waits up to `releaseMsMax` until this broker is fenced, so that no write waits for it, or is the
  * last one. Replication continues meanwhile.
  */
-export async function waitForRelease(parts: DrainingParts): Promise<void> {
-  const { clock, nodeId, image } = parts;
+export async function waitForRelease(options: DrainingOptions): Promise<void> {
+  const { clock, nodeId, image } = options;
   const giveUpMs = clock.monotonicMs() + releaseMsMax;
-  const isCountedOn = () => image().brokers.get(nodeId)?.isFenced === false && othersOf(parts).size > 0;
-  while (isCountedOn() && clock.monotonicMs() < giveUpMs) await sleep(clock, lookIntervalMs);
+  const isCountedOn = () => image().brokers.get(nodeId)?.isFenced === false && otherActiveBrokers(options).size > 0;
+  while (isCountedOn() && clock.monotonicMs() < giveUpMs) await sleep(clock, pollIntervalMs);
 }
 
 /** Counts replicas outside the ISR too: waiting for one is better than leaving no leader. */
-function canHandOver(parts: DrainingParts): boolean {
-  const others = othersOf(parts);
+function canHandOver(options: DrainingOptions): boolean {
+  const others = otherActiveBrokers(options);
   if (others.size === 0) return false;
-  const { topics } = parts.image();
-  for (const { id } of parts.held()) {
+  const { topics } = options.image();
+  for (const { id } of options.held()) {
     const state = topics.get(id.topicId)?.partitions.get(id.partition);
-    if (state?.leader === parts.nodeId && state.replicas.some((replica) => others.has(replica))) return true;
+    if (state?.leader === options.nodeId && state.replicas.some((replica) => others.has(replica))) return true;
   }
   return false;
 }
 
 /** The other brokers that can accept leaderships. */
-function othersOf({ nodeId, image }: DrainingParts): ReadonlySet<NodeId> {
+function otherActiveBrokers({ nodeId, image }: DrainingOptions): ReadonlySet<NodeId> {
   const others = [...image().brokers.values()].filter(({ id, isFenced, isDraining }) => id !== nodeId && !isFenced && !isDraining);
   return new Set(others.map(({ id }) => id));
 }

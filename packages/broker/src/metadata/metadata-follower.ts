@@ -4,27 +4,27 @@
 import type { ConnectPeer, ControllerApi } from "@varve/api";
 import { ClusterError, failureOf } from "@varve/model";
 import { type Clock, type Entropy, type Logger, sleep } from "@varve/runtime";
+import { Backoff } from "../backoff.ts";
 import type { BrokerCluster, MetadataListener } from "../cluster.ts";
 import type { Controllers } from "../controller-link/controllers.ts";
-import { Pauses } from "../pauses.ts";
 import { MetadataReplay } from "./metadata-replay.ts";
 
 /** The backoff between streams. */
-const [pauseMsMin, pauseMsMax] = [20, 1_000];
+const [backoffMsMin, backoffMsMax] = [20, 1_000];
 /** A lagging controller that sends nothing for this long is presumed partitioned from the quorum. */
-export const standstillMsMax = 2_000;
+export const stallMsMax = 2_000;
 /**
  * Switch after this long without a leader: the controller may have been removed and list stale
  * voters.
  */
 const leaderlessMsMax = 20_000;
 
-export interface MetadataFollowerParts {
+export interface MetadataFollowerOptions {
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly logger: Logger;
   readonly connect: ConnectPeer;
-  readonly controllers: Pick<Controllers, "places">;
+  readonly controllers: Pick<Controllers, "endpoints">;
   readonly clusterId: string;
   /** Queries the active controller. */
   readonly committedIndex: ControllerApi["committedIndex"];
@@ -33,80 +33,85 @@ export interface MetadataFollowerParts {
 type Voter = BrokerCluster["voters"][number];
 
 /** Resolves when `signal` aborts. */
-export async function followMetadata(parts: MetadataFollowerParts, listener: MetadataListener, signal: AbortSignal): Promise<void> {
-  const { clock, entropy, logger, controllers } = parts;
-  const pauses = new Pauses(entropy, pauseMsMin, pauseMsMax);
-  const heard: MetadataListener = (image, index) => {
-    pauses.reset();
+export async function followMetadata(options: MetadataFollowerOptions, listener: MetadataListener, signal: AbortSignal): Promise<void> {
+  const { clock, entropy, logger, controllers } = options;
+  const backoff = new Backoff(entropy, backoffMsMin, backoffMsMax);
+  const onImage: MetadataListener = (image, index) => {
+    backoff.reset();
     listener(image, index);
   };
   for (let at = entropy.u32(); !signal.aborted; at += 1) {
-    const { places } = controllers;
-    const voter = places[at % places.length]!;
-    const reason = await followOne(parts, voter, heard, signal);
+    const { endpoints } = controllers;
+    const voter = endpoints[at % endpoints.length]!;
+    const reason = await followOne(options, voter, onImage, signal);
     if (signal.aborted) return;
-    logger.info("the metadata is followed from the next controller", { before: voter.nodeId, reason });
-    await sleep(clock, pauses.next(), signal).catch(() => {});
+    logger.info("switching the metadata stream to the next controller", { before: voter.nodeId, reason });
+    await sleep(clock, backoff.next(), signal).catch(() => {});
   }
 }
 
 /** Resolves with the reason when the stream has ended. */
-async function followOne(parts: MetadataFollowerParts, voter: Voter, listener: MetadataListener, signal: AbortSignal): Promise<string> {
-  const connection = parts.connect(voter.address, voter.nodeId);
+async function followOne(options: MetadataFollowerOptions, voter: Voter, listener: MetadataListener, signal: AbortSignal): Promise<string> {
+  const connection = options.connect(voter.address, voter.nodeId);
   const ended = Promise.withResolvers<void>();
   let reason: ClusterError | undefined;
   const end = (error?: ClusterError) => {
     reason ??= error;
     stream.close(error);
   };
-  const replay = new MetadataReplay(parts.clock, {
+  const replay = new MetadataReplay(options.clock, {
     image(image, index) {
       // Never apply another cluster's image, which could delete logs. A new cluster has no id yet.
       if (image.clusterId === undefined) return;
-      if (image.clusterId === parts.clusterId) return listener(image, index);
-      end(new ClusterError("INCONSISTENT_CLUSTER_ID", `it belongs to the cluster ${image.clusterId}, this broker to ${parts.clusterId}`));
+      if (image.clusterId === options.clusterId) return listener(image, index);
+      end(
+        new ClusterError(
+          "INCONSISTENT_CLUSTER_ID",
+          `the controller belongs to cluster ${image.clusterId}, this broker to ${options.clusterId}`,
+        ),
+      );
     },
-    refused: end,
+    rejected: end,
     closed(error) {
       reason ??= error;
       ended.resolve();
     },
   });
   const stream = connection.openMetadata(replay);
-  const over = new AbortController();
+  const streamClosed = new AbortController();
   const abandon = () => end();
   signal.addEventListener("abort", abandon, { once: true });
-  void watch(parts, replay, over.signal).then(end);
+  void detectStall(options, replay, streamClosed.signal).then(end);
   await ended.promise;
-  over.abort();
+  streamClosed.abort();
   signal.removeEventListener("abort", abandon);
   void connection.close();
   return reason?.message ?? "the stream has ended";
 }
 
 /** Resolves with an error if the stream stalls behind the quorum, or with undefined on abort. */
-async function watch(
-  { clock, committedIndex }: MetadataFollowerParts,
+async function detectStall(
+  { clock, committedIndex }: MetadataFollowerOptions,
   replay: MetadataReplay,
-  over: AbortSignal,
+  streamClosed: AbortSignal,
 ): Promise<ClusterError | undefined> {
   let leaderlessSinceMs: number | undefined;
   for (;;) {
     try {
-      await sleep(clock, standstillMsMax, over);
+      await sleep(clock, stallMsMax, streamClosed);
       const { received } = replay;
-      const index = await committedIndex(over);
+      const index = await committedIndex(streamClosed);
       leaderlessSinceMs = undefined;
-      await sleep(clock, standstillMsMax, over);
+      await sleep(clock, stallMsMax, streamClosed);
       if (replay.isReplaying || replay.received > received || replay.index >= index) continue;
-      return new ClusterError("REQUEST_TIMED_OUT", `it has sent nothing for ${standstillMsMax} ms, and ${index} entries are committed`);
+      return new ClusterError("REQUEST_TIMED_OUT", `the controller sent nothing for ${stallMsMax} ms, and ${index} entries are committed`);
     } catch (error) {
-      if (over.aborted) return undefined;
+      if (streamClosed.aborted) return undefined;
       // Either there is no leader and no commit to miss, or this controller's voter list is stale.
       const { message } = failureOf(error);
       leaderlessSinceMs ??= clock.monotonicMs();
       if (clock.monotonicMs() - leaderlessSinceMs >= leaderlessMsMax)
-        return new ClusterError("NOT_CONTROLLER", `none of the controllers that it names has led for ${leaderlessMsMax} ms: ${message}`);
+        return new ClusterError("NOT_CONTROLLER", `no known controller has been active for ${leaderlessMsMax} ms: ${message}`);
     }
   }
 }

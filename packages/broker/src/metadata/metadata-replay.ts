@@ -15,7 +15,7 @@ const messageBytes = 100;
 export interface MetadataReplayEvents {
   readonly image: MetadataListener;
   /** The stream is invalid or its backlog too large; close it with this error. No image follows. */
-  readonly refused: (error: ClusterError) => void;
+  readonly rejected: (error: ClusterError) => void;
   readonly closed: (error: ClusterError | undefined) => void;
 }
 
@@ -31,7 +31,7 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
   #waitingBytes = 0;
   #received = 0;
   #isReplaying = false;
-  #isOver = false;
+  #isClosed = false;
   /** Undefined until the first snapshot is complete. */
   #last: Version | undefined;
   /** A partly received snapshot. */
@@ -57,11 +57,11 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
   }
 
   message(update: MetadataUpdate): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     this.#received += 1;
     this.#waiting.push(update);
     this.#waitingBytes += update.records.length + messageBytes;
-    if (this.#waitingBytes > waitingMetadataBytesMax) this.#refuse("more metadata has come than this broker could replay");
+    if (this.#waitingBytes > waitingMetadataBytesMax) this.#reject("the replay backlog is too large");
     else if (!this.#isReplaying) void this.#replayWaiting();
   }
 
@@ -69,7 +69,7 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
   room(): void {}
 
   closed(error: ClusterError | undefined): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#events.closed(error);
   }
 
@@ -79,14 +79,14 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
     for (let update = this.#waiting.shift(); update !== undefined; update = this.#waiting.shift()) {
       this.#waitingBytes -= update.records.length + messageBytes;
       const before = this.#imageBefore(update);
-      if (before === undefined) return this.#refuse(`a ${update.kind} of index ${update.index} does not follow index ${this.index}`);
+      if (before === undefined) return this.#reject(`a ${update.kind} of index ${update.index} does not follow index ${this.index}`);
       try {
         const image = await this.#replay(before, update, steps);
-        if (this.#isOver) return;
+        if (this.#isClosed) return;
         this.#replayed(update, image);
       } catch (error) {
         // Written by a newer version than this one.
-        return this.#refuse(failureOf(error).message);
+        return this.#reject(failureOf(error).message);
       }
     }
     this.#isReplaying = false;
@@ -97,7 +97,7 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
     for (const record of decodeRecords(records)) {
       image = replay(image, record);
       if (steps.isOver) await steps.rest();
-      if (this.#isOver) break;
+      if (this.#isClosed) break;
     }
     return image;
   }
@@ -113,16 +113,16 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
 
   #replayed(update: MetadataUpdate, image: MetadataImage): void {
     const { index } = update;
-    const isWhole = update.kind === "entry" || update.isLast;
-    this.#snapshot = isWhole ? undefined : { image, index };
-    if (!isWhole) return;
+    const isComplete = update.kind === "entry" || update.isLast;
+    this.#snapshot = isComplete ? undefined : { image, index };
+    if (!isComplete) return;
     this.#last = { image, index };
     this.#events.image(image, index);
   }
 
-  #refuse(what: string): void {
-    this.#isOver = true;
+  #reject(reason: string): void {
+    this.#isClosed = true;
     this.#waiting.length = 0;
-    this.#events.refused(new ClusterError("INVALID_REQUEST", `the stream of metadata ends: ${what}`));
+    this.#events.rejected(new ClusterError("INVALID_REQUEST", `closing the metadata stream: ${reason}`));
   }
 }

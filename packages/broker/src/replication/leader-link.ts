@@ -9,7 +9,7 @@ import type { Clock, Logger, Timer } from "@varve/runtime";
 export const reopenMsMin = 10;
 export const reopenMsMax = 1_000;
 
-export interface LeaderLinkParts {
+export interface LeaderLinkOptions {
   readonly leader: NodeId;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -17,9 +17,9 @@ export interface LeaderLinkParts {
 }
 
 export class LeaderLink {
-  readonly #parts: LeaderLinkParts;
+  readonly #options: LeaderLinkOptions;
   readonly #followed = new Map<string, Followership>();
-  #place: { readonly address: string; readonly incarnation: string } | undefined;
+  #endpoint: { readonly address: string; readonly incarnation: string } | undefined;
   #connection: PeerConnection | undefined;
   #stream: FollowerStream | undefined;
   #openedMs = 0;
@@ -27,8 +27,8 @@ export class LeaderLink {
   #failures = 0;
   #reopening: Timer | undefined;
 
-  constructor(parts: LeaderLinkParts) {
-    this.#parts = parts;
+  constructor(options: LeaderLinkOptions) {
+    this.#options = options;
   }
 
   get isIdle(): boolean {
@@ -36,10 +36,10 @@ export class LeaderLink {
   }
 
   /** Reconnects if the leader's address or incarnation changed. */
-  goTo(address: string, incarnation: string): void {
-    if (this.#place?.address === address && this.#place.incarnation === incarnation) return;
+  setEndpoint(address: string, incarnation: string): void {
+    if (this.#endpoint?.address === address && this.#endpoint.incarnation === incarnation) return;
     this.close();
-    this.#place = { address, incarnation };
+    this.#endpoint = { address, incarnation };
     this.#failures = 0;
     if (!this.isIdle) this.#open();
   }
@@ -65,14 +65,14 @@ export class LeaderLink {
     this.#stream = undefined;
     void this.#connection?.close();
     this.#connection = undefined;
-    this.#place = undefined;
+    this.#endpoint = undefined;
   }
 
   #open(): void {
     this.#reopening = undefined;
-    if (this.#place === undefined) return;
-    const { leader, clock, logger, connect } = this.#parts;
-    this.#connection ??= connect(this.#place.address, leader);
+    if (this.#endpoint === undefined) return;
+    const { leader, clock, logger, connect } = this.#options;
+    this.#connection ??= connect(this.#endpoint.address, leader);
     const connection = this.#connection;
     this.#openedMs = clock.monotonicMs();
     const stream: FollowerStream = new FollowerStream({
@@ -84,16 +84,16 @@ export class LeaderLink {
       },
     });
     this.#stream = stream;
-    for (const followership of this.#followed.values()) if (!followership.isOver) stream.follow(followership);
+    for (const followership of this.#followed.values()) if (!followership.isEnded) stream.follow(followership);
   }
 
   #ended(error: ClusterError | undefined): void {
-    const { leader, clock, logger } = this.#parts;
+    const { leader, clock, logger } = this.#options;
     this.#stream = undefined;
     const hasLasted = clock.monotonicMs() - this.#openedMs > reopenMsMax;
     this.#failures = hasLasted ? 0 : this.#failures + 1;
     const delayMs = Math.min(reopenMsMax, reopenMsMin * 2 ** Math.min(this.#failures, 10));
-    if (this.#failures <= 1) logger.info("the stream from a leader has ended", { leader, code: error?.code, reason: error?.message });
+    if (this.#failures <= 1) logger.info("replication stream closed", { leader, code: error?.code, reason: error?.message });
     this.#reopening = clock.setTimer(delayMs, () => this.#open());
   }
 }

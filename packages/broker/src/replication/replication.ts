@@ -16,10 +16,10 @@ import { ClusterError, type NodeId, type PartitionId } from "@varve/model";
 import { LeaderStream, type Partition, PartitionMap } from "@varve/partition";
 import type { Clock, Logger, Metrics } from "@varve/runtime";
 import type { Partitions } from "../partitions.ts";
-import { InSyncChanges } from "./in-sync-changes.ts";
+import { IsrUpdater } from "./isr-updater.ts";
 import { LeaderLink } from "./leader-link.ts";
 
-export interface ReplicationParts {
+export interface ReplicationOptions {
   readonly nodeId: NodeId;
   /** Identifies this start of the broker. */
   readonly incarnation: string;
@@ -39,8 +39,8 @@ export interface ReplicationParts {
 }
 
 export class Replication {
-  readonly #parts: ReplicationParts;
-  readonly #inSync: InSyncChanges;
+  readonly #options: ReplicationOptions;
+  readonly #isrUpdater: IsrUpdater;
   /** Outgoing links, by leader. */
   readonly #links = new Map<NodeId, LeaderLink>();
   /** The link that each followed partition uses. */
@@ -50,33 +50,33 @@ export class Replication {
   #image: MetadataImage | undefined;
   #isClosed = false;
 
-  constructor(parts: ReplicationParts) {
-    this.#parts = parts;
-    const { nodeId, incarnation, clock, logger, metrics, alterInSync, lagTimeMaxMs } = parts;
-    this.#inSync = new InSyncChanges({
+  constructor(options: ReplicationOptions) {
+    this.#options = options;
+    const { nodeId, incarnation, clock, logger, metrics, alterInSync, lagTimeMaxMs } = options;
+    this.#isrUpdater = new IsrUpdater({
       clock,
       logger,
       lagTimeMaxMs,
-      changes: metrics.counter({ name: "varve_in_sync_changes_total", help: "Changes of in-sync sets that this broker has asked for." }),
+      changes: metrics.counter({ name: "varve_in_sync_changes_total", help: "Accepted ISR changes requested by this broker." }),
       incarnationOf: (node) => (node === nodeId ? incarnation : this.#image?.brokers.get(node)?.incarnation),
       alterInSync,
     });
     metrics.gauge(
-      { name: "varve_under_replicated_partitions", help: "Partitions led here of which some replica is not in sync." },
-      () => this.#inSync.underReplicated,
+      { name: "varve_under_replicated_partitions", help: "Partitions led by this broker with a replica outside the ISR." },
+      () => this.#isrUpdater.underReplicated,
     );
   }
 
   /** Applies broker registrations and fencing. Call before assigning the image's roles. */
-  meet(image: MetadataImage): void {
+  updateBrokers(image: MetadataImage): void {
     this.#image = image;
     for (const [nodeId, { incarnation, stream }] of this.#served) {
-      const other = this.#otherLife(nodeId, incarnation);
-      if (other === undefined) continue;
+      const mismatch = this.#checkIncarnation(nodeId, incarnation);
+      if (mismatch === undefined) continue;
       this.#served.delete(nodeId);
-      stream.close(other);
+      stream.close(mismatch);
     }
-    this.#inSync.setFenced([...image.brokers.values()].filter(({ isFenced }) => isFenced).map(({ id }) => id));
+    this.#isrUpdater.setFenced([...image.brokers.values()].filter(({ isFenced }) => isFenced).map(({ id }) => id));
   }
 
   /**
@@ -85,36 +85,36 @@ export class Replication {
    */
   assign(partition: Partition, state: PartitionImage, image: MetadataImage): void {
     if (this.#isClosed) return;
-    const { nodeId, logger } = this.#parts;
+    const { nodeId, logger } = this.#options;
     const { leaderEpoch, partitionEpoch, replicas, addingReplicas = [], inSyncReplicas } = state;
-    const leader = this.#isOfEarlierLife(state.leader, image) ? undefined : state.leader;
+    const leader = this.#isPreviousIncarnation(state.leader, image) ? undefined : state.leader;
     // After a restart, the log may hold a newer epoch than the first metadata received.
     const known = Math.max(partition.leaderEpoch ?? 0, partition.log.latestEpoch?.epoch ?? 0);
     if (leaderEpoch < known) {
-      logger.warn("metadata from before what is known already is ignored", { topic: partition.topicName, leaderEpoch, known });
+      logger.warn("ignoring metadata with a stale leader epoch", { topic: partition.topicName, leaderEpoch, known });
       return;
     }
-    if (leader !== nodeId) this.#inSync.forget(partition.id);
+    if (leader !== nodeId) this.#isrUpdater.forget(partition.id);
     if (leader !== undefined && leader !== nodeId) return this.#follow(partition, leader, leaderEpoch, image);
     this.#leaveLink(partition.id);
-    if (leader === undefined) return partition.standBy();
+    if (leader === undefined) return partition.becomeIdle();
     partition.lead({ leader, leaderEpoch, partitionEpoch, replicas, addingReplicas, inSyncReplicas });
-    if (replicas.length > 1) this.#inSync.watch(partition);
-    else this.#inSync.forget(partition.id);
+    if (replicas.length > 1) this.#isrUpdater.watch(partition);
+    else this.#isrUpdater.forget(partition.id);
   }
 
   /** Call when a partition is removed from this broker. */
   forget(id: PartitionId): void {
     this.#leaveLink(id);
-    this.#inSync.forget(id);
+    this.#isrUpdater.forget(id);
   }
 
   /** See `PeerApi.acceptReplication`. */
   accept(from: PeerIdentity, stream: PeerStream<LeaderMessage>): PeerStreamEvents<FollowerMessage> {
-    const { clock, partitions } = this.#parts;
+    const { clock, partitions } = this.#options;
     if (this.#isClosed) throw new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down");
-    const other = this.#otherLife(from.nodeId, from.incarnation);
-    if (other !== undefined) throw other;
+    const mismatch = this.#checkIncarnation(from.nodeId, from.incarnation);
+    if (mismatch !== undefined) throw mismatch;
     // A follower has one stream, so any earlier one belongs to a dead connection.
     this.#served.get(from.nodeId)?.stream.close(new ClusterError("NETWORK_EXCEPTION", `broker ${from.nodeId} has opened another stream`));
     const served = new LeaderStream({
@@ -122,7 +122,7 @@ export class Replication {
       stream,
       clock,
       find: (id) => partitions.get(id),
-      mayJoin: (partition) => this.#inSync.consider(partition),
+      mayJoin: (partition) => this.#isrUpdater.evaluate(partition),
     });
     this.#served.set(from.nodeId, { incarnation: from.incarnation, stream: served });
     return served;
@@ -130,7 +130,7 @@ export class Replication {
 
   close(): void {
     this.#isClosed = true;
-    this.#inSync.close();
+    this.#isrUpdater.close();
     for (const link of this.#links.values()) link.close();
     for (const { stream } of this.#served.values()) stream.close(new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down"));
   }
@@ -139,9 +139,12 @@ export class Replication {
    * Returns an error unless the incarnation is the registered one. An old one may still run on
    * another disk, so its progress must not count. A new one retries until its registration arrives.
    */
-  #otherLife(nodeId: NodeId, incarnation: string): ClusterError | undefined {
+  #checkIncarnation(nodeId: NodeId, incarnation: string): ClusterError | undefined {
     if (this.#image?.brokers.get(nodeId)?.incarnation === incarnation) return undefined;
-    return new ClusterError("STALE_BROKER_EPOCH", `this life of broker ${nodeId} is not the one that broker ${this.#parts.nodeId} knows`);
+    return new ClusterError(
+      "STALE_BROKER_EPOCH",
+      `this incarnation of broker ${nodeId} is not registered in the metadata of broker ${this.#options.nodeId}`,
+    );
   }
 
   /**
@@ -149,8 +152,8 @@ export class Replication {
    * epoch would put different batches at the same offsets, a divergence that followers cannot
    * detect.
    */
-  #isOfEarlierLife(leader: NodeId | undefined, image: MetadataImage): boolean {
-    const { nodeId, incarnation } = this.#parts;
+  #isPreviousIncarnation(leader: NodeId | undefined, image: MetadataImage): boolean {
+    const { nodeId, incarnation } = this.#options;
     const registered = image.brokers.get(nodeId)?.incarnation;
     return leader === nodeId && registered !== undefined && registered !== incarnation;
   }
@@ -162,12 +165,12 @@ export class Replication {
     if (followership === undefined || link === undefined || broker === undefined) return this.#leaveLink(partition.id);
     if (this.#linkOf.get(partition.id) !== link) this.#leaveLink(partition.id);
     this.#linkOf.set(partition.id, link);
-    link.goTo(broker.clusterAddress, broker.incarnation);
+    link.setEndpoint(broker.clusterAddress, broker.incarnation);
     link.follow(followership);
   }
 
   #linkTo(leader: NodeId): LeaderLink | undefined {
-    const { connect, clock, logger } = this.#parts;
+    const { connect, clock, logger } = this.#options;
     const known = this.#links.get(leader);
     if (known !== undefined || connect === undefined) return known;
     const link = new LeaderLink({ leader, clock, logger, connect });

@@ -1,5 +1,5 @@
-// Brokers with real logs on simulated disks, and nothing of a broker but its replication, around a scripted controller. Whoever uses it says what
-// is written and what goes wrong; every event is followed by a look at all copies (witness.ts).
+// Replication-only brokers on simulated disks, with a scripted controller.
+// witness.ts checks all replicas after every event.
 
 import type { InSyncChange } from "@varve/api";
 import { type LogStore, type LogStoreOptions, openLogStore } from "@varve/log";
@@ -19,10 +19,10 @@ import { Partition } from "@varve/partition";
 import { BatchBuilder } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, noFaults, type Random, type SimNode, type SimPorts, type World, type WorldFaults } from "@varve/sim";
-import { lastOfSeveral } from "../../src/controller-link/controller-link.ts";
+import { outcomeAfterRetry } from "../../src/controller-link/controller-link.ts";
 import { Partitions } from "../../src/partitions.ts";
-import { promiseAll } from "../../src/replication/promises.ts";
 import { Replication } from "../../src/replication/replication.ts";
+import { applyTopicConfig } from "../../src/replication/topic-config.ts";
 import { partitionId, ScriptedController } from "./controller.ts";
 import { Pipe, type Wired, Wires } from "./wires.ts";
 import { type Batch, batchesIn, Copy, Witness } from "./witness.ts";
@@ -168,7 +168,7 @@ export class ReplicaCluster {
 
   /**
    * Whether a broker's power may go: with `durability=replicated`, as many replicas as `min.insync.replicas` less one may lose what was
-   * acknowledged. Source: correctness.md, P6.
+   * acknowledged.
    */
   get maySparePower(): boolean {
     if (this.config.durability === "fsync") return true;
@@ -180,7 +180,7 @@ export class ReplicaCluster {
    * Writes a batch as a client's request with acks=all does, or acks=leader.
    * @returns false where it is refused at once.
    */
-  write(id: NodeId, number: number, options: { readonly acks?: "all" | "leader"; readonly valueBytes?: number } = {}): boolean {
+  write(id: NodeId, number, options: { readonly acks?: "all" | "leader"; readonly valueBytes?: number } = {}): boolean {
     const partition = this.partition(id, number);
     const led = partition?.led(undefined);
     if (partition === undefined || led?.kind !== "leader") return false;
@@ -329,9 +329,9 @@ export class ReplicaCluster {
   #apply(life: Life, image: MetadataImage): void {
     const before = life.image;
     life.image = image;
-    life.replication.meet(image);
+    life.replication.updateBrokers(image);
     const topic = image.topics.get(topicId)!;
-    if (before?.topics.get(topicId)?.config !== topic.config) promiseAll(life.partitions.all(), topic);
+    if (before?.topics.get(topicId)?.config !== topic.config) applyTopicConfig(life.partitions.all(), topic);
     for (const [number, state] of topic.partitions) {
       const isNews = before?.topics.get(topicId)?.partitions.get(number) !== state;
       const { leader } = state;
@@ -349,7 +349,7 @@ export class ReplicaCluster {
     for (let attempts = 1; ; attempts += 1) {
       try {
         const outcomes = await this.#askOnce(id, ports, changes);
-        return attempts === 1 ? outcomes : outcomes.map(lastOfSeveral);
+        return attempts === 1 ? outcomes : outcomes.map(outcomeAfterRetry);
       } catch (error) {
         if (this.random.chance(0.5)) throw error;
       }

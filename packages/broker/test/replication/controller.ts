@@ -1,5 +1,5 @@
-// The active controller of a test: one object that everybody reaches, sooner or later. It registers and fences brokers, elects leaders and
-// changes in-sync sets as docs/architecture.md says, "A cluster"; what it decides is committed at once.
+// A test controller that registers and fences brokers, elects leaders and changes ISRs.
+// Its decisions commit at once.
 
 import type { InSyncChange, Outcome } from "@varve/api";
 import { emptyImage, type MetadataImage, type MetadataRecord, type PartitionImage, replayAll } from "@varve/metadata";

@@ -1,5 +1,5 @@
-// One seed's history of three replicas: writes, elections, deaths and power cuts, broken and delayed streams, brokers that hear late of what was
-// decided. When it is over everything is healed, and must become whole.
+// A seeded history of three replicas: writes, elections, crashes, stream faults and late metadata.
+// The cluster must converge once the faults stop.
 
 import { drawFaults, noFaults, Random } from "@varve/sim";
 import { lagTimeMaxMs, ReplicaCluster } from "./cluster.ts";

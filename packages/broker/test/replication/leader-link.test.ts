@@ -1,4 +1,4 @@
-// The way to a leader's broker: when it is opened, and when again.
+// Opening and reopening the stream to a leader.
 
 import type { ConnectPeer, LeaderMessage, PeerStreamEvents } from "@varve/api";
 import { ClusterError, defaults, toOffset, topicConfigTable, toTopicId } from "@varve/model";
@@ -43,9 +43,9 @@ function linking() {
 
 const broken = new ClusterError("NETWORK_EXCEPTION", "the connection broke");
 
-test("a stream is opened for the first partition, and closed behind the last", async () => {
+test("the stream opens for the first partition and closes after the last", async () => {
   const { link, opened, followership } = linking();
-  link.goTo("two:7071", "first");
+  link.setEndpoint("two:7071", "first");
   expect(opened).toEqual([]);
   link.follow(followership);
   link.follow(followership);
@@ -56,9 +56,9 @@ test("a stream is opened for the first partition, and closed behind the last", a
   expect(opened[0]!.isClosed).toBe(true);
 });
 
-test("a stream that does not last is opened again soon, then after pauses that grow to a second", async () => {
+test("a short-lived stream reopens with backoff of up to a second", async () => {
   const { world, link, opened, followership } = linking();
-  link.goTo("two:7071", "first");
+  link.setEndpoint("two:7071", "first");
   link.follow(followership);
   const pausesMs: number[] = [];
   for (let count = 1; count < 12; count += 1) {
@@ -72,13 +72,13 @@ test("a stream that does not last is opened again soon, then after pauses that g
   link.close();
 });
 
-test("a leader that has started again, or elsewhere, is gone to at once", async () => {
+test("reconnects at once when the leader restarts or moves", async () => {
   const { world, link, opened, followership } = linking();
-  link.goTo("two:7071", "first");
+  link.setEndpoint("two:7071", "first");
   link.follow(followership);
   opened[0]!.events.closed(broken);
-  link.goTo("two:7071", "second");
-  link.goTo("two:7072", "second");
+  link.setEndpoint("two:7071", "second");
+  link.setEndpoint("two:7072", "second");
   expect(opened.map(({ address, isClosed }) => [address, isClosed])).toEqual([
     ["two:7071", false],
     ["two:7071", true],

@@ -1,9 +1,9 @@
-// Three brokers copy from each other: what happens when one is slow, dies, comes back, or leads no longer; and random histories of all of it.
+// Replication among three brokers under scripted and random faults.
 
 import { emptyImage, replayAll } from "@varve/metadata";
 import { expect, test } from "vitest";
 import { Partitions } from "../../src/partitions.ts";
-import { inSyncRetryMsMax } from "../../src/replication/in-sync-changes.ts";
+import { inSyncRetryMsMax } from "../../src/replication/isr-updater.ts";
 import { Replication } from "../../src/replication/replication.ts";
 import { type ClusterOptions, lagTimeMaxMs, ReplicaCluster } from "./cluster.ts";
 import { type Counts, deeds, runHistory } from "./history.ts";
@@ -36,14 +36,14 @@ async function acknowledge(cluster: ReplicaCluster, count: number): Promise<void
   await cluster.world.runUntil(() => cluster.acknowledged === before + count, 30_000);
 }
 
-test("what is acknowledged is on every disk, and soon everybody knows that it is committed", () =>
+test("acked records are on every disk, and followers learn the high watermark", () =>
   withCluster({}, async (cluster) => {
     await acknowledge(cluster, 20);
     for (const { partition } of cluster.witnesses[0]!.copies.values()) expect(partition.log.durableEnd).toBe(partition.log.logEnd);
     await cluster.world.runUntil(() => cluster.isWhole, 1_000);
   }));
 
-test("a follower whose disk stands still holds writes up for the lag time and no longer, and joins again when it has caught up", () =>
+test("a stalled follower blocks writes only for the lag time, and rejoins once caught up", () =>
   withCluster({}, async (cluster) => {
     const { leader, replicas } = cluster.controller.state(0);
     const slow = replicas.find((node) => node !== leader)!;
@@ -56,7 +56,7 @@ test("a follower whose disk stands still holds writes up for the lag time and no
     await cluster.world.runUntil(() => cluster.isWhole, 10 * lagTimeMaxMs);
   }));
 
-test("the next leader goes on with everything that was acknowledged, and the one before cuts what was not", () =>
+test("the new leader keeps acked records, and the old one truncates the rest", () =>
   withCluster({}, async (cluster) => {
     const first = cluster.controller.state(0).leader!;
     await acknowledge(cluster, 5);
@@ -83,7 +83,7 @@ test("a broker that has lost its power catches up and is in sync again", () =>
     await cluster.world.runUntil(() => cluster.isWhole, 10_000);
   }));
 
-test("while the controller does not answer nobody leaves or joins a set, and then everybody who should does", () =>
+test("ISR changes wait for the controller to return", () =>
   withCluster({}, async (cluster) => {
     const leader = await leaderOf(cluster);
     const slow = cluster.ids.find((node) => node !== leader)!;
@@ -98,7 +98,7 @@ test("while the controller does not answer nobody leaves or joins a set, and the
     await cluster.world.runUntil(() => cluster.isWhole, 10_000);
   }));
 
-test("a broker that is alone leads, and plans nothing for followers that it does not have", () =>
+test("a single broker leads without scheduling follower checks", () =>
   withCluster({ brokers: 1 }, async (cluster) => {
     const { ports } = cluster.node(1);
     const timers: number[] = [];

@@ -1,5 +1,4 @@
-// Replication streams between the brokers of a test: messages that take their time and keep their order, windows that fill, connections that
-// break for one side long before the other hears of it. Whoever is dead hears nothing.
+// Simulated replication streams: ordered, delayed and flow-controlled, with one-sided failures.
 
 import type { ConnectPeer, FollowerMessage, LeaderMessage, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { ClusterError, type NodeId } from "@varve/model";

@@ -1,5 +1,4 @@
-// What a test knows of all copies of one partition, and what must hold of them after every event. It sees each append and cut of every log, and
-// each high watermark; numbers in brackets are the invariants of correctness.md 2.2.
+// Checks a partition's replication invariants against every append, truncation and high watermark.
 
 import type { PartitionLog } from "@varve/log";
 import type { PartitionImage } from "@varve/metadata";
@@ -83,7 +82,7 @@ export class Copy {
     };
   }
 
-  /** [P8] No log is cut below what it knows to be committed: there are no unclean elections here. */
+  /** Without unclean elections, no log is truncated below its high watermark. */
   #mayEndAt(end: Offset): void {
     const { highWatermark, log } = this.partition;
     if (end < highWatermark && log.logEnd > log.logStart)
@@ -109,7 +108,7 @@ export class Witness {
     return this.#committed.at(-1)?.end ?? 0;
   }
 
-  /** [P6] A write with acks=all was answered. */
+  /** Records an acknowledged acks=all write. */
   acknowledged(batch: Batch): void {
     // Its answer leaves in the very call in which the high watermark rises.
     this.check(undefined);
@@ -126,14 +125,13 @@ export class Witness {
   check(state: PartitionImage | undefined): void {
     for (const copy of this.copies.values()) copy.settle();
     for (const copy of this.copies.values()) if (copy.partition.role === "leader") this.#commit(copy);
-    // [P4, P7] What somebody knows to be committed is the same everywhere, and for ever.
+    // Committed records are identical on all replicas and never change.
     for (const copy of this.copies.values()) this.#compare(copy, copy.partition.highWatermark, "knows it to be committed");
-    // [P3, P5, P6] Whoever may lead next has all of it.
+    // Every electable replica has all committed records.
     for (const broker of state === undefined ? [] : [...state.inSyncReplicas, ...state.eligibleReplicas]) {
       const copy = this.copies.get(broker);
       if (copy === undefined) continue;
       this.#compare(copy, this.committedEnd, "may lead");
-      // [P15]
       const { logStart } = copy.partition.log;
       if (logStart < this.#deletedBelow)
         throw this.#violation(`${broker} may lead, and shows ${logStart} again, deleted below ${this.#deletedBelow}`);

@@ -5,10 +5,10 @@ import type { FollowerEntry, FollowerMessage, LeaderMessage, PeerStream, PeerStr
 import { ClusterError, type PartitionId, topicConfigTable } from "@varve/model";
 import type { Clock, Logger } from "@varve/runtime";
 import type { Followership } from "../followership.ts";
-import { Copy, type CopyStream } from "./copy.ts";
 import { replicationEntriesMax } from "./leader-stream.ts";
 import { LinkWindow } from "./link-window.ts";
 import { PartitionMap } from "./partition-map.ts";
+import { type FetcherStream, ReplicaFetcher } from "./replica-fetcher.ts";
 
 /** Batch bytes in flight or buffered per stream. A single batch may exceed it. */
 export const replicationWindowBytes = 4_194_304;
@@ -25,16 +25,16 @@ export interface FollowerStreamOptions {
   readonly closed: (error: ClusterError | undefined) => void;
 }
 
-export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStream {
+export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherStream {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly #stream: PeerStream<FollowerMessage>;
   readonly #closed: (error: ClusterError | undefined) => void;
   readonly #link: LinkWindow;
-  readonly #copies = new PartitionMap<Copy>();
+  readonly #fetchers = new PartitionMap<ReplicaFetcher>();
   /** Unsent "position" and "leave" entries, in order. */
-  #said: FollowerEntry[] = [];
-  readonly #secured = new Set<Copy>();
+  #outbox: FollowerEntry[] = [];
+  readonly #secured = new Set<ReplicaFetcher>();
   /** Credit not yet granted. The link window limits each grant. */
   #creditBytes = replicationWindowBytes;
   /** Credit granted but not yet used. */
@@ -43,7 +43,7 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
   #generation = 0;
   /** The transport's buffer is full. */
   #isFull = false;
-  #isDue = false;
+  #isFlushScheduled = false;
   #isClosed = false;
 
   constructor({ clock, logger, open, closed }: FollowerStreamOptions) {
@@ -58,16 +58,16 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
   follow(followership: Followership): void {
     const { id } = followership;
     this.#end(id);
-    this.#copies.set(id, new Copy(this, followership));
+    this.#fetchers.set(id, new ReplicaFetcher(this, followership));
   }
 
   /** Stops replicating a partition. */
   leave(id: PartitionId): void {
-    const copy = this.#copies.get(id);
-    if (copy === undefined) return;
-    const { generation, followership } = copy;
+    const fetcher = this.#fetchers.get(id);
+    if (fetcher === undefined) return;
+    const { generation, followership } = fetcher;
     this.#end(id);
-    if (generation > 0) this.say({ kind: "leave", id, leaderEpoch: followership.leaderEpoch, generation });
+    if (generation > 0) this.send({ kind: "leave", id, leaderEpoch: followership.leaderEpoch, generation });
   }
 
   message({ entries }: LeaderMessage): void {
@@ -82,16 +82,16 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
       return this.#stream.close(new ClusterError("INVALID_REQUEST", message));
     }
     for (const entry of entries) {
-      const copy = this.#copies.get(entry.id);
-      if (copy !== undefined) copy.take(entry);
+      const fetcher = this.#fetchers.get(entry.id);
+      if (fetcher !== undefined) fetcher.handleEntry(entry);
       else if (entry.kind === "batches") this.consumed(entry.byteLength);
     }
-    if (this.#isGrantDue) this.#leaveSoon();
+    if (this.#isGrantDue) this.#scheduleFlush();
   }
 
   room(): void {
     this.#isFull = false;
-    this.#leave();
+    this.#flush();
   }
 
   closed(error: ClusterError | undefined): void {
@@ -111,19 +111,19 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
     return this.#generation;
   }
 
-  say(entry: FollowerEntry): void {
-    this.#said.push(entry);
-    this.#leaveSoon();
+  send(entry: FollowerEntry): void {
+    this.#outbox.push(entry);
+    this.#scheduleFlush();
   }
 
-  secured(copy: Copy): void {
-    this.#secured.add(copy);
-    this.#leaveSoon();
+  secured(fetcher: ReplicaFetcher): void {
+    this.#secured.add(fetcher);
+    this.#scheduleFlush();
   }
 
   consumed(bytes: number): void {
     this.#creditBytes += bytes;
-    if (this.#isGrantDue) this.#leaveSoon();
+    if (this.#isGrantDue) this.#scheduleFlush();
   }
 
   get #grantBytes(): number {
@@ -135,35 +135,35 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, CopyStre
   }
 
   #end(id: PartitionId): void {
-    const copy = this.#copies.get(id);
-    if (copy === undefined) return;
-    copy.end();
-    this.#copies.delete(id);
-    this.#secured.delete(copy);
+    const fetcher = this.#fetchers.get(id);
+    if (fetcher === undefined) return;
+    fetcher.end();
+    this.#fetchers.delete(id);
+    this.#secured.delete(fetcher);
   }
 
   #stop(): void {
     this.#isClosed = true;
-    for (const copy of this.#copies.values()) copy.end();
+    for (const fetcher of this.#fetchers.values()) fetcher.end();
   }
 
   /** Flushes in a microtask, so that all partitions of a group commit share one message. */
-  #leaveSoon(): void {
-    if (this.#isDue || this.#isFull || this.#isClosed) return;
-    this.#isDue = true;
+  #scheduleFlush(): void {
+    if (this.#isFlushScheduled || this.#isFull || this.#isClosed) return;
+    this.#isFlushScheduled = true;
     void Promise.resolve().then(() => {
-      this.#isDue = false;
-      this.#leave();
+      this.#isFlushScheduled = false;
+      this.#flush();
     });
   }
 
-  #leave(): void {
+  #flush(): void {
     while (!this.#isFull && !this.#isClosed) {
-      const entries = this.#said.splice(0, replicationEntriesMax);
-      for (const copy of this.#secured) {
+      const entries = this.#outbox.splice(0, replicationEntriesMax);
+      for (const fetcher of this.#secured) {
         if (entries.length === replicationEntriesMax) break;
-        this.#secured.delete(copy);
-        const progress = copy.takeProgress();
+        this.#secured.delete(fetcher);
+        const progress = fetcher.takeProgress();
         if (progress !== undefined) entries.push(progress);
       }
       if (entries.length === 0 && !this.#isGrantDue) return;

@@ -15,12 +15,12 @@ import type {
 import type { ReadResult } from "@varve/log";
 import { ClusterError, type Failure, failureOf, type PartitionId, partitionKey } from "@varve/model";
 import { type Clock, DiskError, type Timer } from "@varve/runtime";
-import { comparePosition } from "../comparison.ts";
+import { comparePosition } from "../divergence.ts";
 import type { FollowerEnds } from "../leadership.ts";
 import type { Partition } from "../partition.ts";
-import { Feed, type FeedStream } from "./feed.ts";
 import { linkWindowBytesMin } from "./link-window.ts";
 import { PartitionMap } from "./partition-map.ts";
+import { ReplicaSender, type SenderStream } from "./replica-sender.ts";
 
 /** Batch bytes per message, and per catch-up read. A larger batch is sent alone. */
 export const replicationMessageBytesMax = 262_144;
@@ -31,7 +31,7 @@ export const coldReadsMax = 4;
 /** The cap on a follower's accumulated credit. */
 export const replicationCreditBytesMax = 67_108_864;
 /** The cap on unsent responses, against a follower that sends positions but never reads. */
-export const replicationAnswersMax = 200_000;
+export const replicationResponsesMax = 200_000;
 /** How long a watermark update waits for a batch to carry it. */
 export const watermarkDelayMs = 50;
 
@@ -44,25 +44,25 @@ export interface LeaderStreamOptions {
   readonly mayJoin: (partition: Partition) => void;
 }
 
-export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStream {
+export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderStream {
   readonly #options: LeaderStreamOptions;
-  readonly #feeds = new PartitionMap<Feed>();
+  readonly #senders = new PartitionMap<ReplicaSender>();
   /** Unsent responses, at most one per position. */
-  #answers: LeaderEntry[] = [];
+  #responses: LeaderEntry[] = [];
   /** Senders with an entry in the pending message. */
-  #message: Feed[] = [];
+  #message: ReplicaSender[] = [];
   #messageBytes = 0;
   /** Lagging senders, in round-robin order. */
-  readonly #queue = new Set<Feed>();
+  readonly #queue = new Set<ReplicaSender>();
   /** Lagging senders waiting for a disk read slot. */
-  readonly #cold = new Set<Feed>();
+  readonly #cold = new Set<ReplicaSender>();
   #reads = 0;
-  #stale: Feed[] = [];
+  #stale: ReplicaSender[] = [];
   #staleTimer: Timer | undefined;
   #creditBytes = 0;
   /** The transport's buffer is full. */
   #isFull = false;
-  #isDue = false;
+  #isFlushScheduled = false;
   #isClosed = false;
 
   constructor(options: LeaderStreamOptions) {
@@ -73,21 +73,21 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStre
     if (this.#isClosed) return;
     this.#creditBytes = Math.min(this.#creditBytes + creditBytes, replicationCreditBytesMax);
     for (const entry of entries) {
-      if (!this.#isClosed) this.#take(entry);
+      if (!this.#isClosed) this.#handleEntry(entry);
     }
-    this.#leaveSoon();
+    this.#scheduleFlush();
   }
 
   room(): void {
     this.#isFull = false;
-    this.#leave();
+    this.#flush();
   }
 
   closed(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#staleTimer?.cancel();
-    for (const feed of this.#feeds.values()) this.#detach(feed);
+    for (const sender of this.#senders.values()) this.#detach(sender);
   }
 
   /** Closes both ends. */
@@ -97,206 +97,211 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStre
     this.#options.stream.close(error);
   }
 
-  get takesBatches(): boolean {
+  get acceptsBatches(): boolean {
     return this.#queue.size === 0 && this.#hasCredit;
   }
 
-  put(feed: Feed, chunks: readonly Uint8Array[], byteLength: number): void {
+  put(sender: ReplicaSender, chunks: readonly Uint8Array[], byteLength: number): void {
     // Entries per message are capped, so flushing the pending bytes may take several sends.
     while (this.#messageBytes > 0 && this.#messageBytes + byteLength > replicationMessageBytesMax) this.#send();
-    for (const chunk of chunks) feed.chunks.push(chunk);
-    feed.byteLength += byteLength;
+    for (const chunk of chunks) sender.chunks.push(chunk);
+    sender.byteLength += byteLength;
     this.#messageBytes += byteLength;
     this.#creditBytes -= byteLength;
-    this.#mention(feed);
+    this.#addToMessage(sender);
   }
 
-  enqueue(feed: Feed): void {
-    if (feed.isReading || this.#cold.has(feed)) return;
-    this.#queue.add(feed);
-    this.#leaveSoon();
+  enqueue(sender: ReplicaSender): void {
+    if (sender.isReading || this.#cold.has(sender)) return;
+    this.#queue.add(sender);
+    this.#scheduleFlush();
   }
 
-  watermarksMoved(feed: Feed): void {
-    if (feed.isStale) return;
-    feed.isStale = true;
-    this.#stale.push(feed);
-    this.#staleTimer ??= this.#options.clock.setTimer(watermarkDelayMs, () => this.#tellWatermarks());
+  watermarksMoved(sender: ReplicaSender): void {
+    if (sender.isStale) return;
+    sender.isStale = true;
+    this.#stale.push(sender);
+    this.#staleTimer ??= this.#options.clock.setTimer(watermarkDelayMs, () => this.#sendWatermarks());
   }
 
-  ended(feed: Feed): void {
-    const failure: Failure = { code: "NOT_LEADER_OR_FOLLOWER", message: `${partitionKey(feed.subject.id)}: the epoch has ended here` };
-    this.#refuse(feed, failure);
+  ended(sender: ReplicaSender): void {
+    const failure: Failure = { code: "NOT_LEADER_OR_FOLLOWER", message: `${partitionKey(sender.subject.id)}: the leader epoch has ended` };
+    this.#reject(sender, failure);
   }
 
   get #hasCredit(): boolean {
     return this.#creditBytes > 0 && !this.#isFull && !this.#isClosed;
   }
 
-  #take(entry: FollowerEntry): void {
-    if (entry.kind === "position") return this.#compare(entry);
-    const feed = this.#feeds.get(entry.id);
+  #handleEntry(entry: FollowerEntry): void {
+    if (entry.kind === "position") return this.#handlePosition(entry);
+    const sender = this.#senders.get(entry.id);
     // Ignore entries from another epoch or generation.
-    if (feed?.subject.leaderEpoch !== entry.leaderEpoch || feed.subject.generation !== entry.generation) return;
-    if (entry.kind === "leave") return this.#end(feed);
-    this.#hear(feed, entry);
+    if (sender?.subject.leaderEpoch !== entry.leaderEpoch || sender.subject.generation !== entry.generation) return;
+    if (entry.kind === "leave") return this.#end(sender);
+    this.#handleProgress(sender, entry);
   }
 
-  #compare(entry: Extract<FollowerEntry, { kind: "position" }>): void {
+  #handlePosition(entry: Extract<FollowerEntry, { kind: "position" }>): void {
     const { id, leaderEpoch, generation } = entry;
     const subject: ReplicationSubject = { id, leaderEpoch, generation };
-    const before = this.#feeds.get(id);
+    const before = this.#senders.get(id);
     if (before !== undefined) this.#end(before);
     const partition = this.#options.find(id);
     if (partition === undefined) {
       const message = `${partitionKey(id)} is not on this broker`;
-      return this.#answer({ ...subject, kind: "refused", failure: { code: "UNKNOWN_TOPIC_OR_PARTITION", message } });
+      return this.#respond({ ...subject, kind: "refused", failure: { code: "UNKNOWN_TOPIC_OR_PARTITION", message } });
     }
     // The epochs must match: a leader of another epoch may yet have to truncate its own log.
     const led = partition.led(leaderEpoch);
-    if (led.kind === "failed") return this.#answer({ ...subject, kind: "refused", failure: led.failure });
+    if (led.kind === "failed") return this.#respond({ ...subject, kind: "refused", failure: led.failure });
     const comparison = comparePosition(partition.log, entry);
-    if (comparison.kind !== "matches") return this.#answer({ ...subject, ...comparison });
-    const feed = new Feed(this, subject, partition, led.leadership, entry.logEnd);
-    this.#feeds.set(id, feed);
-    this.#hear(feed, entry);
-    this.#mention(feed);
-    if (feed.next < partition.log.logEnd) this.enqueue(feed);
+    if (comparison.kind !== "matches") return this.#respond({ ...subject, ...comparison });
+    const sender = new ReplicaSender(this, subject, partition, led.leadership, entry.logEnd);
+    this.#senders.set(id, sender);
+    this.#handleProgress(sender, entry);
+    this.#addToMessage(sender);
+    if (sender.next < partition.log.logEnd) this.enqueue(sender);
   }
 
-  #hear(feed: Feed, ends: FollowerEnds): void {
+  #handleProgress(sender: ReplicaSender, ends: FollowerEnds): void {
     const { nodeId, incarnation } = this.#options.follower;
-    if (ends.durableEnd > ends.logEnd || ends.logEnd > feed.next) {
-      const claim = `${ends.durableEnd} of ${ends.logEnd} are durable, ${feed.next} was sent`;
-      return this.close(new ClusterError("INVALID_REQUEST", `${partitionKey(feed.subject.id)}: broker ${nodeId} claims that ${claim}`));
+    if (ends.durableEnd > ends.logEnd || ends.logEnd > sender.next) {
+      const claim = `${ends.durableEnd} of ${ends.logEnd} are durable, ${sender.next} was sent`;
+      return this.close(new ClusterError("INVALID_REQUEST", `${partitionKey(sender.subject.id)}: broker ${nodeId} claims that ${claim}`));
     }
-    if (feed.leadership.hear(nodeId, incarnation, ends)) this.#options.mayJoin(feed.partition);
+    if (sender.leadership.updateFollowerState(nodeId, incarnation, ends)) this.#options.mayJoin(sender.partition);
   }
 
-  #answer(entry: LeaderEntry): void {
-    if (this.#answers.length === replicationAnswersMax) {
-      return this.close(new ClusterError("THROTTLING_QUOTA_EXCEEDED", `${replicationAnswersMax} answers to positions were not read`));
+  #respond(entry: LeaderEntry): void {
+    if (this.#responses.length === replicationResponsesMax) {
+      return this.close(
+        new ClusterError(
+          "THROTTLING_QUOTA_EXCEEDED",
+          `${replicationResponsesMax} position responses are unread; the follower is not reading`,
+        ),
+      );
     }
-    this.#answers.push(entry);
-    this.#leaveSoon();
+    this.#responses.push(entry);
+    this.#scheduleFlush();
   }
 
-  #refuse(feed: Feed, failure: Failure): void {
-    this.#end(feed);
-    this.#answer({ ...feed.subject, kind: "refused", failure });
+  #reject(sender: ReplicaSender, failure: Failure): void {
+    this.#end(sender);
+    this.#respond({ ...sender.subject, kind: "refused", failure });
   }
 
-  #detach(feed: Feed): void {
-    feed.end();
-    feed.leadership.lost(this.#options.follower.nodeId);
+  #detach(sender: ReplicaSender): void {
+    sender.end();
+    sender.leadership.followerDisconnected(this.#options.follower.nodeId);
   }
 
-  #end(feed: Feed): void {
-    this.#detach(feed);
-    this.#feeds.delete(feed.subject.id);
-    this.#queue.delete(feed);
-    this.#cold.delete(feed);
-    if (feed.fetched !== undefined) this.#readIsOver(feed);
+  #end(sender: ReplicaSender): void {
+    this.#detach(sender);
+    this.#senders.delete(sender.subject.id);
+    this.#queue.delete(sender);
+    this.#cold.delete(sender);
+    if (sender.fetched !== undefined) this.#releaseReadSlot(sender);
     // This sender may have been next for a read slot; pass it on.
     else this.#nextCold();
   }
 
   /** Adds an entry to the pending message. Every entry carries the latest watermarks. */
-  #mention(feed: Feed): void {
-    if (!feed.isInMessage) {
-      feed.isInMessage = true;
-      this.#message.push(feed);
+  #addToMessage(sender: ReplicaSender): void {
+    if (!sender.isInMessage) {
+      sender.isInMessage = true;
+      this.#message.push(sender);
     }
-    this.#leaveSoon();
+    this.#scheduleFlush();
   }
 
-  #tellWatermarks(): void {
+  #sendWatermarks(): void {
     this.#staleTimer = undefined;
     const stale = this.#stale;
     this.#stale = [];
-    for (const feed of stale) {
-      feed.isStale = false;
-      if (!feed.isOver && !feed.isUpToDate) this.#mention(feed);
+    for (const sender of stale) {
+      sender.isStale = false;
+      if (!sender.isEnded && !sender.isUpToDate) this.#addToMessage(sender);
     }
   }
 
   /** Flushes at the end of the event loop turn, to coalesce its appends. */
-  #leaveSoon(): void {
-    if (this.#isDue || this.#isFull) return;
-    this.#isDue = true;
+  #scheduleFlush(): void {
+    if (this.#isFlushScheduled || this.#isFull) return;
+    this.#isFlushScheduled = true;
     this.#options.clock.defer(() => {
-      this.#isDue = false;
-      this.#leave();
+      this.#isFlushScheduled = false;
+      this.#flush();
     });
   }
 
-  #leave(): void {
+  #flush(): void {
     // A sender that still lags is re-queued, and this loop visits it again.
-    for (const feed of this.#queue) {
+    for (const sender of this.#queue) {
       if (!this.#hasCredit) break;
-      this.#queue.delete(feed);
-      this.#serve(feed);
+      this.#queue.delete(sender);
+      this.#serve(sender);
     }
-    while (!this.#isFull && !this.#isClosed && (this.#answers.length > 0 || this.#message.length > 0)) this.#send();
+    while (!this.#isFull && !this.#isClosed && (this.#responses.length > 0 || this.#message.length > 0)) this.#send();
   }
 
-  #serve(feed: Feed): void {
-    const { log, config } = feed.partition;
-    if (feed.fetched !== undefined) {
-      const { fetched } = feed;
-      this.#readIsOver(feed);
-      if (fetched.kind === "failed") return this.#refuse(feed, fetched.failure);
-      return this.#serveResult(feed, fetched);
+  #serve(sender: ReplicaSender): void {
+    const { log, config } = sender.partition;
+    if (sender.fetched !== undefined) {
+      const { fetched } = sender;
+      this.#releaseReadSlot(sender);
+      if (fetched.kind === "failed") return this.#reject(sender, fetched.failure);
+      return this.#serveResult(sender, fetched);
     }
-    if (this.#reads >= coldReadsMax && log.isOnDiskOnly(feed.next)) {
-      this.#cold.add(feed);
+    if (this.#reads >= coldReadsMax && log.isOnDiskOnly(sender.next)) {
+      this.#cold.add(sender);
       return;
     }
     try {
       // Cap reads at `segment.bytes`, so that the follower rolls segments near where the leader
       // does.
       const bytesMax = Math.min(replicationMessageBytesMax, config["segment.bytes"], Math.max(this.#creditBytes, linkWindowBytesMin));
-      const read = log.read(feed.next, bytesMax, log.logEnd);
-      if (read instanceof Promise) void this.#fetch(feed, read);
-      else this.#serveResult(feed, read);
+      const read = log.read(sender.next, bytesMax, log.logEnd);
+      if (read instanceof Promise) void this.#fetch(sender, read);
+      else this.#serveResult(sender, read);
     } catch (error) {
-      this.#refuse(feed, failureOf(error));
+      this.#reject(sender, failureOf(error));
     }
   }
 
-  #serveResult(feed: Feed, read: ReadResult): void {
+  #serveResult(sender: ReplicaSender, read: ReadResult): void {
     switch (read.kind) {
       case "batches":
         if (read.byteLength === 0) return;
-        feed.next = read.nextOffset;
-        this.put(feed, read.chunks, read.byteLength);
-        if (feed.next < feed.partition.log.logEnd) this.enqueue(feed);
+        sender.next = read.nextOffset;
+        this.put(sender, read.chunks, read.byteLength);
+        if (sender.next < sender.partition.log.logEnd) this.enqueue(sender);
         return;
       case "damaged":
-        return this.#refuse(feed, { code: "CORRUPT_MESSAGE", message: read.error.message });
+        return this.#reject(sender, { code: "CORRUPT_MESSAGE", message: read.error.message });
       case "out-of-range":
         // Retention has overtaken the follower.
-        this.#end(feed);
-        return this.#answer({ ...feed.subject, kind: "out-of-range", logStart: read.logStart });
+        this.#end(sender);
+        return this.#respond({ ...sender.subject, kind: "out-of-range", logStart: read.logStart });
     }
   }
 
-  async #fetch(feed: Feed, read: Promise<ReadResult>): Promise<void> {
-    feed.isReading = true;
+  async #fetch(sender: ReplicaSender, read: Promise<ReadResult>): Promise<void> {
+    sender.isReading = true;
     this.#reads += 1;
     try {
-      feed.fetched = await read;
+      sender.fetched = await read;
     } catch (error) {
       const isDisk = error instanceof DiskError;
-      feed.fetched = { kind: "failed", failure: isDisk ? { code: "KAFKA_STORAGE_ERROR", message: error.message } : failureOf(error) };
+      sender.fetched = { kind: "failed", failure: isDisk ? { code: "KAFKA_STORAGE_ERROR", message: error.message } : failureOf(error) };
     }
-    feed.isReading = false;
-    if (feed.isOver) this.#readIsOver(feed);
-    else this.enqueue(feed);
+    sender.isReading = false;
+    if (sender.isEnded) this.#releaseReadSlot(sender);
+    else this.enqueue(sender);
   }
 
-  #readIsOver(feed: Feed): void {
-    feed.fetched = undefined;
+  #releaseReadSlot(sender: ReplicaSender): void {
+    sender.fetched = undefined;
     this.#reads -= 1;
     this.#nextCold();
   }
@@ -309,12 +314,12 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, FeedStre
   }
 
   #send(): void {
-    const entries = this.#answers.splice(0, replicationEntriesMax);
-    const feeds = this.#message.splice(0, replicationEntriesMax - entries.length);
-    for (const feed of feeds) {
-      const { isOver, byteLength } = feed;
-      const entry = feed.takeEntry();
-      if (!isOver) entries.push(entry);
+    const entries = this.#responses.splice(0, replicationEntriesMax);
+    const senders = this.#message.splice(0, replicationEntriesMax - entries.length);
+    for (const sender of senders) {
+      const { isEnded, byteLength } = sender;
+      const entry = sender.takeEntry();
+      if (!isEnded) entries.push(entry);
       else this.#creditBytes += byteLength;
     }
     if (this.#message.length === 0) this.#messageBytes = 0;

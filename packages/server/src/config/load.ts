@@ -88,7 +88,7 @@ function contradictions(config: ServerConfig): readonly string[] {
   ];
   for (const [key, address] of listeners) {
     const host = hostOf(address);
-    if (host === undefined) problems.push(`${key} is host:port, not "${address}"`);
+    if (host === undefined) problems.push(`${key} must be host:port, not "${address}"`);
     else if (!config.insecure && !isLoopback(host)) {
       problems.push(
         `${key} ${address} is not loopback: there is no encryption and no authentication yet, so this needs --insecure (or VARVE_INSECURE=true)`,
@@ -97,13 +97,15 @@ function contradictions(config: ServerConfig): readonly string[] {
   }
   for (const key of ["advertised.listener", "advertised.cluster.listener"] as const) {
     for (const address of [config[key]].flat()) {
-      if (address !== "" && hostOf(address) === undefined) problems.push(`${key} is host:port, not ${JSON.stringify(address)}`);
+      if (address !== "" && hostOf(address) === undefined) problems.push(`${key} must be host:port, not ${JSON.stringify(address)}`);
     }
   }
   const { length } = config["advertised.listener"];
-  if (config.listener.length === 0 && config.roles.includes("broker")) problems.push("listener is empty: a broker has one at least");
+  if (config.listener.length === 0 && config.roles.includes("broker")) problems.push("listener is empty: a broker needs at least one");
   if (length !== 0 && length !== config.listener.length) {
-    problems.push(`advertised.listener has ${length} addresses and listener ${config.listener.length}: one for each, in their order`);
+    problems.push(
+      `advertised.listener has ${length} addresses and listener ${config.listener.length}: give one per listener, in the same order`,
+    );
   }
   return [...problems, ...clusterProblems(config)];
 }

@@ -18,15 +18,15 @@ export function clusterProblems(config: ServerConfig): readonly string[] {
   const key = "controller.quorum.voters";
   const texts = config[key];
   const isController = config.roles.includes("controller");
-  if (config.roles.length === 0) return ["roles: a process is a broker, a controller or both"];
+  if (config.roles.length === 0) return ["roles: must include broker, controller or both"];
   if (texts.length === 0) {
     if (isController && config.roles.includes("broker")) return [];
-    return [`roles: a node that is a cluster by itself is broker and controller; for roles apart name the controllers in ${key}`];
+    return [`roles: a standalone node must be both broker and controller; to separate the roles, set ${key}`];
   }
   const problems: string[] = [];
   const voters = texts.flatMap((text) => {
     const voter = parseVoter(text);
-    if (voter === undefined) problems.push(`${key}: each is id@host:port, not "${text}"`);
+    if (voter === undefined) problems.push(`${key}: each entry must be id@host:port, not "${text}"`);
     return voter ?? [];
   });
   const ids = voters.map(({ nodeId }) => nodeId);
@@ -37,22 +37,22 @@ export function clusterProblems(config: ServerConfig): readonly string[] {
     problems.push(
       `${key} names only controller ${ids[0]}, and this controller is ${config["node.id"]}: to grow the quorum, list all controllers on every node`,
     );
-  if (!isController && isNamed) problems.push(`${key} names node ${config["node.id"]}, which has not the role of a controller`);
+  if (!isController && isNamed) problems.push(`${key} names node ${config["node.id"]}, which lacks the controller role`);
   if (config["cluster.id"] === "") {
     problems.push(
-      "cluster.id is needed where there are several nodes: the same for all of them; `varve cluster id` draws one, and a node with data keeps the one in its meta.properties",
+      "cluster.id is needed in a multi-node cluster and must match on all nodes; `varve cluster id` generates one, and a node with data keeps the one in its meta.properties",
     );
   }
   const address = config["advertised.cluster.listener"] || config["cluster.listener"];
   if (isWildcard(hostOf(address) ?? ""))
     problems.push(
-      `advertised.cluster.listener is needed, for other nodes cannot connect to ${address}: set it to where they reach this one`,
+      `advertised.cluster.listener is needed because other nodes cannot connect to ${address}: set it to an address they can reach`,
     );
   const intervalMs = config["broker.heartbeat.interval.ms"];
   const timeoutMs = config["broker.session.timeout.ms"];
   // The controller counts a heartbeat as missed after half the session timeout.
   if (2 * intervalMs >= timeoutMs)
-    problems.push(`broker.heartbeat.interval.ms is less than half of broker.session.timeout.ms, not ${intervalMs} of ${timeoutMs}`);
+    problems.push(`broker.heartbeat.interval.ms must be less than half of broker.session.timeout.ms, not ${intervalMs} of ${timeoutMs}`);
   return problems;
 }
 

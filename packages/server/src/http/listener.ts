@@ -16,7 +16,7 @@ export async function serveHttp(address: string, observed: Observed): Promise<Ht
   const server = createServer(
     { requestTimeout: requestTimeoutMs, headersTimeout: requestTimeoutMs, maxHeaderSize: 8192 },
     (request, response) => {
-      answer(request, response, observed).catch((error: unknown) => {
+      respond(request, response, observed).catch((error: unknown) => {
         observed.logger.error("an HTTP request failed", { error: error instanceof Error ? error : new Error(String(error)) });
         response.destroy();
       });
@@ -41,12 +41,12 @@ export async function serveHttp(address: string, observed: Observed): Promise<Ht
   };
 }
 
-async function answer(request: IncomingMessage, response: ServerResponse, observed: Observed): Promise<void> {
+async function respond(request: IncomingMessage, response: ServerResponse, observed: Observed): Promise<void> {
   const { pathname, searchParams } = new URL(request.url ?? "/", "http://localhost");
   const send = (status: number, type: string, body: string) => {
     response.writeHead(status, { "content-type": type, "cache-control": "no-store" }).end(request.method === "HEAD" ? undefined : body);
   };
-  if (request.method !== "GET" && request.method !== "HEAD") return send(405, "text/plain", "only GET is answered here\n");
+  if (request.method !== "GET" && request.method !== "HEAD") return send(405, "text/plain", "only GET and HEAD are supported\n");
   switch (pathname) {
     case "/livez":
       return send(200, "text/plain", "live\n");

@@ -1,4 +1,4 @@
-// Who says where a partition ends leads it still: also one that was cut off, and has not heard yet what became of its partitions.
+// The read barrier that stops a deposed leader from reporting a stale end offset.
 
 import type { ListOffsetsEntry } from "@varve/api";
 import { ClusterError } from "@varve/model";
@@ -16,7 +16,7 @@ async function ask({ broker }: Rig, position: Position): Promise<string> {
 
 const ends: readonly Position[] = [{ kind: "latest" }, { kind: "timestamp", timestampMs: 0 }];
 
-test("an end is told when everything is in force here that was committed before the question", async () => {
+test("the end offset waits for previously committed metadata to apply", async () => {
   for (const position of ends) {
     await withBroker(machine(), new FakeController(topicRecords()), async (rig) => {
       const { controller, sleep, commit } = rig;
@@ -34,7 +34,7 @@ test("an end is told when everything is in force here that was committed before 
   }
 });
 
-test("where no controller answers the end is not told; the start is", () =>
+test("without a controller only the start offset is available", () =>
   withBroker(machine(), new FakeController(topicRecords()), async (rig) => {
     rig.controller.api.committedIndex = async () => {
       throw new ClusterError("NOT_CONTROLLER", "nobody leads");

@@ -5,16 +5,16 @@ import type { FetchEntry, FetchRequest, FetchResult } from "@varve/api";
 import type { ReadResult } from "@varve/log";
 import type { Leadership, Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
-import type { Patience } from "../fetch-room.ts";
-import { damageFailure, unreadable } from "./unreadable.ts";
+import type { WaitLimit } from "../fetch-budget.ts";
+import { corruptionFailure, unreadable } from "./unreadable.ts";
 
-export class Gathering {
+export class FetchAttempt {
   readonly #context: BrokerContext;
   readonly #request: FetchRequest;
-  readonly #patience: Patience;
+  readonly #waitLimit: WaitLimit;
   #bytesMax: number;
   /** Reserved once from the turn budget, and once from the disk budget if needed. */
-  #roomBytes = 0;
+  #reservedBytes = 0;
   #hasDisk = false;
   /** Bytes charged to the budget. An oversized first batch takes this above the reservation. */
   #countedBytes = 0;
@@ -22,10 +22,10 @@ export class Gathering {
   #hasFailure = false;
   #isFull = false;
 
-  constructor(context: BrokerContext, request: FetchRequest, patience: Patience) {
+  constructor(context: BrokerContext, request: FetchRequest, waitLimit: WaitLimit) {
     this.#context = context;
     this.#request = request;
-    this.#patience = patience;
+    this.#waitLimit = waitLimit;
     this.#bytesMax = this.#bytesMaxNow();
   }
 
@@ -40,20 +40,20 @@ export class Gathering {
 
   /** Call only once. */
   async run(): Promise<readonly FetchResult[]> {
-    const { fetchRoom } = this.#context;
+    const { fetchBudget } = this.#context;
     const { entries } = this.#request;
-    const askedBytes = entries.reduce((bytes, { maxBytes }) => bytes + maxBytes, 0);
-    this.#roomBytes = Math.min(this.#bytesMax, askedBytes);
-    this.#countedBytes = this.#roomBytes;
-    const entering = fetchRoom.enterTurn(this.#roomBytes, this.#patience.signal);
-    if (entering !== true) {
-      if (!(await entering)) return entries.map((entry) => this.#nothing(entry));
+    const requestedBytes = entries.reduce((bytes, { maxBytes }) => bytes + maxBytes, 0);
+    this.#reservedBytes = Math.min(this.#bytesMax, requestedBytes);
+    this.#countedBytes = this.#reservedBytes;
+    const reservation = fetchBudget.reserveTurn(this.#reservedBytes, this.#waitLimit.signal);
+    if (reservation !== true) {
+      if (!(await reservation)) return entries.map((entry) => this.#emptyResult(entry));
       this.#bytesMax = Math.min(this.#bytesMax, this.#bytesMaxNow());
     }
     try {
       return await this.#readAll(entries);
     } finally {
-      if (this.#hasDisk) fetchRoom.leaveDisk(this.#roomBytes);
+      if (this.#hasDisk) fetchBudget.releaseDisk(this.#reservedBytes);
     }
   }
 
@@ -61,17 +61,17 @@ export class Gathering {
     const results: FetchResult[] = [];
     const postponed: number[] = [];
     for (const [at, entry] of entries.entries()) {
-      const hasRoom = this.#hasRoomFor(entry);
-      if (!hasRoom) postponed.push(at);
-      results.push(hasRoom ? await this.#read(entry) : this.#nothing(entry));
+      const hasBudget = this.#tryReserve(entry);
+      if (!hasBudget) postponed.push(at);
+      results.push(hasBudget ? await this.#read(entry) : this.#emptyResult(entry));
     }
     if (postponed.length === 0) return results;
     // Return records already read instead of holding them while waiting for disk budget.
     this.#isFull ||= this.#bytes > 0;
     if (this.#isFull || this.#hasFailure) return results;
-    this.#hasDisk = this.#hasDisk || (await this.#context.fetchRoom.takeDisk(this.#roomBytes, this.#patience));
+    this.#hasDisk = this.#hasDisk || (await this.#context.fetchBudget.reserveDisk(this.#reservedBytes, this.#waitLimit));
     this.#bytesMax = Math.min(this.#bytesMax, this.#bytesMaxNow());
-    for (const at of postponed) results[at] = this.#hasDisk ? await this.#read(entries[at]!) : this.#nothing(entries[at]!);
+    for (const at of postponed) results[at] = this.#hasDisk ? await this.#read(entries[at]!) : this.#emptyResult(entries[at]!);
     return results;
   }
 
@@ -84,7 +84,7 @@ export class Gathering {
 
   async #resultAt(entry: FetchEntry): Promise<FetchResult> {
     // The first partition that has records may exceed the bound by one batch; the others fit into what is left.
-    if (this.#hasNoneLeft) return this.#nothing(entry);
+    if (this.#isAtLimit) return this.#emptyResult(entry);
     const left = Math.max(0, this.#bytesMax - this.#bytes);
     const led = this.#led(entry);
     if (led.kind === "failed") return led;
@@ -92,7 +92,7 @@ export class Gathering {
     const { highWatermark } = leadership;
     if (entry.from > highWatermark) {
       // A new leader's high watermark may trail the consumer's offset, so wait instead of failing.
-      return entry.from <= partition.log.logEnd ? this.#nothing(entry) : outOfRange(leadership, partition, entry);
+      return entry.from <= partition.log.logEnd ? this.#emptyResult(entry) : outOfRange(leadership, partition, entry);
     }
     const reading = partition.read(leadership, entry.from, Math.min(entry.maxBytes, left));
     // Await only disk reads, so that cached reads finish in this turn.
@@ -103,28 +103,28 @@ export class Gathering {
     const isTooMuch = this.#bytes > 0 && read.byteLength > left;
     // Committed data did not fit, so waiting would add nothing.
     if (isTooMuch || (read.byteLength > 0 && read.nextOffset < highWatermark)) this.#isFull = true;
-    return isTooMuch ? this.#nothing(entry) : resultOf(leadership, partition, entry, read);
+    return isTooMuch ? this.#emptyResult(entry) : resultOf(leadership, partition, entry, read);
   }
 
   /** Charges the excess of an oversized first batch, which is always returned whole. */
   #count(bytes: number): void {
     if (bytes <= this.#countedBytes) return;
-    this.#context.fetchRoom.exceed(bytes - this.#countedBytes);
+    this.#context.fetchBudget.exceed(bytes - this.#countedBytes);
     this.#countedBytes = bytes;
   }
 
   /** Whether the entry can be read now. Reserves disk budget if its data is not cached. */
-  #hasRoomFor(entry: FetchEntry): boolean {
-    const { fetchRoom } = this.#context;
-    if (this.#hasDisk || this.#hasNoneLeft) return true;
+  #tryReserve(entry: FetchEntry): boolean {
+    const { fetchBudget } = this.#context;
+    if (this.#hasDisk || this.#isAtLimit) return true;
     const led = this.#led(entry);
     if (led.kind === "failed" || entry.from >= led.leadership.highWatermark || !led.partition.log.isOnDiskOnly(entry.from)) return true;
-    if (!fetchRoom.hasDisk(this.#roomBytes)) return false;
-    this.#hasDisk = fetchRoom.takeDisk(this.#roomBytes, this.#patience) === true;
+    if (!fetchBudget.hasDisk(this.#reservedBytes)) return false;
+    this.#hasDisk = fetchBudget.reserveDisk(this.#reservedBytes, this.#waitLimit) === true;
     return this.#hasDisk;
   }
 
-  get #hasNoneLeft(): boolean {
+  get #isAtLimit(): boolean {
     return this.#bytes > 0 && this.#bytes >= this.#bytesMax;
   }
 
@@ -132,7 +132,7 @@ export class Gathering {
     return this.#context.partitions.led(entry.id, entry.leaderEpoch);
   }
 
-  #nothing(entry: FetchEntry): FetchResult {
+  #emptyResult(entry: FetchEntry): FetchResult {
     const led = this.#led(entry);
     if (led.kind === "failed") return led;
     const { leadership, partition } = led;
@@ -145,12 +145,12 @@ export class Gathering {
 }
 
 function resultOf(leadership: Leadership, partition: Partition, entry: FetchEntry, read: ReadResult): FetchResult {
-  const marks = { highWatermark: leadership.highWatermark, logStart: partition.log.logStart };
+  const bounds = { highWatermark: leadership.highWatermark, logStart: partition.log.logStart };
   switch (read.kind) {
     case "batches":
-      return { kind: "batches", ...marks, chunks: read.chunks, byteLength: read.byteLength };
+      return { kind: "batches", ...bounds, chunks: read.chunks, byteLength: read.byteLength };
     case "damaged":
-      return { kind: "failed", ...marks, failure: damageFailure(leadership, read), resumeAt: read.resumeAt };
+      return { kind: "failed", ...bounds, failure: corruptionFailure(leadership, read), resumeAt: read.resumeAt };
     case "out-of-range":
       return outOfRange(leadership, partition, entry);
   }

@@ -1,9 +1,9 @@
-// Where logs part: what a leader answers and where a follower cuts, in cases of the KIPs and in random pairs of logs.
+// Divergence detection and truncation, for the KIPs' cases and random pairs of logs.
 
 import { toOffset } from "@varve/model";
 import { Random } from "@varve/sim";
 import { describe, expect, test } from "vitest";
-import { comparePosition, cutAt } from "../src/comparison.ts";
+import { comparePosition, truncationFor } from "../src/divergence.ts";
 import { LogInMemory } from "./log-in-memory.ts";
 
 const log = (...epochs: readonly number[]) => new LogInMemory().fill(...epochs);
@@ -16,7 +16,7 @@ describe("a position", () => {
     expect(comparePosition(log(1, 1, 2, 2), positionOf(log()))).toEqual({ kind: "matches" });
   });
 
-  test("behind the leader's end of that epoch is told where it ends", () => {
+  test("past the leader's end of that epoch gets that end offset", () => {
     expect(comparePosition(log(1, 2), positionOf(log(1, 1, 1)))).toEqual({ kind: "diverging", epoch: 1, endOffset: 1 });
   });
 
@@ -36,23 +36,23 @@ describe("a position", () => {
 });
 
 describe("a follower", () => {
-  test("cuts at the lower of the leader's end and its own of that epoch", () => {
-    expect(cutAt(log(1, 1, 1, 3), { epoch: 1, endOffset: toOffset(2) })).toEqual({ kind: "truncate", end: 2 });
-    expect(cutAt(log(1, 1, 3, 3), { epoch: 1, endOffset: toOffset(4) })).toEqual({ kind: "truncate", end: 2 });
+  test("truncates to the lower of the two epoch ends", () => {
+    expect(truncationFor(log(1, 1, 1, 3), { epoch: 1, endOffset: toOffset(2) })).toEqual({ kind: "truncate", end: 2 });
+    expect(truncationFor(log(1, 1, 3, 3), { epoch: 1, endOffset: toOffset(4) })).toEqual({ kind: "truncate", end: 2 });
   });
 
-  test("of which the leader knows nothing begins again", () => {
-    expect(cutAt(log(2, 3), { epoch: undefined, endOffset: toOffset(0) })).toEqual({ kind: "reset", start: 0 });
-    expect(cutAt(log(2, 3), { epoch: 1, endOffset: toOffset(2) })).toEqual({ kind: "reset", start: 0 });
+  test("resets if the leader knows none of its epochs", () => {
+    expect(truncationFor(log(2, 3), { epoch: undefined, endOffset: toOffset(0) })).toEqual({ kind: "reset", start: 0 });
+    expect(truncationFor(log(2, 3), { epoch: 1, endOffset: toOffset(2) })).toEqual({ kind: "reset", start: 0 });
   });
 
-  test("cuts nothing for an answer that contradicts its log", () => {
-    expect(cutAt(log(1, 1), { epoch: 1, endOffset: toOffset(2) })).toBeUndefined();
-    expect(cutAt(log(1, 1), { epoch: 5, endOffset: toOffset(9) })).toBeUndefined();
+  test("ignores a response that contradicts its log", () => {
+    expect(truncationFor(log(1, 1), { epoch: 1, endOffset: toOffset(2) })).toBeUndefined();
+    expect(truncationFor(log(1, 1), { epoch: 5, endOffset: toOffset(9) })).toBeUndefined();
   });
 });
 
-test("in random pairs of logs the follower ends where the two have parted, neither before nor behind", async () => {
+test("in random pairs of logs the follower truncates exactly to the divergence", async () => {
   for (let seed = 1; seed <= 2_000; seed += 1) {
     const random = new Random(seed, "logs");
     // Epochs are of one leader each: two logs that share an epoch at one offset share all before it.
@@ -63,7 +63,7 @@ test("in random pairs of logs the follower ends where the two have parted, neith
       expect(rounds, `seed ${seed}`).toBeLessThan(8);
       const comparison = comparePosition(leader, positionOf(follower));
       if (comparison.kind !== "diverging") break;
-      const cut = cutAt(follower, comparison)!;
+      const cut = truncationFor(follower, comparison)!;
       if (cut.kind === "truncate") await follower.truncateTo(cut.end);
       else await follower.resetTo(cut.start);
     }

@@ -4,14 +4,14 @@ import { type Ports, sleep } from "@varve/runtime";
 
 /** Far below the threshold for appends, because only a running node can delete data. */
 const startFreeBytesMin = 1_048_576;
-const lookIntervalMs = 1_000;
+const pollIntervalMs = 1_000;
 
 /**
  * Resolves once there is enough space to attempt a start, which may still run out.
  * @param diskFreeBytesMin the threshold for appends; startup never waits for more.
  * @throws {DiskError}; the signal's reason.
  */
-export async function waitForRoom(
+export async function waitForDiskSpace(
   { disk, clock, logger }: Pick<Ports, "disk" | "clock" | "logger">,
   diskFreeBytesMin: number,
   signal: AbortSignal,
@@ -19,10 +19,10 @@ export async function waitForRoom(
   const freeBytesMin = Math.min(startFreeBytesMin, diskFreeBytesMin);
   let { freeBytes } = await disk.space();
   if (freeBytes >= freeBytesMin) return;
-  logger.warn("the disk is full: the start waits for room", { freeBytes, freeBytesMin });
+  logger.warn("the disk is full; waiting for free space before starting", { freeBytes, freeBytesMin });
   while (freeBytes < freeBytesMin) {
-    await sleep(clock, lookIntervalMs, signal);
+    await sleep(clock, pollIntervalMs, signal);
     ({ freeBytes } = await disk.space());
   }
-  logger.info("the disk has room: the start goes on", { freeBytes });
+  logger.info("disk space is available; resuming startup", { freeBytes });
 }

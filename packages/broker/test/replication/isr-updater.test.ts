@@ -1,11 +1,11 @@
-// Requests for in-sync sets: how many partitions go into one, what becomes of those that nobody answers, and who is not asked for.
+// Batching, retries and eligibility of ISR change requests.
 
 import type { InSyncChange, Outcome } from "@varve/api";
 import { ClusterError, defaults, toOffset, topicConfigTable, toTopicId } from "@varve/model";
 import { Partition } from "@varve/partition";
 import { createWorld } from "@varve/sim";
 import { expect, test } from "vitest";
-import { InSyncChanges, inSyncAnswerMsMax, inSyncChangesMax, inSyncRetryMsMax } from "../../src/replication/in-sync-changes.ts";
+import { IsrUpdater, inSyncChangesMax, inSyncRetryMsMax, inSyncTimeoutMs } from "../../src/replication/isr-updater.ts";
 
 type Answer = readonly Outcome<{ readonly partitionEpoch: number }>[];
 
@@ -29,7 +29,7 @@ function asking(count: number, answer: (changes: readonly InSyncChange[], signal
   const world = createWorld({ seed: 1, turn, compression: {} as never });
   const { clock, logger, metrics } = world.node("broker").ports;
   const requests: (readonly InSyncChange[])[] = [];
-  const changes = new InSyncChanges({
+  const changes = new IsrUpdater({
     clock,
     logger,
     lagTimeMaxMs: 1_000_000,
@@ -44,7 +44,7 @@ function asking(count: number, answer: (changes: readonly InSyncChange[], signal
     const partition = new Partition("orders", idleLog(number), defaults(topicConfigTable));
     partition.lead({ leader: 1, leaderEpoch: 3, partitionEpoch: 7, replicas: [1, 2], inSyncReplicas: [1] });
     const led = partition.led(undefined);
-    if (led.kind === "leader") led.leadership.hear(2, "heard", { logEnd: toOffset(0), durableEnd: toOffset(0) });
+    if (led.kind === "leader") led.leadership.updateFollowerState(2, "heard", { logEnd: toOffset(0), durableEnd: toOffset(0) });
     return partition;
   });
   return { world, changes, partitions, requests };
@@ -61,7 +61,7 @@ test("changes of many partitions go out together, 1,000 in one request", async (
   changes.close();
 });
 
-test("a follower is asked for in the life in which it was heard", async () => {
+test("a proposal names the incarnation that the follower reported from", async () => {
   const { world, changes, partitions, requests } = asking(1, granted);
   changes.watch(partitions[0]!);
   await world.runFor(10);
@@ -73,7 +73,7 @@ test("a follower is asked for in the life in which it was heard", async () => {
   changes.close();
 });
 
-test("a follower that has everything is not asked for while it is fenced, and at once when it is back", async () => {
+test("a caught-up follower is proposed only once unfenced", async () => {
   const { world, changes, partitions, requests } = asking(1, granted);
   changes.setFenced([2]);
   changes.watch(partitions[0]!);
@@ -85,21 +85,21 @@ test("a follower that has everything is not asked for while it is fenced, and at
   changes.close();
 });
 
-test("a request without an answer is given up after ten seconds, and made again", async () => {
+test("a request times out after ten seconds and is retried", async () => {
   const signals: AbortSignal[] = [];
   const { world, changes, partitions, requests } = asking(1, (_, signal) => {
     signals.push(signal);
     return new Promise((_resolve, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
   });
   changes.watch(partitions[0]!);
-  await world.runFor(inSyncAnswerMsMax - 100);
+  await world.runFor(inSyncTimeoutMs - 100);
   expect([requests.length, signals[0]!.aborted]).toEqual([1, false]);
   await world.runFor(inSyncRetryMsMax);
   expect([requests.length, signals[0]!.aborted]).toEqual([2, true]);
   changes.close();
 });
 
-test("while the controller is away it is asked every two seconds, and nobody is asked for a partition that is led elsewhere by then", async () => {
+test("retries every two seconds without a controller, dropping partitions no longer led", async () => {
   const { world, changes, partitions, requests } = asking(1, () => Promise.reject(new ClusterError("NOT_CONTROLLER", "nobody leads")));
   changes.watch(partitions[0]!);
   await world.runFor(10 * inSyncRetryMsMax);

@@ -3,7 +3,7 @@
 
 import type { Clock, Timer } from "@varve/runtime";
 
-export interface Waiting {
+export interface PendingRequest {
   readonly deadlineMs: number;
   /** Called once if the request is still pending after its deadline. */
   expire(): void;
@@ -12,9 +12,9 @@ export interface Waiting {
 /** A request may expire up to this much late. */
 export const sweepIntervalMs = 100;
 
-export class AnswerDeadlines {
+export class RequestDeadlines {
   readonly #clock: Clock;
-  readonly #waiting = new Set<Waiting>();
+  readonly #pending = new Set<PendingRequest>();
   #timer: Timer | undefined;
 
   constructor(clock: Clock) {
@@ -22,33 +22,33 @@ export class AnswerDeadlines {
   }
 
   get count(): number {
-    return this.#waiting.size;
+    return this.#pending.size;
   }
 
-  add(waiting: Waiting): void {
-    this.#waiting.add(waiting);
+  add(request: PendingRequest): void {
+    this.#pending.add(request);
     this.#timer ??= this.#clock.setTimer(sweepIntervalMs, () => this.#sweep());
   }
 
-  remove(waiting: Waiting): void {
-    this.#waiting.delete(waiting);
+  remove(request: PendingRequest): void {
+    this.#pending.delete(request);
   }
 
   /** Expires all pending requests. */
   close(): void {
     this.#timer?.cancel();
-    for (const waiting of [...this.#waiting]) waiting.expire();
-    this.#waiting.clear();
+    for (const request of [...this.#pending]) request.expire();
+    this.#pending.clear();
   }
 
   #sweep(): void {
     this.#timer = undefined;
     const nowMs = this.#clock.monotonicMs();
-    for (const waiting of [...this.#waiting]) {
-      if (waiting.deadlineMs > nowMs) continue;
-      this.#waiting.delete(waiting);
-      waiting.expire();
+    for (const request of [...this.#pending]) {
+      if (request.deadlineMs > nowMs) continue;
+      this.#pending.delete(request);
+      request.expire();
     }
-    if (this.#waiting.size > 0) this.#timer = this.#clock.setTimer(sweepIntervalMs, () => this.#sweep());
+    if (this.#pending.size > 0) this.#timer = this.#clock.setTimer(sweepIntervalMs, () => this.#sweep());
   }
 }

@@ -40,7 +40,7 @@ export function comparePosition(leader: ComparedLog, { lastEpoch, logEnd }: Foll
   return { kind: "diverging", ...end };
 }
 
-export type Cut =
+export type Truncation =
   | { readonly kind: "truncate"; readonly end: Offset }
   /** Discards the whole log and restarts it at `start`. */
   | { readonly kind: "reset"; readonly start: Offset };
@@ -50,7 +50,7 @@ export type Cut =
  * @returns undefined if the response is inconsistent, because this log has nothing past the
  * divergence.
  */
-export function cutAt(follower: ComparedLog, { epoch, endOffset }: Divergence): Cut | undefined {
+export function truncationFor(follower: ComparedLog, { epoch, endOffset }: Divergence): Truncation | undefined {
   if (epoch === undefined) return { kind: "reset", start: endOffset };
   const ownEnd = follower.endOfEpoch(epoch)?.endOffset ?? follower.logStart;
   const end = Math.min(endOffset, ownEnd) as Offset;

@@ -13,7 +13,7 @@ export function stateOf(image: MetadataImage, id: PartitionId): PartitionImage |
  * Partitions whose replicas, ISR or leader changed, or whose leader has a new incarnation or
  * address.
  */
-export function concerned(delta: MetadataDelta, partitions: Partitions): ReadonlySet<Partition> {
+export function affectedPartitions(delta: MetadataDelta, partitions: Partitions): ReadonlySet<Partition> {
   const found = new Set<Partition>();
   for (const { after, partitions: changes } of delta.topicsChanged) {
     for (const { key } of changes) {

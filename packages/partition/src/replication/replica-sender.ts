@@ -8,23 +8,23 @@ import type { Leadership, LeadershipListener } from "../leadership.ts";
 import type { Partition } from "../partition.ts";
 
 /** What a sender needs from its stream. */
-export interface FeedStream {
+export interface SenderStream {
   /** Whether batches may go straight into the pending message, without queueing. */
-  readonly takesBatches: boolean;
+  readonly acceptsBatches: boolean;
   /** Adds batches to the pending message. */
-  put(feed: Feed, chunks: readonly Uint8Array[], byteLength: number): void;
+  put(sender: ReplicaSender, chunks: readonly Uint8Array[], byteLength: number): void;
   /** Queues the sender to catch up from the log. */
-  enqueue(feed: Feed): void;
+  enqueue(sender: ReplicaSender): void;
   /** Schedules a watermark update. */
-  watermarksMoved(feed: Feed): void;
+  watermarksMoved(sender: ReplicaSender): void;
   /** The leadership is over. */
-  ended(feed: Feed): void;
+  ended(sender: ReplicaSender): void;
 }
 
 /** The result of a disk read, held until the sender is served again. */
 export type Fetched = ReadResult | { readonly kind: "failed"; readonly failure: Failure };
 
-export class Feed implements LeadershipListener {
+export class ReplicaSender implements LeadershipListener {
   readonly subject: ReplicationSubject;
   readonly partition: Partition;
   readonly leadership: Leadership;
@@ -37,15 +37,15 @@ export class Feed implements LeadershipListener {
   isReading = false;
   fetched: Fetched | undefined;
   isStale = false;
-  isOver = false;
-  readonly #stream: FeedStream;
+  isEnded = false;
+  readonly #stream: SenderStream;
   readonly #stopListening: () => void;
   #sentHighWatermark = -1;
   #sentLogStart = -1;
   #sentCleaning: ReplicaCleaning | undefined;
 
   /** @param next the follower's log end. Its log matches the leader's up to there. */
-  constructor(stream: FeedStream, subject: ReplicationSubject, partition: Partition, leadership: Leadership, next: Offset) {
+  constructor(stream: SenderStream, subject: ReplicationSubject, partition: Partition, leadership: Leadership, next: Offset) {
     this.#stream = stream;
     this.subject = subject;
     this.partition = partition;
@@ -56,7 +56,7 @@ export class Feed implements LeadershipListener {
 
   appended(batch: Uint8Array, baseOffset: Offset, end: Offset): void {
     // A caught-up follower gets the appended buffer directly. Others are served from the log.
-    if (this.next !== baseOffset || this.isReading || !this.#stream.takesBatches) return this.#stream.enqueue(this);
+    if (this.next !== baseOffset || this.isReading || !this.#stream.acceptsBatches) return this.#stream.enqueue(this);
     this.next = end;
     this.#stream.put(this, [batch], batch.length);
   }
@@ -92,7 +92,7 @@ export class Feed implements LeadershipListener {
   }
 
   end(): void {
-    this.isOver = true;
+    this.isEnded = true;
     this.#stopListening();
   }
 }

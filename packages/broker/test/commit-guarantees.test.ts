@@ -1,4 +1,4 @@
-// What a leader relies on when it answers a write: who is in sync, how many of them the topic asks for, and that they are who they were.
+// Commit safety across changes to the ISR, topic config and broker incarnations.
 
 import type { FollowerMessage, LeaderMessage } from "@varve/api";
 import { emptyImage, type MetadataRecord, replayAll } from "@varve/metadata";
@@ -50,7 +50,7 @@ function follower({ broker }: Rig, nodeId: NodeId, incarnation: string) {
   };
 }
 
-test("more replicas are asked for before a set is in force that was decided with it, whatever the disk does meanwhile", () => {
+test("a raised min.insync.replicas applies before the ISR chosen under it, even on a stalled disk", () => {
   const setting = { kind: "topic-config", topicId: orders, key: "min.insync.replicas", value: "1" } as const;
   const both = partitionRecord({ replicas: [1, 2], inSyncReplicas: [1, 2], leader: 1 });
   return withBroker(machine(), new FakeController([topic, setting, both]), async (rig) => {
@@ -68,7 +68,7 @@ test("more replicas are asked for before a set is in force that was decided with
   });
 });
 
-test("fewer replicas are asked for only where the same leader goes on: what waits in an epoch that is over is not answered", () => {
+test("a lowered min.insync.replicas does not commit writes of an ended epoch", () => {
   const both = partitionRecord({ replicas: [1, 2], inSyncReplicas: [1, 2], leader: 1 });
   return withBroker(machine(), new FakeController([brokerRecord(2, { epoch: 2 }), topic, both]), async (rig) => {
     const { controller, sleep } = rig;
@@ -87,7 +87,7 @@ test("fewer replicas are asked for only where the same leader goes on: what wait
   });
 });
 
-test("a member that the controller has taken in is waited for, though the answer was lost and the repeated request is refused", () => {
+test("commits wait for an added member even if the response is lost and the retry rejected", () => {
   const state = partitionRecord({ replicas: [1, 2, 3], inSyncReplicas: [1, 2], leader: 1 });
   const others = [2, 3].map((id) => brokerRecord(id, { epoch: id, directoryId: clusterId }));
   const controller = new FakeController([...others, topic, state], 9);
@@ -118,7 +118,7 @@ test("a member that the controller has taken in is waited for, though the answer
   );
 });
 
-test("an earlier life of a broker, on another disk, has no say in what the present one holds", () => {
+test("progress from a previous incarnation does not count", () => {
   const both = partitionRecord({ replicas: [1, 2], inSyncReplicas: [1, 2], leader: 1 });
   return withBroker(machine(), new FakeController([brokerRecord(2, { epoch: 2 }), topic, both]), async (rig) => {
     await rig.sleep(100);
@@ -133,7 +133,7 @@ test("an earlier life of a broker, on another disk, has no say in what the prese
   });
 });
 
-test("a deletion that too few replicas would make is refused", () => {
+test("a deletion is rejected below the minimum ISR", () => {
   const alone = partitionRecord({ replicas: [1, 2], inSyncReplicas: [1], eligibleReplicas: [2], leader: 1 });
   const away = brokerRecord(2, { epoch: 2, isFenced: true });
   return withBroker(machine(), new FakeController([away, topic, alone]), async ({ broker }) => {
@@ -142,7 +142,7 @@ test("a deletion that too few replicas would make is refused", () => {
   });
 });
 
-test("controllers that have lost everything and begin anew cost a broker none of its logs", () =>
+test("a broker keeps its logs when the controllers lose all metadata", () =>
   withBroker(machine(), new FakeController(topicRecords()), async (rig) => {
     const { controller, logs, sleep } = rig;
     expect(await write(rig)).toBe("stored");

@@ -4,13 +4,13 @@
 import type { NodeId } from "@varve/model";
 
 /** A proposed ISR. Compared by identity, so a response to an older proposal is ignored. */
-export interface InSyncRequest {
+export interface IsrProposal {
   /** The partition epoch that the proposal is based on. */
   readonly partitionEpoch: number;
   readonly members: readonly NodeId[];
 }
 
-export type InSyncAnswer =
+export type IsrResponse =
   /** Committed; the new ISR will arrive with the metadata. */
   | { readonly kind: "changed"; readonly partitionEpoch: number }
   /** Definitely not applied. */
@@ -18,25 +18,25 @@ export type InSyncAnswer =
   /** May or may not be applied, as after a timeout. */
   | { readonly kind: "unknown" };
 
-const nobody: readonly NodeId[] = [];
+const noReplicas: readonly NodeId[] = [];
 
-export class InSyncSet {
+export class IsrState {
   #partitionEpoch: number;
-  #inForce: readonly NodeId[];
-  #request: InSyncRequest | undefined;
+  #committed: readonly NodeId[];
+  #request: IsrProposal | undefined;
   /** Members of proposals with an unknown outcome, which the controller may still accept. */
-  #doubtful: readonly NodeId[] = nobody;
+  #unresolved: readonly NodeId[] = noReplicas;
   #maximal: readonly NodeId[];
 
-  constructor(partitionEpoch: number, inForce: readonly NodeId[]) {
+  constructor(partitionEpoch: number, committed: readonly NodeId[]) {
     this.#partitionEpoch = partitionEpoch;
-    this.#inForce = inForce;
-    this.#maximal = inForce;
+    this.#committed = committed;
+    this.#maximal = committed;
   }
 
   /** The ISR according to the latest metadata. */
-  get inForce(): readonly NodeId[] {
-    return this.#inForce;
+  get committed(): readonly NodeId[] {
+    return this.#committed;
   }
 
   /** Every replica that may be in the ISR by now. A commit needs all of them (KIP-497). */
@@ -48,14 +48,14 @@ export class InSyncSet {
    * Applies the ISR from the metadata.
    * @returns false unless the partition epoch is newer.
    */
-  update(partitionEpoch: number, inForce: readonly NodeId[]): boolean {
+  update(partitionEpoch: number, committed: readonly NodeId[]): boolean {
     if (partitionEpoch <= this.#partitionEpoch) return false;
     this.#partitionEpoch = partitionEpoch;
-    this.#inForce = inForce;
+    this.#committed = committed;
     // Pending proposals name an older partition epoch: they caused this change or will be rejected.
     this.#request = undefined;
-    this.#doubtful = nobody;
-    this.#maximal = inForce;
+    this.#unresolved = noReplicas;
+    this.#maximal = committed;
     return true;
   }
 
@@ -63,30 +63,30 @@ export class InSyncSet {
    * Adds `members` to the maximal ISR and returns the proposal to send.
    * @returns undefined if no change is needed or a proposal is in flight.
    */
-  ask(members: readonly NodeId[]): InSyncRequest | undefined {
+  propose(members: readonly NodeId[]): IsrProposal | undefined {
     if (this.#request !== undefined) return undefined;
     // After an unknown outcome, propose even an unchanged ISR: the new epoch fences the lost
     // request.
-    if (this.#doubtful.length === 0 && isSameSet(members, this.#inForce)) return undefined;
+    if (this.#unresolved.length === 0 && isSameSet(members, this.#committed)) return undefined;
     this.#request = { partitionEpoch: this.#partitionEpoch, members };
-    this.#countOn(members);
+    this.#updateMaximal(members);
     return this.#request;
   }
 
   /** @returns whether the state changed. */
-  answered(request: InSyncRequest, answer: InSyncAnswer): boolean {
+  handleResponse(request: IsrProposal, response: IsrResponse): boolean {
     if (request !== this.#request) return false;
     // Both ISRs count until the metadata delivers the change.
-    if (answer.kind === "changed" && answer.partitionEpoch > request.partitionEpoch) return false;
+    if (response.kind === "changed" && response.partitionEpoch > request.partitionEpoch) return false;
     this.#request = undefined;
-    if (answer.kind === "unknown") this.#doubtful = union(this.#doubtful, request.members);
-    if (answer.kind === "changed") this.#doubtful = nobody;
-    this.#countOn(nobody);
+    if (response.kind === "unknown") this.#unresolved = union(this.#unresolved, request.members);
+    if (response.kind === "changed") this.#unresolved = noReplicas;
+    this.#updateMaximal(noReplicas);
     return true;
   }
 
-  #countOn(members: readonly NodeId[]): void {
-    this.#maximal = union(union(this.#inForce, this.#doubtful), members);
+  #updateMaximal(members: readonly NodeId[]): void {
+    this.#maximal = union(union(this.#committed, this.#unresolved), members);
   }
 }
 

@@ -5,12 +5,12 @@
 import type { Clock, Timer } from "@varve/runtime";
 
 /** Bytes that all fetches may read per event loop turn. A larger fetch runs alone. */
-export const gatheringBytesMax = 67_108_864;
+export const turnBudgetBytes = 67_108_864;
 /** Bytes reserved by fetches that read from disk. A larger fetch runs alone. */
-export const diskGatheringBytesMax = 33_554_432;
+export const diskBudgetBytes = 33_554_432;
 
 /** Limits a wait for budget. */
-export interface Patience {
+export interface WaitLimit {
   /** A monotonic clock time. */
   readonly untilMs: number;
   readonly signal: AbortSignal;
@@ -22,7 +22,7 @@ interface Waiter {
 }
 
 /** A FIFO semaphore over bytes. The number of requests in flight bounds its queue. */
-class Share {
+class ByteSemaphore {
   readonly #clock: Clock;
   readonly #bytesMax: number;
   readonly #waiting = new Set<Waiter>();
@@ -39,7 +39,7 @@ class Share {
   }
 
   /** @returns whether `bytes` were reserved, as a promise if the caller has to queue. */
-  take(bytes: number, { untilMs, signal }: Patience): boolean | Promise<boolean> {
+  take(bytes: number, { untilMs, signal }: WaitLimit): boolean | Promise<boolean> {
     if (this.has(bytes)) {
       this.#takenBytes += bytes;
       return true;
@@ -53,7 +53,7 @@ class Share {
     this.#takenBytes += bytes;
   }
 
-  giveBack(bytes: number): void {
+  release(bytes: number): void {
     this.#takenBytes -= bytes;
     this.#admit();
   }
@@ -91,10 +91,10 @@ class Share {
   }
 }
 
-export class FetchRoom {
+export class FetchBudget {
   readonly #clock: Clock;
-  readonly #turns: Share;
-  readonly #disk: Share;
+  readonly #turns: ByteSemaphore;
+  readonly #disk: ByteSemaphore;
   /** Released at the end of this event loop turn. */
   #turnBytes = 0;
   #diskBytes = 0;
@@ -102,8 +102,8 @@ export class FetchRoom {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#turns = new Share(clock, gatheringBytesMax);
-    this.#disk = new Share(clock, diskGatheringBytesMax);
+    this.#turns = new ByteSemaphore(clock, turnBudgetBytes);
+    this.#disk = new ByteSemaphore(clock, diskBudgetBytes);
   }
 
   /**
@@ -111,12 +111,12 @@ export class FetchRoom {
    * and has no deadline, so that fetches which expire together still get their records.
    * @returns false if `signal` aborts first.
    */
-  enterTurn(bytes: number, signal: AbortSignal): boolean | Promise<boolean> {
+  reserveTurn(bytes: number, signal: AbortSignal): boolean | Promise<boolean> {
     const taken = this.#turns.take(bytes, { untilMs: Number.POSITIVE_INFINITY, signal });
-    if (taken === true) this.#leaveTurn(bytes);
+    if (taken === true) this.#releaseAfterTurn(bytes);
     if (!(taken instanceof Promise)) return taken;
     return taken.then((isTaken) => {
-      if (isTaken) this.#leaveTurn(bytes);
+      if (isTaken) this.#releaseAfterTurn(bytes);
       return isTaken;
     });
   }
@@ -124,7 +124,7 @@ export class FetchRoom {
   /** Charges bytes read beyond the reservation to this turn. */
   exceed(bytes: number): void {
     this.#turns.exceed(bytes);
-    this.#leaveTurn(bytes);
+    this.#releaseAfterTurn(bytes);
   }
 
   /** Whether `reserveDisk` would succeed at once. */
@@ -136,17 +136,17 @@ export class FetchRoom {
    * Reserves bytes for a disk read.
    * @returns false on timeout or abort.
    */
-  takeDisk(bytes: number, patience: Patience): boolean | Promise<boolean> {
-    return this.#disk.take(bytes, patience);
+  reserveDisk(bytes: number, waitLimit: WaitLimit): boolean | Promise<boolean> {
+    return this.#disk.take(bytes, waitLimit);
   }
 
   /** Releases a disk reservation at the end of this turn, once the transport has the response. */
-  leaveDisk(bytes: number): void {
+  releaseDisk(bytes: number): void {
     this.#diskBytes += bytes;
     this.#defer();
   }
 
-  #leaveTurn(bytes: number): void {
+  #releaseAfterTurn(bytes: number): void {
     this.#turnBytes += bytes;
     this.#defer();
   }
@@ -163,7 +163,7 @@ export class FetchRoom {
     this.#turnBytes = 0;
     this.#diskBytes = 0;
     this.#isDeferred = false;
-    this.#turns.giveBack(turnBytes);
-    this.#disk.giveBack(diskBytes);
+    this.#turns.release(turnBytes);
+    this.#disk.release(diskBytes);
   };
 }

@@ -4,61 +4,61 @@
 import type { FollowerEntry, LeaderEntry } from "@varve/api";
 import { type Failure, failureOf, partitionKey } from "@varve/model";
 import { type Clock, type Logger, sleep, type Timer } from "@varve/runtime";
-import type { Cut } from "../comparison.ts";
+import type { Truncation } from "../divergence.ts";
 import type { Followership } from "../followership.ts";
 
 /** Bounds of the exponential backoff before a rejected position is sent again. */
 export const positionRetryMsMin = 10;
 export const positionRetryMsMax = 1_000;
 /** A log blocked for this long drops its buffered batches, since all partitions share their credit. */
-export const roomWaitMsMax = 1_000;
+export const capacityWaitMsMax = 1_000;
 /** About two seconds of retries: longer than a new leader normally takes to learn of its epoch. */
-const failuresToWarnOf = 9;
+const failuresBeforeWarning = 9;
 
 /** What a fetcher needs from its stream. */
-export interface CopyStream {
+export interface FetcherStream {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Returns a generation larger than any before. */
   nextGeneration(): number;
-  say(entry: FollowerEntry): void;
+  send(entry: FollowerEntry): void;
   /** Schedules a progress report. */
-  secured(copy: Copy): void;
+  secured(fetcher: ReplicaFetcher): void;
   /** Returns credit for batches that were appended or dropped. */
   consumed(bytes: number): void;
 }
 
 type Batches = Extract<LeaderEntry, { kind: "batches" }>;
 
-export class Copy {
+export class ReplicaFetcher {
   readonly followership: Followership;
-  readonly #stream: CopyStream;
+  readonly #stream: FetcherStream;
   /** The generation of the last position sent; 0 before the first. */
   #generation = 0;
   /** Whether entries of the current generation are accepted. */
-  #isHeard = false;
+  #isActive = false;
   /** Batches buffered under backpressure, bounded by the stream's credit. */
-  #waiting: Batches[] = [];
+  #buffered: Batches[] = [];
   /** The next chunk to append from the first buffered entry. */
   #chunk = 0;
   /** The log start last reported to the leader. */
-  #saidStart = 0;
+  #reportedLogStart = 0;
   /** Failures since an entry was last appended in full. */
   #failures = 0;
   #retry: Timer | undefined;
   /** Settles when the log may have capacity again. */
   #wait = Promise.resolve();
   /** Runs while appends are blocked. */
-  #patience: Timer | undefined;
-  #isOver = false;
+  #blockedTimer: Timer | undefined;
+  #isEnded = false;
 
-  constructor(stream: CopyStream, followership: Followership) {
+  constructor(stream: FetcherStream, followership: Followership) {
     this.#stream = stream;
     this.followership = followership;
     followership.onSecured(() => {
-      if (this.#isHeard) stream.secured(this);
+      if (this.#isActive) stream.secured(this);
     });
-    void this.#begin();
+    void this.#sendPosition();
   }
 
   get generation(): number {
@@ -67,50 +67,50 @@ export class Copy {
 
   /** Builds a progress report; undefined while inactive. */
   takeProgress(): FollowerEntry | undefined {
-    if (!this.#isHeard || this.followership.isOver) return undefined;
+    if (!this.#isActive || this.followership.isEnded) return undefined;
     const { logEnd, durableEnd, logStart, cleanedOffset } = this.followership.position;
-    this.#saidStart = logStart;
+    this.#reportedLogStart = logStart;
     const progress = { kind: "progress", ...this.#subject, logEnd, durableEnd, logStart } as const;
     return cleanedOffset === undefined ? progress : { ...progress, cleanedOffset };
   }
 
-  take(entry: LeaderEntry): void {
-    const isPresent = entry.leaderEpoch === this.followership.leaderEpoch && entry.generation === this.#generation;
-    if (!isPresent || !this.#isHeard || this.followership.isOver) {
+  handleEntry(entry: LeaderEntry): void {
+    const isCurrent = entry.leaderEpoch === this.followership.leaderEpoch && entry.generation === this.#generation;
+    if (!isCurrent || !this.#isActive || this.followership.isEnded) {
       if (entry.kind === "batches") this.#stream.consumed(entry.byteLength);
       return;
     }
     switch (entry.kind) {
       case "batches":
-        return this.#takeBatches(entry);
+        return this.#handleBatches(entry);
       case "diverging": {
-        const cut = this.followership.cutAt(entry);
-        if (cut !== undefined) return void this.#cut(cut);
-        const message = `the leader's log parts from this one at ${entry.endOffset} of epoch ${entry.epoch}, which cannot be`;
-        return this.#stumble({ code: "INVALID_REQUEST", message });
+        const truncation = this.followership.truncationFor(entry);
+        if (truncation !== undefined) return void this.#truncate(truncation);
+        const message = `the leader reported an impossible divergence at offset ${entry.endOffset} of epoch ${entry.epoch}`;
+        return this.#retryWithBackoff({ code: "INVALID_REQUEST", message });
       }
       case "out-of-range":
-        return void this.#cut({ kind: "reset", start: entry.logStart });
+        return void this.#truncate({ kind: "reset", start: entry.logStart });
       case "refused":
-        return this.#stumble(entry.failure);
+        return this.#retryWithBackoff(entry.failure);
     }
   }
 
-  #takeBatches(entry: Batches): void {
-    const last = this.#waiting.at(-1);
+  #handleBatches(entry: Batches): void {
+    const last = this.#buffered.at(-1);
     if (last === undefined) {
-      this.#waiting.push(entry);
+      this.#buffered.push(entry);
       this.#append();
-    } else if (entry.byteLength > 0) this.#waiting.push(entry);
+    } else if (entry.byteLength > 0) this.#buffered.push(entry);
     else {
       // Watermark updates cost no credit, so keep only the latest to bound memory.
-      this.#waiting[this.#waiting.length - 1] = { ...entry, chunks: last.chunks, byteLength: last.byteLength };
+      this.#buffered[this.#buffered.length - 1] = { ...entry, chunks: last.chunks, byteLength: last.byteLength };
     }
   }
 
   /** Stops replicating on this stream. */
   end(): void {
-    this.#isOver = true;
+    this.#isEnded = true;
     this.#retry?.cancel();
     this.#stop();
   }
@@ -120,22 +120,22 @@ export class Copy {
   }
 
   /** Sends the position once pending truncations finish. */
-  async #begin(): Promise<void> {
-    while (this.followership.settled !== undefined) await this.followership.settled;
-    if (this.#isOver || this.followership.isOver) return;
+  async #sendPosition(): Promise<void> {
+    while (this.followership.pendingTruncation !== undefined) await this.followership.pendingTruncation;
+    if (this.#isEnded || this.followership.isEnded) return;
     const { position } = this.followership;
     if (position.lastEpoch !== undefined && position.lastEpoch > this.followership.leaderEpoch) {
-      const message = `this log knows epoch ${position.lastEpoch}, newer than the leader's ${this.followership.leaderEpoch}`;
-      return this.#stumble({ code: "FENCED_LEADER_EPOCH", message });
+      const message = `the local log has epoch ${position.lastEpoch}, newer than the leader's ${this.followership.leaderEpoch}`;
+      return this.#retryWithBackoff({ code: "FENCED_LEADER_EPOCH", message });
     }
     this.#generation = this.#stream.nextGeneration();
-    this.#isHeard = true;
-    this.#saidStart = position.logStart;
-    this.#stream.say({ kind: "position", ...this.#subject, ...position });
+    this.#isActive = true;
+    this.#reportedLogStart = position.logStart;
+    this.#stream.send({ kind: "position", ...this.#subject, ...position });
   }
 
   #append(): void {
-    for (let entry = this.#waiting[0]; entry !== undefined; entry = this.#waiting[0]) {
+    for (let entry = this.#buffered[0]; entry !== undefined; entry = this.#buffered[0]) {
       for (; this.#chunk < entry.chunks.length; this.#chunk += 1) {
         const wait = this.#appendChunk(entry.chunks[this.#chunk]!);
         if (wait === "failed") return;
@@ -143,13 +143,13 @@ export class Copy {
       }
       this.#chunk = 0;
       this.#failures = 0;
-      this.#patience?.cancel();
-      this.#patience = undefined;
-      this.#waiting.shift();
-      this.followership.learnCleaning(entry.cleaning);
-      this.followership.learn(entry.highWatermark, entry.logStart, this.#pause);
+      this.#blockedTimer?.cancel();
+      this.#blockedTimer = undefined;
+      this.#buffered.shift();
+      this.followership.updateCleaning(entry.cleaning);
+      this.followership.updateWatermarks(entry.highWatermark, entry.logStart, this.#backoff);
       // Local retention may have reached the leader's log start already; report that.
-      if (this.#saidStart < entry.logStart && this.followership.position.logStart >= entry.logStart) this.#stream.secured(this);
+      if (this.#reportedLogStart < entry.logStart && this.followership.position.logStart >= entry.logStart) this.#stream.secured(this);
       this.#stream.consumed(entry.byteLength);
     }
   }
@@ -157,15 +157,15 @@ export class Copy {
   /** @returns undefined once appended, or a promise to await before retrying. */
   #appendChunk(chunk: Uint8Array): Promise<void> | "failed" | undefined {
     const { followership } = this;
-    const room = followership.room(chunk.length);
-    if (room !== true) return room;
-    const cut = followership.cutBefore(chunk);
-    if (cut !== undefined) return followership.cut(cut, this.#pause);
+    const capacity = followership.capacity(chunk.length);
+    if (capacity !== true) return capacity;
+    const truncation = followership.resetNeededFor(chunk);
+    if (truncation !== undefined) return followership.truncate(truncation, this.#backoff);
     try {
       followership.append(chunk);
       return undefined;
     } catch (error) {
-      this.#stumble(failureOf(error));
+      this.#retryWithBackoff(failureOf(error));
       return "failed";
     }
   }
@@ -173,10 +173,10 @@ export class Copy {
   #resumeAfter(wait: Promise<void>): void {
     const generation = this.#generation;
     this.#wait = wait;
-    this.#patience ??= this.#stream.clock.setTimer(roomWaitMsMax, () => this.#leaveForNow());
+    this.#blockedTimer ??= this.#stream.clock.setTimer(capacityWaitMsMax, () => this.#suspend());
     const resume = () => {
-      if (this.#isOver || this.#generation !== generation || !this.#isHeard) return;
-      if (this.followership.isOver) this.#stop();
+      if (this.#isEnded || this.#generation !== generation || !this.#isActive) return;
+      if (this.followership.isEnded) this.#stop();
       else this.#append();
     };
     // If the wait fails, the retried append reports the error.
@@ -184,48 +184,47 @@ export class Copy {
   }
 
   /** Leaves the stream until the log may have capacity. */
-  #leaveForNow(): void {
-    this.#stream.say({ kind: "leave", ...this.#subject });
+  #suspend(): void {
+    this.#stream.send({ kind: "leave", ...this.#subject });
     this.#stop();
-    const begin = () => void this.#begin();
-    this.#wait.then(begin, begin);
+    const rejoin = () => void this.#sendPosition();
+    this.#wait.then(rejoin, rejoin);
   }
 
-  async #cut(cut: Cut): Promise<void> {
+  async #truncate(truncation: Truncation): Promise<void> {
     const { followership } = this;
     const { highWatermark, position } = followership;
-    const end = cut.kind === "truncate" ? cut.end : cut.start;
+    const end = truncation.kind === "truncate" ? truncation.end : truncation.start;
     const fields = { partition: partitionKey(followership.id), leaderEpoch: followership.leaderEpoch, from: position.logEnd, to: end };
-    if (end < highWatermark)
-      this.#stream.logger.error("records that were committed are cut: the leader lacks them", { ...fields, highWatermark });
-    else this.#stream.logger.info("a log is cut to where its leader's is the same", fields);
+    if (end < highWatermark) this.#stream.logger.error("truncating committed records that the leader lacks", { ...fields, highWatermark });
+    else this.#stream.logger.info("truncating log to match the leader", fields);
     this.#stop();
-    await followership.cut(cut, this.#pause);
-    void this.#begin();
+    await followership.truncate(truncation, this.#backoff);
+    void this.#sendPosition();
   }
 
-  #stumble({ code, message }: Failure): void {
+  #retryWithBackoff({ code, message }: Failure): void {
     this.#stop();
     this.#failures += 1;
     const fields = { partition: partitionKey(this.followership.id), leader: this.followership.leader, code, reason: message };
     const { logger } = this.#stream;
-    if (this.#failures === failuresToWarnOf) logger.warn("a partition is not copied; it is tried again and again", fields);
-    else logger.debug("a partition is not copied for now", fields);
-    this.#retry = this.#stream.clock.setTimer(retryMs(this.#failures), () => void this.#begin());
+    if (this.#failures === failuresBeforeWarning) logger.warn("partition replication keeps failing; retrying", fields);
+    else logger.debug("partition replication failed; retrying", fields);
+    this.#retry = this.#stream.clock.setTimer(retryMs(this.#failures), () => void this.#sendPosition());
   }
 
   /** Drops buffered batches and ignores the leader until the next position is sent. */
   #stop(): void {
-    this.#isHeard = false;
-    this.#patience?.cancel();
-    this.#patience = undefined;
-    const waiting = this.#waiting;
-    this.#waiting = [];
+    this.#isActive = false;
+    this.#blockedTimer?.cancel();
+    this.#blockedTimer = undefined;
+    const waiting = this.#buffered;
+    this.#buffered = [];
     this.#chunk = 0;
     for (const { byteLength } of waiting) this.#stream.consumed(byteLength);
   }
 
-  readonly #pause = (tries: number): Promise<void> => sleep(this.#stream.clock, retryMs(tries));
+  readonly #backoff = (tries: number): Promise<void> => sleep(this.#stream.clock, retryMs(tries));
 }
 
 function retryMs(tries: number): number {

@@ -3,18 +3,18 @@
 
 import type { InSyncChange, Outcome } from "@varve/api";
 import { ClusterError, failureOf, type NodeId, type PartitionId } from "@varve/model";
-import { type InSyncAnswer, type InSyncRequest, type Leadership, lagChecks, type Partition, PartitionMap } from "@varve/partition";
+import { type IsrProposal, type IsrResponse, type Leadership, lagChecks, type Partition, PartitionMap } from "@varve/partition";
 import { type Clock, type Counter, type Logger, sleep, type Timer } from "@varve/runtime";
 
 /** Partitions in one request. */
 export const inSyncChangesMax = 1_000;
 /** After this timeout a request's outcome is unknown. */
-export const inSyncAnswerMsMax = 10_000;
+export const inSyncTimeoutMs = 10_000;
 /** Bounds of the backoff after a rejected or lost request. It doubles while no response arrives. */
 export const inSyncRetryMsMin = 100;
 export const inSyncRetryMsMax = 2_000;
 
-export interface InSyncChangesParts {
+export interface IsrUpdaterOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly lagTimeMaxMs: number;
@@ -27,28 +27,28 @@ export interface InSyncChangesParts {
   ) => Promise<readonly Outcome<{ readonly partitionEpoch: number }>[]>;
 }
 
-interface Asked {
+interface PendingChange {
   readonly partition: Partition;
   readonly leadership: Leadership;
-  readonly request: InSyncRequest;
+  readonly request: IsrProposal;
   readonly change: InSyncChange;
 }
 
-export class InSyncChanges {
-  readonly #parts: InSyncChangesParts;
+export class IsrUpdater {
+  readonly #options: IsrUpdaterOptions;
   /** Partitions led here that have followers. */
   readonly #watched = new PartitionMap<Partition>();
   /** Partitions whose ISR needs evaluating. */
-  readonly #due = new Set<Partition>();
-  readonly #life = new AbortController();
+  readonly #dirty = new Set<Partition>();
+  readonly #lifetime = new AbortController();
   #fenced: readonly NodeId[] = [];
   #lagTimer: Timer | undefined;
-  #isAsking = false;
+  #isSending = false;
   /** Consecutive requests without a response. */
-  #unanswered = 0;
+  #failures = 0;
 
-  constructor(parts: InSyncChangesParts) {
-    this.#parts = parts;
+  constructor(options: IsrUpdaterOptions) {
+    this.#options = options;
   }
 
   /** The number of under-replicated partitions led here. */
@@ -64,8 +64,8 @@ export class InSyncChanges {
   /** Monitors a partition led here. Call again whenever its metadata changes. */
   watch(partition: Partition): void {
     this.#watched.set(partition.id, partition);
-    this.#lagTimer ??= this.#parts.clock.setTimer(this.#parts.lagTimeMaxMs / lagChecks, () => this.#checkLag());
-    this.consider(partition);
+    this.#lagTimer ??= this.#options.clock.setTimer(this.#options.lagTimeMaxMs / lagChecks, () => this.#checkLag());
+    this.evaluate(partition);
   }
 
   forget(id: PartitionId): void {
@@ -73,9 +73,9 @@ export class InSyncChanges {
   }
 
   /** Schedules an evaluation of the partition's ISR. */
-  consider(partition: Partition): void {
-    this.#due.add(partition);
-    if (!this.#isAsking) void this.#askAll();
+  evaluate(partition: Partition): void {
+    this.#dirty.add(partition);
+    if (!this.#isSending) void this.#sendLoop();
   }
 
   /**
@@ -83,14 +83,14 @@ export class InSyncChanges {
    * progress.
    */
   setFenced(fenced: readonly NodeId[]): void {
-    const isOneBack = this.#fenced.some((node) => !fenced.includes(node));
+    const isAnyUnfenced = this.#fenced.some((node) => !fenced.includes(node));
     this.#fenced = fenced;
-    if (isOneBack) this.#considerAll();
+    if (isAnyUnfenced) this.#evaluateAll();
   }
 
   close(): void {
     this.#lagTimer?.cancel();
-    this.#life.abort(new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down"));
+    this.#lifetime.abort(new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down"));
   }
 
   #checkLag(): void {
@@ -100,80 +100,80 @@ export class InSyncChanges {
       const led = partition.led(undefined);
       if (led.kind === "leader") led.leadership.checkLag();
     }
-    this.#lagTimer = this.#parts.clock.setTimer(this.#parts.lagTimeMaxMs / lagChecks, () => this.#checkLag());
-    this.#considerAll();
+    this.#lagTimer = this.#options.clock.setTimer(this.#options.lagTimeMaxMs / lagChecks, () => this.#checkLag());
+    this.#evaluateAll();
   }
 
-  #considerAll(): void {
-    for (const partition of this.#watched.values()) this.#due.add(partition);
-    if (!this.#isAsking) void this.#askAll();
+  #evaluateAll(): void {
+    for (const partition of this.#watched.values()) this.#dirty.add(partition);
+    if (!this.#isSending) void this.#sendLoop();
   }
 
-  async #askAll(): Promise<void> {
-    const { clock } = this.#parts;
-    const { signal } = this.#life;
-    this.#isAsking = true;
-    while (this.#due.size > 0 && !signal.aborted) {
-      const asked = this.#take();
-      if (asked.length === 0 || (await this.#ask(asked))) continue;
-      const pauseMs = Math.min(inSyncRetryMsMax, inSyncRetryMsMin * 2 ** Math.min(this.#unanswered, 10));
-      await sleep(clock, pauseMs, signal).catch(() => {});
+  async #sendLoop(): Promise<void> {
+    const { clock } = this.#options;
+    const { signal } = this.#lifetime;
+    this.#isSending = true;
+    while (this.#dirty.size > 0 && !signal.aborted) {
+      const batch = this.#nextBatch();
+      if (batch.length === 0 || (await this.#send(batch))) continue;
+      const backoffMs = Math.min(inSyncRetryMsMax, inSyncRetryMsMin * 2 ** Math.min(this.#failures, 10));
+      await sleep(clock, backoffMs, signal).catch(() => {});
     }
-    this.#isAsking = false;
+    this.#isSending = false;
   }
 
-  #take(): readonly Asked[] {
-    const asked: Asked[] = [];
-    for (const partition of this.#due) {
-      if (asked.length === inSyncChangesMax) break;
-      this.#due.delete(partition);
+  #nextBatch(): readonly PendingChange[] {
+    const batch: PendingChange[] = [];
+    for (const partition of this.#dirty) {
+      if (batch.length === inSyncChangesMax) break;
+      this.#dirty.delete(partition);
       const led = this.#watched.get(partition.id) === partition ? partition.led(undefined) : undefined;
       if (led?.kind !== "leader") continue;
       const { leadership } = led;
-      const request = leadership.askForInSync(this.#fenced);
+      const request = leadership.proposeIsr(this.#fenced);
       if (request === undefined) continue;
       const inSyncReplicas = request.members.flatMap((nodeId) => {
-        const incarnation = leadership.incarnationOf(nodeId) ?? this.#parts.incarnationOf(nodeId);
+        const incarnation = leadership.incarnationOf(nodeId) ?? this.#options.incarnationOf(nodeId);
         return incarnation === undefined ? [] : [{ nodeId, incarnation }];
       });
       const { leaderEpoch } = leadership;
       const change = { id: partition.id, leaderEpoch, partitionEpoch: request.partitionEpoch, inSyncReplicas };
-      asked.push({ partition, leadership, request, change });
+      batch.push({ partition, leadership, request, change });
     }
-    return asked;
+    return batch;
   }
 
   /** @returns whether every change was accepted. */
-  async #ask(asked: readonly Asked[]): Promise<boolean> {
-    const { clock, logger, changes, alterInSync } = this.#parts;
+  async #send(batch: readonly PendingChange[]): Promise<boolean> {
+    const { clock, logger, changes, alterInSync } = this.#options;
     const waiting = new AbortController();
-    const giveUp = () => waiting.abort(new ClusterError("REQUEST_TIMED_OUT", "the controller did not answer in time"));
-    const timer = clock.setTimer(inSyncAnswerMsMax, giveUp);
-    this.#life.signal.addEventListener("abort", giveUp, { once: true });
-    let answers: readonly InSyncAnswer[];
+    const giveUp = () => waiting.abort(new ClusterError("REQUEST_TIMED_OUT", "the ISR change request timed out"));
+    const timer = clock.setTimer(inSyncTimeoutMs, giveUp);
+    this.#lifetime.signal.addEventListener("abort", giveUp, { once: true });
+    let responses: readonly IsrResponse[];
     try {
       const outcomes = await alterInSync(
-        asked.map(({ change }) => change),
+        batch.map(({ change }) => change),
         waiting.signal,
       );
-      answers = asked.map((_, at) => answerOf(outcomes[at]));
-      this.#unanswered = 0;
+      responses = batch.map((_, at) => toIsrResponse(outcomes[at]));
+      this.#failures = 0;
     } catch (error) {
       const { code, message } = failureOf(error);
-      if (this.#unanswered === 0) logger.info("the controller does not answer for in-sync sets", { code, reason: message });
-      this.#unanswered += 1;
-      answers = asked.map(() => ({ kind: "unknown" }));
+      if (this.#failures === 0) logger.info("ISR change request failed; retrying", { code, reason: message });
+      this.#failures += 1;
+      responses = batch.map(() => ({ kind: "unknown" }));
     } finally {
       timer.cancel();
-      this.#life.signal.removeEventListener("abort", giveUp);
+      this.#lifetime.signal.removeEventListener("abort", giveUp);
     }
-    asked.forEach(({ partition, leadership, request }, at) => {
-      const answer = answers[at]!;
-      leadership.inSyncAnswered(request, answer);
-      if (answer.kind === "changed") changes.add(1);
-      if (answer.kind === "unknown") this.#due.add(partition);
+    batch.forEach(({ partition, leadership, request }, at) => {
+      const response = responses[at]!;
+      leadership.handleIsrResponse(request, response);
+      if (response.kind === "changed") changes.add(1);
+      if (response.kind === "unknown") this.#dirty.add(partition);
     });
-    return answers.every(({ kind }) => kind === "changed");
+    return responses.every(({ kind }) => kind === "changed");
   }
 }
 
@@ -181,7 +181,7 @@ export class InSyncChanges {
  * Only INELIGIBLE_REPLICA is a definite rejection. Requests are retried, so a stale epoch may mean
  * that an earlier attempt succeeded.
  */
-function answerOf(outcome: Outcome<{ readonly partitionEpoch: number }> | undefined): InSyncAnswer {
+function toIsrResponse(outcome: Outcome<{ readonly partitionEpoch: number }> | undefined): IsrResponse {
   if (outcome?.kind === "ok") return { kind: "changed", partitionEpoch: outcome.value.partitionEpoch };
   return { kind: outcome?.failure.code === "INELIGIBLE_REPLICA" ? "refused" : "unknown" };
 }

@@ -2,7 +2,7 @@
 
 import type { Entropy } from "@varve/runtime";
 
-export class Pauses {
+export class Backoff {
   readonly #entropy: Entropy;
   readonly #firstMs: number;
   readonly #maxMs: number;

@@ -9,16 +9,16 @@ import { Partition } from "@varve/partition";
 import type { Clock, Logger, Timer } from "@varve/runtime";
 import { Steps } from "@varve/runtime";
 import type { Partitions } from "../partitions.ts";
-import { stateOf } from "./concerned.ts";
-import { Works } from "./works.ts";
+import { stateOf } from "./affected-partitions.ts";
+import { PartitionTaskQueue } from "./partition-task-queue.ts";
 
 /** The delay before failed disk operations are retried. */
 export const retryIntervalMs = 5_000;
 /** Each creation makes about a dozen sequential fsyncs, which the disk can merge across logs. */
-export const settledAtOnceMax = 16;
-export const removedAtOnceMax = 16;
+export const concurrentCreationsMax = 16;
+export const concurrentRemovalsMax = 16;
 
-export interface HoldingsParts {
+export interface LocalReplicasOptions {
   readonly nodeId: NodeId;
   readonly clock: Clock;
   readonly logs: LogStore;
@@ -28,43 +28,43 @@ export interface HoldingsParts {
   /** Returns the latest image. */
   readonly image: () => MetadataImage;
   /** Called for each new partition, to assign its role. */
-  readonly made: (partition: Partition) => void;
+  readonly onCreated: (partition: Partition) => void;
   /** Called with deleted topics whose local logs are gone, if the controller awaits confirmation. */
   readonly removed: (topicIds: readonly TopicId[]) => void;
 }
 
 /** Partition numbers by topic, bounded by the metadata. */
-type Due = Map<TopicId, Set<number>>;
+type PartitionSet = Map<TopicId, Set<number>>;
 
-export class Holdings {
-  readonly #parts: HoldingsParts;
-  #due: Due = new Map();
+export class LocalReplicas {
+  readonly #options: LocalReplicasOptions;
+  #dirty: PartitionSet = new Map();
   /** Partitions waiting for the retry timer. */
-  #refused: Due = new Map();
+  #failed: PartitionSet = new Map();
   /** Topics with a failed log creation. Their other partitions are skipped until the retry. */
   readonly #halted = new Set<TopicId>();
   #retry: Timer | undefined;
   /** Keys of logs that must not be reused. */
-  readonly #outworn = new Set<string>();
+  readonly #obsolete = new Set<string>();
   /** Deleted topics whose logs are still being removed. */
-  readonly #leaving = new Set<TopicId>();
-  readonly #makings: Works;
-  readonly #removals: Works;
+  readonly #deleting = new Set<TopicId>();
+  readonly #creations: PartitionTaskQueue;
+  readonly #removals: PartitionTaskQueue;
   #isClosed = false;
 
-  constructor(parts: HoldingsParts) {
-    const { clock } = parts;
-    this.#parts = parts;
-    this.#makings = new Works({
+  constructor(options: LocalReplicasOptions) {
+    const { clock } = options;
+    this.#options = options;
+    this.#creations = new PartitionTaskQueue({
       clock,
-      atOnceMax: settledAtOnceMax,
-      work: (id) => this.#make(id),
-      done: ({ topicId }) => this.#ended(topicId),
+      concurrencyMax: concurrentCreationsMax,
+      task: (id) => this.#create(id),
+      done: ({ topicId }) => this.#taskFinished(topicId),
     });
-    this.#removals = new Works({
+    this.#removals = new PartitionTaskQueue({
       clock,
-      atOnceMax: removedAtOnceMax,
-      work: (id) => this.#attempt(id, () => this.#remove(id)),
+      concurrencyMax: concurrentRemovalsMax,
+      task: (id) => this.#attempt(id, () => this.#remove(id)),
       done: (id) => this.#removed(id),
     });
   }
@@ -73,39 +73,39 @@ export class Holdings {
    * Marks a deleted topic, or partitions whose config or assignment changed, for the next
    * `reconcile`.
    */
-  expect(topicId: TopicId, partitions: Iterable<number> = []): void {
-    add(this.#due, topicId, partitions);
+  markDirty(topicId: TopicId, partitions: Iterable<number> = []): void {
+    add(this.#dirty, topicId, partitions);
   }
 
   /** Partitions whose creation may be queued, running or awaiting a retry. Usually none. */
-  *unsettled(): Iterable<PartitionId> {
-    yield* this.making();
-    yield* this.#makings.waiting();
-    for (const due of [this.#due, this.#refused]) yield* idsOf(due);
+  *pending(): Iterable<PartitionId> {
+    yield* this.creating();
+    yield* this.#creations.waiting();
+    for (const dirty of [this.#dirty, this.#failed]) yield* idsOf(dirty);
   }
 
   /** Partitions being created or reconfigured right now. */
-  making(): Iterable<PartitionId> {
-    return this.#makings.running();
+  creating(): Iterable<PartitionId> {
+    return this.#creations.running();
   }
 
   /**
    * Discards a closed replica's log, which may still have operations in flight. If the partition is
    * still or again assigned here, an empty log replaces it.
    */
-  renew({ topicId, partition }: PartitionId): void {
-    this.#outworn.add(partitionKey({ topicId, partition }));
-    void this.#begin(new Map([[topicId, new Set([partition])]]));
+  discard({ topicId, partition }: PartitionId): void {
+    this.#obsolete.add(partitionKey({ topicId, partition }));
+    void this.#schedule(new Map([[topicId, new Set([partition])]]));
   }
 
   /**
    * Resolves when each marked log is durably created or has failed. Does not wait for removals.
    * Never rejects.
    */
-  settle(): Promise<void> {
-    const due = this.#due;
-    this.#due = new Map();
-    return this.#begin(due);
+  reconcile(): Promise<void> {
+    const dirty = this.#dirty;
+    this.#dirty = new Map();
+    return this.#schedule(dirty);
   }
 
   close(): void {
@@ -113,21 +113,21 @@ export class Holdings {
     this.#retry?.cancel();
   }
 
-  async #begin(due: Due): Promise<void> {
-    const steps = new Steps(this.#parts.clock);
-    this.#removeTopics([...due.keys()]);
+  async #schedule(dirty: PartitionSet): Promise<void> {
+    const steps = new Steps(this.#options.clock);
+    this.#removeTopics([...dirty.keys()]);
     let left = 1;
     const { promise, resolve } = Promise.withResolvers<void>();
-    const over = () => {
+    const onFinished = () => {
       left -= 1;
       if (left === 0) resolve();
     };
-    for (const id of idsOf(due)) {
+    for (const id of idsOf(dirty)) {
       left += 1;
-      this.#makings.add(id, over);
+      this.#creations.add(id, onFinished);
       if (steps.isOver) await steps.rest();
     }
-    over();
+    onFinished();
     return promise;
   }
 
@@ -135,18 +135,18 @@ export class Holdings {
    * A failure defers the rest of the topic to the next retry.
    * @returns whether it succeeded.
    */
-  async #make(id: PartitionId): Promise<boolean> {
+  async #create(id: PartitionId): Promise<boolean> {
     if (this.#halted.has(id.topicId)) {
-      add(this.#refused, id.topicId, [id.partition]);
+      add(this.#failed, id.topicId, [id.partition]);
       return false;
     }
-    const isDone = await this.#attempt(id, () => this.#settlePartition(id));
+    const isDone = await this.#attempt(id, () => this.#reconcilePartition(id));
     if (!isDone) this.#halted.add(id.topicId);
     return isDone;
   }
 
-  async #settlePartition(id: PartitionId): Promise<void> {
-    const { image, logs, partitions, checkpoint, made } = this.#parts;
+  async #reconcilePartition(id: PartitionId): Promise<void> {
+    const { image, logs, partitions, checkpoint, onCreated } = this.#options;
     const topic = image().topics.get(id.topicId);
     if (topic?.partitions.get(id.partition) === undefined) return;
     const present = partitions.get(id);
@@ -154,22 +154,22 @@ export class Holdings {
     // The partition is queued again once the old log is removed.
     if (this.#removals.isRunning(id)) return;
     const found = logs.get(id);
-    if (found === undefined) this.#outworn.delete(partitionKey(id));
-    else if (!this.#isHeld(id) || this.#outworn.has(partitionKey(id))) return this.#removals.add(id);
-    if (!this.#isHeld(id)) return;
+    if (found === undefined) this.#obsolete.delete(partitionKey(id));
+    else if (!this.#isAssigned(id) || this.#obsolete.has(partitionKey(id))) return this.#removals.add(id);
+    if (!this.#isAssigned(id)) return;
     this.#removals.cancel(id);
     const log = found ?? (await logs.create(id, topic.name, topic.config));
     if (found !== undefined) await found.configure(topic.config);
     // The metadata may have changed during the I/O. A config change queues the partition again.
     const newest = image().topics.get(id.topicId);
-    if (newest === undefined || !this.#isHeld(id)) return this.#removals.add(id);
+    if (newest === undefined || !this.#isAssigned(id)) return this.#removals.add(id);
     const partition = new Partition(newest.name, log, newest.config, checkpoint?.restore(log));
     partitions.add(partition);
-    made(partition);
+    onCreated(partition);
   }
 
-  #isHeld(id: PartitionId): boolean {
-    return stateOf(this.#parts.image(), id)?.replicas.includes(this.#parts.nodeId) === true;
+  #isAssigned(id: PartitionId): boolean {
+    return stateOf(this.#options.image(), id)?.replicas.includes(this.#options.nodeId) === true;
   }
 
   /**
@@ -177,55 +177,55 @@ export class Holdings {
    * Topics that are merely absent keep their logs, since the controllers may have lost their data.
    */
   #removeTopics(topicIds: readonly TopicId[]): void {
-    const { image, logs } = this.#parts;
+    const { image, logs } = this.#options;
     const { removedTopics } = image();
     const gone = new Set(topicIds.filter((topicId) => removedTopics.has(topicId)));
     if (gone.size === 0) return;
     for (const { id } of logs.logs()) if (gone.has(id.topicId)) this.#removals.add(id);
-    for (const topicId of gone) this.#leaving.add(topicId);
-    this.#tellLeft([...gone]);
+    for (const topicId of gone) this.#deleting.add(topicId);
+    this.#reportDeleted([...gone]);
   }
 
   /** Reports the deleted topics that have no local logs left. */
-  #tellLeft(topicIds: readonly TopicId[]): void {
-    const { nodeId, image, removed } = this.#parts;
-    const left = topicIds.filter((topicId) => this.#leaving.has(topicId) && !this.#concerns(topicId) && !this.#refused.has(topicId));
-    for (const topicId of left) this.#leaving.delete(topicId);
+  #reportDeleted(topicIds: readonly TopicId[]): void {
+    const { nodeId, image, removed } = this.#options;
+    const left = topicIds.filter((topicId) => this.#deleting.has(topicId) && !this.#hasTasks(topicId) && !this.#failed.has(topicId));
+    for (const topicId of left) this.#deleting.delete(topicId);
     const awaited = left.filter((topicId) => image().removedTopics.get(topicId)?.includes(nodeId) === true);
     if (awaited.length > 0) removed(awaited);
   }
 
   /** Includes creations, which can finish after the topic was deleted. */
-  #concerns(topicId: TopicId): boolean {
-    return this.#makings.concern(topicId) || this.#removals.concern(topicId);
+  #hasTasks(topicId: TopicId): boolean {
+    return this.#creations.hasTasks(topicId) || this.#removals.hasTasks(topicId);
   }
 
   /** Rechecks the metadata first: the partition may have been assigned here again. */
   async #remove(id: PartitionId): Promise<void> {
-    const { image, logs } = this.#parts;
-    const isThere = logs.get(id) !== undefined;
-    const isDisowned = image().removedTopics.has(id.topicId) || (stateOf(image(), id) !== undefined && !this.#isHeld(id));
-    if (isThere && isDisowned) await logs.drop(id);
-    else if (isThere && this.#outworn.has(partitionKey(id))) await logs.setAside(id);
-    this.#outworn.delete(partitionKey(id));
+    const { image, logs } = this.#options;
+    const exists = logs.get(id) !== undefined;
+    const isUnassigned = image().removedTopics.has(id.topicId) || (stateOf(image(), id) !== undefined && !this.#isAssigned(id));
+    if (exists && isUnassigned) await logs.drop(id);
+    else if (exists && this.#obsolete.has(partitionKey(id))) await logs.setAside(id);
+    this.#obsolete.delete(partitionKey(id));
   }
 
   /** Creates an empty log if the partition is assigned here. */
   #removed({ topicId, partition }: PartitionId): void {
-    if (this.#isHeld({ topicId, partition })) void this.#begin(new Map([[topicId, new Set([partition])]]));
-    else this.#ended(topicId);
+    if (this.#isAssigned({ topicId, partition })) void this.#schedule(new Map([[topicId, new Set([partition])]]));
+    else this.#taskFinished(topicId);
   }
 
   /** After a topic's last task, clears its error and reports any completed deletion. */
-  #ended(topicId: TopicId): void {
-    if (this.#concerns(topicId) || this.#refused.has(topicId)) return;
-    this.#parts.partitions.clearFailure(topicId);
-    this.#tellLeft([topicId]);
+  #taskFinished(topicId: TopicId): void {
+    if (this.#hasTasks(topicId) || this.#failed.has(topicId)) return;
+    this.#options.partitions.clearFailure(topicId);
+    this.#reportDeleted([topicId]);
   }
 
   /** @returns whether `action` succeeded; if not, a retry is scheduled. */
   async #attempt({ topicId, partition }: PartitionId, action: () => Promise<void>): Promise<boolean> {
-    const { clock, logger, partitions } = this.#parts;
+    const { clock, logger, partitions } = this.#options;
     if (this.#isClosed) return false;
     try {
       await action();
@@ -234,30 +234,30 @@ export class Holdings {
       // Errors are expected during shutdown, while the log store closes.
       if (this.#isClosed) return false;
       const failure: Failure = failureOf(error);
-      if (!this.#refused.has(topicId))
-        logger.error("a topic is not as the metadata says; it is tried again", { topicId, code: failure.code, reason: failure.message });
+      if (!this.#failed.has(topicId))
+        logger.error("failed to update a topic's logs; retrying", { topicId, code: failure.code, reason: failure.message });
       partitions.setFailure(topicId, failure);
-      add(this.#refused, topicId, [partition]);
+      add(this.#failed, topicId, [partition]);
       this.#retry ??= clock.setTimer(retryIntervalMs, () => this.#tryAgain());
       return false;
     }
   }
 
   #tryAgain(): void {
-    const refused = this.#refused;
+    const failed = this.#failed;
     this.#retry = undefined;
-    this.#refused = new Map();
+    this.#failed = new Map();
     this.#halted.clear();
-    void this.#begin(refused);
+    void this.#schedule(failed);
   }
 }
 
-function* idsOf(due: ReadonlyMap<TopicId, ReadonlySet<number>>): Iterable<PartitionId> {
-  for (const [topicId, numbers] of due) for (const partition of numbers) yield { topicId, partition };
+function* idsOf(dirty: ReadonlyMap<TopicId, ReadonlySet<number>>): Iterable<PartitionId> {
+  for (const [topicId, numbers] of dirty) for (const partition of numbers) yield { topicId, partition };
 }
 
-function add(due: Due, topicId: TopicId, numbers: Iterable<number>): void {
-  const known = due.get(topicId) ?? new Set();
-  due.set(topicId, known);
+function add(dirty: PartitionSet, topicId: TopicId, numbers: Iterable<number>): void {
+  const known = dirty.get(topicId) ?? new Set();
+  dirty.set(topicId, known);
   for (const number of numbers) known.add(number);
 }

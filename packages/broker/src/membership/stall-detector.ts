@@ -5,17 +5,17 @@
  * Blocked checks without progress that make a stall. The first may come right after blocking
  * starts.
  */
-export const stillLooksMax = 6;
+export const blockedChecksMax = 6;
 /**
  * Consecutive unblocked checks that end a stall. A failing operation looks unblocked between
  * retries.
  */
-export const quietLooksMax = 5;
+export const unblockedChecksMax = 5;
 
-export class Standstill {
+export class StallDetector {
   #progress: number;
-  #stillLooks = 0;
-  #quietLooks = 0;
+  #blockedChecks = 0;
+  #unblockedChecks = 0;
   #matters = false;
 
   /** @param progress any number that changes when the operation advances. */
@@ -24,20 +24,20 @@ export class Standstill {
   }
 
   /** Whether the detector can be discarded. */
-  get isOver(): boolean {
-    return this.#stillLooks === 0;
+  get isClear(): boolean {
+    return this.#blockedChecks === 0;
   }
 
   /**
    * @param matters whether to report a stall. Once true, it is latched until the stall ends.
    * @returns whether there is a stall to report.
    */
-  look(isHeldUp: boolean, progress: number, matters: () => boolean): boolean {
-    this.#quietLooks = isHeldUp ? 0 : this.#quietLooks + 1;
-    if (progress !== this.#progress || this.#quietLooks >= quietLooksMax) this.#stillLooks = 0;
-    else if (isHeldUp) this.#stillLooks += 1;
+  check(isBlocked: boolean, progress: number, matters: () => boolean): boolean {
+    this.#unblockedChecks = isBlocked ? 0 : this.#unblockedChecks + 1;
+    if (progress !== this.#progress || this.#unblockedChecks >= unblockedChecksMax) this.#blockedChecks = 0;
+    else if (isBlocked) this.#blockedChecks += 1;
     this.#progress = progress;
-    this.#matters = this.#stillLooks >= stillLooksMax && (this.#matters || matters());
+    this.#matters = this.#blockedChecks >= blockedChecksMax && (this.#matters || matters());
     return this.#matters;
   }
 }

@@ -4,11 +4,11 @@ import { ClusterError, toOffset } from "@varve/model";
 import { type LeaderState, Partition } from "@varve/partition";
 import { expect, test } from "vitest";
 import { LogInMemory } from "./log-in-memory.ts";
-import { topicConfig } from "./stage.ts";
+import { topicConfig } from "./stream-rig.ts";
 
 const alone: LeaderState = { leader: 1, leaderEpoch: 5, partitionEpoch: 0, replicas: [1], inSyncReplicas: [1] };
 
-test("appends that wait for room have their turn when the epoch ends, to learn that it has", () => {
+test("queued appends run as soon as the epoch ends", () => {
   const log = new LogInMemory();
   const orders = new Partition("orders", log, topicConfig);
   orders.lead(alone);
@@ -23,7 +23,7 @@ test("appends that wait for room have their turn when the epoch ends, to learn t
   expect(found).toEqual(["failed", "failed"]);
 });
 
-test("it is held up while its log is, or a cut that is not made keeps it from leading", async () => {
+test("a partition is blocked by its log or by a pending truncation", async () => {
   const log = new LogInMemory();
   const orders = new Partition("orders", log, topicConfig);
   log.fill(4, 4);
@@ -34,7 +34,7 @@ test("it is held up while its log is, or a cut that is not made keeps it from le
   let isRefused = true;
   log.truncateTo = async (end) =>
     isRefused ? Promise.reject(new ClusterError("KAFKA_STORAGE_ERROR", "not now")) : truncateTo.call(log, end);
-  const cut = orders.follow({ leader: 2, leaderEpoch: 5 })!.cut({ kind: "truncate", end: toOffset(1) }, () => Promise.resolve());
+  const cut = orders.follow({ leader: 2, leaderEpoch: 5 })!.truncate({ kind: "truncate", end: toOffset(1) }, () => Promise.resolve());
   orders.lead({ ...alone, leaderEpoch: 6 });
   expect([orders.role, orders.isHeldUp]).toEqual(["idle", true]);
   isRefused = false;

@@ -1,4 +1,4 @@
-// One end of a replication stream in the hands of a test: a clock that moves when it is told to, and what was sent.
+// Drives one end of a replication stream with a manual clock, and records what it sends.
 
 import type { PeerStream } from "@varve/api";
 import { type ClusterError, defaults, type TopicConfig, topicConfigTable } from "@varve/model";

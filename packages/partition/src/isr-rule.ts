@@ -2,7 +2,7 @@
 
 import type { NodeId, Offset } from "@varve/model";
 
-export interface InSyncView {
+export interface IsrView {
   /** This broker. */
   readonly leader: NodeId;
   readonly replicas: readonly NodeId[];
@@ -14,7 +14,7 @@ export interface InSyncView {
   /** Where the log ended when the epoch began. */
   readonly epochStart: Offset;
   /** Where the log ended `replica.lag.time.max.ms` ago; undefined while the epoch is younger. */
-  readonly endBefore: Offset | undefined;
+  readonly lagThreshold: Offset | undefined;
 }
 
 /**
@@ -22,12 +22,12 @@ export interface InSyncView {
  * held `replica.lag.time.max.ms` ago, which also catches one that appends but cannot sync. A
  * replica joins once it has every record that may be committed (KIP-320).
  */
-export function inSyncSet(view: InSyncView): readonly NodeId[] {
-  const { leader, replicas, inSyncReplicas, endBefore, securedEndOf } = view;
+export function desiredIsr(view: IsrView): readonly NodeId[] {
+  const { leader, replicas, inSyncReplicas, lagThreshold, securedEndOf } = view;
   return replicas.filter((node) => {
     if (node === leader) return true;
     const end = securedEndOf(node);
-    if (endBefore !== undefined && (end === undefined || end < endBefore)) return false;
+    if (lagThreshold !== undefined && (end === undefined || end < lagThreshold)) return false;
     return inSyncReplicas.includes(node) || mayJoin(view, end);
   });
 }
@@ -36,6 +36,6 @@ export function inSyncSet(view: InSyncView): readonly NodeId[] {
  * Whether a follower has all committed records. Reaching the high watermark is not enough, because
  * a new leader's may trail its predecessor's.
  */
-export function mayJoin({ highWatermark, epochStart }: Pick<InSyncView, "highWatermark" | "epochStart">, end: Offset | undefined): boolean {
+export function mayJoin({ highWatermark, epochStart }: Pick<IsrView, "highWatermark" | "epochStart">, end: Offset | undefined): boolean {
   return end !== undefined && end >= highWatermark && end >= epochStart;
 }

@@ -4,15 +4,15 @@ import type { TopicImage } from "@varve/metadata";
 import type { Partition } from "@varve/partition";
 
 /** Call before applying the same image's ISRs, which the controller chose under the new config. */
-export function promiseAll(partitions: Iterable<Partition>, topic: TopicImage): void {
+export function applyTopicConfig(partitions: Iterable<Partition>, topic: TopicImage): void {
   for (const partition of partitions) {
     // End a stale leadership first, or a relaxed config could commit records that later leaders
     // lack.
-    if (isOver(partition, topic)) partition.standBy();
-    partition.promise(topic.config);
+    if (isStaleLeader(partition, topic)) partition.becomeIdle();
+    partition.applyConfig(topic.config);
   }
 }
 
-function isOver({ id, role, leaderEpoch }: Partition, { partitions }: TopicImage): boolean {
+function isStaleLeader({ id, role, leaderEpoch }: Partition, { partitions }: TopicImage): boolean {
   return role !== "follower" && partitions.get(id.partition)?.leaderEpoch !== leaderEpoch;
 }

@@ -1,0 +1,102 @@
+// Runs disk tasks concurrently across partitions and serially within each, so that a stalled
+// directory blocks only its own partition.
+
+import { type PartitionId, partitionKey, type TopicId } from "@varve/model";
+import type { Clock } from "@varve/runtime";
+import { Steps } from "@varve/runtime";
+
+export interface PartitionTaskQueueOptions {
+  readonly clock: Clock;
+  readonly concurrencyMax: number;
+  /**
+   * Must not reject.
+   * @returns whether it succeeded. The queue does not retry.
+   */
+  readonly task: (id: PartitionId) => Promise<boolean>;
+  readonly done: (id: PartitionId) => void;
+}
+
+interface Task {
+  readonly id: PartitionId;
+  /** Called when the task succeeds, fails or is cancelled. */
+  readonly onFinished: (() => void)[];
+}
+
+export class PartitionTaskQueue {
+  readonly #options: PartitionTaskQueueOptions;
+  readonly #steps: Steps;
+  /** In FIFO order, at most one per partition key. */
+  readonly #waiting = new Map<string, Task>();
+  readonly #running = new Map<string, Task>();
+  /** Queued and running tasks per topic. Zero counts are deleted. */
+  readonly #countByTopic = new Map<TopicId, number>();
+
+  constructor(options: PartitionTaskQueueOptions) {
+    this.#options = options;
+    this.#steps = new Steps(options.clock);
+  }
+
+  hasTasks(topicId: TopicId): boolean {
+    return this.#countByTopic.has(topicId);
+  }
+
+  isRunning(id: PartitionId): boolean {
+    return this.#running.has(partitionKey(id));
+  }
+
+  *running(): Iterable<PartitionId> {
+    for (const { id } of this.#running.values()) yield id;
+  }
+
+  *waiting(): Iterable<PartitionId> {
+    for (const { id } of this.#waiting.values()) yield id;
+  }
+
+  /**
+   * Queues a task, merging it with one already queued for the partition, but not with a running
+   * one.
+   */
+  add(id: PartitionId, onFinished?: () => void): void {
+    const key = partitionKey(id);
+    const known = this.#waiting.get(key);
+    if (onFinished !== undefined) known?.onFinished.push(onFinished);
+    if (known !== undefined) return;
+    this.#waiting.set(key, { id, onFinished: onFinished === undefined ? [] : [onFinished] });
+    this.#countByTopic.set(id.topicId, (this.#countByTopic.get(id.topicId) ?? 0) + 1);
+    this.#startTasks();
+  }
+
+  /** Cancels a task that has not started. */
+  cancel(id: PartitionId): void {
+    const task = this.#waiting.get(partitionKey(id));
+    if (task === undefined) return;
+    this.#waiting.delete(partitionKey(id));
+    this.#end(task, false);
+  }
+
+  #startTasks(): void {
+    for (const [key, task] of this.#waiting) {
+      if (this.#running.size === this.#options.concurrencyMax) return;
+      if (this.#running.has(key)) continue;
+      this.#waiting.delete(key);
+      this.#running.set(key, task);
+      void this.#run(key, task);
+    }
+  }
+
+  async #run(key: string, task: Task): Promise<void> {
+    const isDone = await this.#options.task(task.id);
+    if (this.#steps.isOver) await this.#steps.rest();
+    this.#running.delete(key);
+    this.#end(task, isDone);
+    this.#startTasks();
+  }
+
+  #end({ id, onFinished }: Task, isDone: boolean): void {
+    const left = this.#countByTopic.get(id.topicId)! - 1;
+    if (left === 0) this.#countByTopic.delete(id.topicId);
+    else this.#countByTopic.set(id.topicId, left);
+    if (isDone) this.#options.done(id);
+    for (const notify of onFinished) notify();
+  }
+}

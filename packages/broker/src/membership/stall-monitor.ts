@@ -1,0 +1,145 @@
+// Detects logs that stall while the journal is healthy, as with a hung directory or no free file
+// descriptors. Heartbeats report the problem, so that the controller moves leadership away.
+
+import type { PartitionImage } from "@varve/metadata";
+import { type Failure, type NodeId, type PartitionId, partitionKey } from "@varve/model";
+import type { Partition } from "@varve/partition";
+import type { Clock, Logger, Timer } from "@varve/runtime";
+import type { Partitions } from "../partitions.ts";
+import { StallDetector } from "./stall-detector.ts";
+
+/** Each check scans all local partitions, but keeps state only for blocked ones. */
+export const checkIntervalMs = 1_000;
+/** Consecutive healthy checks needed to clear a problem. */
+export const healthyChecksMin = 30;
+/**
+ * A problem that recurs within this many checks doubles the healthy checks needed, up to this cap.
+ * That damps leadership churn when every broker has the problem.
+ */
+export const healthyChecksMax = 600;
+
+export interface StallMonitorOptions {
+  readonly nodeId: NodeId;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly partitions: Pick<Partitions, "all" | "get" | "count">;
+  /** Partitions that may still need to be created. */
+  readonly pending: () => Iterable<PartitionId>;
+  /** Partitions being created right now. */
+  readonly creating: () => Iterable<PartitionId>;
+  /** Looks up a partition in the latest image. */
+  readonly stateOf: (id: PartitionId) => PartitionImage | undefined;
+}
+
+export class StallMonitor {
+  readonly #options: StallMonitorOptions;
+  /** Partitions found blocked in a recent check. */
+  readonly #blocked = new Map<Partition, StallDetector>();
+  /** Logs being created at the last check, by partition key. */
+  readonly #creating = new Map<string, StallDetector>();
+  readonly #creationQueue = new StallDetector(0);
+  #problem: Failure | undefined;
+  /** Checks since a stall was last found. */
+  #healthyChecks = Number.POSITIVE_INFINITY;
+  #healthyChecksNeeded = healthyChecksMin;
+  #onChange: () => void = () => {};
+  #timer: Timer | undefined;
+
+  constructor(options: StallMonitorOptions) {
+    this.#options = options;
+  }
+
+  /** Why this broker should not lead; undefined if healthy. */
+  get problem(): Failure | undefined {
+    return this.#problem;
+  }
+
+  /** Sets the listener called when `problem` is set or cleared. */
+  onChange(listener: () => void): void {
+    this.#onChange = listener;
+  }
+
+  start(): void {
+    this.#timer = this.#options.clock.setTimer(checkIntervalMs, () => {
+      this.#check();
+      this.start();
+    });
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #check(): void {
+    const [log, creating] = [this.#checkLogs(), this.#checkCreations()];
+    const found = log ?? creating;
+    if (found !== undefined && this.#problem === undefined) this.#raise(found);
+    this.#healthyChecks = found === undefined ? this.#healthyChecks + 1 : 0;
+    if (this.#problem !== undefined && this.#healthyChecks >= this.#healthyChecksNeeded) this.#clear();
+  }
+
+  #raise(message: string): void {
+    const isBack = this.#healthyChecks < this.#healthyChecksNeeded + healthyChecksMax;
+    this.#healthyChecksNeeded = isBack ? Math.min(2 * this.#healthyChecksNeeded, healthyChecksMax) : healthyChecksMin;
+    this.#problem = { code: "KAFKA_STORAGE_ERROR", message };
+    this.#options.logger.warn("storage is stalled; asking the controller to move leaderships", { reason: message });
+    this.#onChange();
+  }
+
+  #clear(): void {
+    this.#problem = undefined;
+    this.#options.logger.info("this broker can lead again");
+    this.#onChange();
+  }
+
+  /** @returns a description of the first stalled log, if any. */
+  #checkLogs(): string | undefined {
+    const { partitions } = this.#options;
+    for (const partition of partitions.all()) {
+      if (partition.isHeldUp && !this.#blocked.has(partition)) this.#blocked.set(partition, new StallDetector(partition.log.logEnd));
+    }
+    let found: string | undefined;
+    for (const [partition, detector] of this.#blocked) {
+      const { id, log, topicName } = partition;
+      const isStalled = detector.check(partition.isHeldUp, log.logEnd, () => this.#canFailOver(id));
+      if (detector.isClear || partitions.get(id) !== partition) this.#blocked.delete(partition);
+      else if (isStalled) found ??= `disk I/O is stalled for ${topicName}-${id.partition}`;
+    }
+    return found;
+  }
+
+  /** Queued creations do not count as stalled while others complete. */
+  #checkCreations(): string | undefined {
+    const { nodeId, partitions, pending, stateOf } = this.#options;
+    let [isBlocked, canFailOver] = [false, false];
+    for (const id of pending()) {
+      if (partitions.get(id) !== undefined || stateOf(id)?.replicas.includes(nodeId) !== true) continue;
+      isBlocked = true;
+      canFailOver = this.#canFailOver(id);
+      if (canFailOver) break;
+    }
+    const isStalled = this.#creationQueue.check(isBlocked, partitions.count, () => canFailOver);
+    return isStalled || this.#checkEachCreation() ? "disk I/O is stalled while creating partitions" : undefined;
+  }
+
+  /** Catches a single creation that stalls while others complete. */
+  #checkEachCreation(): boolean {
+    const { creating, partitions } = this.#options;
+    const ids = new Map([...creating()].filter((id) => partitions.get(id) === undefined).map((id) => [partitionKey(id), id]));
+    for (const key of ids.keys()) if (!this.#creating.has(key)) this.#creating.set(key, new StallDetector(0));
+    let isAnyStalled = false;
+    for (const [key, detector] of this.#creating) {
+      const id = ids.get(key);
+      const isStalled = id !== undefined && detector.check(true, 0, () => this.#canFailOver(id));
+      if (id === undefined) this.#creating.delete(key);
+      isAnyStalled ||= isStalled;
+    }
+    return isAnyStalled;
+  }
+
+  /** Whether this broker is the leader and another in-sync replica could take over. */
+  #canFailOver(id: PartitionId): boolean {
+    const state = this.#options.stateOf(id);
+    return state?.leader === this.#options.nodeId && state.inSyncReplicas.length > 1;
+  }
+}
