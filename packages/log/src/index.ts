@@ -1,7 +1,7 @@
-// One partition on one disk: segments, indexes, journal, recovery, retention. Not replication, not who may write.
+// Local partition storage: segments, indexes, the journal, recovery, retention and compaction.
 
-export { DataDirectoryError, type DataDirectoryProblem } from "./data-directory.ts";
-export { HighWatermarkCheckpoint } from "./high-watermark-checkpoint.ts";
+export { HighWatermarkCheckpoint } from "./directory/high-watermark-checkpoint.ts";
+export { DataDirectoryError, type DataDirectoryProblem } from "./directory/identity.ts";
 export * from "./log.ts";
-export { openLogStore } from "./open-store.ts";
-export type { LogPorts } from "./store.ts";
+export { openLogStore } from "./store/open-store.ts";
+export type { LogPorts } from "./store/store.ts";

@@ -1,21 +1,23 @@
-// The contract of one partition's log and of the store that holds all logs of a broker: what `partition` and `broker` rely on.
-// Two ends: `logEnd` (appended, in the page cache) and `durableEnd` (a power cut of this machine loses nothing below it).
+// The storage interfaces: one partition's log, and the store of all logs on a broker. A log has two
+// ends: `logEnd` (in the page cache) and `durableEnd` (survives power loss).
 
 import type { CorruptionError, Failure, NodeId, Offset, PartitionId, TopicConfig } from "@varve/model";
 import type { JournalTuning } from "./journal/tuning.ts";
 
-/** What came of a leader's append. */
 export type AppendResult =
   | { readonly kind: "appended"; readonly baseOffset: Offset; readonly lastOffset: Offset; readonly appendTimeMs: number }
-  /** The producer sent this batch before: it stands at these offsets already, and may not be durable yet. */
+  /** A retry of the batch at these offsets, which may not be durable yet. */
   | { readonly kind: "duplicate"; readonly baseOffset: Offset; readonly lastOffset: Offset; readonly appendTimeMs: number }
   /** Nothing was written. */
   | { readonly kind: "refused"; readonly failure: Failure };
 
 export type ReadResult =
-  /** Whole batches back to back, the first of which holds `from` or what follows it; empty at the end. Shared memory: not to be changed. */
+  /**
+   * Whole batches, starting with the one that holds `from`; empty at the log end. Do not modify
+   * them.
+   */
   | { readonly kind: "batches"; readonly chunks: readonly Uint8Array[]; readonly byteLength: number; readonly nextOffset: Offset }
-  /** What stands at `from`, which is where it was to be read, is not what was written. Up to `resumeAt` all is offline; the rest is readable. */
+  /** The offsets in [from, resumeAt) are corrupt and offline. Reading can continue at `resumeAt`. */
   | { readonly kind: "damaged"; readonly error: CorruptionError; readonly from: Offset; readonly resumeAt: Offset }
   | { readonly kind: "out-of-range"; readonly logStart: Offset; readonly logEnd: Offset };
 
@@ -41,57 +43,63 @@ export interface ReplicaCleaning {
   readonly cleanedByAll: Offset;
 }
 
-/** One partition's log. Calls that return a promise and change the log run one after the other; an append never overtakes them. */
+/** One partition's log. Asynchronous changes run in order, and an append never overtakes them. */
 export interface PartitionLog {
   readonly id: PartitionId;
   readonly logStart: Offset;
   readonly logEnd: Offset;
-  /** For a topic of `durability=replicated`: what is known to be synced, which trails behind without bound. */
+  /** With `durability=replicated` this is the synced end, which may trail `logEnd` arbitrarily. */
   readonly durableEnd: Offset;
   /** Bytes of all segments. */
   readonly byteLength: number;
-  /** The newest epoch that appended here, and where it began; undefined in an empty log. */
+  /** The newest leader epoch with records here, and its first offset; undefined in an empty log. */
   readonly latestEpoch: { readonly epoch: number; readonly startOffset: Offset } | undefined;
 
   /**
-   * Whether a batch of that many bytes can be appended now, synchronously. When it answers a promise (a segment must be rolled or reopened, a
-   * truncation is under way, the journal is full), wait for it and ask again.
+   * Returns true if a batch of this size can be appended synchronously now. Otherwise await the
+   * promise and check again: a segment must be rolled or reopened, a truncation is running, or the
+   * journal is full.
    */
   room(batchBytes: number): true | Promise<void>;
 
   /**
-   * Appends one batch of a client as the leader of `leaderEpoch`: checks the producer's sequence, stamps base offset, leader epoch
-   * and, for LogAppendTime, the time into `batch` itself, which from then on belongs to the log and never changes again. `batch` has
-   * passed `checkProducedBatch`; `room` has just answered true.
-   * @param leaderEpoch not below any that the log holds.
+   * Checks the producer's sequence, stamps base offset, leader epoch and any LogAppendTime into
+   * `batch`, and appends it. The capacity check must have just returned true.
+   * @param batch has passed `checkProducedBatch`. The log takes ownership; do not modify it
+   * afterwards.
+   * @param leaderEpoch at least the log's latest epoch.
    */
   appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number): AppendResult;
 
-  /** Appends batches as a leader has stamped them. They continue at `logEnd`, epochs do not fall. Ownership as above. @throws {ClusterError} CORRUPT_MESSAGE. */
+  /**
+   * Appends batches stamped by the leader, and takes ownership of them.
+   * @throws {ClusterError} CORRUPT_MESSAGE unless they are valid, start at `logEnd` and do not
+   * lower the epoch.
+   */
   appendAsFollower(batches: Uint8Array): void;
 
   /**
+   * Returns a promise only for disk reads, which verify each batch's header and CRC.
    * @param from in [logStart, logEnd].
-   * @param bytesMax the batches end at or below it, but the first is always whole.
-   * @param below no batch that reaches past this offset (the high watermark, or `logEnd` for a follower).
-   * A promise only when the disk must be read; then header and CRC of every batch were checked.
+   * @param bytesMax only the first batch may exceed it.
+   * @param below no batch extends past this offset: the high watermark, or `logEnd` for a follower.
    */
   read(from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult>;
 
-  /** As `read`, and from the disk also what is in memory: for who wants to know what stands there. */
+  /** Like `read`, but bypasses the tail cache to check what is stored. */
   readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult>;
 
-  /** Whether there are records at `from` that only the disk can bring: `read` would return a promise. */
+  /** Whether the records at `from` are not cached, so that `read` would return a promise. */
   isOnDiskOnly(from: Offset): boolean;
 
   /**
-   * The first batch whose maximal time is ≥ `timestampMs` and that ends at or below `below`, whole; undefined when there is none. A
-   * damaged range in which it may stand is the answer, too.
-   * @param from where the search begins; the log's start when it is not given. The first batch may begin below it.
+   * Finds the first batch with a max timestamp ≥ `timestampMs` that ends at or below `below`, or a
+   * corrupt range that might hold it. Resolves to undefined if there is neither.
+   * @param from where to search from, by default the log start. The batch may start below it.
    */
   findByTime(timestampMs: number, below: Offset, from?: Offset): Promise<ReadResult | undefined>;
 
-  /** Where `epoch`, or the largest one below it, ends here; undefined when the log knows none of these. Source: KIP-279. */
+  /** The end of the largest known epoch ≤ `epoch`, if there is one (KIP-279). */
   endOfEpoch(epoch: number): EpochEnd | undefined;
 
   /**
@@ -100,115 +108,125 @@ export interface PartitionLog {
    * the remainder would lack the records that the truncated ones had superseded.
    */
   truncateTo(end: Offset, leaderEpoch: number): Promise<void>;
-  /** Empties the log and begins again at `start`. Durable when it resolves. */
+  /** Empties the log and restarts it at `start`. Durable when it resolves. */
   resetTo(start: Offset): Promise<void>;
   /** Deletes all records below `start` (at most `logEnd`). Durable when it resolves; a no-op at or below `logStart`. */
   raiseLogStart(start: Offset): Promise<void>;
 
-  /** Retention may delete whole segments below it, nothing else. Never falls. */
+  /** Retention deletes only segments wholly below the high watermark. Lower values are ignored. */
   noteHighWatermark(highWatermark: Offset): void;
 
   readonly cleaning: CleaningProgress;
   /** Replaces what the cleaner knows of the replicas. While it is undefined, no tombstone expires. */
   noteReplicaCleaning(replicas: ReplicaCleaning | undefined): void;
 
-  /** Told, in the log's own turn, whenever `durableEnd` or `cleaning` has risen; after all partitions of the round have moved. One listener; undefined removes it. */
+  /**
+   * Sets or clears the one listener, called synchronously when `durableEnd` or `cleaning` advances.
+   * All partitions of a group commit advance before any is notified.
+   */
   onDurable(listener: (() => void) | undefined): void;
 
-  /** Takes a changed configuration; resolves when a change of `durability` is in force. */
+  /** Applies a new config. Resolves once any change of `durability` has taken effect. */
   configure(config: TopicConfig): Promise<void>;
 
   /**
-   * Whether an append would wait for a change of the log, or be refused because the disk does not take one; or the disk does not give back what is
-   * read. Short moments are as usual.
+   * Whether appends are blocked by a running change or a disk error, or reads are hanging. It is
+   * normal for this to be true briefly.
    */
   readonly isHeldUp: boolean;
 
-  /** Why this log takes no appends or reads, when it is offline. */
+  /** Why the log rejects appends and reads, if it is offline. */
   readonly offline: Failure | undefined;
 }
 
 export interface LogStoreIdentity {
   readonly clusterId: string;
   readonly nodeId: NodeId;
-  /** Of this data directory; drawn when it is first opened. */
+  /** Generated when the data directory is first opened. */
   readonly directoryId: string;
 }
 
 /** All logs of one broker, over one data directory and one journal. */
 export interface LogStore {
   readonly identity: LogStoreIdentity;
-  /** Whether the previous life ended by `close`. */
+  /** Whether the previous process shut down cleanly. */
   readonly startedClean: boolean;
-  /** Whether a life since `noteLossTold` was last called ended otherwise: what it had not synced may be gone from these logs. */
+  /** Whether an unreported crash may have lost unsynced records. */
   readonly mayLackUnsynced: boolean;
-  /** Logs that were here and are gone, since `noteLossTold` was last called. Always none without `hasPeers`. */
+  /** Logs that have gone missing and are not reported yet. Always empty without `hasPeers`. */
   readonly lostLogs: readonly PartitionId[];
-  /** Everybody who has to know of either does. */
+  /** Clears `mayLackUnsynced` and `lostLogs` once the controller knows of them. */
   noteLossTold(): void;
-  /** Whether some records of that log are known to be gone, or not to be what was written: where they stood, reads answer "damaged", or fail. */
+  /** Whether the log is known to have missing or corrupt records. */
   isDamaged(id: PartitionId): boolean;
-  /** Tells of each log in which damage is found, once or more often, and at once of those in which it is known. One listener. */
+  /** Sets the one listener, called at least once per corrupt log, and immediately for known ones. */
   onDamaged(listener: (id: PartitionId) => void): void;
   logs(): Iterable<PartitionLog>;
   get(id: PartitionId): PartitionLog | undefined;
-  /** Makes the partition's folder and its empty log; durable when it resolves. @throws {ClusterError} when it exists. */
+  /**
+   * Creates an empty log. Durable when it resolves.
+   * @throws {ClusterError} if it exists.
+   */
   create(id: PartitionId, topicName: string, config: TopicConfig): Promise<PartitionLog>;
-  /** Removes the log for good; nothing of it comes back. Its appends, reads and waiters end with UNKNOWN_TOPIC_ID. */
+  /** Deletes the log permanently. Its appends, reads and waiters fail with UNKNOWN_TOPIC_ID. */
   drop(id: PartitionId): Promise<void>;
-  /** As `drop`, for a log that is of no use any more: its files stay for a while where somebody may look at them. */
+  /** Like `drop`, but moves the files to the quarantine directory for inspection. */
   setAside(id: PartitionId): Promise<void>;
-  /** Why no log takes appends now (disk nearly full); undefined when they do. Lifts by itself. */
+  /** Set while all appends are rejected because the disk is nearly full. Clears automatically. */
   readonly writeRefusal: Failure | undefined;
   /** The error message, if a write failed for lack of file descriptors in the last few seconds. */
   readonly descriptorShortage?: string | undefined;
-  /** Why appends are not durable in any usual time (the disk stands still, or nearly); undefined when they are. Lifts by itself. */
+  /** Set while fsyncs are abnormally slow. Clears automatically. */
   readonly syncStall: Failure | undefined;
-  /** Tells whenever `syncStall` has changed. One listener. */
+  /** Sets the one listener for changes of `syncStall`. */
   onSyncStall(listener: () => void): void;
   /**
    * Marks the data directory as format 2, which releases without compaction do not open.
    * Idempotent; durable when it resolves. @throws {DiskError}
    */
   raiseFormat(): Promise<void>;
-  /** Clean shutdown: syncs everything, leaves the marker, frees the directory. */
+  /** Syncs everything, writes the clean-shutdown marker and unlocks the directory. */
   close(): Promise<void>;
 }
 
 export interface LogStoreOptions {
-  /** Undefined: the cluster of the data directory, or a new one for a directory that nobody has used yet. */
+  /** If undefined, the directory's cluster id is used, or one is generated for a new directory. */
   readonly clusterId: string | undefined;
   readonly nodeId: NodeId;
   /**
-   * Whether other nodes may hold copies of what is here: then what is missing or damaged is told of, and made anew. Else the store does not open.
+   * Whether other brokers may hold replicas. If so, missing or corrupt logs are reported as lost;
+   * otherwise they fail startup.
    */
   readonly hasPeers?: boolean;
-  /** The configuration of a partition that is found on the disk, by its topic id; the defaults until the metadata says otherwise. */
+  /** The initial config of a log found on disk, until the metadata provides one. */
   readonly configOf: (id: PartitionId) => TopicConfig;
-  /** Files of the journal's ring and the size of each. */
+  /** The number of journal files, and the maximum size of each. */
   readonly journalFiles: number;
   readonly journalFileBytes: number;
-  /** Appends wait while so many bytes wait for their round. */
+  /** Appends wait while this many bytes are queued for the next group commit. */
   readonly journalWaitingBytesMax: number;
-  /** Memory for the newest batches of all partitions together. */
+  /** The size of the tail cache, shared by all partitions. */
   readonly tailBytesMax: number;
-  /** Open segment files of partitions that are not being written. */
+  /** Segment files open for reading. */
   readonly openFilesMax: number;
   /** Segment files open for writing. Defaults to a share of `Disk.descriptorLimit`. */
   readonly writeFilesMax?: number;
-  /** Appends are refused when less than this is free on the disk, and taken again above one and a half times it. */
+  /** Appends are rejected below this much free space, and resume at 1.5 times as much. */
   readonly diskFreeBytesMin: number;
   readonly retentionCheckMs: number;
   /** Without it, no log is compacted. */
   readonly cleaner?: { readonly backoffMs: number; readonly keyMapBytesMax: number };
-  /** Producers that have not written for so long are forgotten. */
+  /** Producer state expires after this long without a write. */
   readonly producerExpiryMs: number;
   /** Producer entries over all logs; tests lower it. */
   readonly brokerProducersMax?: number;
   /** Bytes per second that the background scrub reads; 0 is off. */
   readonly scrubBytesPerSecond: number;
-  /** Only for those who want everything to happen early and often; see journal/tuning.ts. */
+  /** For tests. */
   readonly tuning?: Partial<JournalTuning>;
-  /** The disk failed a sync or a write: nothing more is answered from it. Called once; the process ends. */
+  /**
+   * Called once, on a fatal write or fsync error. The store is then offline and the process must
+   * exit.
+   */
   readonly onDiskFailure: (error: Error) => void;
 }

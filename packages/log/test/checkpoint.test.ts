@@ -1,4 +1,4 @@
-// Shows that checkpoints come back as they were written, and that no other text passes for one.
+// Checkpoint encoding, validation and atomic replacement.
 
 import { CorruptionError, type Offset, partitionKey } from "@varve/model";
 import fc from "fast-check";
@@ -10,7 +10,7 @@ import {
   recoveryPointFile,
   writeLogStarts,
   writeRecoveryPoints,
-} from "../src/checkpoint.ts";
+} from "../src/directory/checkpoint.ts";
 import { machine, partition } from "./harness.ts";
 import { scriptCompression } from "./history/batches.ts";
 
@@ -21,7 +21,7 @@ const points = {
   marks: new Map([0, 7].map((number) => [partitionKey(partition(number)), { id: partition(number), position, covers: 890 + number }])),
 };
 
-test("recovery points come back as they were written, in Kafka's form", async () => {
+test("recovery points round-trip in Kafka's format", async () => {
   await machine().run(async ({ disk }) => {
     await writeRecoveryPoints(disk, points, scriptCompression);
     expect(await readRecoveryPoints(disk, scriptCompression)).toEqual(points);
@@ -38,7 +38,7 @@ test("recovery points come back as they were written, in Kafka's form", async ()
   });
 });
 
-test("log starts come back as they were written; a file that is missing holds none", async () => {
+test("log starts round-trip, and a missing file reads as empty", async () => {
   await machine().run(async ({ disk }) => {
     expect(await readLogStarts(disk, scriptCompression)).toEqual(new Map());
     const start = { id: partition(3), offset: 55 as Offset, lsn: 66 };
@@ -47,7 +47,7 @@ test("log starts come back as they were written; a file that is missing holds no
   });
 });
 
-test("any other text is corruption, and says which file", async () => {
+test("malformed text is reported as corruption, with the file name", async () => {
   await machine().run(async ({ disk }) => {
     const texts = fc.sample(
       fc.oneof(fc.string({ unit: "binary" }), fc.constantFrom("", "1\n0\n", "1\n1000000000\n1 1 1\n", "0\n0\n\n")),
@@ -70,7 +70,7 @@ test("any other text is corruption, and says which file", async () => {
   });
 });
 
-test("a checkpoint that is being replaced is the old one or the new one, wherever the power goes", async () => {
+test("power loss during a replacement leaves the old or the new checkpoint", async () => {
   for (let effect = 1; effect <= 7; effect++) {
     for (const moment of ["before", "torn", "after"] as const) {
       const under = machine(effect);

@@ -1,10 +1,10 @@
-// Shows that what was damaged on the disk is said so, with file and position, and that what a power cut may leave is not called damage.
+// Corruption is reported with file and position; torn writes are not mistaken for it.
 
 import { CorruptionError, type Offset } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { DiskOnly } from "@varve/sim";
 import { expect, test } from "vitest";
-import { frameHeaderBytes, roundAlignmentBytes } from "../src/journal/frame.ts";
+import { commitAlignmentBytes, frameHeaderBytes } from "../src/journal/frame.ts";
 import { append, appendDurably, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
 
 const journal = "journal/0000.journal";
@@ -25,14 +25,14 @@ function rounds(under: DiskOnly): readonly { readonly at: number; readonly bytes
   const bytes = under.disk.contents(journal);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const found: { at: number; bytes: number }[] = [];
-  for (let at = 0; at + frameHeaderBytes < bytes.length; at += roundAlignmentBytes) {
+  for (let at = 0; at + frameHeaderBytes < bytes.length; at += commitAlignmentBytes) {
     const length = view.getUint32(at + 4);
     if (length > 0) found.push({ at, bytes: length });
   }
   return found;
 }
 
-test("every flipped bit of a journal round that a later round proves to be synced is corruption, with its file and place", async () => {
+test("any bit flip in a commit followed by another is reported with file and position", async () => {
   const under = await fourRounds();
   const written = rounds(under);
   expect(written.length).toBeGreaterThanOrEqual(5);
@@ -45,7 +45,7 @@ test("every flipped bit of a journal round that a later round proves to be synce
           error instanceof CorruptionError &&
           error.file === journal &&
           error.position <= position &&
-          position - error.position < 2 * roundAlignmentBytes,
+          position - error.position < 2 * commitAlignmentBytes,
       );
       under.machine.kill("process");
       under.disk.flipBit(journal, position, position % 8);
@@ -55,9 +55,9 @@ test("every flipped bit of a journal round that a later round proves to be synce
   expect(opened).toEqual({ kind: "finished", value: 8 });
 });
 
-test("a sector of the journal that cannot be read is damage where a frame would stand that counts, and nothing elsewhere", async () => {
+test("an unreadable journal sector is corruption only where a live frame could be", async () => {
   const written = rounds(await fourRounds());
-  const unused = written.at(-1)!.at + 3 * roundAlignmentBytes;
+  const unused = written.at(-1)!.at + 3 * commitAlignmentBytes;
   for (const { at } of written) {
     const under = await fourRounds();
     under.disk.spoil(journal, at);
@@ -68,7 +68,7 @@ test("a sector of the journal that cannot be read is damage where a frame would 
   expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 8 });
 });
 
-test("a damaged journal is as it was after it was refused, so that it is refused again", async () => {
+test("a failed startup leaves the corrupt journal unchanged", async () => {
   const under = await fourRounds();
   under.disk.flipBit(journal, rounds(under)[1]!.at + 20);
   const before = under.disk.contents(journal);
@@ -79,13 +79,13 @@ test("a damaged journal is as it was after it was refused, so that it is refused
   expect(under.disk.contents(journal)).toEqual(before);
 });
 
-test("damage inside the very last round is a torn round: it was never proved to be synced", async () => {
+test("corruption in the last commit is treated as a torn write", async () => {
   const under = await fourRounds();
   under.disk.flipBit(journal, rounds(under).at(-1)!.at + 70);
   expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 6 });
 });
 
-test("a frame that is lost inside the last round, with later ones of it kept, is no corruption, and ends the journal there", async () => {
+test("a frame lost inside the last commit ends the journal, even if later frames survive", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports);
@@ -105,10 +105,10 @@ test("a frame that is lost inside the last round, with later ones of it kept, is
   expect(ends).toEqual({ kind: "finished", value: [1, 1, 1] });
 });
 
-test("a block of the journal that was zeroed, its first one too, is corruption when a later round stands", async () => {
+test("a zeroed journal block is corruption if a later commit exists", async () => {
   for (const { at } of rounds(await fourRounds()).slice(0, -1)) {
     const under = await fourRounds();
-    under.disk.overwrite(journal, at, new Uint8Array(roundAlignmentBytes));
+    under.disk.overwrite(journal, at, new Uint8Array(commitAlignmentBytes));
     await expect(
       under.run((ports) => open(ports)),
       `block at ${at}`,
@@ -116,7 +116,7 @@ test("a block of the journal that was zeroed, its first one too, is corruption w
   }
 });
 
-test("a flipped bit below the mark is reported by the read that meets it, with file and position, and what follows is readable", async () => {
+test("a read reports a bit flip below the recovery point, and later batches stay readable", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports, { tailBytesMax: 0 });
@@ -144,7 +144,7 @@ test("a flipped bit below the mark is reported by the read that meets it, with f
   expect(outcome).toMatchObject({ kind: "finished", value: { below: "batches", error: { file, position: 3 * size }, behind: 20 } });
 });
 
-test("every flipped bit of the recovery point checkpoint is found before anything is cut by its word", async () => {
+test("any bit flip in the recovery point checkpoint is detected before anything is truncated", async () => {
   const under = await fourRounds();
   const name = "recovery-point-offset-checkpoint";
   const { length } = under.disk.contents(name);
@@ -159,7 +159,7 @@ test("every flipped bit of the recovery point checkpoint is found before anythin
   }
 });
 
-test("a journal that has vanished is reported, and an empty one in its place is the operator's word to go on with what the segments hold", async () => {
+test("a missing journal fails startup, and an empty one recovers from the segments alone", async () => {
   const under = await fourRounds();
   await under.run(async ({ disk }) => {
     for (const name of await disk.list("journal")) await disk.unlink(`journal/${name}`);
@@ -174,7 +174,7 @@ test("a journal that has vanished is reported, and an empty one in its place is 
   expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 8 });
 });
 
-test("a partition's folder that has vanished is reported, and nothing is made anew in its place", async () => {
+test("a missing partition directory is reported, not recreated", async () => {
   const under = await fourRounds();
   await under.run(async ({ disk, clock }) => {
     for (const name of await disk.list("AAAAAAAAAAAAAAAAAAAAAA-0")) await disk.unlink(`AAAAAAAAAAAAAAAAAAAAAA-0/${name}`);
@@ -184,7 +184,7 @@ test("a partition's folder that has vanished is reported, and nothing is made an
   await expect(under.run((ports) => open(ports))).rejects.toMatchObject({ name: "CorruptionError", file: "AAAAAAAAAAAAAAAAAAAAAA-0" });
 });
 
-test("what a power cut leaves of an unsynced tail is cut, and never called corruption, whatever it is", async () => {
+test("a torn tail is truncated, never reported as corruption", async () => {
   for (let seed = 1; seed <= 60; seed++) {
     const under = machine(seed);
     const kept: number[] = [];

@@ -1,4 +1,4 @@
-// Shows when an append is durable, what that costs, and what is refused when the disk cannot promise it any more.
+// Group commit, backpressure, and behaviour on a full or failed disk.
 
 import { DiskError, sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
@@ -25,7 +25,7 @@ test("appends of many partitions in one turn share one sync", async () => {
   });
 });
 
-test("what comes while a round runs shares the next one: its sync is the linger", async () => {
+test("appends that arrive during a commit share the next one", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports, { journalFiles: 1 });
@@ -39,7 +39,7 @@ test("what comes while a round runs shares the next one: its sync is the linger"
   });
 });
 
-test("durable ends of a round move together before any listener hears of them", async () => {
+test("all durable ends of a commit advance before any listener runs", async () => {
   await machine().run(async (ports) => {
     const store = await open(ports);
     const logs = await Promise.all([0, 1, 2].map((number) => store.create(partition(number), "orders", topicConfig)));
@@ -55,7 +55,7 @@ test("durable ends of a round move together before any listener hears of them", 
   });
 });
 
-test("a round of few partitions and many bytes syncs their segments, and writes nothing twice", async () => {
+test("a large commit of few partitions syncs the segments and skips the journal", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports, {
@@ -74,7 +74,7 @@ test("a round of few partitions and many bytes syncs their segments, and writes 
   });
 });
 
-test("a round of several megabytes is written in pieces, between which everybody has a turn, and all of it is there after a power cut", async () => {
+test("a multi-megabyte commit yields between chunks and survives power loss", async () => {
   const under = machine();
   const sizes = { journalFileBytes: 8_388_608, journalWaitingBytesMax: 8_388_608, tailBytesMax: 0 };
   const tuning = { firstFileBytesMax: 8_388_608, directBytesPerPartitionMin: 100_000_000 };
@@ -92,7 +92,7 @@ test("a round of several megabytes is written in pieces, between which everybody
   await under.run(async (ports) => expect((await contents((await open(ports, sizes)).get(partition(0))!)).length).toBe(50));
 });
 
-test("a batch that is larger than any journal file is made durable all the same", async () => {
+test("a batch larger than any journal file still becomes durable", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports, { journalFileBytes: 16_384 });
@@ -105,7 +105,7 @@ test("a batch that is larger than any journal file is made durable all the same"
   expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 3 });
 });
 
-test("a round that syncs segments waits while the process has no file left to open, and is answered when it has one", async () => {
+test("a direct commit retries until a file descriptor is available", async () => {
   const under = machine();
   const failures: Error[] = [];
   await under.run(async (ports) => {
@@ -125,7 +125,7 @@ test("a round that syncs segments waits while the process has no file left to op
   expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 1 });
 });
 
-test("bytes that wait for a round are bounded: past the bound there is no room until a round is taken", async () => {
+test("appends wait when too many bytes are queued for the next commit", async () => {
   await machine().run(async (ports) => {
     const store = await open(ports, { journalWaitingBytesMax: 4_000 });
     const log = await store.create(partition(0), "orders", topicConfig);
@@ -142,7 +142,7 @@ test("bytes that wait for a round are bounded: past the bound there is no room u
   });
 });
 
-test("a journal that is far too small for what is written is used round and round, and nothing waits for ever", async () => {
+test("a tiny journal is reused repeatedly without deadlock", async () => {
   await machine(3, { eventsMax: 500_000 }).run(async (ports) => {
     const store = await open(ports, { journalFiles: 2, journalFileBytes: 8_192, tuning: { firstFileBytesMax: 8_192, usedFilesTarget: 1 } });
     const logs = await Promise.all([0, 1, 2].map((number) => store.create(partition(number), "orders", topicConfig)));
@@ -153,7 +153,7 @@ test("a journal that is far too small for what is written is used round and roun
   });
 });
 
-test("after a sync that failed nothing is durable, appended, read or made any more, and the store says so once", async () => {
+test("a failed fsync takes the store offline and is reported once", async () => {
   const under = machine();
   const failures: Error[] = [];
   await under.run(async (ports) => {
@@ -182,7 +182,7 @@ test("after a sync that failed nothing is durable, appended, read or made any mo
   expect([1, 2]).toContain(found.kind === "finished" ? found.value : undefined);
 });
 
-test("appends are refused before the disk is full, reads and deletions go on, and appends go on by themselves when there is room", async () => {
+test("a nearly full disk rejects appends until space is freed, but allows reads and deletions", async () => {
   const under = machine(1, { capacityBytes: 2_000_000 });
   await under.run(async (ports) => {
     const store = await open(ports, { diskFreeBytesMin: 100_000, journalFiles: 1 });
@@ -211,7 +211,7 @@ test("appends are refused before the disk is full, reads and deletions go on, an
   });
 });
 
-test("an append that meets a full disk is refused whole, and its log takes appends again when there is room", async () => {
+test("an append to a full disk fails atomically, and the log resumes when space is freed", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports, { diskFreeBytesMin: 1, journalFiles: 1 });
@@ -233,7 +233,7 @@ test("an append that meets a full disk is refused whole, and its log takes appen
   expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 2 });
 });
 
-test("the segment of an answered batch, or the journal that holds it, was synced before the answer and after the write", async () => {
+test("a batch's segment or journal file is synced between its write and its ack", async () => {
   const under = machine(5);
   await under.run(async (ports) => {
     const store = await open(ports, { journalFiles: 1 });
@@ -248,7 +248,7 @@ test("the segment of an answered batch, or the journal that holds it, was synced
   });
 });
 
-test("relaxed appends reach the journal not at all, and are synced in the background", async () => {
+test("durability=replicated bypasses the journal and syncs in the background", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports, { tuning: { unsyncedMsMax: 50 } });

@@ -1,11 +1,11 @@
-// A store on a simulated machine, and the few things that most tests do with one.
+// Runs a log store on a simulated machine.
 
 import { defaults, type Offset, type PartitionId, type TopicConfig, topicConfigTable, toTopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { type DiskOnly, diskOnly, type MachinePorts } from "@varve/sim";
 import type { LogStore, LogStoreOptions, PartitionLog } from "../src/log.ts";
-import { openLogStore } from "../src/open-store.ts";
-import type { LogPorts } from "../src/store.ts";
+import { openLogStore } from "../src/store/open-store.ts";
+import type { LogPorts } from "../src/store/store.ts";
 import { clientBatch, joined, type StoredBatch, scriptCompression, takeApart } from "./history/batches.ts";
 import { turn } from "./history/crash.ts";
 

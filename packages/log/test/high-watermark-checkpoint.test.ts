@@ -4,7 +4,7 @@ import { type Offset, toTopicId } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
-import { HighWatermarkCheckpoint } from "../src/high-watermark-checkpoint.ts";
+import { HighWatermarkCheckpoint } from "../src/directory/high-watermark-checkpoint.ts";
 import type { PartitionLog } from "../src/log.ts";
 import { EpochCache } from "../src/segments/epochs.ts";
 

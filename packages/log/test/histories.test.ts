@@ -1,4 +1,5 @@
-// Shows J1 to J5 for random histories with random deaths, and that a seed repeats itself. More of them: test/history/main.ts.
+// Checks the durability guarantees on random histories with crashes. history/main.ts runs more
+// seeds.
 
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -9,7 +10,7 @@ const seedsPerTest = 250;
 
 const counts = new Map<string, number>();
 
-test.each([0, 1, 2, 3])("random histories agree with the slow model after every death, part %i", async (part) => {
+test.each([0, 1, 2, 3])("random histories match the model after every crash, part %i", async (part) => {
   let lives = 0;
   for (let seed = 1 + part * seedsPerTest; seed <= (part + 1) * seedsPerTest; seed++) {
     const crashed = await crashSeed(drawCrashing(seed));
@@ -19,7 +20,7 @@ test.each([0, 1, 2, 3])("random histories agree with the slow model after every 
   expect(lives).toBeGreaterThan(seedsPerTest);
 });
 
-test("the same seed twice is the same history, death by death and byte by byte", async () => {
+test("a seed reproduces the same crashes and bytes", async () => {
   for (const seed of [7, 77, 777]) {
     const [one, other] = [await crashSeed(drawCrashing(seed)), await crashSeed(drawCrashing(seed))];
     expect(other.traceHash).toBe(one.traceHash);
@@ -27,15 +28,15 @@ test("the same seed twice is the same history, death by death and byte by byte",
   }
 });
 
-test("a disk that fails while a life looks at what it has found ends that life, and breaks no promise", async () => {
+test("a disk failure during post-recovery checks loses no acked data", async () => {
   expect((await crashSeed(drawCrashing(504_826))).lives).toBeGreaterThan(1);
 });
 
-test("of two syncs of one file, one of which fails, none is believed", async () => {
+test("if one of two concurrent fsyncs of a file fails, neither is trusted", async () => {
   expect((await crashSeed(drawCrashing(12_133))).lives).toBeGreaterThan(1);
 });
 
-test("in these histories every kind of trouble has happened, and every kind of round", () => {
+test("the histories cover every kind of fault and commit", () => {
   const troubles = [
     "death.process",
     "death.power",
@@ -58,13 +59,13 @@ test("in these histories every kind of trouble has happened, and every kind of r
 
 const program = join(import.meta.dirname, "history/main.ts");
 
-test.each(["--first-seed 7", "ten", "3 1.5", "0", "1 2 3"])("the program refuses %s with a sentence and exit code 2", (args) => {
+test.each(["--first-seed 7", "ten", "3 1.5", "0", "1 2 3"])("the runner rejects %s with a message and exit code 2", (args) => {
   const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args.split(" ")], { encoding: "utf8" });
   expect({ status, stdout }).toEqual({ status: 2, stdout: "" });
   expect(stderr).toMatch(/^histories: .+; the arguments are \[seeds\] \[first seed\] .+\n$/);
 });
 
-test("the program runs as many seeds as it is told, from the one it is told", () => {
+test("the runner takes a seed count and a first seed", () => {
   const { status, stdout } = spawnSync(process.execPath, [program, "2", "7", "--first"], { encoding: "utf8" });
   expect(status).toBe(0);
   expect(stdout).toMatch(/^histories: 2 seeds, \d+ lives, 0 violations, /);

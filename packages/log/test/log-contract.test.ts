@@ -1,4 +1,4 @@
-// The log of a store on the simulated disk and on a real one passes the contract of every log.
+// Runs the `PartitionLog` contract on a simulated and a real disk.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { Logger, Metrics } from "@varve/runtime";
 import { nodeClock, nodeCompression, nodeDisk, nodeEntropy } from "@varve/runtime/node";
 import { logContract } from "../src/contract/index.ts";
-import { openLogStore } from "../src/open-store.ts";
+import { openLogStore } from "../src/store/open-store.ts";
 import { machine, open, partition, storeOptions } from "./harness.ts";
 import { scriptCompression } from "./history/batches.ts";
 

@@ -1,4 +1,4 @@
-// What a store does that is not alone: logs that are missing, or of no use any more, end nothing; they are told of, and made anew.
+// A store with peers reports and quarantines missing or corrupt logs instead of failing.
 
 import { CorruptionError, type Offset } from "@varve/model";
 import { sleep } from "@varve/runtime";
@@ -52,14 +52,14 @@ test.each(ends)(
   },
 );
 
-test("one that was made anew is not lost, whether anybody was told or not", async () => {
+test("a recreated log no longer counts as lost, even if never reported", async () => {
   const under = await twoLogs("process");
   under.disk.root.set(under.disk.nextSequence(), folder, undefined);
   await opened(under, async (store, ports) => appendDurably(ports, await store.create(first, "orders", topicConfig), batch(1)));
   expect(await opened(under, (store) => [store.lostLogs, store.get(first)?.logEnd])).toEqual([[], 1]);
 });
 
-test.each(ends)("after a %s end a folder that does not say whose it is any more is lost, and can be looked at", async (end) => {
+test.each(ends)("after a %s stop, a directory without valid metadata is lost and quarantined", async (end) => {
   const under = await twoLogs(end);
   under.disk.flipBit(`${folder}/partition.metadata`, 15);
   expect(await opened(under, (store) => store.lostLogs)).toEqual([first]);
@@ -67,7 +67,7 @@ test.each(ends)("after a %s end a folder that does not say whose it is any more 
   expect(under.disk.folder(`quarantine/kept-1/${folder}`).names()).toContain("00000000000000000000.log");
 });
 
-test("where what all logs share is damaged the directory begins anew, and is another one", async () => {
+test("corrupt shared state resets the data directory and changes its id", async () => {
   const under = await twoLogs("process");
   const before = await opened(under, (store) => store.identity);
   under.disk.flipBit("recovery-point-offset-checkpoint", 5);
@@ -76,7 +76,7 @@ test("where what all logs share is damaged the directory begins anew, and is ano
   expect(under.disk.folder("quarantine/kept-1").names()).toContain(folder);
 });
 
-test("what may be the only copy stays, however full the disk is, and whatever is set aside later", async () => {
+test("a possible only copy stays in quarantine, even on a full disk", async () => {
   const under = await twoLogs("process");
   under.disk.flipBit(`${folder}/partition.metadata`, 15);
   under.disk.capacityBytes = under.disk.usedBytes + 100;
@@ -92,19 +92,19 @@ test("what may be the only copy stays, however full the disk is, and whatever is
   expect(under.disk.contents(`quarantine/kept-1/${folder}/00000000000000000000.log`).length).toBeGreaterThan(300);
 });
 
-test.each(["flipBit", "spoil"] as const)("a damaged clean marker (%s) costs a look into the journal, and nothing else", async (how) => {
+test.each(["flipBit", "spoil"] as const)("a corrupt clean-shutdown marker (%s) only causes a recovery", async (how) => {
   const under = await twoLogs("clean");
   under.disk[how](".varve_cleanshutdown", 15);
   expect(await opened(under, (store) => [store.startedClean, [...store.logs()].map(({ logEnd }) => logEnd)])).toEqual([false, [3, 3]]);
 });
 
-test.each(ends)("after a %s end a partition of which a small file cannot be read is lost, and the others are there", async (end) => {
+test.each(ends)("after a %s stop, an unreadable metadata file loses only its partition", async (end) => {
   const under = await twoLogs(end);
   under.disk.spoil(`${folder}/partition.metadata`, 15);
   expect(await opened(under, (store) => [store.lostLogs, store.get(second)?.logEnd])).toEqual([[first], 3]);
 });
 
-test("a tail that cannot be read, and that nobody can say is torn, costs its partition only", async () => {
+test("an unreadable tail loses only its partition", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports, { hasPeers: true });
@@ -124,7 +124,7 @@ test("a tail that cannot be read, and that nobody can say is torn, costs its par
   });
 });
 
-test("a log that is set aside leaves its place to an empty one, of which nothing old comes back", async () => {
+test("a quarantined log can be recreated, and its records do not return", async () => {
   const under = await twoLogs("process");
   const file = `${folder}/00000000000000000000.log`;
   await opened(under, async (store, ports) => {
@@ -136,7 +136,7 @@ test("a log that is set aside leaves its place to an empty one, of which nothing
   expect(await opened(under, async (store) => (await contents(store.get(first)!)).length)).toBe(1);
 });
 
-test("only the newest few times that something was set aside are kept", async () => {
+test("only the newest quarantine directories are kept", async () => {
   const under = await twoLogs("process");
   await opened(under, async (store) => {
     for (let time = 0; time < 5; time += 1) {
@@ -147,7 +147,7 @@ test("only the newest few times that something was set aside are kept", async ()
   expect(under.disk.folder("quarantine").names()).toEqual(["4", "5", "6"]);
 });
 
-test("damage is told of when it is found, and to whoever asks later", async () => {
+test("corruption is reported when found, and to listeners set later", async () => {
   const under = await twoLogs("clean");
   under.disk.flipBit(`${folder}/00000000000000000000.log`, 100);
   await opened(under, async (store) => {
@@ -162,13 +162,13 @@ test("damage is told of when it is found, and to whoever asks later", async () =
   });
 });
 
-test("a log whose last segment is gone is damaged from its opening on", async () => {
+test("a log without its last segment opens as corrupt", async () => {
   const under = await twoLogs("clean");
   under.disk.folder(folder).set(under.disk.nextSequence(), "00000000000000000000.log", undefined);
   expect(await opened(under, (store) => [store.isDamaged(first), store.get(first)?.logEnd])).toEqual([true, 3]);
 });
 
-test("a segment that somebody takes away from a running store is damage, and ends nothing", async () => {
+test("a segment deleted under a running store is non-fatal corruption", async () => {
   const under = machine();
   const outcome = await under.run(async (ports) => {
     const store = await open(ports, { hasPeers: true, tailBytesMax: 0, openFilesMax: 1 });
@@ -186,7 +186,7 @@ test("a segment that somebody takes away from a running store is damage, and end
   expect(outcome.kind).toBe("finished");
 });
 
-test("where there is no room for what takes its place, a log that is set aside is deleted", async () => {
+test("a log is deleted instead of quarantined when space is short", async () => {
   const under = await twoLogs("process");
   await opened(under, async (store) => {
     under.disk.capacityBytes = under.disk.usedBytes + 100;

@@ -1,16 +1,16 @@
-// Segments that end faster than the background syncs them do not use up the files that a process may open.
+// Rolling faster than the flusher syncs does not exhaust file descriptors.
 
 import { defaults, toOffset, topicConfigTable, toTopicId } from "@varve/model";
 import { diskOnly } from "@varve/sim";
 import { expect, test } from "vitest";
 import { openLogStore } from "../src/index.ts";
-import { sealedFilesMax } from "../src/journaled-log.ts";
+import { sealedFilesMax } from "../src/partition-log/journaled-log.ts";
 import { clientBatch, scriptCompression } from "./history/batches.ts";
 
 const config = { ...defaults(topicConfigTable), "segment.bytes": 4_096 };
 const segments = 200;
 
-test("a log that rolls two hundred times without a pause keeps at most a few of its ended segments open", async () => {
+test("two hundred quick rolls keep only a few segments open", async () => {
   const machine = diskOnly({ seed: 1, turn: () => new Promise((done) => setImmediate(done)), openFilesMax: 40 });
   const outcome = await machine.run(async (ports) => {
     const store = await openLogStore(

@@ -1,12 +1,12 @@
-// Shows how a data directory is opened, shared, closed and refused, and what happens to its logs when they are made and removed.
+// Opening, locking and closing a data directory, and creating and deleting its logs.
 
 import { partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { DataDirectoryError } from "../src/data-directory.ts";
+import { DataDirectoryError } from "../src/directory/identity.ts";
 import { append, appendDurably, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
 
-test("a clean shutdown is told from a crash, and either way everything durable is there again", async () => {
+test("startup distinguishes a clean shutdown from a crash, and durable records survive both", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports);
@@ -27,7 +27,7 @@ test("a clean shutdown is told from a crash, and either way everything durable i
   });
 });
 
-test("a clean start reads the segments of no log", async () => {
+test("a clean start reads no segments", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports);
@@ -58,7 +58,7 @@ test("a clean start reads the segments of no log", async () => {
   });
 });
 
-test("the directory's identity is drawn once and stays; an unknown cluster id takes what is there", async () => {
+test("the directory's identity is generated once, and supplies an unspecified cluster id", async () => {
   const under = machine();
   const identities: unknown[] = [];
   for (const clusterId of ["cluster", "cluster", undefined]) {
@@ -73,7 +73,7 @@ test("the directory's identity is drawn once and stays; an unknown cluster id ta
   expect(identities[0]).toMatchObject({ clusterId: "cluster", nodeId: 1 });
 });
 
-test("a directory of another cluster, another node, another format, or without its identity is refused, and says why and what to do", async () => {
+test("a wrong cluster, node or format, or a missing identity, fails startup with advice", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports);
@@ -98,7 +98,7 @@ test("a directory of another cluster, another node, another format, or without i
   expect(await refusal({})).toEqual(["damaged", expect.stringContaining("meta.properties is missing, yet there is data")]);
 });
 
-test("two stores over one directory: the second is refused while the first is open", async () => {
+test("a second store cannot open a locked directory", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const first = await open(ports);
@@ -108,7 +108,7 @@ test("two stores over one directory: the second is refused while the first is op
   });
 });
 
-test("a partition that is dropped and made again under its id shares nothing with its namesake, after a crash either", async () => {
+test("a recreated partition shares nothing with its predecessor, even after a crash", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports);
@@ -130,7 +130,7 @@ test("a partition that is dropped and made again under its id shares nothing wit
   });
 });
 
-test("what is made twice, or dropped when it is not there, is refused", async () => {
+test("creating an existing log or dropping a missing one fails", async () => {
   await machine().run(async (ports) => {
     const store = await open(ports);
     await store.create(partition(0), "orders", topicConfig);
@@ -142,7 +142,7 @@ test("what is made twice, or dropped when it is not there, is refused", async ()
   });
 });
 
-test("a folder that nobody claims and that holds records is neither opened nor deleted", async () => {
+test("a directory with records but no metadata is neither opened nor deleted", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports);
@@ -164,7 +164,7 @@ test("a folder that nobody claims and that holds records is neither opened nor d
   expect(under.disk.contents("AAAAAAAAAAAAAAAAAAAAAA-6/00000000000000000000.log").length).toBeGreaterThan(0);
 });
 
-test("a partition that cannot be made for want of a file or of room leaves no folder, and is made once it can be", async () => {
+test("a creation without descriptors or space leaves no directory and can be retried", async () => {
   const under = machine();
   await under.run(async (ports) => {
     const store = await open(ports, { journalFiles: 1 });
@@ -181,7 +181,7 @@ test("a partition that cannot be made for want of a file or of room leaves no fo
   });
 });
 
-test("a folder whose making a death has cut short is gone after the next start, clean or not", async () => {
+test("startup removes a directory whose creation was interrupted", async () => {
   for (const isClean of [true, false]) {
     const under = machine();
     await under.run(async (ports) => {
@@ -198,7 +198,7 @@ test("a folder whose making a death has cut short is gone after the next start, 
   }
 });
 
-test("a store that has nothing to do does nothing: no timer runs but that of the retention check", async () => {
+test("an idle store runs no timer except the retention check", async () => {
   await machine().run(async (ports) => {
     const timers = new Set<object>();
     const clock = {
@@ -230,7 +230,7 @@ test("a store that has nothing to do does nothing: no timer runs but that of the
   });
 });
 
-test("opening stops where its signal aborts, and the directory is free again", async () => {
+test("aborting startup releases the directory lock", async () => {
   await machine().run(async (ports) => {
     const abort = new AbortController();
     abort.abort(new Error("enough"));

@@ -2,10 +2,10 @@
 // Format: docs/formats/segment.md, "Compacted segments".
 
 import { type Offset, offsetZero } from "@varve/model";
-import { replaceTextFile } from "../durable-file.ts";
+import { readSideFile, unlinkIfExists } from "../io/files.ts";
+import { replaceTextFile } from "../io/text-file.ts";
 import type { CleaningProgress, ReplicaCleaning } from "../log.ts";
 import type { SegmentContext } from "../segments/context.ts";
-import { readSideFile, unlinkIfThere } from "../segments/files.ts";
 import { cleanerCheckpointName } from "../segments/names.ts";
 
 export interface CleanerCheckpoint extends CleaningProgress {
@@ -36,9 +36,9 @@ export class CleanerState implements CleaningProgress {
   readonly #path: string;
   #mayHaveFile = false;
 
-  constructor(context: SegmentContext, folder: string) {
+  constructor(context: SegmentContext, directory: string) {
     this.#ports = context.ports;
-    this.#path = `${folder}/${cleanerCheckpointName}`;
+    this.#path = `${directory}/${cleanerCheckpointName}`;
   }
 
   get cleanedOffset(): Offset {
@@ -86,7 +86,7 @@ export class CleanerState implements CleaningProgress {
     this.targetOffset = offsetZero;
     this.sealedOffset = offsetZero;
     this.replicas = undefined;
-    if (this.#mayHaveFile) await unlinkIfThere(this.#ports.disk, this.#path);
+    if (this.#mayHaveFile) await unlinkIfExists(this.#ports.disk, this.#path);
     this.#mayHaveFile = false;
   }
 

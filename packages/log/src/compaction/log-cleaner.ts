@@ -2,8 +2,8 @@
 
 import { ClusterError, CorruptionError, partitionKey } from "@varve/model";
 import { type Counter, type Ports, Steps } from "@varve/runtime";
-import { mayPass } from "../disk-verdict.ts";
-import type { JournaledLog } from "../journaled-log.ts";
+import { isTransient } from "../io/disk-errors.ts";
+import type { JournaledLog } from "../partition-log/journaled-log.ts";
 import { KeyMap } from "./key-map.ts";
 import type { PassResources } from "./pass.ts";
 
@@ -86,7 +86,7 @@ export class LogCleaner {
       logger.debug("compacted a log", { partition, cleanedOffset, ...result });
       return cleanedOffset < targetOffset;
     } catch (error) {
-      if (!(error instanceof ClusterError || error instanceof CorruptionError || mayPass(error))) throw error;
+      if (!(error instanceof ClusterError || error instanceof CorruptionError || isTransient(error))) throw error;
       if (log.offline !== undefined) return false;
       const factor = Math.min(retryFactorMax, 2 * (failure?.factor ?? 0.5));
       this.#failures.set(log, { factor, retryAtMs: clock.monotonicMs() + factor * this.backoffMs });

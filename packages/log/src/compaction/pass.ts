@@ -4,9 +4,8 @@
 import { CorruptionError, type Offset } from "@varve/model";
 import { attributesOf, baseOffsetOf, batchSize, isControl, isTransactional, lastOffsetOf, RecordReader } from "@varve/record";
 import { Steps } from "@varve/runtime";
+import { createOrEmpty, temporarySuffix, unlinkIfExists } from "../io/files.ts";
 import { epochProblem } from "../segments/epoch-audit.ts";
-import { createOrEmpty, unlinkIfThere } from "../segments/files.ts";
-import { temporarySuffix } from "../segments/names.ts";
 import { readStored } from "../segments/read.ts";
 import { newestSnapshot } from "../segments/restore-producers.ts";
 import { type BatchVisitor, scanBatches } from "../segments/scan.ts";
@@ -103,7 +102,7 @@ class Pass {
     const { cleaner } = state;
     if (state.generation !== plannedGeneration) throw new PassAborted();
     // This also makes the renames of an interrupted pass durable.
-    state.unsynced.folder = true;
+    state.unsynced.directory = true;
     await this.#host.advanceRecoveryPoint();
     await deleteObsolete(state);
     cleaner.targetOffset = Math.max(cleaner.targetOffset, target) as Offset;
@@ -165,7 +164,7 @@ class Pass {
       this.#writtenBytes += copy.bytes;
     } catch (error) {
       // If this fails too, the next pass or the next start removes the file.
-      if (this.#host.isOnline()) await this.#host.pinned(() => unlinkIfThere(state.context.ports.disk, path)).catch(() => {});
+      if (this.#host.isOnline()) await this.#host.pinned(() => unlinkIfExists(state.context.ports.disk, path)).catch(() => {});
       throw error;
     }
   }
@@ -199,7 +198,7 @@ class Pass {
     const verify: BatchVisitor = (bytes, at) => {
       if (baseOffsetOf(bytes, at) >= range.below) return "stop-before";
       const problem = epochProblem(state, bytes, at);
-      return problem === undefined ? "go-on" : { problem };
+      return problem === undefined ? "continue" : { problem };
     };
     for (const segment of segments) {
       const { base, end, path, bytes } = segment;
@@ -221,7 +220,7 @@ class Pass {
       this.#check(segment);
       // A regular read reports the corruption, which starts a repair from the other replicas.
       await readStored(state, reached, 1, end);
-      throw done.hole ?? new CorruptionError(path, done.bytes, done.problem || `the segment ends at offset ${reached}, not at ${end}`);
+      throw done.readError ?? new CorruptionError(path, done.bytes, done.problem || `the segment ends at offset ${reached}, not at ${end}`);
     }
   }
 

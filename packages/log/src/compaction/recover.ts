@@ -3,11 +3,11 @@
 
 import { lastOffsetOf } from "@varve/record";
 import type { SegmentContext } from "../segments/context.ts";
-import { deleteSegment } from "../segments/cut.ts";
 import type { FoundSegment } from "../segments/inventory.ts";
 import { segmentPath } from "../segments/names.ts";
 import type { Trusted } from "../segments/position.ts";
 import { scanBatches } from "../segments/scan.ts";
+import { deleteSegment } from "../segments/truncate.ts";
 import type { CleanerCheckpoint } from "./cleaner-state.ts";
 
 /**
@@ -17,22 +17,22 @@ import type { CleanerCheckpoint } from "./cleaner-state.ts";
  */
 export async function finishMerge(
   context: SegmentContext,
-  folder: string,
+  directory: string,
   segments: readonly FoundSegment[],
   { merge }: CleanerCheckpoint,
 ): Promise<readonly FoundSegment[]> {
   if (merge === undefined) return segments;
   const [first, ...others] = segments.filter(({ base }) => base >= merge.base && base < merge.end);
   if (first?.base !== merge.base || others.length === 0) return segments;
-  const path = segmentPath(folder, first.base, "log");
-  const { kind, hole } = await scanBatches(context, path, { bytes: 0, offset: first.base }, first.bytes, (bytes, at) =>
-    lastOffsetOf(bytes, at) >= others[0]!.base ? "stop-before" : "go-on",
+  const path = segmentPath(directory, first.base, "log");
+  const { kind, readError } = await scanBatches(context, path, { bytes: 0, offset: first.base }, first.bytes, (bytes, at) =>
+    lastOffsetOf(bytes, at) >= others[0]!.base ? "stop-before" : "continue",
   );
-  if (hole !== undefined) throw hole;
+  if (readError !== undefined) throw readError;
   if (kind !== "stopped") return segments;
   // After a process crash the rename may be in the page cache only.
-  await context.ports.disk.syncFolder(folder);
-  for (const { base } of others) await deleteSegment({ context, folder }, base);
+  await context.ports.disk.syncFolder(directory);
+  for (const { base } of others) await deleteSegment({ context, directory }, base);
   return segments.filter((segment) => !others.includes(segment));
 }
 

@@ -27,7 +27,7 @@ export class SegmentWriter {
     this.#state = state;
     this.#file = file;
     this.#freeBytesMin = freeBytesMin;
-    this.#segment = new ActiveSegment(state.folder, base, 0);
+    this.#segment = new ActiveSegment(state.directory, base, 0);
   }
 
   /** Copies `batch`. @returns a promise to await before the next call, if it writes to disk. */

@@ -1,7 +1,7 @@
 // Keeps disk reads and segment swaps of one log apart. A swap reuses the segment's file names, so
 // a read that straddled it would apply old positions to new bytes.
 
-import { Pins } from "../pins.ts";
+import { Pins } from "../io/pins.ts";
 
 export class SwapLock {
   readonly #reads = new Pins();

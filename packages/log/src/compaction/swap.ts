@@ -1,12 +1,11 @@
 // Replaces adjacent segments with their compacted copy. One rename is the commit point, and the
 // log stays usable whichever step the disk rejects. After a crash, recover.ts finishes the job.
 
-import { deleteSegment } from "../segments/cut.ts";
-import { replaceFile, unlinkIfThere } from "../segments/files.ts";
-import { temporarySuffix } from "../segments/names.ts";
+import { replaceFile, temporarySuffix, unlinkIfExists } from "../io/files.ts";
 import type { ActiveSegment, ClosedSegment } from "../segments/segment.ts";
 import { dropSnapshots } from "../segments/side-files.ts";
 import type { LogState } from "../segments/state.ts";
+import { deleteSegment } from "../segments/truncate.ts";
 
 /**
  * The caller keeps truncation and retention out.
@@ -20,9 +19,9 @@ export async function swapSegments(state: LogState, group: readonly ClosedSegmen
     // A missing index is rebuilt on demand; a stale one must not survive the rename.
     for (const { path } of [copy.offsets, copy.times]) {
       indexes.drop(path);
-      await unlinkIfThere(disk, path);
+      await unlinkIfExists(disk, path);
     }
-    await disk.syncFolder(state.folder);
+    await disk.syncFolder(state.directory);
     await files.forget(copy.path);
     await disk.rename(copy.path + temporarySuffix, copy.path);
     state.closed.splice(state.closed.indexOf(group[0]!), group.length, copy.closed());
@@ -30,7 +29,7 @@ export async function swapSegments(state: LogState, group: readonly ClosedSegmen
     state.cleaner.obsolete = group.slice(1).map(({ base }) => base);
     state.hints.clear();
     state.tail.evictBelow(copy.end);
-    await disk.syncFolder(state.folder);
+    await disk.syncFolder(state.directory);
     for (const index of [copy.offsets, copy.times]) await replaceFile(disk, index.path, index.pending, true);
   });
   await dropSnapshots(state, (offset) => offset > copy.base && offset < copy.end);
@@ -41,5 +40,5 @@ export async function swapSegments(state: LogState, group: readonly ClosedSegmen
 export async function deleteObsolete(state: LogState): Promise<void> {
   for (const base of state.cleaner.obsolete) await deleteSegment(state, base);
   state.cleaner.obsolete = [];
-  await state.context.ports.disk.syncFolder(state.folder);
+  await state.context.ports.disk.syncFolder(state.directory);
 }

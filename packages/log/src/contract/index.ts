@@ -1,3 +1,3 @@
-// What every implementation of a partition's log must show: a suite of tests, to be called from a test file of each implementation.
+// The conformance suite for `PartitionLog` implementations.
 
 export { type LogRig, type LogStage, logContract } from "./log-contract.ts";

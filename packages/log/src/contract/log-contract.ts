@@ -1,5 +1,4 @@
-// The contract of `PartitionLog` as tests: what it appends, reads, cuts and promises while nothing fails. What it keeps through crashes
-// is shown by test/history. A rig makes a fresh log, runs a script over it, whose awaits it drives, and cleans up.
+// Conformance tests for `PartitionLog` in the absence of faults. test/history covers crashes.
 
 import { type Compression, defaults, type Offset, type TopicConfig, topicConfigTable } from "@varve/model";
 import {
@@ -17,18 +16,17 @@ import { type Clock, sleep } from "@varve/runtime";
 import { describe, expect, test } from "vitest";
 import type { PartitionLog, ReadResult } from "../log.ts";
 
-/** What a script is given. */
 export interface LogStage {
-  /** Empty, with the configuration that the rig was asked for. */
+  /** Empty, with the requested config. */
   readonly log: PartitionLog;
   readonly clock: Clock;
   readonly compression: Compression;
 }
 
-/** Runs `script` over a fresh log; rejects with what it throws. */
+/** Runs `script` on a new log, drives its clock and cleans up. Rejects if the script throws. */
 export type LogRig = (config: TopicConfig, script: (stage: LogStage) => Promise<void>) => Promise<void>;
 
-/** It ends a wait that nothing would end; no statement about speed. */
+/** Guards against hangs; not a performance bound. */
 const waitMsMax = 30_000;
 const nowMs = 1_767_225_600_000;
 const plain: TopicConfig = defaults(topicConfigTable);
@@ -46,7 +44,7 @@ function clientBatch(compression: Compression, { records = 1, valueBytes = 100, 
   return builder.finish({ producer });
 }
 
-/** Batches as a leader has stamped them, from `base` on. */
+/** Builds `count` two-record batches with offsets from `base`, as a leader would send them. */
 function stamped(compression: Compression, base: number, epoch: number, count: number): Uint8Array {
   const batch = clientBatch(compression, { records: 2 });
   const bytes = new Uint8Array(count * batch.length);
@@ -57,14 +55,14 @@ function stamped(compression: Compression, base: number, epoch: number, count: n
   return bytes;
 }
 
-async function room(log: PartitionLog, bytes: number): Promise<void> {
-  for (let answer = log.room(bytes); answer !== true; answer = log.room(bytes)) await answer;
+async function waitForCapacity(log: PartitionLog, bytes: number): Promise<void> {
+  for (let ready = log.room(bytes); ready !== true; ready = log.room(bytes)) await ready;
 }
 
 /** Appends as leader. @returns base and last offset. */
 async function append({ log, compression }: LogStage, shape: Shape = {}, epoch = 0): Promise<readonly [number, number]> {
   const batch = clientBatch(compression, shape);
-  await room(log, batch.length);
+  await waitForCapacity(log, batch.length);
   const result = log.appendAsLeader(batch, epoch, nowMs);
   if (result.kind !== "appended") throw new Error(`not appended: ${JSON.stringify(result)}`);
   return [result.baseOffset, result.lastOffset];
@@ -73,14 +71,14 @@ async function append({ log, compression }: LogStage, shape: Shape = {}, epoch =
 async function eventually({ clock }: LogStage, what: string, holds: () => boolean): Promise<void> {
   const deadlineMs = clock.monotonicMs() + waitMsMax;
   while (!holds()) {
-    if (clock.monotonicMs() > deadlineMs) throw new Error(`did not come: ${what}`);
+    if (clock.monotonicMs() > deadlineMs) throw new Error(`timed out waiting for: ${what}`);
     await sleep(clock, 1);
   }
 }
 
-/** Base offsets of what a read answers. */
+/** The base offsets of the batches in a read result. */
 function bases(result: ReadResult): readonly number[] {
-  if (result.kind !== "batches") throw new Error(`a read answers ${result.kind}`);
+  if (result.kind !== "batches") throw new Error(`unexpected read result: ${result.kind}`);
   const found: number[] = [];
   for (const chunk of result.chunks) for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) found.push(baseOffsetOf(chunk, at));
   return found;
@@ -99,30 +97,30 @@ export function logContract(name: string, rig: LogRig): void {
           expect([log.logStart, log.logEnd, log.durableEnd, log.latestEpoch]).toEqual([0, 0, 0, undefined]);
           expect(await append(stage, { records: 3 })).toEqual([0, 2]);
           const batch = clientBatch(compression, { records: 2 });
-          await room(log, batch.length);
+          await waitForCapacity(log, batch.length);
           expect(log.appendAsLeader(batch, 4, nowMs)).toMatchObject({ kind: "appended", baseOffset: 3, lastOffset: 4 });
           expect([baseOffsetOf(batch, 0), leaderEpochOf(batch, 0)]).toEqual([3, 4]);
           expect([log.logEnd, log.latestEpoch]).toEqual([5, { epoch: 4, startOffset: 3 }]);
         }));
 
-      test("is durable some time later, and the listener hears of it once the durable end has moved", () =>
+      test("becomes durable and then notifies the listener", () =>
         run(async (stage) => {
           const { log } = stage;
-          const heard: number[] = [];
-          log.onDurable(() => heard.push(log.durableEnd));
+          const notified: number[] = [];
+          log.onDurable(() => notified.push(log.durableEnd));
           await append(stage);
           await append(stage);
           expect(log.durableEnd).toBe(0);
           await eventually(stage, "both batches durable", () => log.durableEnd === 2);
-          expect(heard.at(-1)).toBe(2);
+          expect(notified.at(-1)).toBe(2);
           log.onDurable(undefined);
-          const before = heard.length;
+          const before = notified.length;
           await append(stage);
           await eventually(stage, "the third durable", () => log.durableEnd === 3);
-          expect(heard.length).toBe(before);
+          expect(notified.length).toBe(before);
         }));
 
-      test("gives the records the time of the append where the topic says so", () =>
+      test("sets the timestamp under LogAppendTime", () =>
         run(
           async ({ log, compression }) => {
             const batch = clientBatch(compression, { timestampMs: 5 });
@@ -133,7 +131,7 @@ export function logContract(name: string, rig: LogRig): void {
           { "message.timestamp.type": "LogAppendTime" },
         ));
 
-      test("is refused where its offsets would pass 2^53 - 1", () =>
+      test("is rejected if its offsets would exceed 2^53 - 1", () =>
         run(async (stage) => {
           const { log, compression } = stage;
           await log.resetTo((Number.MAX_SAFE_INTEGER - 3) as Offset);
@@ -147,7 +145,7 @@ export function logContract(name: string, rig: LogRig): void {
     describe("an idempotent producer", () => {
       const producer = (baseSequence: number, epoch = 0) => ({ id: 7, epoch, baseSequence });
 
-      test("that sends one of its last five batches again is told where that stands, and nothing is written", () =>
+      test("gets the original offsets when it retries one of its last five batches", () =>
         run(async (stage) => {
           const { log, compression } = stage;
           for (let number = 0; number < 6; number++) await append(stage, { records: 2, producer: producer(2 * number) });
@@ -158,7 +156,7 @@ export function logContract(name: string, rig: LogRig): void {
           expect(log.logEnd).toBe(12);
         }));
 
-      test("that leaves a gap, or goes back behind an older epoch, is refused with the code for it", () =>
+      test("is rejected for a sequence gap or a stale epoch", () =>
         run(async (stage) => {
           const { log, compression } = stage;
           await append(stage, { records: 2, producer: producer(0, 3) });
@@ -169,7 +167,7 @@ export function logContract(name: string, rig: LogRig): void {
           expect(send(2, 3)).toMatchObject({ kind: "appended", baseOffset: 2 });
         }));
 
-      test("may send again what a truncation cut", () =>
+      test("may resend a truncated batch", () =>
         run(async (stage) => {
           const { log } = stage;
           await append(stage, { records: 2, producer: producer(0) });
@@ -180,7 +178,7 @@ export function logContract(name: string, rig: LogRig): void {
     });
 
     describe("an append as follower", () => {
-      test("takes batches as the leader stamped them, several at a time", () =>
+      test("accepts several batches and keeps their offsets and epochs", () =>
         run(async (stage) => {
           const { log, compression } = stage;
           log.appendAsFollower(stamped(compression, 0, 2, 3));
@@ -189,7 +187,7 @@ export function logContract(name: string, rig: LogRig): void {
           await eventually(stage, "durable", () => log.durableEnd === 6);
         }));
 
-      test("refuses what does not continue the log, an epoch that falls, and what is damaged, and writes nothing of it", () =>
+      test("rejects non-contiguous offsets, an older epoch and corrupt batches", () =>
         run(async ({ log, compression }) => {
           log.appendAsFollower(stamped(compression, 0, 5, 1));
           const damaged = stamped(compression, 2, 5, 1);
@@ -202,7 +200,7 @@ export function logContract(name: string, rig: LogRig): void {
     });
 
     describe("a read", () => {
-      test("gives whole batches from the one that holds the offset on, up to the bytes, and the first always", () =>
+      test("returns whole batches up to the byte limit, and at least one", () =>
         run(async (stage) => {
           const { log, compression } = stage;
           for (let number = 0; number < 5; number++) await append(stage, { records: 2 });
@@ -213,7 +211,7 @@ export function logContract(name: string, rig: LogRig): void {
           expect(await log.read(at(2), 10_000, log.logEnd)).toMatchObject({ kind: "batches", nextOffset: 10, byteLength: 4 * size });
         }));
 
-      test("shows no batch that reaches past the bound, and nothing at the end", () =>
+      test("returns no batch that extends past the bound, and nothing at the end", () =>
         run(async (stage) => {
           const { log } = stage;
           for (let number = 0; number < 3; number++) await append(stage, { records: 2 });
@@ -222,7 +220,7 @@ export function logContract(name: string, rig: LogRig): void {
           expect(bases(await log.read(at(6), 10_000, at(6)))).toEqual([]);
         }));
 
-      test("outside the log says where the log is", () =>
+      test("outside the log returns the valid range", () =>
         run(async (stage) => {
           const { log } = stage;
           await append(stage, { records: 4 });
@@ -232,7 +230,7 @@ export function logContract(name: string, rig: LogRig): void {
           expect(await log.read(at(6), 100, at(6))).toEqual({ kind: "out-of-range", logStart: 4, logEnd: 5 });
         }));
 
-      test("by time finds the first batch that is as late, below the bound", () =>
+      test("by time finds the first batch at or after the timestamp, below the bound", () =>
         run(async (stage) => {
           const { log } = stage;
           for (const timestampMs of [1_000, 3_000, 2_000, 5_000]) await append(stage, { timestampMs });
@@ -248,7 +246,7 @@ export function logContract(name: string, rig: LogRig): void {
         }));
     });
 
-    test("the end of a leader epoch is where a later one begins, that of the largest one below for an epoch it never had", () =>
+    test("an epoch ends where the next starts, and an unknown epoch resolves to the previous one", () =>
       run(async (stage) => {
         const { log } = stage;
         await append(stage, { records: 3 }, 2);
@@ -261,7 +259,7 @@ export function logContract(name: string, rig: LogRig): void {
       }));
 
     describe("a truncation", () => {
-      test("cuts off everything at and above its offset, and later appends continue there in a new epoch", () =>
+      test("removes everything at and above its offset, and later appends continue there in a new epoch", () =>
         run(async (stage) => {
           const { log } = stage;
           for (let number = 0; number < 4; number++) await append(stage, { records: 2 }, 1);
@@ -272,7 +270,7 @@ export function logContract(name: string, rig: LogRig): void {
           expect(log.latestEpoch).toEqual({ epoch: 2, startOffset: 4 });
         }));
 
-      test("in the middle of a batch takes the whole batch", () =>
+      test("in the middle of a batch removes the whole batch", () =>
         run(async (stage) => {
           const { log } = stage;
           await append(stage, { records: 2 });
@@ -290,7 +288,7 @@ export function logContract(name: string, rig: LogRig): void {
           expect(log.logEnd).toBe(2);
         }));
 
-      test("is not overtaken by an append, which waits for room", () =>
+      test("blocks appends until it completes", () =>
         run(async (stage) => {
           const { log } = stage;
           await append(stage, { records: 5 });
@@ -302,7 +300,7 @@ export function logContract(name: string, rig: LogRig): void {
         }));
     });
 
-    test("a reset empties the log and begins it again, above or below its old end", () =>
+    test("a reset empties the log and restarts it, above or below its old end", () =>
       run(async (stage) => {
         const { log } = stage;
         await append(stage, { records: 5 }, 3);
@@ -315,7 +313,7 @@ export function logContract(name: string, rig: LogRig): void {
       }));
 
     describe("a raised log start", () => {
-      test("hides what lies below it, in the middle of a batch too", () =>
+      test("hides earlier records, even inside a batch", () =>
         run(async (stage) => {
           const { log } = stage;
           await append(stage, { records: 4 });
@@ -327,7 +325,7 @@ export function logContract(name: string, rig: LogRig): void {
           expect(log.logStart).toBe(6);
         }));
 
-      test("may come up to the end, and no further", () =>
+      test("cannot exceed the log end", () =>
         run(async (stage) => {
           const { log } = stage;
           await append(stage, { records: 4 });
@@ -338,7 +336,7 @@ export function logContract(name: string, rig: LogRig): void {
         }));
     });
 
-    test("changes that are asked for at once are made one after the other, in order", () =>
+    test("concurrent changes run in call order", () =>
       run(async (stage) => {
         const { log } = stage;
         for (let number = 0; number < 5; number++) await append(stage, { records: 2 });
@@ -346,7 +344,7 @@ export function logContract(name: string, rig: LogRig): void {
         expect([log.logStart, log.logEnd, log.durableEnd]).toEqual([20, 20, 20]);
       }));
 
-    test("with relaxed durability what was appended is there at once, and known to be synced some time later", () =>
+    test("with durability=replicated, appends are readable at once and synced in the background", () =>
       run(
         async (stage) => {
           const { log } = stage;

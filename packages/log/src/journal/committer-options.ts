@@ -1,11 +1,11 @@
-// What a committer is told when it is made, what it tells, and the frames that are put by name. What it does with them: committer.ts.
+// The committer's options and callbacks, and the control frames it accepts.
 
 import type { Compression, Offset } from "@varve/model";
 import type { Clock, DiskError } from "@varve/runtime";
 import type { Generation } from "./frame.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
 import type { Ring } from "./ring.ts";
-import type { RoundWatch } from "./round-watch.ts";
+import type { StallDetector } from "./stall-detector.ts";
 import type { JournalTuning } from "./tuning.ts";
 
 export interface CommitterOptions {
@@ -17,18 +17,18 @@ export interface CommitterOptions {
   readonly nextLsn: number;
   readonly waitingBytesMax: number;
   readonly tuning: JournalTuning;
-  readonly watch: RoundWatch;
-  /** A round is done, and its partitions were told. */
-  readonly onRound: () => void;
-  /** No file of the ring can take the round that waits; `resume` once one can. */
+  readonly stallDetector: StallDetector;
+  /** A commit has completed and its partitions have been notified. */
+  readonly onCommit: () => void;
+  /** No journal file can hold the pending commit. Call `resume` once one is free. */
   readonly onStarved: () => void;
-  /** A direct round was refused, and is tried again. */
-  readonly onRefused: (error: DiskError) => void;
-  /** The disk failed. */
+  /** A direct commit failed and will be retried. */
+  readonly onTransientError: (error: DiskError) => void;
+  /** Reports a fatal disk error. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** What a frame that is no append says. */
+/** The content of a control frame. */
 export type Control =
   | { readonly kind: "truncate"; readonly end: Offset; readonly leaderEpoch: number }
   | { readonly kind: "reset" | "start"; readonly start: Offset }

@@ -1,76 +1,77 @@
-// Rounds: what waits is taken, written with one write and synced once; then the durable ends of all its partitions move, and after that
-// those who wait are told. While one round runs, the next collects. A round that holds few partitions and many bytes syncs their segments
-// instead. It never frees the journal: see flusher.ts. Why it is safe: docs/formats/journal.md, "Rounds".
+// Group commit: writes the pending frames with one fsync, advances the durable ends, then notifies
+// waiters. The next commit collects meanwhile. See docs/formats/journal.md, "Group commit".
 
 import { ClusterError, invariant, type Offset } from "@varve/model";
 import { stepBudgetMs, syncWriteBytesMax, type Timer, turn } from "@varve/runtime";
-import { allUnlessFailed, mayPass } from "../disk-verdict.ts";
+import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
+import { CommitBuffer } from "./commit-buffer.ts";
 import type { CommitterOptions, Control } from "./committer-options.ts";
-import { isDirectRound } from "./direct-round.ts";
+import { isDirectCommit } from "./direct-commit.ts";
 import {
   appendFrameBytes,
   frameHeaderBytes,
-  type Mark,
   payloadBytes,
+  type RecoveryPoint,
   writeAppend,
   writeMark,
   writeOffset,
   writeTruncate,
 } from "./frame.ts";
 import { isNewer, type JournalPartition } from "./journal-partition.ts";
-import type { Place } from "./ring.ts";
-import { RoundBuffer } from "./round-buffer.ts";
+import type { RingSlot } from "./ring.ts";
 
 const markFrameBytes = frameHeaderBytes + payloadBytes.mark;
-/** Between two tries of a direct round that the disk has refused. */
+/** Backoff after a direct commit hits a transient disk error. */
 const directRetryMs = 500;
 
 export class Committer {
   readonly #options: CommitterOptions;
-  readonly #pendingMarks = new Set<JournalPartition>();
-  #collecting = new RoundBuffer();
-  #spare = new RoundBuffer();
+  readonly #pendingRecoveryPoints = new Set<JournalPartition>();
+  #collecting = new CommitBuffer();
+  #spare = new CommitBuffer();
   #nextLsn: number;
   #state: "idle" | "scheduled" | "running" | "starved" | "failed" = "idle";
-  /** A direct round has found no room on the disk, or no file to open, and is tried again. */
-  #isRefused = false;
+  /** A direct commit hit a transient disk error and is being retried. */
+  #isRetrying = false;
   #directTimer: Timer | undefined;
-  /** The work on the disk of the round that runs, or ran last. */
-  #round: Promise<void> = Promise.resolve();
-  #markTimer: Timer | undefined;
-  #room: { readonly promise: Promise<void>; readonly resolve: () => void } | undefined;
+  /** The I/O of the current or most recent commit. */
+  #inFlight: Promise<void> = Promise.resolve();
+  #recoveryPointTimer: Timer | undefined;
+  #capacityWaiter: { readonly promise: Promise<void>; readonly resolve: () => void } | undefined;
 
   constructor(options: CommitterOptions) {
     this.#options = options;
     this.#nextLsn = options.nextLsn;
   }
 
-  /** The next frame's. */
   get nextLsn(): number {
     return this.#nextLsn;
   }
 
-  /** Of the first frame that no round was taken for. */
+  /** The LSN of the first frame whose commit has not started. */
   get firstWaitingLsn(): number {
     return this.#collecting.frames > 0 ? this.#collecting.firstLsn : this.#nextLsn;
   }
 
-  /** The round that waits finds no file of the ring, and none runs. */
+  /** Whether the pending commit is waiting for a free journal file. No commit runs meanwhile. */
   get isStarved(): boolean {
     return this.#state === "starved";
   }
 
-  /** The round that waits finds no file of the ring, or the one that runs no room on the disk. */
+  /** Whether commits are blocked by a full ring or a transient disk error. */
   get isStuck(): boolean {
-    return this.#state === "starved" || this.#isRefused;
+    return this.#state === "starved" || this.#isRetrying;
   }
 
-  /** Whether an append of so many bytes may be put now; else a promise to wait for and ask again. */
-  room(batchBytes: number): true | Promise<void> {
-    return this.#hasRoom(appendFrameBytes(batchBytes)) ? true : this.#waitForRoom();
+  /** @returns true if the append fits now; otherwise a promise to await before checking again. */
+  checkCapacity(batchBytes: number): true | Promise<void> {
+    return this.#hasCapacity(appendFrameBytes(batchBytes)) ? true : this.#waitForCapacity();
   }
 
-  /** Puts an append that its segment has taken. `room` has just answered true. */
+  /**
+   * Queues batches already written to their segment. The capacity check must have just returned
+   * true.
+   */
   append(partition: JournalPartition, segmentBase: Offset, batches: Uint8Array): void {
     const buffer = this.#collecting;
     buffer.join(partition);
@@ -79,26 +80,31 @@ export class Committer {
     writeAppend(buffer.bytes, at, segmentBase, batches);
     buffer.batchBytes += batches.length;
     partition.appended(lsn);
-    this.#due(buffer);
+    this.#schedule(buffer);
   }
 
-  /** Puts a `create` frame, for a partition that has no account yet. Returns and throws as `control`. */
+  /** Like `control`, for the `create` frame of a partition that has no journal state yet. */
   async create(partition: Uint8Array): Promise<number> {
-    while (!this.#hasRoom(frameHeaderBytes)) await this.#waitForRoom();
+    while (!this.#hasCapacity(frameHeaderBytes)) await this.#waitForCapacity();
     if (this.#state === "failed") throw diskFailed();
     const buffer = this.#collecting;
     const lsn = this.#nextLsn++;
     buffer.put("create", partition, lsn, frameHeaderBytes);
     buffer.hasControl = true;
-    await this.#durable(buffer);
+    await this.#waitUntilDurable(buffer);
     return lsn;
   }
 
-  /** Puts any other frame. @returns its lsn once it is durable. @throws {ClusterError} KAFKA_STORAGE_ERROR when the disk fails before. */
+  /**
+   * Queues a control frame.
+   * @returns its LSN, once durable.
+   * @throws {ClusterError} KAFKA_STORAGE_ERROR if the disk fails first.
+   */
   async control(partition: JournalPartition, control: Control): Promise<number> {
     const frameBytes = frameHeaderBytes + payloadBytes[control.kind];
-    // Between the last question and the put nobody else has a turn: the buffer is not taken meanwhile.
-    while (!this.#hasRoom(frameBytes)) await this.#waitForRoom();
+    // No await may separate the last check from the put, or the buffers could be swapped in
+    // between.
+    while (!this.#hasCapacity(frameBytes)) await this.#waitForCapacity();
     if (this.#state === "failed") throw diskFailed();
     const buffer = this.#collecting;
     const lsn = this.#nextLsn++;
@@ -109,276 +115,283 @@ export class Committer {
       writeOffset(buffer.bytes, at, control.start);
       buffer.starts.push({ partition, offset: control.start, lsn });
     }
-    if (control.kind === "truncate" || control.kind === "reset") partition.endingBegins(lsn);
+    if (control.kind === "truncate" || control.kind === "reset") partition.beginTruncation(lsn);
     else if (control.kind === "drop") partition.drop = { lsn, state: "put" };
     buffer.hasControl = true;
-    await this.#durable(buffer);
+    await this.#waitUntilDurable(buffer);
     return lsn;
   }
 
-  /** `partition.synced` has moved: its mark rides on the next round, or is written alone after `JournalTuning.markDelayMsMax`. */
-  mark(partition: JournalPartition): void {
+  /**
+   * Adds `partition.synced` to the next commit, or commits it alone after
+   * `JournalTuning.markDelayMsMax`.
+   */
+  queueRecoveryPoint(partition: JournalPartition): void {
     if (this.#state === "failed") return;
-    this.#pendingMarks.add(partition);
-    this.#startMarkTimer();
+    this.#pendingRecoveryPoints.add(partition);
+    this.#startRecoveryPointTimer();
   }
 
-  /** Resolves when all that was put, and the marks that waited, are durable. @throws {ClusterError} KAFKA_STORAGE_ERROR when the disk fails before. */
+  /**
+   * Resolves when the queued frames and recovery points are durable.
+   * @throws {ClusterError} KAFKA_STORAGE_ERROR if the disk fails first.
+   */
   async barrier(): Promise<void> {
     if (this.#state === "failed") throw diskFailed();
-    this.#collecting.marksAreDue = true;
-    await this.#durable(this.#collecting);
+    this.#collecting.recoveryPointsAreDue = true;
+    await this.#waitUntilDurable(this.#collecting);
   }
 
-  /** A file of the ring is free again. */
+  /** Call when a journal file has become free. */
   resume(): void {
     if (this.#state !== "starved") return;
     this.#state = "idle";
-    this.#begin();
+    this.#startCommit();
   }
 
-  /** Nothing is answered any more; resolves when no round is at work on the disk. */
+  /** Rejects all waiters and stops committing. Resolves when in-flight I/O has finished. */
   fail(): Promise<void> {
-    if (this.#state === "failed") return this.#round;
+    if (this.#state === "failed") return this.#inFlight;
     this.#state = "failed";
     this.close();
     for (const { reject } of [...this.#collecting.waiters, ...this.#spare.waiters]) reject(diskFailed());
-    this.#madeRoom();
-    return this.#round;
+    this.#notifyCapacity();
+    return this.#inFlight;
   }
 
-  /** Nothing is put any more. */
+  /** Cancels the timers. No frame may be queued afterwards. */
   close(): void {
-    this.#markTimer?.cancel();
+    this.#recoveryPointTimer?.cancel();
     this.#directTimer?.cancel();
-    this.#options.watch.close();
+    this.#options.stallDetector.close();
   }
 
-  /** Gives memory back; called when nothing has waited for a while. */
+  /** Releases buffer memory while the journal is idle. */
   shrink(): void {
     if (this.#state !== "idle") return;
     this.#collecting.shrink();
     this.#spare.shrink();
   }
 
-  #hasRoom(frameBytes: number): boolean {
+  #hasCapacity(frameBytes: number): boolean {
     const { ring, waitingBytesMax } = this.#options;
     const { length } = this.#collecting;
-    // A failed journal has room for everybody: what waits must go on, and be refused.
-    return length === 0 || this.#state === "failed" || length + frameBytes <= Math.min(waitingBytesMax, ring.roundBytesMax);
+    // A failed journal applies no backpressure, so that waiters proceed and get the error.
+    return length === 0 || this.#state === "failed" || length + frameBytes <= Math.min(waitingBytesMax, ring.commitBytesMax);
   }
 
-  #waitForRoom(): Promise<void> {
-    if (this.#room === undefined) {
+  #waitForCapacity(): Promise<void> {
+    if (this.#capacityWaiter === undefined) {
       let resolve = () => {};
       const promise = new Promise<void>((resolved) => {
         resolve = resolved;
       });
-      this.#room = { promise, resolve };
-      this.#options.metrics.waitsForRoom.add(1);
+      this.#capacityWaiter = { promise, resolve };
+      this.#options.metrics.capacityWaits.add(1);
     }
-    // Marks alone may fill the buffer, and nothing else would send them on their way.
-    this.#due(this.#collecting);
-    return this.#room.promise;
+    // Recovery points alone can fill the buffer, and they do not trigger a commit.
+    this.#schedule(this.#collecting);
+    return this.#capacityWaiter.promise;
   }
 
-  #madeRoom(): void {
-    this.#room?.resolve();
-    this.#room = undefined;
+  #notifyCapacity(): void {
+    this.#capacityWaiter?.resolve();
+    this.#capacityWaiter = undefined;
   }
 
-  /** The buffer has something that must not wait: its round begins now, when none runs, once this turn of the loop is over. */
-  #due(buffer: RoundBuffer): void {
+  /** Commits `buffer` at the end of this event loop turn, or after the running commit. */
+  #schedule(buffer: CommitBuffer): void {
     buffer.isDue = true;
     if (this.#state !== "idle") return;
     this.#state = "scheduled";
     this.#options.clock.defer(() => {
       if (this.#state !== "scheduled") return;
       this.#state = "idle";
-      this.#begin();
+      this.#startCommit();
     });
   }
 
-  #durable(buffer: RoundBuffer): Promise<void> {
-    this.#due(buffer);
+  #waitUntilDurable(buffer: CommitBuffer): Promise<void> {
+    this.#schedule(buffer);
     return new Promise((resolve, reject) => buffer.waiters.push({ resolve, reject }));
   }
 
-  #startMarkTimer(): void {
-    this.#markTimer ??= this.#options.clock.setTimer(this.#options.tuning.markDelayMsMax, () => {
-      this.#markTimer = undefined;
+  #startRecoveryPointTimer(): void {
+    this.#recoveryPointTimer ??= this.#options.clock.setTimer(this.#options.tuning.markDelayMsMax, () => {
+      this.#recoveryPointTimer = undefined;
       if (this.#state === "failed") return;
-      this.#collecting.marksAreDue = true;
-      this.#due(this.#collecting);
+      this.#collecting.recoveryPointsAreDue = true;
+      this.#schedule(this.#collecting);
     });
   }
 
-  #begin(): void {
+  #startCommit(): void {
     const buffer = this.#collecting;
     if (!buffer.isDue) return;
-    const { ring, tuning, watch } = this.#options;
-    watch.began();
-    if (isDirectRound(buffer, ring.roundBytesMax, tuning.directBytesPerPartitionMin)) return this.#takeDirect(buffer);
-    this.#putMarks(buffer);
-    const place = buffer.length === 0 ? undefined : ring.place(buffer.length, buffer.firstLsn);
-    if (place === undefined && buffer.length > 0) {
+    const { ring, tuning, stallDetector } = this.#options;
+    stallDetector.commitStarted();
+    if (isDirectCommit(buffer, ring.commitBytesMax, tuning.directBytesPerPartitionMin)) return this.#commitDirect(buffer);
+    this.#putRecoveryPoints(buffer);
+    const slot = buffer.length === 0 ? undefined : ring.allocate(buffer.length, buffer.firstLsn);
+    if (slot === undefined && buffer.length > 0) {
       this.#state = "starved";
       this.#options.onStarved();
       return;
     }
-    this.#takeJournaled(buffer, place);
+    this.#commitJournaled(buffer, slot);
   }
 
-  #takeJournaled(buffer: RoundBuffer, place: Place | undefined): void {
+  #commitJournaled(buffer: CommitBuffer, slot: RingSlot | undefined): void {
     this.#swap();
     for (const partition of buffer.members) {
-      partition.take();
-      place?.file.newest.set(partition, partition.newestLsn);
+      partition.startCommit();
+      slot?.file.newest.set(partition, partition.newestLsn);
     }
-    this.#markTimer?.cancel();
-    this.#markTimer = undefined;
-    if (this.#pendingMarks.size > 0) this.#startMarkTimer();
+    this.#recoveryPointTimer?.cancel();
+    this.#recoveryPointTimer = undefined;
+    if (this.#pendingRecoveryPoints.size > 0) this.#startRecoveryPointTimer();
     const { metrics, clock, generation, compression } = this.#options;
-    metrics.rounds.add(1);
-    metrics.framesPerRound.observe(buffer.frames);
-    metrics.bytesPerRound.observe(buffer.length);
+    metrics.commits.add(1);
+    metrics.framesPerCommit.observe(buffer.frames);
+    metrics.bytesPerCommit.observe(buffer.length);
     const bytes = buffer.seal(generation, compression);
-    const beganMs = clock.monotonicMs();
-    this.#round = this.#write(bytes, place).then(
+    const startedMs = clock.monotonicMs();
+    this.#inFlight = this.#write(bytes, slot).then(
       () => {
-        metrics.syncSeconds.observe((clock.monotonicMs() - beganMs) / 1000);
+        metrics.syncSeconds.observe((clock.monotonicMs() - startedMs) / 1000);
         this.#complete(buffer);
       },
       (error: unknown) => this.#options.onFailure(error),
     );
   }
 
-  async #write(bytes: Uint8Array, place: Place | undefined): Promise<void> {
-    if (place === undefined) return;
-    const { file } = place.file;
+  async #write(bytes: Uint8Array, slot: RingSlot | undefined): Promise<void> {
+    if (slot === undefined) return;
+    const { file } = slot.file;
     const { clock, metrics } = this.#options;
-    // Whole pages go into the cache: that costs less than handing the pieces to the thread pool, one after the other.
+    // Writing whole pages to the page cache synchronously is cheaper than using the thread pool.
     for (let at = 0, budgetEndsMs = clock.monotonicMs() + stepBudgetMs; at < bytes.length; at += syncWriteBytesMax) {
       if (clock.monotonicMs() >= budgetEndsMs) {
         await turn(clock);
         if (this.#state === "failed") return;
         budgetEndsMs = clock.monotonicMs() + stepBudgetMs;
       }
-      file.writeSync(bytes.subarray(at, at + syncWriteBytesMax), place.position + at);
+      file.writeSync(bytes.subarray(at, at + syncWriteBytesMax), slot.position + at);
     }
     metrics.syncs.add(1);
     await file.sync();
   }
 
-  /** Syncs the segments of the round's partitions. Its frames are dropped unwritten, and their numbers given out again. */
-  #takeDirect(buffer: RoundBuffer): void {
+  /** Syncs the segments instead of the journal. The frames are discarded and their LSNs reused. */
+  #commitDirect(buffer: CommitBuffer): void {
     const { metrics } = this.#options;
     const members = [...buffer.members];
-    const carried = buffer.marks.filter(({ partition }) => partition.buffer !== buffer);
+    const carried = buffer.recoveryPoints.filter(({ partition }) => partition.buffer !== buffer);
     this.#nextLsn = buffer.firstLsn;
     this.#swap();
     for (const partition of members) {
-      partition.unappended();
-      partition.take();
+      partition.discardBufferedFrames();
+      partition.startCommit();
     }
-    // Marks come first in the next round, before any later frame of their partitions; it is not written before this sync has returned.
+    // The recovery points must precede any later frame of their partitions. Queuing them now is
+    // safe, because the next commit does not start until this sync returns.
     const next = this.#collecting;
-    for (const { partition, mark } of carried) this.#putMarkFrame(next, partition, mark);
+    for (const { partition, recoveryPoint } of carried) this.#putMarkFrame(next, partition, recoveryPoint);
     for (const partition of members) {
-      this.#putMarkFrame(next, partition, partition.taken!);
-      this.#pendingMarks.delete(partition);
+      this.#putMarkFrame(next, partition, partition.committing!);
+      this.#pendingRecoveryPoints.delete(partition);
     }
-    metrics.rounds.add(1);
-    metrics.directRounds.add(1);
+    metrics.commits.add(1);
+    metrics.directCommits.add(1);
     metrics.syncs.add(members.length);
     buffer.members.length = 0;
-    // None of them was written.
-    buffer.marks.length = 0;
-    this.#round = this.#syncDirect(buffer, members);
+    // These were not written, so completion must not record them as saved.
+    buffer.recoveryPoints.length = 0;
+    this.#inFlight = this.#syncDirect(buffer, members);
   }
 
-  /** Again and again while the disk refuses what it may take later: a sync that failed so has left everything as dirty as it was. */
-  async #syncDirect(buffer: RoundBuffer, members: readonly JournalPartition[]): Promise<void> {
+  /** Retries on transient errors, which is safe because they leave the segments dirty. */
+  async #syncDirect(buffer: CommitBuffer, members: readonly JournalPartition[]): Promise<void> {
     try {
-      await allUnlessFailed(members.map(({ segments }) => segments.sync()));
+      await settleUnlessFatal(members.map(({ segments }) => segments.sync()));
     } catch (error) {
-      if (!mayPass(error)) return this.#options.onFailure(error);
+      if (!isTransient(error)) return this.#options.onFailure(error);
       if (this.#state === "failed") return;
-      this.#isRefused = true;
-      this.#options.onRefused(error);
+      this.#isRetrying = true;
+      this.#options.onTransientError(error);
       this.#directTimer = this.#options.clock.setTimer(directRetryMs, () => {
-        this.#round = this.#syncDirect(buffer, members);
+        this.#inFlight = this.#syncDirect(buffer, members);
       });
       return;
     }
-    this.#isRefused = false;
+    this.#isRetrying = false;
     this.#completeDirect(buffer, members);
   }
 
-  #completeDirect(buffer: RoundBuffer, members: readonly JournalPartition[]): void {
+  #completeDirect(buffer: CommitBuffer, members: readonly JournalPartition[]): void {
     if (this.#state === "failed") return;
     const next = this.#collecting;
     for (const partition of members) {
-      if (partition.taken!.covers <= partition.marked.covers) {
+      if (partition.committing!.coveredLsn <= partition.saved.coveredLsn) {
         buffer.members.push(partition);
         continue;
       }
-      // Recovery would write its live frames again and cut what came directly: nothing is answered before the mark is durable.
+      // Recovery would replay this partition's live frames and truncate the directly synced data,
+      // so the ack waits until the recovery point is durable.
       next.join(partition);
-      next.marksAreDue = true;
+      next.recoveryPointsAreDue = true;
       next.isDue = true;
     }
-    this.#startMarkTimer();
+    this.#startRecoveryPointTimer();
     this.#complete(buffer);
   }
 
-  #complete(buffer: RoundBuffer): void {
+  #complete(buffer: CommitBuffer): void {
     if (this.#state === "failed") return;
     const members = [...buffer.members];
     const waiters = [...buffer.waiters];
-    for (const partition of members) partition.complete();
-    for (const { partition, mark } of buffer.marks) partition.markedUpTo(mark);
-    // Before anyone runs who could write a checkpoint without them.
+    for (const partition of members) partition.completeCommit();
+    for (const { partition, recoveryPoint } of buffer.recoveryPoints) partition.savedUpTo(recoveryPoint);
+    // Must precede the callbacks, which could otherwise checkpoint stale log starts.
     for (const { partition, offset, lsn } of buffer.starts) partition.start = { offset, lsn };
     buffer.clear();
-    this.#options.watch.ended();
+    this.#options.stallDetector.commitEnded();
     this.#state = "idle";
-    this.#begin();
-    for (const { segments } of members) segments.durableMoved();
+    this.#startCommit();
+    for (const { segments } of members) segments.notifyDurable();
     for (const { resolve } of waiters) resolve();
-    this.#options.onRound();
+    this.#options.onCommit();
   }
 
   #swap(): void {
     const taken = this.#collecting;
     this.#collecting = this.#spare;
     this.#spare = taken;
-    invariant(this.#collecting.frames === 0, "a round was taken while another runs");
+    invariant(this.#collecting.frames === 0, "a commit started while another was running");
     this.#state = "running";
-    this.#madeRoom();
+    this.#notifyCapacity();
   }
 
-  /** As many marks as the round has place for beside what it must carry; the others wait for the next. */
-  #putMarks(buffer: RoundBuffer): void {
-    for (const partition of this.#pendingMarks) {
-      if (buffer.length + markFrameBytes > this.#options.ring.roundBytesMax) break;
-      this.#pendingMarks.delete(partition);
-      this.#putMark(buffer, partition);
+  /** Adds as many pending recovery points as fit; the rest wait for the next commit. */
+  #putRecoveryPoints(buffer: CommitBuffer): void {
+    for (const partition of this.#pendingRecoveryPoints) {
+      if (buffer.length + markFrameBytes > this.#options.ring.commitBytesMax) break;
+      this.#pendingRecoveryPoints.delete(partition);
+      this.#putRecoveryPoint(buffer, partition);
     }
   }
 
-  #putMark(buffer: RoundBuffer, partition: JournalPartition): void {
-    if (partition.drop === undefined && isNewer(partition.synced, partition.marked))
-      this.#putMarkFrame(buffer, partition, partition.synced);
+  #putRecoveryPoint(buffer: CommitBuffer, partition: JournalPartition): void {
+    if (partition.drop === undefined && isNewer(partition.synced, partition.saved)) this.#putMarkFrame(buffer, partition, partition.synced);
   }
 
-  #putMarkFrame(buffer: RoundBuffer, partition: JournalPartition, mark: Mark): void {
+  #putMarkFrame(buffer: CommitBuffer, partition: JournalPartition, recoveryPoint: RecoveryPoint): void {
     const at = buffer.put("mark", partition.bytes, this.#nextLsn++, markFrameBytes);
-    writeMark(buffer.bytes, at, mark);
-    buffer.marks.push({ partition, mark });
+    writeMark(buffer.bytes, at, recoveryPoint);
+    buffer.recoveryPoints.push({ partition, recoveryPoint });
   }
 }
 
 function diskFailed(): ClusterError {
-  return new ClusterError("KAFKA_STORAGE_ERROR", "the disk failed; nothing more is answered from it");
+  return new ClusterError("KAFKA_STORAGE_ERROR", "the disk failed; the log store is offline");
 }

@@ -1,9 +1,8 @@
-// The background task that frees the journal: it syncs segments, oldest frames first, lets marks ride on the next round, and has the
-// oldest file used again once a durable checkpoint says that its frames are void. It bounds how much, and for how long, lies unsynced. It
-// never raises a durable end of a journaled partition: see committer.ts.
+// Syncs segments in the background so that journal files can be reused, and bounds the size and age
+// of unsynced data. Only the committer advances a journaled partition's durable end.
 
 import type { Clock, DiskError, Timer } from "@varve/runtime";
-import { allUnlessFailed, mayPass } from "../disk-verdict.ts";
+import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
 import type { JournalPartition } from "./journal-partition.ts";
 import type { Ring, RingFile } from "./ring.ts";
 import type { JournalTuning } from "./tuning.ts";
@@ -12,129 +11,129 @@ export interface FlusherOptions {
   readonly clock: Clock;
   readonly ring: Ring;
   readonly tuning: JournalTuning;
-  /** Of the first frame that is not in the ring yet. */
+  /** The LSN of the first frame that is not in the ring yet. */
   readonly firstWaitingLsn: () => number;
-  /** Makes `synced` of all partitions durable, as it is when `floorLsn` is asked, and that all frames below what that answers are void. */
+  /** Durably saves the floor and every partition's `synced`, both captured when it calls `floorLsn`. */
   readonly saveCheckpoint: (floorLsn: () => number) => Promise<void>;
-  /** Rounds wait for a file of the ring: none runs. */
+  /** Whether commits are waiting for a free journal file. */
   readonly isStarved: () => boolean;
-  /** A partition's `synced` has moved. */
+  /** A partition's `synced` has advanced. */
   readonly onSynced: (partition: JournalPartition) => void;
-  /** A file of the ring is free. */
+  /** A journal file can be reused. */
   readonly onFreed: () => void;
-  /** Nothing is left to do. */
+  /** No unsynced data remains. */
   readonly onIdle: () => void;
-  /** The disk refuses a checkpoint or a side file. The task rests until `check` is called again. */
-  readonly onRefused: (error: DiskError) => void;
+  /** A checkpoint or side file could not be written. The flusher pauses until the next `check`. */
+  readonly onTransientError: (error: DiskError) => void;
   readonly onFailure: (error: unknown) => void;
 }
 
 export class Flusher {
   readonly #options: FlusherOptions;
-  /** Partitions with unsynced bytes, in the order in which they became so, and when. */
+  /** When each partition with unsynced bytes became dirty, oldest first. */
   readonly #dirty = new Map<JournalPartition, number>();
-  #unframedBytes = 0;
+  #unjournaledBytes = 0;
   #state: "idle" | "running" | "stopped" = "idle";
-  #again = false;
+  #needsRerun = false;
   #timer: Timer | undefined;
-  /** The run that is under way, or was last. */
+  /** The current or most recent run. */
   #running: Promise<void> = Promise.resolve();
 
   constructor(options: FlusherOptions) {
     this.#options = options;
   }
 
-  /** Bytes were written to a segment. */
-  touched(partition: JournalPartition, bytes: number): void {
+  /** Records a write to a segment. */
+  markDirty(partition: JournalPartition, bytes: number): void {
     if (!this.#dirty.has(partition)) {
       this.#dirty.set(partition, this.#options.clock.monotonicMs());
-      this.#timer ??= this.#options.clock.setTimer(this.#options.tuning.unsyncedMsMax, () => this.#due());
+      this.#timer ??= this.#options.clock.setTimer(this.#options.tuning.unsyncedMsMax, () => this.#onTimer());
     }
     if (partition.isJournaled) return;
-    partition.unframedBytes += bytes;
-    this.#unframedBytes += bytes;
-    if (this.#unframedBytes > this.#options.tuning.unsyncedBytesMax) this.check();
+    partition.unjournaledBytes += bytes;
+    this.#unjournaledBytes += bytes;
+    if (this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax) this.check();
   }
 
-  /** Something has changed that may let the task go on: a round is done or finds no file, an ending is applied, a folder gone. */
+  /** Starts a run if one is needed. Call it after any event that could create or unblock work. */
   check(): void {
     if (this.#state === "stopped") return;
     if (this.#state === "running") {
-      this.#again = true;
+      this.#needsRerun = true;
       return;
     }
     if (!this.#hasPressure()) return;
     this.#state = "running";
     this.#running = this.#run().then(
-      () => this.#rest(),
+      () => this.#finishRun(),
       (error: unknown) => this.#failed(error),
     );
   }
 
-  /** Syncs one partition now; its mark follows on the next round. */
+  /** Syncs one partition now. Its recovery point goes into the next commit. */
   async sync(partition: JournalPartition): Promise<void> {
-    // What is durable now is what the sync will cover; of a partition without frames, all that it holds. An ending that waits for its
-    // frame, or has it and is being applied, is no hindrance: that frame stands behind the mark.
-    const mark = partition.isJournaled ? partition.durable : partition.present();
-    const { endings } = partition;
-    this.#undirty(partition);
+    // A journaled partition's recovery point must not pass its durable end. A pending truncation is
+    // harmless, because its frame comes after the recovery point and stays live.
+    const recoveryPoint = partition.isJournaled ? partition.durable : partition.currentEnd();
+    const { truncations } = partition;
+    this.#markClean(partition);
     if (partition.drop !== undefined && partition.drop.state !== "put") return;
     try {
       await partition.segments.sync();
     } catch (error) {
-      this.touched(partition, 0);
+      this.markDirty(partition, 0);
       throw error;
     }
-    if (partition.endings !== endings || (partition.isEnding && !partition.isJournaled)) return;
-    partition.syncedUpTo(mark);
+    if (partition.truncations !== truncations || (partition.isTruncating && !partition.isJournaled)) return;
+    partition.syncedUpTo(recoveryPoint);
     this.#options.onSynced(partition);
   }
 
-  /** The partition is gone: nothing of it is unsynced any more. */
+  /** Stops tracking a deleted partition. */
   forget(partition: JournalPartition): void {
-    this.#undirty(partition);
+    this.#markClean(partition);
     this.check();
   }
 
-  /** Ends the task; resolves when it has ended. */
+  /** Resolves when the current run has finished. */
   async stop(): Promise<void> {
     this.#timer?.cancel();
     this.#state = "stopped";
     await this.#running;
   }
 
-  #undirty(partition: JournalPartition): void {
+  #markClean(partition: JournalPartition): void {
     this.#dirty.delete(partition);
-    this.#unframedBytes -= partition.unframedBytes;
-    partition.unframedBytes = 0;
+    this.#unjournaledBytes -= partition.unjournaledBytes;
+    partition.unjournaledBytes = 0;
   }
 
-  #due(): void {
+  #onTimer(): void {
     this.#timer = undefined;
     this.check();
     const oldest = this.#dirty.values().next();
     if (oldest.done === true || this.#state === "stopped") return this.#options.onIdle();
     const waitMs = Math.max(1, oldest.value + this.#options.tuning.unsyncedMsMax - this.#options.clock.monotonicMs());
-    this.#timer ??= this.#options.clock.setTimer(waitMs, () => this.#due());
+    this.#timer ??= this.#options.clock.setTimer(waitMs, () => this.#onTimer());
   }
 
   #failed(error: unknown): void {
-    if (!mayPass(error)) return this.#options.onFailure(error);
-    this.#again = false;
-    this.#rest();
-    this.#options.onRefused(error);
+    if (!isTransient(error)) return this.#options.onFailure(error);
+    this.#needsRerun = false;
+    this.#finishRun();
+    this.#options.onTransientError(error);
   }
 
-  #rest(): void {
+  #finishRun(): void {
     if (this.#state === "stopped") return;
     this.#state = "idle";
-    if (!this.#again) return;
-    this.#again = false;
+    if (!this.#needsRerun) return;
+    this.#needsRerun = false;
     this.check();
   }
 
   #hasPressure(): boolean {
-    return this.#ringIsFull() || this.#unframedBytes > this.#options.tuning.unsyncedBytesMax || this.#agedPartition() !== undefined;
+    return this.#ringIsFull() || this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax || this.#agedPartition() !== undefined;
   }
 
   #ringIsFull(): boolean {
@@ -152,7 +151,7 @@ export class Flusher {
   async #run(): Promise<void> {
     while (this.#state === "running") {
       const due = this.#choose();
-      if (due.length > 0) await allUnlessFailed(due.map((partition) => this.sync(partition)));
+      if (due.length > 0) await settleUnlessFatal(due.map((partition) => this.sync(partition)));
       else if (!(await this.#free())) return;
     }
   }
@@ -163,30 +162,33 @@ export class Flusher {
     if (this.#ringIsFull() && ring.oldest !== undefined) {
       const chosen: JournalPartition[] = [];
       for (const [partition, lsn] of ring.oldest.newest) {
-        if (partition.isVoid(lsn) || !partition.canCover(lsn)) continue;
+        if (partition.isObsolete(lsn) || !partition.canCover(lsn)) continue;
         chosen.push(partition);
         if (chosen.length === this.#options.tuning.syncsAtOnceMax) break;
       }
       if (chosen.length > 0) return chosen;
     }
-    if (this.#unframedBytes > this.#options.tuning.unsyncedBytesMax) {
-      for (const partition of this.#dirty.keys()) if (partition.unframedBytes > 0) return [partition];
+    if (this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax) {
+      for (const partition of this.#dirty.keys()) if (partition.unjournaledBytes > 0) return [partition];
     }
     const aged = this.#agedPartition();
     return aged === undefined ? [] : [aged];
   }
 
-  /** Has the oldest files used again, all whose frames are void, when the ring needs it: one checkpoint for all of them. @returns whether it did. */
+  /**
+   * Frees the oldest files without live frames, using one checkpoint.
+   * @returns whether it wrote one.
+   */
   async #free(): Promise<boolean> {
     const { ring, saveCheckpoint, firstWaitingLsn, onFreed } = this.#options;
     if (!this.#ringIsFull() || this.#countFreeable() === 0) return false;
     let freed: readonly RingFile[] = [];
-    // Judged in the turn in which the checkpoint takes its marks: an ending lets `synced` fall.
+    // Choose the files in the same turn as the recovery points: a truncation can lower `synced`.
     await saveCheckpoint(() => {
       freed = ring.used.slice(0, this.#countFreeable());
       const first = ring.used[freed.length];
       if (first !== undefined) return first.firstLsn;
-      ring.fill();
+      ring.sealActive();
       return firstWaitingLsn();
     });
     for (const file of freed) ring.release(file);
@@ -195,8 +197,8 @@ export class Flusher {
   }
 
   /**
-   * How many of the oldest files hold nothing but void frames. The one that is being written is among them only while no round can be: its
-   * last round may be under way, and of what that says (a log start) nothing may have come to the checkpoint.
+   * Counts the oldest files without live frames. The active file counts only while commits are
+   * starved, since a running commit may carry a log start that the checkpoint lacks.
    */
   #countFreeable(): number {
     const { used } = this.#options.ring;
@@ -208,6 +210,6 @@ export class Flusher {
 }
 
 function isFreeable(file: RingFile): boolean {
-  for (const [partition, lsn] of file.newest) if (!partition.isVoid(lsn)) return false;
+  for (const [partition, lsn] of file.newest) if (!partition.isObsolete(lsn)) return false;
   return true;
 }

@@ -1,65 +1,69 @@
-// The frames of the journal, in order, folded into what each partition's log must become. Pure: it reads no file and changes none;
-// recovery.ts makes the logs so. The rules are docs/formats/journal.md, "Recovery".
+// Reduces the journal's frames to the state that each log must be recovered to. No I/O.
+// Rules: docs/formats/journal.md, "Recovery".
 
 import { InvariantError, type Offset, offsetZero } from "@varve/model";
 import type { Trusted } from "../segments/position.ts";
-import type { Frame, Mark } from "./frame.ts";
+import type { Frame, RecoveryPoint } from "./frame.ts";
 import { isNewer } from "./journal-partition.ts";
 
-/** What is known of a partition besides its frames. */
+/** A partition's state from sources other than the journal. */
 export interface KnownPartition {
-  /** lsn of the `create` frame that this folder came from: what is older belongs to an earlier life of the same id. */
+  /**
+   * The LSN of the directory's `create` frame. Older frames belong to a deleted log with the same
+   * id.
+   */
   readonly incarnation: number;
   /** From the recovery point checkpoint. */
-  readonly mark: Mark | undefined;
-  /** From the log start checkpoint: the start as of an lsn. */
+  readonly recoveryPoint: RecoveryPoint | undefined;
+  /** From the log start checkpoint. */
   readonly start: { readonly offset: Offset; readonly lsn: number } | undefined;
 }
 
-/** A place where the log ended for a moment. */
-interface Ending {
+/** A frame that moved the log end to `offset`. */
+interface Truncation {
   readonly kind: "truncate" | "reset";
   readonly lsn: number;
   readonly offset: Offset;
 }
 
-/** What a partition's log must become. */
-export type Outcome =
+/** The state to recover one log to. */
+export type RecoveryPlan =
   | { readonly kind: "gone" }
   | {
       readonly kind: "present";
-      /** Below it the segments are as they must be. */
+      /** The segments are correct below this point. */
       readonly trusted: Trusted;
-      /** A `reset` came last: whatever the folder holds, the log is empty and begins at this offset before the redo. */
+      /** If set, the log is emptied and restarted at this offset before redo. */
       readonly resetAt: Offset | undefined;
       readonly logStart: Offset;
-      /** The frames say where the log ends; else what stands behind `trusted` is adopted as far as it is whole. */
+      /** Whether live frames determine the log end. If not, valid batches after `trusted` are kept. */
       readonly isBounded: boolean;
-      /** Newest lsn of the partition, its incarnation at least. */
+      /** The partition's highest LSN; at least its incarnation. */
       readonly lastLsn: number;
     };
 
-/** The frames of one partition, folded as they come. */
+/** Accumulates the frames of one partition. */
 class PartitionFold {
   readonly known: KnownPartition;
-  mark: Mark | undefined;
+  recoveryPoint: RecoveryPoint | undefined;
   start: { readonly offset: Offset; readonly lsn: number };
-  endings: Ending[] = [];
+  truncations: Truncation[] = [];
   lastAppendLsn = 0;
   lastLsn: number;
   isGone = false;
 
   constructor(known: KnownPartition) {
     this.known = known;
-    this.mark = known.mark !== undefined && known.mark.covers >= known.incarnation ? known.mark : undefined;
+    this.recoveryPoint =
+      known.recoveryPoint !== undefined && known.recoveryPoint.coveredLsn >= known.incarnation ? known.recoveryPoint : undefined;
     this.start =
       known.start !== undefined && known.start.lsn >= known.incarnation ? known.start : { offset: offsetZero, lsn: known.incarnation };
-    this.lastLsn = Math.max(known.incarnation, this.mark?.covers ?? 0, this.start.lsn);
+    this.lastLsn = Math.max(known.incarnation, this.recoveryPoint?.coveredLsn ?? 0, this.start.lsn);
   }
 
-  /** Frames up to this lsn are void. */
+  /** Frames up to this LSN are obsolete. */
   get covered(): number {
-    return this.mark?.covers ?? this.known.incarnation;
+    return this.recoveryPoint?.coveredLsn ?? this.known.incarnation;
   }
 
   add(frame: Frame): void {
@@ -70,54 +74,56 @@ class PartitionFold {
         if (frame.lsn > this.covered) this.lastAppendLsn = frame.lsn;
         return;
       case "truncate":
-        if (frame.lsn > this.covered) this.endings.push({ kind: "truncate", lsn: frame.lsn, offset: frame.end });
+        if (frame.lsn > this.covered) this.truncations.push({ kind: "truncate", lsn: frame.lsn, offset: frame.end });
         return;
       case "reset":
         if (frame.lsn > this.start.lsn) this.start = { offset: frame.start, lsn: frame.lsn };
-        if (frame.lsn > this.covered) this.endings.push({ kind: "reset", lsn: frame.lsn, offset: frame.start });
+        if (frame.lsn > this.covered) this.truncations.push({ kind: "reset", lsn: frame.lsn, offset: frame.start });
         return;
       case "start":
         if (frame.lsn > this.start.lsn) this.start = { offset: Math.max(frame.start, this.start.offset) as Offset, lsn: frame.lsn };
         return;
       case "mark":
-        if (this.mark !== undefined && !isNewer(frame.mark, this.mark)) return;
-        this.mark = frame.mark;
-        this.endings = this.endings.filter(({ lsn }) => lsn > frame.mark.covers);
+        if (this.recoveryPoint !== undefined && !isNewer(frame.recoveryPoint, this.recoveryPoint)) return;
+        this.recoveryPoint = frame.recoveryPoint;
+        this.truncations = this.truncations.filter(({ lsn }) => lsn > frame.recoveryPoint.coveredLsn);
         return;
       case "drop":
         this.isGone = true;
         return;
       case "create":
-        throw new InvariantError(`${frame.key}: frame ${frame.lsn} creates it, but its folder is older (${this.known.incarnation})`);
+        throw new InvariantError(`${frame.key}: frame ${frame.lsn} creates it, but its directory is older (${this.known.incarnation})`);
     }
   }
 
-  outcome(): Outcome {
+  outcome(): RecoveryPlan {
     if (this.isGone) return { kind: "gone" };
     const { trusted, resetAt } = this.trusted();
-    const isBounded = this.lastAppendLsn > this.covered || this.endings.length > 0;
+    const isBounded = this.lastAppendLsn > this.covered || this.truncations.length > 0;
     return { kind: "present", trusted, resetAt, logStart: this.start.offset, isBounded, lastLsn: this.lastLsn };
   }
 
-  /** The mark, unless a later frame ended the log below it. */
-  trusted(): { readonly trusted: Trusted; readonly resetAt: Offset | undefined; readonly redoBehind: number } {
-    // A log that was never marked is trusted where it began: what lies below a raised start was never known to be synced either.
+  /** The recovery point, unless a later frame truncated below it or reset the log. */
+  trusted(): { readonly trusted: Trusted; readonly resetAt: Offset | undefined; readonly redoAfterLsn: number } {
+    // Without a recovery point nothing is known to be synced, not even below a raised log start.
     let trusted: Trusted =
-      this.mark === undefined ? { kind: "offset", offset: offsetZero } : { kind: "position", position: this.mark.position };
+      this.recoveryPoint === undefined
+        ? { kind: "offset", offset: offsetZero }
+        : { kind: "position", position: this.recoveryPoint.position };
     let resetAt: Offset | undefined;
-    let redoBehind = this.covered;
-    for (const ending of this.endings) {
-      const offset = trusted.kind === "position" ? trusted.position.offset : trusted.kind === "offset" ? trusted.offset : ending.offset;
-      if (ending.kind === "truncate" && ending.offset >= offset) continue;
-      trusted = { kind: "offset", offset: ending.offset };
-      redoBehind = ending.lsn;
-      if (ending.kind === "reset") resetAt = ending.offset;
+    let redoAfterLsn = this.covered;
+    for (const truncation of this.truncations) {
+      const offset = trusted.kind === "position" ? trusted.position.offset : trusted.kind === "offset" ? trusted.offset : truncation.offset;
+      if (truncation.kind === "truncate" && truncation.offset >= offset) continue;
+      trusted = { kind: "offset", offset: truncation.offset };
+      redoAfterLsn = truncation.lsn;
+      if (truncation.kind === "reset") resetAt = truncation.offset;
     }
-    return { trusted, resetAt, redoBehind };
+    return { trusted, resetAt, redoAfterLsn };
   }
 }
 
-/** All partitions. Frames are added in the order of their lsn. */
+/** Accumulates the frames of all partitions, which must be added in LSN order. */
 export class Fold {
   readonly #partitions = new Map<string, PartitionFold>();
   readonly #dropped = new Set<string>();
@@ -133,50 +139,50 @@ export class Fold {
     else if (frame.kind === "drop") {
       this.#dropped.add(frame.key);
       this.#missing.delete(frame.key);
-      // A partition writes frames only once its folder is durable; a `create` comes before it.
+      // Only `create` is written before the partition's directory is durable.
     } else if (frame.kind !== "create") this.#missing.add(frame.key);
   }
 
-  /** Partitions that have no complete folder, and that frames say are dropped: what is left of their folders goes, a making that was cut short too. */
+  /** Dropped partitions without a complete directory. Any leftover files must be deleted. */
   get dropped(): ReadonlySet<string> {
     return this.#dropped;
   }
 
-  /** Partitions that have frames, and neither a folder nor a `drop`. */
+  /** Partitions that have frames, but neither a directory nor a `drop` frame. */
   get missing(): ReadonlySet<string> {
     return this.#missing;
   }
 
-  outcomes(): ReadonlyMap<string, Outcome> {
+  outcomes(): ReadonlyMap<string, RecoveryPlan> {
     return new Map([...this.#partitions].map(([key, partition]) => [key, partition.outcome()]));
   }
 
-  /** For the second reading of the frames: which of them are written again. */
-  redo(): Redo {
-    return new Redo(
+  /** The filter for the second pass over the journal. */
+  redo(): RedoFilter {
+    return new RedoFilter(
       new Map(
         [...this.#partitions]
           .filter(([, { isGone }]) => !isGone)
-          .map(([key, partition]) => [key, { behind: partition.trusted().redoBehind, endings: partition.endings }]),
+          .map(([key, partition]) => [key, { afterLsn: partition.trusted().redoAfterLsn, truncations: partition.truncations }]),
       ),
     );
   }
 }
 
-/** Which appends survive. */
-export class Redo {
-  readonly #partitions: ReadonlyMap<string, { readonly behind: number; readonly endings: readonly Ending[] }>;
+/** Decides which appends are replayed. */
+export class RedoFilter {
+  readonly #partitions: ReadonlyMap<string, { readonly afterLsn: number; readonly truncations: readonly Truncation[] }>;
 
-  constructor(partitions: ReadonlyMap<string, { readonly behind: number; readonly endings: readonly Ending[] }>) {
+  constructor(partitions: ReadonlyMap<string, { readonly afterLsn: number; readonly truncations: readonly Truncation[] }>) {
     this.#partitions = partitions;
   }
 
-  /** @returns below which offset the batches of an append frame are part of the log; undefined when none of them is. */
+  /** @returns the offset below which an append frame's batches survive; undefined to skip the frame. */
   limit(key: string, lsn: number): number | undefined {
     const partition = this.#partitions.get(key);
-    if (partition === undefined || lsn <= partition.behind) return undefined;
+    if (partition === undefined || lsn <= partition.afterLsn) return undefined;
     let limit = Number.POSITIVE_INFINITY;
-    for (const ending of partition.endings) if (ending.lsn > lsn) limit = Math.min(limit, ending.offset);
+    for (const truncation of partition.truncations) if (truncation.lsn > lsn) limit = Math.min(limit, truncation.offset);
     return limit;
   }
 }

@@ -1,41 +1,41 @@
-// One frame of the journal as bytes: writing its header and payload, sealing it when its round is taken, reading it back.
-// What the frames of a partition amount to is fold.ts. Numbers are big-endian; a test holds the drawing against the constants.
+// Encodes and decodes journal frames.
+// Integers are big-endian. A test checks this table against the encoder.
 //
 //  byte  field       type    meaning
 //     0  crc         uint32  CRC-32C of everything from byte 4 to the end of the frame
 //     4  length      uint32  bytes of header and payload
-//     8  generation  uint32  number of the life that wrote it
-//    12  salt        uint32  drawn for that life, so that nothing a client sends can pass for a frame
-//    16  lsn         int64   number of the frame
-//    24  round       int64   lsn of the first frame of its round
-//    32  topicId     bytes   16 of them
+//     8  generation  uint32  broker incarnation that wrote it
+//    12  salt        uint32  random per generation, so that client data cannot pass as a frame
+//    16  lsn         int64   log sequence number
+//    24  commit      int64   LSN of the first frame of its group commit
+//    32  topicId     bytes   16 bytes
 //    48  partition   int32   number of the partition
 //    52  kind        uint8   1 append, 2 truncate, 3 reset, 4 start, 5 mark, 6 create, 7 drop
-//    53  zero        bytes   3 of them
+//    53  zero        bytes   3 bytes
 //    56  payload     bytes   by kind:
 //                            append    segment base int64, then whole batches
 //                            truncate  new log end int64, leader epoch int32
 //                            reset     new log start and end int64
 //                            start     new log start int64
-//                            mark      offset int64, segment base int64, bytes in that segment int64, lsn up to which it covers int64
+//                            mark      offset int64, segment base int64, bytes in that segment int64, last LSN covered int64
 //                            create, drop: none
 
 import { type Compression, type Offset, type PartitionId, partitionKey, type TopicId, uuidFromText, uuidToText } from "@varve/model";
 import { batchSize, checksummedAt, crc32c, crcOf, joinedCrc32c } from "@varve/record";
+import { readInt32, readInt64, writeInt32, writeInt64 } from "../io/integers.ts";
 import type { LogPosition } from "../segments/position.ts";
-import { readInt32, readInt64, writeInt32, writeInt64 } from "./integers.ts";
 
 export const frameHeaderBytes = 56;
-/** What an append frame has in front of its batches. */
+/** The segment base offset that precedes an append frame's batches. */
 export const appendHeaderBytes = 8;
-/** Rounds begin here, so that a later one can be found behind damage. */
-export const roundAlignmentBytes = 4096;
+/** Commits are aligned so that a scan can find the next one after a corrupt frame. */
+export const commitAlignmentBytes = 4096;
 
 const lengthAt = 4;
 const generationAt = 8;
 const saltAt = 12;
 const lsnAt = 16;
-const roundAt = 24;
+const commitAt = 24;
 const topicIdAt = 32;
 const topicIdBytes = 16;
 const partitionAt = 48;
@@ -48,20 +48,23 @@ const kindOf: ReadonlyMap<number, FrameKind> = new Map(Object.entries(frameKinds
 /** Payload bytes of every kind but append, which has at least `appendHeaderBytes`. */
 export const payloadBytes = { truncate: 12, reset: 8, start: 8, mark: 32, create: 0, drop: 0 } as const;
 
-/** Which life of the data directory wrote a frame. */
+/** Identifies the broker incarnation that wrote a frame. */
 export interface Generation {
   readonly number: number;
   readonly salt: number;
 }
 
-/** A place below which all is on the disk, and the frames of the partition that are void because of it. */
-export interface Mark {
+/** A position below which a partition's segments are synced. Stored in a `mark` frame. */
+export interface RecoveryPoint {
   readonly position: LogPosition;
-  /** Frames of the partition up to this lsn are void; those behind it begin at `position` or undo what lies below it. */
-  readonly covers: number;
+  /**
+   * The partition's frames up to this LSN are obsolete. Later ones continue at `position` or
+   * truncate.
+   */
+  readonly coveredLsn: number;
 }
 
-/** The frame header's fields for one partition, as bytes: topic id and partition. */
+/** Encodes the topic id and partition fields of a frame header. */
 export function partitionBytes(id: PartitionId): Uint8Array {
   const bytes = new Uint8Array(topicIdBytes + 4);
   bytes.set(uuidFromText(id.topicId));
@@ -69,17 +72,16 @@ export function partitionBytes(id: PartitionId): Uint8Array {
   return bytes;
 }
 
-/** Bytes of an append frame that holds so many bytes of batches. */
 export function appendFrameBytes(batchBytes: number): number {
   return frameHeaderBytes + appendHeaderBytes + batchBytes;
 }
 
-/** Where the next round begins behind `position`. */
-export function alignRound(position: number): number {
-  return Math.ceil(position / roundAlignmentBytes) * roundAlignmentBytes;
+/** Rounds `position` up to the next commit boundary. */
+export function alignCommit(position: number): number {
+  return Math.ceil(position / commitAlignmentBytes) * commitAlignmentBytes;
 }
 
-/** Writes what is known when a frame is put: all but generation, round and checksum, which `sealFrame` adds. */
+/** Writes the header except for generation, commit and checksum, which `sealFrame` adds. */
 export function writeFrameHeader(bytes: Uint8Array, at: number, kind: FrameKind, partition: Uint8Array, lsn: number, length: number): void {
   writeInt32(bytes, at + lengthAt, length);
   writeInt64(bytes, at + lsnAt, lsn);
@@ -102,31 +104,34 @@ export function writeOffset(bytes: Uint8Array, at: number, offset: number): void
   writeInt64(bytes, at + frameHeaderBytes, offset);
 }
 
-export function writeMark(bytes: Uint8Array, at: number, { position, covers }: Mark): void {
+export function writeMark(bytes: Uint8Array, at: number, { position, coveredLsn }: RecoveryPoint): void {
   writeInt64(bytes, at + frameHeaderBytes, position.offset);
   writeInt64(bytes, at + frameHeaderBytes + 8, position.segmentBase);
   writeInt64(bytes, at + frameHeaderBytes + 16, position.bytes);
-  writeInt64(bytes, at + frameHeaderBytes + 24, covers);
+  writeInt64(bytes, at + frameHeaderBytes + 24, coveredLsn);
 }
 
-/** Completes a frame whose round is known. @returns where the next frame of the round begins. */
-export function sealFrame(bytes: Uint8Array, at: number, generation: Generation, round: number, compression: Compression): number {
+/**
+ * Completes a frame when its commit starts.
+ * @returns the position of the next frame.
+ */
+export function sealFrame(bytes: Uint8Array, at: number, generation: Generation, commit: number, compression: Compression): number {
   const end = at + readInt32(bytes, at + lengthAt);
   writeInt32(bytes, at + generationAt, generation.number | 0);
   writeInt32(bytes, at + saltAt, generation.salt | 0);
-  writeInt64(bytes, at + roundAt, round);
+  writeInt64(bytes, at + commitAt, commit);
   writeInt32(bytes, at, checksumOf(bytes, at, end, compression) | 0);
   return end;
 }
 
-/** From this size on the checksum that a batch bears is joined to the frame's: below, making it again from the bytes takes no longer. */
+/** From this batch size, combining the batch's CRC into the frame's is faster than recomputing it. */
 export const joinedBatchBytesMin = 4096;
 
-/** Batches in a frame have passed whoever appended them: what they say of their own bytes is true. */
+/** Trusts the batches' own CRCs, which were verified on append. */
 function checksumOf(bytes: Uint8Array, at: number, end: number, compression: Compression): number {
   let done = at + lengthAt;
   let checksum = 0;
-  const take = (to: number) => {
+  const checksumUpTo = (to: number) => {
     if (to > done) checksum = joinedCrc32c(checksum, crc32c(bytes, done, to, compression), to - done);
     done = to;
   };
@@ -134,68 +139,70 @@ function checksumOf(bytes: Uint8Array, at: number, end: number, compression: Com
     for (let batch = at + frameHeaderBytes + appendHeaderBytes; batch < end; batch += batchSize(bytes, batch)) {
       const size = batchSize(bytes, batch);
       if (size < joinedBatchBytesMin) continue;
-      take(batch + checksummedAt);
+      checksumUpTo(batch + checksummedAt);
       checksum = joinedCrc32c(checksum, crcOf(bytes, batch), size - checksummedAt);
       done = batch + size;
     }
   }
-  take(end);
+  checksumUpTo(end);
   return checksum;
 }
 
-/** What the header of a frame claims; nothing of it is checked. */
-export interface FrameClaim {
+/** Header fields whose checksum has not been verified yet. */
+export interface FrameHeader {
   readonly length: number;
   readonly lsn: number;
-  readonly round: number;
+  readonly commit: number;
 }
 
 /**
- * Whether the header at `at` could be that of a frame of this generation.
  * @param bytes holds at least `frameHeaderBytes` from `at`.
- * @param lengthMax bytes between the frame's beginning and the end of its file.
+ * @param lengthMax bytes from the frame's start to the end of its file.
+ * @returns undefined unless the header is plausible and belongs to `generation`.
  */
-export function claimAt(bytes: Uint8Array, at: number, generation: Generation, lengthMax: number): FrameClaim | undefined {
+export function readFrameHeader(bytes: Uint8Array, at: number, generation: Generation, lengthMax: number): FrameHeader | undefined {
   if (readInt32(bytes, at + generationAt) !== (generation.number | 0) || readInt32(bytes, at + saltAt) !== (generation.salt | 0))
     return undefined;
   const length = readInt32(bytes, at + lengthAt) >>> 0;
   const lsn = readInt64(bytes, at + lsnAt);
-  const round = readInt64(bytes, at + roundAt);
-  if (length < frameHeaderBytes || length > lengthMax || !Number.isSafeInteger(lsn) || round < 1 || round > lsn) return undefined;
-  return { length, lsn, round };
+  const commit = readInt64(bytes, at + commitAt);
+  if (length < frameHeaderBytes || length > lengthMax || !Number.isSafeInteger(lsn) || commit < 1 || commit > lsn) return undefined;
+  return { length, lsn, commit };
 }
 
-/** Whether a claimed frame that lies wholly in `bytes` is whole. */
-export function isSealed(bytes: Uint8Array, at: number, length: number, compression: Compression): boolean {
+/** The whole frame must be in `bytes`. */
+export function hasValidChecksum(bytes: Uint8Array, at: number, length: number, compression: Compression): boolean {
   return compression.crc32c(bytes.subarray(at + lengthAt, at + length)) === readInt32(bytes, at) >>> 0;
 }
 
 interface FrameOf<Kind extends FrameKind> {
   readonly kind: Kind;
   readonly lsn: number;
-  readonly round: number;
+  readonly commit: number;
   /** `partitionKey` of its partition. */
   readonly key: string;
 }
 
-/** A frame as it was written. */
 export type Frame =
   | (FrameOf<"append"> & { readonly segmentBase: Offset /** A view of the bytes that were read. */; readonly batches: Uint8Array })
   | (FrameOf<"truncate"> & { readonly end: Offset; readonly leaderEpoch: number })
   | (FrameOf<"reset"> & { readonly start: Offset })
   | (FrameOf<"start"> & { readonly start: Offset })
-  | (FrameOf<"mark"> & { readonly mark: Mark })
+  | (FrameOf<"mark"> & { readonly recoveryPoint: RecoveryPoint })
   | FrameOf<"create">
   | FrameOf<"drop">;
 
-/** Decodes a frame whose checksum was good. @returns undefined for a kind or a payload that no version of this format writes. */
-export function decodeFrame(bytes: Uint8Array, at: number, { length, lsn, round }: FrameClaim): Frame | undefined {
+/**
+ * Decodes a frame with a valid checksum.
+ * @returns undefined for an unknown kind or payload size.
+ */
+export function decodeFrame(bytes: Uint8Array, at: number, { length, lsn, commit }: FrameHeader): Frame | undefined {
   const kind = kindOf.get(bytes[at + kindAt]!);
   if (kind === undefined) return undefined;
   const payload = at + frameHeaderBytes;
   const payloadLength = length - frameHeaderBytes;
   if (kind === "append" ? payloadLength < appendHeaderBytes : payloadLength !== payloadBytes[kind]) return undefined;
-  const common = { lsn, round, key: keyAt(bytes, at) };
+  const common = { lsn, commit, key: keyAt(bytes, at) };
   const offsetAt = (byte: number) => readInt64(bytes, payload + byte) as Offset;
   switch (kind) {
     case "append":
@@ -209,7 +216,7 @@ export function decodeFrame(bytes: Uint8Array, at: number, { length, lsn, round 
       return {
         kind,
         ...common,
-        mark: { position: { offset: offsetAt(0), segmentBase: offsetAt(8), bytes: offsetAt(16) }, covers: offsetAt(24) },
+        recoveryPoint: { position: { offset: offsetAt(0), segmentBase: offsetAt(8), bytes: offsetAt(16) }, coveredLsn: offsetAt(24) },
       };
     default:
       return { kind, ...common };

@@ -1,77 +1,77 @@
-// One partition's account with the journal: which of its frames stand where, how far it is durable, synced and marked.
-// It moves numbers and nothing else: committer.ts and flusher.ts say when.
+// One partition's journal state: its newest frames, durable end and recovery point. No I/O; the
+// committer and the flusher drive it.
 
 import { invariant, type Offset, type PartitionId } from "@varve/model";
 import type { LogPosition } from "../segments/position.ts";
-import { type Mark, partitionBytes } from "./frame.ts";
-import type { RoundBuffer } from "./round-buffer.ts";
+import { partitionBytes, type RecoveryPoint } from "./frame.ts";
 
-/** What the journal needs of a partition's log. */
+/** The journal's view of a partition's log. */
 export interface JournaledSegments {
-  /** Of the log's end. */
+  /** The log end. */
   readonly position: LogPosition;
   /** Syncs what was written before the call. @throws {DiskError} io. */
   sync(): Promise<LogPosition>;
-  /** `durableEnd` has risen, here and in all other partitions of its round. */
-  durableMoved(): void;
+  /** Called once `durableEnd` has advanced for every partition of a commit. */
+  notifyDurable(): void;
 }
 
 /**
- * Invariant (J1): `marked ≤ synced ≤ durable ≤ position`, by offset and by lsn, unless an ending is under way. For a log without frames
- * `durable` may trail behind `synced` until the mark behind its last truncation is durable.
+ * Invariant: `saved ≤ synced ≤ durable ≤ position`, by offset and by LSN, except during a
+ * truncation. In an unjournaled log, `durable` may trail `synced` until the recovery point after
+ * its last truncation is saved. "Truncation" includes resets throughout.
  */
 export class JournalPartition {
   readonly id: PartitionId;
-  /** Of the id, for frame headers. */
+  /** `id`, encoded for frame headers. */
   readonly bytes: Uint8Array;
   readonly segments: JournaledSegments;
-  /** Its appends go into frames; else they are synced in the background only. */
+  /** Whether appends are written to the journal. Otherwise they are only synced in the background. */
   isJournaled: boolean;
 
-  /** Newest frame that says what the log holds: append, truncate or reset. */
+  /** The newest append, truncate or reset frame. */
   liveLsn: number;
-  /** Newest of these that the segments show: behind `liveLsn` while a truncation or a reset waits for its frame. */
+  /** The newest such frame applied to the segments. Trails `liveLsn` during a truncation. */
   appliedLsn: number;
-  /** A power cut loses nothing below it. */
-  durable: Mark;
-  /** Below it the segments are synced. */
-  synced: Mark;
-  /** The last `synced` that recovery will find. */
-  marked: Mark;
-  /** Where the log begins, as durable frames say, and the last of them. */
+  /** Data below it survives power loss. */
+  durable: RecoveryPoint;
+  /** The segments are synced below it. */
+  synced: RecoveryPoint;
+  /** The last `synced` that is durable in a `mark` frame or the checkpoint. */
+  saved: RecoveryPoint;
+  /** The durable log start, and the frame that set it. */
   start: { readonly offset: Offset; readonly lsn: number };
-  /** Bytes that no frame holds and no sync covers. */
-  unframedBytes = 0;
+  /** Bytes that are neither journaled nor synced. */
+  unjournaledBytes = 0;
 
-  /** The round that collects and has a frame of this partition. */
-  buffer: RoundBuffer | undefined;
-  /** `liveLsn` before its first frame there. */
+  /** The collecting `CommitBuffer` that this partition has joined. Only its identity is used. */
+  buffer: object | undefined;
+  /** `liveLsn` when the partition joined `buffer`. */
   liveLsnBeforeBuffer = 0;
-  /** What `durable` becomes when the round that was taken is synced. */
-  taken: Mark | undefined;
-  /** How often the log was truncated or reset. */
-  endings = 0;
-  isEnding = false;
-  /** lsn of its `drop` frame, and how far that has come: put, durable, its folder gone for good. */
+  /** Becomes `durable` when the running commit completes. */
+  committing: RecoveryPoint | undefined;
+  /** Counts truncations and resets. */
+  truncations = 0;
+  isTruncating = false;
+  /** The `drop` frame and its progress: queued, durable, or directory durably deleted. */
   drop: { readonly lsn: number; readonly state: "put" | "durable" | "gone" } | undefined;
 
-  /** @param mark the log's end, which is durable, synced and marked. */
+  /** @param recoveryPoint the log end, which must be synced. */
   constructor(
     id: PartitionId,
     segments: JournaledSegments,
     isJournaled: boolean,
-    mark: Mark,
+    recoveryPoint: RecoveryPoint,
     start: { readonly offset: Offset; readonly lsn: number },
   ) {
     this.id = id;
     this.bytes = partitionBytes(id);
     this.segments = segments;
     this.isJournaled = isJournaled;
-    this.liveLsn = mark.covers;
-    this.appliedLsn = mark.covers;
-    this.durable = mark;
-    this.synced = mark;
-    this.marked = mark;
+    this.liveLsn = recoveryPoint.coveredLsn;
+    this.appliedLsn = recoveryPoint.coveredLsn;
+    this.durable = recoveryPoint;
+    this.synced = recoveryPoint;
+    this.saved = recoveryPoint;
     this.start = start;
   }
 
@@ -79,96 +79,103 @@ export class JournalPartition {
     return this.durable.position.offset;
   }
 
-  /** Whether its frames up to `lsn` mean nothing to recovery, once a checkpoint holds `synced`. */
-  isVoid(lsn: number): boolean {
+  /** Whether recovery can do without the frames up to `lsn`, once a checkpoint holds `synced`. */
+  isObsolete(lsn: number): boolean {
     if (this.drop !== undefined && lsn >= this.drop.lsn) return this.drop.state === "gone";
-    return this.synced.covers >= lsn || (this.drop !== undefined && this.drop.state !== "put");
+    return this.synced.coveredLsn >= lsn || (this.drop !== undefined && this.drop.state !== "put");
   }
 
-  /** Whether a sync now would make its frames up to `lsn` void. */
+  /** Whether a sync now would make the frames up to `lsn` obsolete. */
   canCover(lsn: number): boolean {
-    if (this.isJournaled) return this.durable.covers >= lsn;
-    return !this.isEnding && this.appliedLsn >= lsn;
+    if (this.isJournaled) return this.durable.coveredLsn >= lsn;
+    return !this.isTruncating && this.appliedLsn >= lsn;
   }
 
-  /** Its newest frame that a file of the ring must be kept for. */
+  /** The newest frame that pins a journal file. */
   get newestLsn(): number {
     return this.drop?.lsn ?? this.liveLsn;
   }
 
-  /** The log as its segments show it now. */
-  present(): Mark {
-    return { position: this.segments.position, covers: this.appliedLsn };
+  /** The current end of the segments. */
+  currentEnd(): RecoveryPoint {
+    return { position: this.segments.position, coveredLsn: this.appliedLsn };
   }
 
-  /** An append frame was put. */
+  /** Records a queued append frame. */
   appended(lsn: number): void {
     this.liveLsn = lsn;
     this.appliedLsn = lsn;
   }
 
-  /** The frames that `buffer` holds of it were dropped: a direct round needs none. */
-  unappended(): void {
+  /** Forgets the frames in `buffer`, which a direct commit discards. */
+  discardBufferedFrames(): void {
     this.liveLsn = this.liveLsnBeforeBuffer;
     this.appliedLsn = this.liveLsnBeforeBuffer;
   }
 
-  /** The frame of a truncation or reset was put; the segments follow once it is durable. */
-  endingBegins(lsn: number): void {
+  /** Records a queued truncate or reset frame. The segments change once it is durable. */
+  beginTruncation(lsn: number): void {
     this.liveLsn = lsn;
-    this.isEnding = true;
+    this.isTruncating = true;
   }
 
-  /** The segments were cut or emptied. */
-  endingApplied(): void {
+  /** Records that the segments have been truncated. */
+  truncationApplied(): void {
     this.appliedLsn = this.liveLsn;
-    this.isEnding = false;
-    this.endings++;
-    const present = this.present();
-    if (this.isJournaled || present.position.offset < this.durableEnd) this.durable = present;
-    // What was synced may have been cut; the last durable mark stands, because the ending's frame stands behind it.
-    this.synced = this.marked;
+    this.isTruncating = false;
+    this.truncations++;
+    const currentEnd = this.currentEnd();
+    if (this.isJournaled || currentEnd.position.offset < this.durableEnd) this.durable = currentEnd;
+    // Synced data may have been removed. The saved recovery point stays valid, because the
+    // truncation's frame comes after it.
+    this.synced = this.saved;
   }
 
   /**
-   * Its round was taken. While an ending waits in that round, the log's end is about to fall, and of a log that puts no appends into
-   * frames the round says nothing: neither is promised anything.
+   * Captures the end that the commit will make durable. There is none if the log is about to be
+   * truncated, or if its appends are not journaled.
    */
-  take(): void {
+  startCommit(): void {
     this.buffer = undefined;
-    this.taken = this.isEnding || !this.isJournaled ? undefined : this.present();
+    this.committing = this.isTruncating || !this.isJournaled ? undefined : this.currentEnd();
   }
 
-  /** Its round is synced. */
-  complete(): void {
+  /** Advances the durable end after the commit's fsync. */
+  completeCommit(): void {
     if (this.drop?.state === "put" && this.buffer === undefined) this.drop = { lsn: this.drop.lsn, state: "durable" };
-    if (this.taken === undefined) return;
-    invariant(this.taken.position.offset >= this.durableEnd, `durable end falls from ${this.durableEnd} to ${this.taken.position.offset}`);
-    this.durable = this.taken;
-    this.taken = undefined;
+    if (this.committing === undefined) return;
+    invariant(
+      this.committing.position.offset >= this.durableEnd,
+      `durable end moved back from ${this.durableEnd} to ${this.committing.position.offset}`,
+    );
+    this.durable = this.committing;
+    this.committing = undefined;
   }
 
-  /** The segments are synced up to `mark`, which for a journaled partition is not above `durable`. */
-  syncedUpTo(mark: Mark): void {
-    if (isNewer(mark, this.synced)) this.synced = mark;
-    // Of a log without frames recovery adopts what it finds; but a live truncation would have it cut that off again.
-    if (this.liveLsn <= this.marked.covers) this.#durableWithoutFrames(mark);
+  /** @param recoveryPoint not above `durable` for a journaled partition. */
+  syncedUpTo(recoveryPoint: RecoveryPoint): void {
+    if (isNewer(recoveryPoint, this.synced)) this.synced = recoveryPoint;
+    // Recovery keeps the synced tail of an unjournaled log only if no truncation frame is live.
+    if (this.liveLsn <= this.saved.coveredLsn) this.#advanceUnjournaled(recoveryPoint);
   }
 
-  /** Recovery will find `mark`. */
-  markedUpTo(mark: Mark): void {
-    if (isNewer(mark, this.marked)) this.marked = mark;
-    this.syncedUpTo(mark);
+  /** Records that `recoveryPoint` is durable. */
+  savedUpTo(recoveryPoint: RecoveryPoint): void {
+    if (isNewer(recoveryPoint, this.saved)) this.saved = recoveryPoint;
+    this.syncedUpTo(recoveryPoint);
   }
 
-  #durableWithoutFrames(mark: Mark): void {
-    if (this.isJournaled || !isNewer(mark, this.durable)) return;
-    this.durable = mark;
-    this.segments.durableMoved();
+  #advanceUnjournaled(recoveryPoint: RecoveryPoint): void {
+    if (this.isJournaled || !isNewer(recoveryPoint, this.durable)) return;
+    this.durable = recoveryPoint;
+    this.segments.notifyDurable();
   }
 }
 
-/** Whether `mark` was taken later than `other`: an ending raises the lsn, and between two endings the offset only rises. */
-export function isNewer(mark: Mark, other: Mark): boolean {
-  return mark.covers > other.covers || (mark.covers === other.covers && mark.position.offset > other.position.offset);
+/** Orders recovery points: a truncation raises the LSN, and between truncations offsets only rise. */
+export function isNewer(recoveryPoint: RecoveryPoint, other: RecoveryPoint): boolean {
+  return (
+    recoveryPoint.coveredLsn > other.coveredLsn ||
+    (recoveryPoint.coveredLsn === other.coveredLsn && recoveryPoint.position.offset > other.position.offset)
+  );
 }

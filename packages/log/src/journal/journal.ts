@@ -1,16 +1,16 @@
-// The journal of one data directory as its logs see it: put frames, learn when they are durable, mark what is synced. It ties the ring, the
-// committer and the flusher together; what they do is in their files, and why it is right in docs/formats/journal.md.
+// The redo log shared by all partitions of a broker. Wires together the ring, the committer and the
+// flusher. Design: docs/formats/journal.md.
 
 import type { Compression, Failure, Offset, PartitionId } from "@varve/model";
 import type { Clock, Disk, DiskError, Logger, Metrics, Timer } from "@varve/runtime";
 import { Committer } from "./committer.ts";
 import type { Control } from "./committer-options.ts";
 import { Flusher } from "./flusher.ts";
-import { type Generation, partitionBytes, roundAlignmentBytes } from "./frame.ts";
+import { commitAlignmentBytes, type Generation, partitionBytes } from "./frame.ts";
 import { journalMetrics } from "./journal-metrics.ts";
 import { isNewer, type JournalPartition } from "./journal-partition.ts";
 import { Ring } from "./ring.ts";
-import { RoundWatch } from "./round-watch.ts";
+import { StallDetector } from "./stall-detector.ts";
 import type { JournalTuning } from "./tuning.ts";
 
 export interface JournalPorts {
@@ -28,15 +28,18 @@ export interface JournalOptions {
   readonly diskFreeBytesMin: number;
   readonly tuning: JournalTuning;
   readonly generation: Generation;
-  /** No frame of this generation was written yet. */
+  /** The LSN of this generation's first frame. */
   readonly nextLsn: number;
-  /** Makes `synced` and `start` of all partitions durable, as they are when `floorLsn` is asked, and that all frames below that are void. */
+  /**
+   * Durably saves the floor and every partition's `synced` and `start`, captured when it calls
+   * `floorLsn`.
+   */
   readonly saveCheckpoint: (floorLsn: () => number) => Promise<void>;
-  /** The disk refuses what frees the journal, or a file of the ring; `retryFreeing` when it may take it. */
-  readonly onRefused: (error: DiskError) => void;
+  /** A write hit a transient disk error. Call `retryFreeing` when it may succeed. */
+  readonly onTransientError: (error: DiskError) => void;
   /** `stall` has changed. */
   readonly onStall: () => void;
-  /** The disk failed a write or a sync. */
+  /** Reports a fatal disk error. */
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -44,16 +47,16 @@ export class Journal {
   readonly #ring: Ring;
   readonly #committer: Committer;
   readonly #flusher: Flusher;
-  readonly #watch: RoundWatch;
+  readonly #stallDetector: StallDetector;
   readonly #clock: Clock;
   readonly #growthDelayMs: number;
-  /** Before, the directory is not this life's yet. */
+  /** False until the store has finished opening the data directory. */
   #mayGrow = false;
-  /** Until the growth begins for the first time. */
+  /** Delays the first growth. */
   #growthTimer: Timer | undefined;
-  /** While it runs. */
+  /** Set while the ring is growing. */
   #growth: Promise<void> | undefined;
-  readonly #onRefused: (error: DiskError) => void;
+  readonly #onTransientError: (error: DiskError) => void;
   readonly #onFailure: (error: unknown) => void;
   #isClosing = false;
 
@@ -63,29 +66,29 @@ export class Journal {
     this.#ring = ring;
     this.#clock = clock;
     this.#growthDelayMs = tuning.growthDelayMs;
-    this.#onRefused = options.onRefused;
+    this.#onTransientError = options.onTransientError;
     this.#onFailure = onFailure;
-    const watch = new RoundWatch({ clock, logger: ports.logger, onStall: options.onStall });
-    this.#watch = watch;
+    const stallDetector = new StallDetector({ clock, logger: ports.logger, onStall: options.onStall });
+    this.#stallDetector = stallDetector;
     this.#committer = new Committer({
       clock,
       compression,
-      metrics: journalMetrics(ports.metrics, ring, watch),
+      metrics: journalMetrics(ports.metrics, ring, stallDetector),
       ring,
       generation,
       nextLsn,
       waitingBytesMax,
       tuning,
-      watch,
-      onRound: () => {
-        this.#noteLoad(roundAlignmentBytes);
+      stallDetector,
+      onCommit: () => {
+        this.#noteLoad(commitAlignmentBytes);
         this.#flusher.check();
       },
       onStarved: () => {
         if (this.#growthTimer !== undefined) this.#growNow();
         this.#flusher.check();
       },
-      onRefused: options.onRefused,
+      onTransientError: options.onTransientError,
       onFailure,
     });
     this.#flusher = new Flusher({
@@ -95,23 +98,23 @@ export class Journal {
       firstWaitingLsn: () => this.#committer.firstWaitingLsn,
       saveCheckpoint: options.saveCheckpoint,
       isStarved: () => this.#committer.isStarved,
-      onSynced: (partition) => this.#committer.mark(partition),
+      onSynced: (partition) => this.#committer.queueRecoveryPoint(partition),
       onFreed: () => {
         this.#committer.resume();
         if (ring.undersized !== undefined) this.#growNow();
       },
       onIdle: () => this.#committer.shrink(),
-      onRefused: options.onRefused,
+      onTransientError: options.onTransientError,
       onFailure,
     });
   }
 
-  /** Every frame that stands in the ring is void. */
+  /** All frames already in the ring must be obsolete. */
   static async open(ports: JournalPorts, options: JournalOptions): Promise<Journal> {
     return new Journal(ports, options, await Ring.open(ports, { ...options, ...options.tuning }));
   }
 
-  /** Makes the ring's missing files in the background: a little later, or when a round wants one. */
+  /** Creates the ring's missing files in the background, after a delay or when a commit needs one. */
   grow(): void {
     this.#mayGrow = true;
     this.#growthTimer = this.#clock.setTimer(this.#growthDelayMs, () => this.#growNow());
@@ -129,7 +132,7 @@ export class Journal {
       .grow(
         () => this.#isClosing,
         () => this.#committer.resume(),
-        this.#onRefused,
+        this.#onTransientError,
       )
       .catch(this.#onFailure)
       .finally(() => {
@@ -137,90 +140,98 @@ export class Journal {
       });
   }
 
-  /** lsn of the next frame. */
   get nextLsn(): number {
     return this.#committer.nextLsn;
   }
 
-  room(batchBytes: number): true | Promise<void> {
-    return this.#committer.room(batchBytes);
+  checkCapacity(batchBytes: number): true | Promise<void> {
+    return this.#committer.checkCapacity(batchBytes);
   }
 
-  /** Takes note of batches that a segment has taken, and of a journaled partition puts their frame. `room` has just answered true. */
+  /**
+   * Records batches already written to their segment. The capacity check must have just returned
+   * true.
+   */
   append(partition: JournalPartition, segmentBase: Offset, batches: Uint8Array): void {
     if (partition.isJournaled) {
       this.#committer.append(partition, segmentBase, batches);
       this.#noteLoad(batches.length);
     }
-    this.#flusher.touched(partition, batches.length);
+    this.#flusher.markDirty(partition, batches.length);
   }
 
-  /** Announces a partition that is about to be made. @returns the lsn of its `create` frame once that is durable: its incarnation. */
+  /**
+   * Journals a partition's creation.
+   * @returns its incarnation: the frame's LSN, once durable.
+   */
   create(id: PartitionId): Promise<number> {
     return this.#committer.create(partitionBytes(id));
   }
 
-  /** Puts a frame that is no append. @returns its lsn once it is durable. @throws {ClusterError} KAFKA_STORAGE_ERROR when the disk fails before. */
+  /** See `Committer.control`. */
   control(partition: JournalPartition, control: Control): Promise<number> {
     return this.#committer.control(partition, control);
   }
 
-  /** The segments have followed a `truncate` or `reset`. */
-  endingApplied(partition: JournalPartition): void {
-    partition.endingApplied();
-    this.#flusher.touched(partition, 0);
+  /** Call once a `truncate` or `reset` frame has been applied to the segments. */
+  truncationApplied(partition: JournalPartition): void {
+    partition.truncationApplied();
+    this.#flusher.markDirty(partition, 0);
     this.#flusher.check();
   }
 
   /**
-   * Syncs a partition and makes a mark durable that stands at or above its end at the call. Where no append comes meanwhile no frame of it
-   * is live then. No ending may come meanwhile.
+   * Syncs a partition and durably saves a recovery point at or above its current end. Without
+   * concurrent appends, this leaves it no live frames. Must not overlap with a truncation.
    */
-  async mark(partition: JournalPartition): Promise<void> {
+  async saveRecoveryPoint(partition: JournalPartition): Promise<void> {
     const { offset } = partition.segments.position;
     while (partition.isJournaled && partition.durableEnd < offset) await this.#committer.barrier();
     await this.#flusher.sync(partition);
     const { synced } = partition;
-    // A round that goes directly to the segments carries no mark.
+    // Loop, because a direct commit writes no recovery points.
     do await this.#committer.barrier();
-    while (isNewer(synced, partition.marked));
+    while (isNewer(synced, partition.saved));
   }
 
-  /** A round waits for a file of the ring, or for room on the disk. */
+  /** Whether commits are blocked by a full ring or a transient disk error. */
   get isStuck(): boolean {
     return this.#committer.isStuck;
   }
 
-  /** Why what was put is not durable in any usual time; undefined while it is. */
+  /** Set while commits are abnormally slow. */
   get stall(): Failure | undefined {
-    return this.#watch.stall;
+    return this.#stallDetector.stall;
   }
 
-  /** Syncs a partition's segments now; its mark follows. @throws {DiskError} */
+  /**
+   * Syncs a partition's segments without waiting for its recovery point.
+   * @throws {DiskError}
+   */
   syncSegments(partition: JournalPartition): Promise<void> {
     return this.#flusher.sync(partition);
   }
 
-  /** There may be room on the disk for a checkpoint again, and for files that are missing. */
+  /** Retries checkpoints and ring growth after a transient disk error. */
   retryFreeing(): void {
     this.#growNow();
     this.#flusher.check();
   }
 
-  /** The partition's folder is gone for good. */
-  gone(partition: JournalPartition): void {
+  /** Call once the partition's directory is durably deleted. */
+  releaseDropped(partition: JournalPartition): void {
     partition.drop = { lsn: partition.newestLsn, state: "gone" };
     this.#flusher.forget(partition);
   }
 
-  /** Whoever waits is refused, and nothing new is written; resolves when the round and the work in the background that run have ended. */
+  /** Rejects all waiters and stops writing. Resolves when in-flight I/O has finished. */
   async fail(): Promise<void> {
     this.#isClosing = true;
     this.#growthTimer?.cancel();
     await Promise.all([this.#committer.fail(), this.#flusher.stop(), this.#growth]);
   }
 
-  /** Ends all work in the background: from here on nobody syncs a segment but its log. Nobody puts anything any more. */
+  /** Commits the queued frames and stops background syncs. No frame may be queued afterwards. */
   async quiesce(): Promise<void> {
     await this.#committer.barrier();
     this.#isClosing = true;

@@ -1,33 +1,31 @@
-// The ring: preallocated files that rounds are written into, one after the other, and that are used again once every frame in them is
-// void. It hands out places and keeps the files' order; what makes frames void is flusher.ts, what is written is committer.ts.
+// The journal's preallocated files. Commits fill them in turn, and a file is reused once all its
+// frames are obsolete.
 
 import { invariant } from "@varve/model";
 import { type Clock, type Disk, DiskError, type DiskFile, type Logger, sleep, syncWriteBytesMax } from "@varve/runtime";
-import { mayPass } from "../disk-verdict.ts";
-import { alignRound, roundAlignmentBytes } from "./frame.ts";
+import { isTransient } from "../io/disk-errors.ts";
+import { alignCommit, commitAlignmentBytes } from "./frame.ts";
 import type { JournalPartition } from "./journal-partition.ts";
 
-export const journalFolder = "journal";
+export const journalDirectory = "journal";
 
 /** The files grow by `growthFactor` when the load would fill the whole ring within this time. */
 const lapMsMin = 30_000;
 const growthFactor = 4;
 
-/** One file of the ring. */
 export interface RingFile {
   readonly name: string;
   readonly file: DiskFile;
   sizeBytes: number;
-  /** Where the next round begins. */
+  /** The position of the next commit. */
   usedBytes: number;
-  /** Of the first frame in it. */
   firstLsn: number;
-  /** Newest frame in it of each partition that has one which counts. */
+  /** The newest LSN of each partition that pins this file. */
   readonly newest: Map<JournalPartition, number>;
 }
 
-/** Where a round goes. */
-export interface Place {
+/** The space allocated to a commit. */
+export interface RingSlot {
   readonly file: RingFile;
   readonly position: number;
 }
@@ -42,7 +40,7 @@ export interface RingOptions {
   readonly files: number;
   readonly fileBytes: number;
   readonly firstFileBytesMax: number;
-  /** Growing leaves so much of the disk free. */
+  /** Disk space that growth must leave free. */
   readonly diskFreeBytesMin: number;
 }
 
@@ -52,47 +50,46 @@ export class Ring {
   readonly #free: RingFile[];
   /** Oldest first; the last one is being written. */
   readonly #used: RingFile[] = [];
-  /** The largest round that some file can hold. */
-  roundBytesMax: number;
+  /** The size of the largest file. */
+  commitBytesMax: number;
   /** The size to which `grow` brings every file but the first. */
   #targetBytes: number;
   #lapBytes = 0;
-  #lapBeganMs: number;
+  #lapStartedMs: number;
 
   private constructor(ports: RingPorts, options: RingOptions, files: RingFile[]) {
     this.#ports = ports;
     this.#options = options;
     this.#free = files;
-    this.roundBytesMax = Math.max(...files.map(({ sizeBytes }) => sizeBytes));
-    this.#targetBytes = Math.min(this.roundBytesMax, options.fileBytes);
-    this.#lapBeganMs = ports.clock.monotonicMs();
+    this.commitBytesMax = Math.max(...files.map(({ sizeBytes }) => sizeBytes));
+    this.#targetBytes = Math.min(this.commitBytesMax, options.fileBytes);
+    this.#lapStartedMs = ports.clock.monotonicMs();
   }
 
-  /** Opens the files that are there, whose frames are all void; makes the first one when there is none. */
+  /** Opens the existing files, whose frames must all be obsolete, or creates the first one. */
   static async open(ports: RingPorts, wanted: RingOptions): Promise<Ring> {
-    const options = { ...wanted, fileBytes: alignRound(wanted.fileBytes) };
+    const options = { ...wanted, fileBytes: alignCommit(wanted.fileBytes) };
     const { disk } = ports;
     const files: RingFile[] = [];
     const firstBytes = Math.min(options.fileBytes, options.firstFileBytesMax);
     for (const name of await listRing(disk)) {
-      const file = await disk.open(`${journalFolder}/${name}`, "write");
-      const wholeBytes = Math.floor(file.size / roundAlignmentBytes) * roundAlignmentBytes;
-      // A file that is too short, because its making was cut short or the setting has changed, is filled up by `grow`.
+      const file = await disk.open(`${journalDirectory}/${name}`, "write");
+      const wholeBytes = Math.floor(file.size / commitAlignmentBytes) * commitAlignmentBytes;
+      // `grow` extends a file that is too short because of a crash or a changed setting.
       if (wholeBytes >= firstBytes) files.push(ringFile(name, file, wholeBytes));
       else await file.close();
     }
-    // A file that an earlier life made may have its name in the page cache only.
-    if (files.length > 0) await disk.syncFolder(journalFolder);
-    else files.push(await makeFile(ports, ringName(0), firstBytes, zeros(firstBytes), "at-once"));
+    // The previous process may not have synced the directory entries.
+    if (files.length > 0) await disk.syncFolder(journalDirectory);
+    else files.push(await createFile(ports, ringName(0), firstBytes, zeros(firstBytes), "unthrottled"));
     return new Ring(ports, options, files);
   }
 
-  /** Bytes of all files. */
   get sizeBytes(): number {
     return [...this.#free, ...this.#used].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   }
 
-  /** Bytes that cannot be used again yet. */
+  /** Bytes that cannot be reused yet. */
   get usedBytes(): number {
     return this.#used.reduce((sum, { usedBytes }, at) => sum + (at === this.#used.length - 1 ? usedBytes : this.#used[at]!.sizeBytes), 0);
   }
@@ -102,17 +99,16 @@ export class Ring {
     return this.#used;
   }
 
-  get freeFiles(): number {
-    return this.#free.length;
-  }
-
-  /** The file whose frames are the oldest; undefined before the first round. */
+  /** The file with the oldest frames; undefined before the first commit. */
   get oldest(): RingFile | undefined {
     return this.#used[0];
   }
 
-  /** Where a round of so many bytes goes; undefined when it must wait for a file. The place is used up. */
-  place(bytes: number, lsn: number): Place | undefined {
+  /**
+   * Reserves space for a commit.
+   * @returns undefined if it must wait for a free file.
+   */
+  allocate(bytes: number, lsn: number): RingSlot | undefined {
     const active = this.#used.at(-1);
     if (active !== undefined && active.usedBytes + bytes <= active.sizeBytes) return use(active, bytes);
     const at = this.#free.findIndex(({ sizeBytes }) => sizeBytes >= bytes);
@@ -123,13 +119,13 @@ export class Ring {
     return use(next, bytes);
   }
 
-  /** No round goes to the file that is being written any more: what comes next begins a file. */
-  fill(): void {
+  /** Treats the active file as full, so that the next commit starts a new one. */
+  sealActive(): void {
     const active = this.#used.at(-1);
     if (active !== undefined) active.usedBytes = active.sizeBytes;
   }
 
-  /** Lets the oldest file be used again. Its frames are void, and a durable checkpoint says so. */
+  /** Frees the oldest file. A durable checkpoint must already have made its frames obsolete. */
   release(file: RingFile): void {
     invariant(file === this.#used[0], `${file.name} is not the oldest journal file`);
     this.#used.shift();
@@ -144,53 +140,55 @@ export class Ring {
     this.#lapBytes += bytes;
     if (this.#lapBytes < files * this.#targetBytes) return false;
     const nowMs = this.#ports.clock.monotonicMs();
-    const mustGrow = nowMs - this.#lapBeganMs < lapMsMin && this.#targetBytes < fileBytes;
+    const mustGrow = nowMs - this.#lapStartedMs < lapMsMin && this.#targetBytes < fileBytes;
     if (mustGrow) this.#targetBytes = Math.min(fileBytes, this.#targetBytes * growthFactor);
     this.#lapBytes = 0;
-    this.#lapBeganMs = nowMs;
+    this.#lapStartedMs = nowMs;
     return mustGrow;
   }
 
-  /** The free file that `grow` would extend: the last in line, so that rounds do not wait for it. */
+  /** The free file that `grow` would extend: the last in line, so that commits do not wait for it. */
   get undersized(): RingFile | undefined {
     return this.#free.findLast(({ name, sizeBytes }) => sizeBytes < this.#targetBytes && name !== ringName(0));
   }
 
   /**
-   * Creates missing files and extends undersized ones, in the background: zeros, synced, so that a round never changes a file's length.
-   * @param isStopped asked between files. @param refused told when another try may be worth it.
+   * Creates missing files and extends undersized ones with synced zeros, so that a commit never
+   * changes a file's length.
+   * @param isStopped checked between files.
+   * @param onTransientError called if a retry may succeed.
    */
-  async grow(isStopped: () => boolean, grown: () => void, refused: (error: DiskError) => void): Promise<void> {
+  async grow(isStopped: () => boolean, onGrown: () => void, onTransientError: (error: DiskError) => void): Promise<void> {
     const { files, diskFreeBytesMin } = this.#options;
     const fileBytes = this.#targetBytes;
     const { disk, logger } = this.#ports;
     const present = new Set([...this.#free, ...this.#used].map(({ name }) => name));
-    // One for all files: nothing would free it between them.
+    // Shared by all files, since no garbage collection may run between them.
     const blank = zeros(fileBytes);
     for (let number = 1; present.size < files && !isStopped(); number++) {
       const name = ringName(number);
       if (present.has(name)) continue;
       const { freeBytes } = await disk.space();
       if (freeBytes < fileBytes + diskFreeBytesMin) {
-        logger.warn("the journal keeps its size: the disk has no room for another file", { files: present.size, freeBytes });
+        logger.warn("not enough free space to add a journal file", { files: present.size, freeBytes });
         return;
       }
       try {
-        this.#free.push(await makeFile(this.#ports, name, fileBytes, blank, "at-leisure"));
+        this.#free.push(await createFile(this.#ports, name, fileBytes, blank, "throttled"));
       } catch (error) {
-        if (!mayPass(error)) throw error;
-        logger.warn("the journal keeps its size: another file cannot be made now", { files: present.size, file: name, error });
-        if (error.kind === "too-many-files") refused(error);
+        if (!isTransient(error)) throw error;
+        logger.warn("could not add a journal file", { files: present.size, file: name, error });
+        if (error.kind === "too-many-files") onTransientError(error);
         return;
       }
       present.add(name);
-      this.roundBytesMax = Math.max(this.roundBytesMax, fileBytes);
-      grown();
+      this.commitBytesMax = Math.max(this.commitBytesMax, fileBytes);
+      onGrown();
     }
-    while (this.undersized !== undefined && !isStopped()) await this.#extendOne(blank, grown);
+    while (this.undersized !== undefined && !isStopped()) await this.#extendOne(blank, onGrown);
   }
 
-  async #extendOne(blank: Uint8Array, grown: () => void): Promise<void> {
+  async #extendOne(blank: Uint8Array, onGrown: () => void): Promise<void> {
     const { freeBytes } = await this.#ports.disk.space();
     const short = this.undersized;
     if (short === undefined) return;
@@ -199,15 +197,15 @@ export class Ring {
     if (freeBytes < fileBytes + diskFreeBytesMin) return this.#postponeGrowth(short);
     this.#free.splice(this.#free.indexOf(short), 1);
     try {
-      await fill(this.#ports.clock, short.file, sizeBytes, blank, "at-leisure");
+      await zeroFill(this.#ports.clock, short.file, sizeBytes, blank, "throttled");
       short.sizeBytes = sizeBytes;
-      this.roundBytesMax = Math.max(this.roundBytesMax, sizeBytes);
+      this.commitBytesMax = Math.max(this.commitBytesMax, sizeBytes);
     } catch (error) {
-      if (!mayPass(error)) throw error;
+      if (!isTransient(error)) throw error;
       this.#postponeGrowth(short);
     }
     this.#free.push(short);
-    grown();
+    onGrown();
   }
 
   /** Continued load raises the target again. */
@@ -221,13 +219,13 @@ export class Ring {
   }
 }
 
-/** Names of the ring's files, sorted; makes the folder when it is missing. */
+/** The ring's file names, sorted. Creates the directory if it is missing. */
 export async function listRing(disk: Disk): Promise<readonly string[]> {
   try {
-    return (await disk.list(journalFolder)).filter((name) => /^[0-9]{4}\.journal$/.test(name));
+    return (await disk.list(journalDirectory)).filter((name) => /^[0-9]{4}\.journal$/.test(name));
   } catch (error) {
     if (!(error instanceof DiskError) || error.kind !== "not-found") throw error;
-    await disk.makeFolder(journalFolder);
+    await disk.makeFolder(journalDirectory);
     await disk.syncFolder("");
     return [];
   }
@@ -241,30 +239,30 @@ function ringFile(name: string, file: DiskFile, sizeBytes: number): RingFile {
   return { name, file, sizeBytes, usedBytes: 0, firstLsn: 0, newest: new Map() };
 }
 
-function use(file: RingFile, bytes: number): Place {
+function use(file: RingFile, bytes: number): RingSlot {
   const position = file.usedBytes;
-  file.usedBytes = alignRound(position + bytes);
+  file.usedBytes = alignCommit(position + bytes);
   return { file, position };
 }
 
-/** What a file of so many bytes is filled with, piece by piece. */
+/** A chunk for zero-filling a file of `sizeBytes`. */
 function zeros(sizeBytes: number): Uint8Array {
   return new Uint8Array(Math.min(sizeBytes, syncWriteBytesMax));
 }
 
-/** Makes a file of zeros, or fills up one whose making was cut short; durable when it resolves. */
-async function makeFile(
+/** Creates a zero-filled file, or completes a partial one. Durable when it resolves. */
+async function createFile(
   { disk, clock }: RingPorts,
   name: string,
   sizeBytes: number,
   blank: Uint8Array,
-  pace: "at-once" | "at-leisure",
+  pace: "unthrottled" | "throttled",
 ): Promise<RingFile> {
-  const path = `${journalFolder}/${name}`;
-  const file = await disk.open(path, (await disk.list(journalFolder)).includes(name) ? "write" : "create");
+  const path = `${journalDirectory}/${name}`;
+  const file = await disk.open(path, (await disk.list(journalDirectory)).includes(name) ? "write" : "create");
   try {
-    await fill(clock, file, sizeBytes, blank, pace);
-    await disk.syncFolder(journalFolder);
+    await zeroFill(clock, file, sizeBytes, blank, pace);
+    await disk.syncFolder(journalDirectory);
   } catch (error) {
     await file.close();
     throw error;
@@ -273,14 +271,20 @@ async function makeFile(
 }
 
 /** Appends zeros up to `sizeBytes` and syncs them. */
-async function fill(clock: Clock, file: DiskFile, sizeBytes: number, blank: Uint8Array, pace: "at-once" | "at-leisure"): Promise<void> {
+async function zeroFill(
+  clock: Clock,
+  file: DiskFile,
+  sizeBytes: number,
+  blank: Uint8Array,
+  pace: "unthrottled" | "throttled",
+): Promise<void> {
   for (let at = file.size; at < sizeBytes; at += blank.length) {
-    const beganMs = clock.monotonicMs();
+    const startedMs = clock.monotonicMs();
     await file.write(blank.subarray(0, Math.min(blank.length, sizeBytes - at)), at);
-    if (pace === "at-once") continue;
-    // Rounds have the disk to themselves for at least half of the time.
+    if (pace === "unthrottled") continue;
+    // Leave the disk to commits at least half of the time.
     await file.sync();
-    await sleep(clock, clock.monotonicMs() - beganMs);
+    await sleep(clock, clock.monotonicMs() - startedMs);
   }
   await file.sync();
 }

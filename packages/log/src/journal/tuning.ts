@@ -1,29 +1,33 @@
-// The constants of the journal in one table, so that a test can make everything happen early and often. None of them bears on what is
-// promised: every value keeps J1 to J5.
+// The journal's tuning constants, which tests lower to reach rare paths. No value affects
+// durability.
 
 export interface JournalTuning {
   /** Initial size of the ring's files. The first is created before any append is acked, and never grows. */
   readonly firstFileBytesMax: number;
-  /** The other files wait so long to be made, or until a round wants one: a start and its first requests have the disk to themselves. */
+  /**
+   * Delays creating the other files, unless a commit needs one, to keep the disk free during
+   * startup.
+   */
   readonly growthDelayMs: number;
-  /** A round goes directly to the segments from so many bytes for each of its partitions. */
+  /** A commit that averages this many bytes per partition syncs the segments directly. */
   readonly directBytesPerPartitionMin: number;
-  /** Marks wait so long for a round to ride on. */
+  /** How long a recovery point waits for a commit to carry it. */
   readonly markDelayMsMax: number;
-  /** What was written to a segment is synced after so long, when no other reason came before. */
+  /** Segment writes are synced after at most this long. */
   readonly unsyncedMsMax: number;
-  /** And when so many bytes that no frame holds wait: more than that would have the kernel throttle the writer. */
+  /** Unjournaled bytes that trigger a sync. With more, the kernel would throttle the writer. */
   readonly unsyncedBytesMax: number;
-  /** Files of the ring that may hold frames before the oldest is freed: what recovery reads and writes at most, but for stalls. */
+  /** Files in use before the oldest is freed. This bounds recovery work unless the disk stalls. */
   readonly usedFilesTarget: number;
-  /** Segments that are synced in the background at the same time: the thread pool has other work too. */
+  /** Concurrent background syncs, limited because the thread pool is shared. */
   readonly syncsAtOnceMax: number;
 }
 
 export const defaultTuning: JournalTuning = {
   firstFileBytesMax: 1_048_576,
   growthDelayMs: 500,
-  // Measured: one more sync of a growing file costs what writing about so much a second time does.
+  // Measured: an extra fsync of a growing file costs about as much as writing this many bytes
+  // twice.
   directBytesPerPartitionMin: 1_048_576,
   markDelayMsMax: 100,
   unsyncedMsMax: 5_000,

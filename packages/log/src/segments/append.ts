@@ -1,5 +1,5 @@
-// Writes stamped batches behind the end, and counts them in: indexes, epochs, producers, memory. The hot path: no promise, and no
-// allocation but what a new index page takes.
+// Writes batches to the active segment and updates indexes, epochs, producer state and tail cache.
+// This hot path is synchronous and avoids allocation.
 
 import { invariant } from "@varve/model";
 import { baseOffsetOf, batchHeaderBytes, batchSize, lastOffsetOf, leaderEpochOf, producerIdOf } from "@varve/record";
@@ -9,7 +9,7 @@ import type { LogState } from "./state.ts";
 /** See `SegmentedLog.appendStamped`. */
 export function appendStamped(state: LogState, batches: Uint8Array): void {
   const { active } = state;
-  invariant(state.residue === undefined, `${active.path}: bytes behind the end were neither adopted nor cut`);
+  invariant(state.residue === undefined, `${active.path}: bytes past the log end were neither adopted nor truncated`);
   invariant(
     batches.length >= batchHeaderBytes && baseOffsetOf(batches, 0) === active.end,
     `${active.path}: an append does not continue at ${active.end}`,
@@ -20,8 +20,8 @@ export function appendStamped(state: LogState, batches: Uint8Array): void {
   try {
     write(state, batches);
   } catch (error) {
-    // Whatever was written stands behind the end, where nobody looks; the next append must not leave any of it behind itself.
-    state.residue = { activeFileBytes: state.file.size, segments: [], isOurs: true };
+    // A partial write is invisible to readers, but must be truncated before the next append.
+    state.residue = { activeFileBytes: state.file.size, segments: [], isDiscardable: true };
     throw error;
   }
   noteAppended(state, batches);
@@ -48,8 +48,8 @@ function noteAppended(state: LogState, batches: Uint8Array): void {
     if (state.epochs.note(leaderEpochOf(batches, at), baseOffset)) state.unsynced.epochs = true;
     if (producerIdOf(batches, at) >= 0) state.producers.note(batches, at, state.context.ports.clock.monotonicMs());
     active.note(batches, at, sizeBytes, indexIntervalBytes);
-    const isAll = sizeBytes === batches.length;
-    const batch = isAll ? batches : batches.subarray(at, at + sizeBytes);
+    const isOnlyBatch = sizeBytes === batches.length;
+    const batch = isOnlyBatch ? batches : batches.subarray(at, at + sizeBytes);
     tail.add(batch, baseOffset, lastOffsetOf(batches, at) + 1);
     at += sizeBytes;
   }

@@ -1,23 +1,23 @@
-// The two ends of a log: closed, so that it opens again without a scan, or deleted.
+// Closes a log so that it reopens without a scan, or deletes it.
 
 import { DiskError } from "@varve/runtime";
-import { cutLog, quiesce } from "./cut.ts";
-import { unlinkIfThere } from "./files.ts";
+import { unlinkIfExists } from "../io/files.ts";
 import { segmentPath } from "./names.ts";
 import { writeCheckpoint } from "./side-files.ts";
 import type { LogState } from "./state.ts";
 import { syncLog } from "./sync.ts";
+import { quiesce, truncateLog } from "./truncate.ts";
 
 /** See `SegmentedLog.close`. */
 export async function closeLog(state: LogState): Promise<void> {
   await quiesce(state);
-  if (state.residue?.isOurs === true) await cutLog(state, state.active.end);
+  if (state.residue?.isDiscardable === true) await truncateLog(state, state.active.end);
   const { active, context } = state;
   if (state.residue === undefined && active.bytes > 0) {
-    // As Kafka leaves it: the last entry of every time index is the segment's largest time.
+    // As in Kafka, the time index ends with the segment's max timestamp.
     active.indexMaxTimestamp();
     await writeCheckpoint(state);
-    state.unsynced.folder = true;
+    state.unsynced.directory = true;
   }
   await syncLog(state);
   for (const path of pathsOf(state)) await context.files.forget(path);
@@ -27,7 +27,7 @@ export async function closeLog(state: LogState): Promise<void> {
 }
 
 /** See `SegmentedLog.drop`. */
-export async function dropLog(state: LogState, dispose?: (folder: string) => Promise<void>): Promise<void> {
+export async function dropLog(state: LogState, dispose?: (directory: string) => Promise<void>): Promise<void> {
   await quiesce(state);
   const { disk } = state.context.ports;
   state.producers.clear();
@@ -39,12 +39,12 @@ export async function dropLog(state: LogState, dispose?: (folder: string) => Pro
     for (const file of [state.file, ...state.unsynced.sealed]) await file.close();
     state.unsynced.sealed = [];
   }
-  if (dispose !== undefined) return dispose(state.folder);
+  if (dispose !== undefined) return dispose(state.directory);
   try {
-    for (const name of await disk.list(state.folder)) await unlinkIfThere(disk, `${state.folder}/${name}`);
-    await disk.removeFolder(state.folder);
+    for (const name of await disk.list(state.directory)) await unlinkIfExists(disk, `${state.directory}/${name}`);
+    await disk.removeFolder(state.directory);
   } catch (error) {
-    // An earlier try came so far.
+    // An earlier attempt may already have removed the directory.
     if (!(error instanceof DiskError && error.kind === "not-found")) throw error;
   }
 }
@@ -55,7 +55,7 @@ function pathsOf(state: LogState): readonly string[] {
 
 function dropIndexes(state: LogState): void {
   for (const { base } of state.segments) {
-    state.context.indexes.drop(segmentPath(state.folder, base, "index"));
-    state.context.indexes.drop(segmentPath(state.folder, base, "timeindex"));
+    state.context.indexes.drop(segmentPath(state.directory, base, "index"));
+    state.context.indexes.drop(segmentPath(state.directory, base, "timeindex"));
   }
 }

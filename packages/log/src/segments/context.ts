@@ -1,4 +1,4 @@
-// What every segmented log of one broker is given: its ports, and the pools that all of them share.
+// The ports, caches and file pools shared by all logs of a broker.
 
 import type { Ports } from "@varve/runtime";
 import { IndexCache } from "./index-cache.ts";
@@ -7,10 +7,13 @@ import { ProducerBudget } from "./producer-eviction.ts";
 import { TailPool } from "./tail.ts";
 import { WriteFiles } from "./write-files.ts";
 
-/** Memory for indexes of all logs together: some forty segments of the default size. */
+/** Enough for the indexes of about forty default-sized segments. */
 export const indexCacheBytesMax = 33_554_432;
 
-/** A restart reads at most about this much of a segment below the last mark: side files are written as often. */
+/**
+ * Side files are written at this interval, which bounds the scan below the recovery point at
+ * startup.
+ */
 export const checkpointIntervalBytes = 8_388_608;
 
 /** Descriptors left to the runtime, the journal and the metadata store before segments get a share. */
@@ -23,14 +26,14 @@ export interface SegmentContext {
   readonly writeFiles: WriteFiles;
   readonly producerBudget: ProducerBudget;
   readonly indexes: IndexCache;
-  /** Producers that have not written for so long are forgotten. */
+  /** Producer state expires after this long without a write. */
   readonly producerExpiryMs: number;
   readonly checkpointIntervalBytes: number;
-  /** Told of the folder of a log in which damage is found. Who wants to know puts itself here. */
-  onDamaged: (folder: string) => void;
+  /** Called with the directory of a log found to be corrupt. Set by the store. */
+  onCorruption: (directory: string) => void;
 }
 
-/** @param options the fields of `LogStoreOptions` of the same names; a shorter checkpoint interval is for tests. */
+/** @param options see `LogStoreOptions`; `checkpointIntervalBytes` is for tests. */
 export function createSegmentContext(
   ports: SegmentContext["ports"],
   options: {
@@ -54,6 +57,6 @@ export function createSegmentContext(
     indexes: new IndexCache(indexCacheBytesMax),
     producerExpiryMs: options.producerExpiryMs,
     checkpointIntervalBytes: options.checkpointIntervalBytes ?? checkpointIntervalBytes,
-    onDamaged: () => {},
+    onCorruption: () => {},
   };
 }

@@ -1,5 +1,5 @@
-// The object that holds one log's state and hands each call to the file that knows how. It adds one rule: operations that change the
-// same end of the log never overlap, and it says so when they do.
+// Implements `SegmentedLog` by delegating to one module per operation, and asserts that changes to
+// the same end of the log never overlap.
 
 import { invariant, type Offset, type TopicConfig } from "@varve/model";
 import type { CleanerState } from "../compaction/cleaner-state.ts";
@@ -8,10 +8,11 @@ import type { EpochEnd, ReadResult } from "../log.ts";
 import { adoptTail } from "./adopt.ts";
 import { appendStamped } from "./append.ts";
 import { closeLog, dropLog } from "./close.ts";
-import { cutEnd, cutLog, resetLog } from "./cut.ts";
-import type { DamagedRange } from "./damage.ts";
+import type { SegmentContext } from "./context.ts";
+import type { CorruptRange } from "./corrupt-ranges.ts";
 import { findByTime } from "./find-by-time.ts";
-import type { AdoptedTail, LogPosition } from "./position.ts";
+import { createLog, openLog } from "./open.ts";
+import type { AdoptedTail, LogPosition, Trusted } from "./position.ts";
 import type { ProducerCheck } from "./producers.ts";
 import { isOnDiskOnly, readFromMemory, readStored } from "./read.ts";
 import { blocksRetention, deleteBelowStart, hasExpired, retentionStart } from "./retention.ts";
@@ -20,17 +21,17 @@ import { type ScrubStep, scrubStep } from "./scrub.ts";
 import type { SegmentedLog } from "./segmented-log.ts";
 import type { LogSide, LogState } from "./state.ts";
 import { syncLog } from "./sync.ts";
+import { resetLog, truncatedEnd, truncateLog } from "./truncate.ts";
 
-/** See `SegmentedLog` for every member. */
-export class DiskSegmentedLog implements SegmentedLog {
+class DiskSegmentedLog implements SegmentedLog {
   readonly #state: LogState;
 
   constructor(state: LogState) {
     this.#state = state;
   }
 
-  get folder(): string {
-    return this.#state.folder;
+  get directory(): string {
+    return this.#state.directory;
   }
   get logStart(): Offset {
     return this.#state.logStart;
@@ -74,14 +75,14 @@ export class DiskSegmentedLog implements SegmentedLog {
   get blocksRetention(): boolean {
     return blocksRetention(this.#state);
   }
-  get damage(): readonly DamagedRange[] {
-    return this.#state.damage.ranges;
+  get corruptRanges(): readonly CorruptRange[] {
+    return this.#state.corruption.ranges;
   }
   get cleaner(): CleanerState {
     return this.#state.cleaner;
   }
-  get isDamaged(): boolean {
-    return this.#state.isDamaged;
+  get isCorrupt(): boolean {
+    return this.#state.isCorrupt;
   }
 
   configure(config: TopicConfig): void {
@@ -102,7 +103,7 @@ export class DiskSegmentedLog implements SegmentedLog {
   }
 
   appendStamped(batches: Uint8Array): void {
-    this.#refuseWhileChanging("end");
+    this.#assertNotChanging("end");
     appendStamped(this.#state, batches);
   }
 
@@ -126,8 +127,8 @@ export class DiskSegmentedLog implements SegmentedLog {
     return this.#state.epochs.endOf(epoch, this.#state.active.end);
   }
 
-  cutEnd(end: Offset): Promise<Offset> {
-    return cutEnd(this.#state, end);
+  truncatedEnd(end: Offset): Promise<Offset> {
+    return truncatedEnd(this.#state, end);
   }
 
   sync(): Promise<LogPosition> {
@@ -153,17 +154,17 @@ export class DiskSegmentedLog implements SegmentedLog {
   raiseStart(start: Offset): void {
     const state = this.#state;
     if (start <= state.logStart) return;
-    invariant(start <= state.active.end, `${state.folder}: the log start ${start} lies behind the log end ${state.active.end}`);
+    invariant(start <= state.active.end, `${state.directory}: the log start ${start} is beyond the log end ${state.active.end}`);
     state.logStart = start;
     if (state.epochs.raiseStart(start)) state.unsynced.epochs = true;
-    state.damage.keepWithin(start, state.active.end);
+    state.corruption.keepWithin(start, state.active.end);
   }
 
   roll(): Promise<void> {
     return this.#change(() => roll(this.#state), ["end"]);
   }
-  cut(end: Offset): Promise<Offset> {
-    return this.#change(() => cutLog(this.#state, end));
+  truncate(end: Offset): Promise<Offset> {
+    return this.#change(() => truncateLog(this.#state, end));
   }
   reset(start: Offset): Promise<void> {
     return this.#change(() => resetLog(this.#state, start));
@@ -177,13 +178,13 @@ export class DiskSegmentedLog implements SegmentedLog {
   close(): Promise<void> {
     return this.#change(() => closeLog(this.#state));
   }
-  drop(dispose?: (folder: string) => Promise<void>): Promise<void> {
+  drop(dispose?: (directory: string) => Promise<void>): Promise<void> {
     return this.#change(() => dropLog(this.#state, dispose));
   }
 
   async #change<Value>(run: () => Promise<Value>, sides: readonly LogSide[] = ["start", "end"]): Promise<Value> {
     const { changing } = this.#state;
-    for (const side of sides) this.#refuseWhileChanging(side);
+    for (const side of sides) this.#assertNotChanging(side);
     for (const side of sides) changing.add(side);
     try {
       return await run();
@@ -192,7 +193,35 @@ export class DiskSegmentedLog implements SegmentedLog {
     }
   }
 
-  #refuseWhileChanging(side: LogSide): void {
-    invariant(!this.#state.changing.has(side), `${this.#state.folder}: two changes of the log's ${side} at once`);
+  #assertNotChanging(side: LogSide): void {
+    invariant(!this.#state.changing.has(side), `${this.#state.directory}: concurrent changes to the log ${side}`);
   }
+}
+
+/**
+ * Creates an empty log in an existing directory, without syncing.
+ * @throws {DiskError} exists.
+ */
+export async function createSegmentedLog(
+  context: SegmentContext,
+  directory: string,
+  config: TopicConfig,
+  logStart: Offset,
+): Promise<SegmentedLog> {
+  return new DiskSegmentedLog(await createLog(context, directory, config, logStart));
+}
+
+/**
+ * Opens a log that ends at `trusted`, scanning only from the newest snapshot. If `hasResidue`, call
+ * `adoptTail` or `truncate(logEnd)` before appending. A log without segments starts at `logStart`.
+ * @throws {DiskError} not-found if the directory is missing.
+ */
+export async function openSegmentedLog(
+  context: SegmentContext,
+  directory: string,
+  config: TopicConfig,
+  trusted: Trusted,
+  logStart: Offset,
+): Promise<SegmentedLog> {
+  return new DiskSegmentedLog(await openLog(context, directory, config, trusted, logStart));
 }

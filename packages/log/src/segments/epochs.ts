@@ -1,11 +1,12 @@
-// Which leader epoch wrote from which offset on, and its checkpoint file, which is Kafka's. Rising epochs at rising offsets, nothing else.
+// The leader epoch cache and its checkpoint file, in Kafka's format. Epochs and offsets strictly
+// increase.
 
 import type { Offset } from "@varve/model";
 import type { EpochEnd } from "../log.ts";
 
-/** More epochs than this forget their oldest: a log that has changed its leader so often no longer needs them. */
+/** Beyond this many entries, the oldest are dropped. */
 export const epochsMax = 65_536;
-/** A checkpoint file that is larger was not written by us. */
+/** A larger checkpoint is treated as corrupt. */
 export const epochCheckpointBytesMax = 4_194_304;
 
 const version = 0;
@@ -31,10 +32,13 @@ export class EpochCache {
     return this.#entries.at(-1);
   }
 
-  /** A batch of `epoch` stands at `offset`, behind all that was noted. @returns whether the epoch is new: above the last. */
+  /**
+   * Records an appended batch.
+   * @returns whether it starts a new epoch.
+   */
   note(epoch: number, offset: number): boolean {
     if (epoch <= this.#latest) return false;
-    // The epoch of an emptied log began where the new one does, and wrote nothing that is left.
+    // Drop epochs that have no records left, as in an emptied log.
     while (this.#entries.length > 0 && this.#entries.at(-1)!.startOffset >= offset) this.#entries.pop();
     this.#entries.push({ epoch, startOffset: offset as Offset });
     if (this.#entries.length > epochsMax) this.#entries.shift();
@@ -42,7 +46,7 @@ export class EpochCache {
     return true;
   }
 
-  /** The epoch that wrote at `offset`; undefined when that is not known. */
+  /** The epoch of the record at `offset`, if known. */
   at(offset: number): number | undefined {
     return this.#entries[this.#find((entry) => entry.startOffset <= offset)]?.epoch;
   }
@@ -55,8 +59,11 @@ export class EpochCache {
     return { epoch: found.epoch, endOffset: this.#entries[index + 1]?.startOffset ?? logEnd };
   }
 
-  /** The log ends at `end` from now on. @returns whether anything changed. */
-  cutEnd(end: number): boolean {
+  /**
+   * Drops the epochs that start at or after `end`.
+   * @returns whether anything changed.
+   */
+  truncateFromEnd(end: number): boolean {
     const kept = this.#find((entry) => entry.startOffset < end) + 1;
     if (kept === this.#entries.length) return false;
     this.#entries.length = kept;
@@ -64,7 +71,10 @@ export class EpochCache {
     return true;
   }
 
-  /** The log begins at `start` from now on: the epoch that wrote there begins there. @returns whether anything changed. */
+  /**
+   * Drops the epochs before `start`, and clamps the one that holds it.
+   * @returns whether anything changed.
+   */
   raiseStart(start: Offset): boolean {
     const index = this.#find((entry) => entry.startOffset <= start);
     const found = this.#entries[index];
@@ -74,7 +84,7 @@ export class EpochCache {
   }
 
   clear(): boolean {
-    return this.cutEnd(-1);
+    return this.truncateFromEnd(-1);
   }
 
   replace(entries: readonly EpochStart[]): void {
@@ -82,7 +92,7 @@ export class EpochCache {
     for (const { epoch, startOffset } of entries) this.note(epoch, startOffset);
   }
 
-  /** The last entry for which `isAtOrBefore` holds, as it does for all before that; -1 when for none. */
+  /** Binary search for the last matching entry; -1 if none matches. */
   #find(isAtOrBefore: (entry: EpochStart) => boolean): number {
     let low = 0;
     let past = this.#entries.length;
@@ -95,13 +105,13 @@ export class EpochCache {
   }
 }
 
-/** Kafka's text: version, count, then `epoch startOffset` a line. */
+/** Version, count, then one `epoch startOffset` per line. */
 export function encodeEpochs(entries: readonly EpochStart[]): Uint8Array {
   const lines = entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}\n`);
   return new TextEncoder().encode(`${version}\n${entries.length}\n${lines.join("")}`);
 }
 
-/** @returns undefined for anything but what `encodeEpochs` makes of rising entries. */
+/** @returns undefined if the file is malformed or its entries do not increase. */
 export function decodeEpochs(bytes: Uint8Array): readonly EpochStart[] | undefined {
   const lines = new TextDecoder().decode(bytes).split("\n");
   if (lines[0] !== String(version) || lines.at(-1) !== "" || lines[1] !== String(lines.length - 3)) return undefined;

@@ -1,5 +1,5 @@
-// Searches the first batch of at least some time: by the segments' largest times, then by the time index, then batch by batch. Which record
-// of the batch bears the time is for whoever opens batches.
+// Finds the first batch at or after a timestamp: by each segment's max timestamp, then the time
+// index, then a scan. The caller finds the record within the batch.
 
 import type { Offset } from "@varve/model";
 import { batchSize, lastOffsetOf, maxTimestampOf } from "@varve/record";
@@ -10,9 +10,9 @@ import { rebuildIndex } from "./rebuild-indexes.ts";
 import type { ClosedSegment } from "./segment.ts";
 import { timeFormat } from "./sparse-index.ts";
 import type { LogState, SegmentView } from "./state.ts";
-import { isRefuted, maxTimestampOfClosed } from "./time-bounds.ts";
+import { contradictsBatch, maxTimestampOfClosed } from "./time-bounds.ts";
 
-/** What the search reads at once. */
+/** Bytes per read. */
 const searchBytes = 65_536;
 
 /** See `PartitionLog.findByTime`. */
@@ -24,7 +24,7 @@ export async function findByTime(
 ): Promise<ReadResult | undefined> {
   const { generation } = state;
   const start = Math.max(from, state.logStart) as Offset;
-  // The oldest segment is missing, and a read says so.
+  // The oldest segment is missing; the read reports that as corruption.
   if (start < Math.min(state.segments[0]!.base, below)) return readLog(state, start, 1, below);
   for (const segment of state.segments) {
     if (segment.end <= start) continue;
@@ -35,7 +35,7 @@ export async function findByTime(
     if (maxTimestampMs < timestampMs && isActive) continue;
     const found =
       maxTimestampMs < timestampMs
-        ? await missingBehind(state, segment as ClosedSegment, start, below)
+        ? await missingAfter(state, segment as ClosedSegment, start, below)
         : await searchSegment(state, segment, timestampMs, below, start);
     if (state.generation !== generation) return findByTime(state, timestampMs, below, from);
     if (found !== undefined) return found;
@@ -43,13 +43,16 @@ export async function findByTime(
   return undefined;
 }
 
-/** The damage where a segment's batches end before the next segment begins: its largest time says nothing of what stood between them. */
-async function missingBehind(state: LogState, segment: ClosedSegment, start: Offset, below: Offset): Promise<ReadResult | undefined> {
+/**
+ * Reports records missing between this segment and the next, which its max timestamp does not
+ * cover.
+ */
+async function missingAfter(state: LogState, segment: ClosedSegment, start: Offset, below: Offset): Promise<ReadResult | undefined> {
   if (segment.reachesEnd) return undefined;
   const last = (segment.end - 1) as Offset;
   segment.reachesEnd = (await readLog(state, last, 1, segment.end)).kind === "batches";
-  const range = state.damage.at(last);
-  // What is damaged within the file was there when its times were noted.
+  const range = state.corruption.at(last);
+  // The max timestamp does cover corrupt batches inside the file.
   if (range === undefined || range.error.position < segment.bytes || range.from >= below) return undefined;
   return { kind: "damaged", ...range, from: Math.max(range.from, start) as Offset };
 }
@@ -63,8 +66,8 @@ async function searchSegment(
 ): Promise<ReadResult | undefined> {
   const { generation } = state;
   let entry = await timeEntryAtOrBelow(state, segment, timestampMs);
-  if (entry !== undefined && (await isRefuted(state, segment, entry, generation))) {
-    await rebuildIndex(state, segment, timeFormat, "an entry is not borne out by a batch");
+  if (entry !== undefined && (await contradictsBatch(state, segment, entry, generation))) {
+    await rebuildIndex(state, segment, timeFormat, "an entry does not match its batch");
     entry = await timeEntryAtOrBelow(state, segment, timestampMs);
   }
   let offset = Math.max(start, state.logStart, entry?.lastOffset ?? segment.base) as Offset;
@@ -72,7 +75,7 @@ async function searchSegment(
     if (state.generation !== generation) return undefined;
     const result = await readLog(state, offset, searchBytes, below);
     if (result.kind !== "batches") return result.kind === "damaged" ? result : undefined;
-    const found = firstOfTime(result.chunks, timestampMs);
+    const found = firstAtOrAfter(result.chunks, timestampMs);
     if (found !== undefined) return found;
     if (result.nextOffset === offset) return undefined;
     offset = result.nextOffset;
@@ -80,7 +83,7 @@ async function searchSegment(
   return undefined;
 }
 
-function firstOfTime(chunks: readonly Uint8Array[], timestampMs: number): ReadResult | undefined {
+function firstAtOrAfter(chunks: readonly Uint8Array[], timestampMs: number): ReadResult | undefined {
   for (const chunk of chunks) {
     for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
       if (maxTimestampOf(chunk, at) < timestampMs) continue;

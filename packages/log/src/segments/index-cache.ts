@@ -1,4 +1,4 @@
-// Loaded index files of all logs, up to a number of bytes; the least recently used leave first. What is in them: sparse-index.ts.
+// A size-bounded LRU cache of index files, shared by all logs.
 
 export class IndexCache {
   readonly #bytesMax: number;
@@ -22,7 +22,7 @@ export class IndexCache {
     return bytes;
   }
 
-  /** @param bytes belong to the cache. One that is larger than the whole cache is kept alone, until the next comes. */
+  /** Takes ownership of `bytes`. An index larger than the cache is kept alone until the next `put`. */
   put(path: string, bytes: Uint8Array): void {
     this.drop(path);
     for (const oldest of this.#loaded.keys()) {

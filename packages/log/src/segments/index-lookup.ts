@@ -1,23 +1,24 @@
-// Asks a segment's indexes: memory first, then the loaded file, then the file. One that is missing, too short or contradicts itself is
-// rebuilt from its segment. What an entry says of a batch is for the caller to hold against the batch.
+// Looks up entries in a segment's indexes, rebuilding one that is missing, short or inconsistent.
+// Indexes have no checksum, so callers must verify an entry against its batch.
 
 import { batchHeaderBytes } from "@varve/record";
-import { readSideFile } from "./files.ts";
+import { readSideFile } from "../io/files.ts";
+import { readInt32, readInt64 } from "../io/integers.ts";
 import { segmentPath } from "./names.ts";
 import { rebuildIndex } from "./rebuild-indexes.ts";
 import { batchBytesMax } from "./scan.ts";
-import { countConsistent, floorEntry, type IndexFormat, offsetFormat, readInt32, readInt64, timeFormat } from "./sparse-index.ts";
+import { countConsistent, floorEntry, type IndexFormat, offsetFormat, timeFormat } from "./sparse-index.ts";
 import type { LogState, SegmentView } from "./state.ts";
 
 const noEntries = new Uint8Array(0);
 
-/** A batch that the offset index names: where it stands, and its last offset. */
+/** An offset index entry: a batch's byte position and last offset. */
 export interface IndexedBatch {
   readonly bytes: number;
   readonly lastOffset: number;
 }
 
-/** A time and the last offset of the batch that bears it. */
+/** A time index entry: a timestamp and the last offset of its batch. */
 export interface TimeEntry {
   readonly timestampMs: number;
   readonly lastOffset: number;
@@ -42,8 +43,8 @@ export function indexedAtOrBelow(
   });
 }
 
-/** @returns the first indexed batch of the segment that stands behind byte `bytes`; undefined when there is none. */
-export async function indexedBehind(state: LogState, segment: SegmentView, bytes: number): Promise<IndexedBatch | undefined> {
+/** @returns the first indexed batch after position `bytes`, if any. */
+export async function indexedAfter(state: LogState, segment: SegmentView, bytes: number): Promise<IndexedBatch | undefined> {
   const loaded = await loadIndex(state, segment, offsetFormat);
   const parts = segment === state.active ? [loaded, state.active.offsets.pending] : [loaded];
   for (const part of parts) {
@@ -60,7 +61,7 @@ export async function indexedBehind(state: LogState, segment: SegmentView, bytes
   return undefined;
 }
 
-/** @returns the last entry of the segment's time index of at most `timestampMs`: before its batch, all times are smaller. */
+/** @returns the last entry at or below `timestampMs`. All earlier batches have smaller timestamps. */
 export async function timeEntryAtOrBelow(state: LogState, segment: SegmentView, timestampMs: number): Promise<TimeEntry | undefined> {
   if (segment === state.active) {
     const { pending } = state.active.times;
@@ -71,7 +72,7 @@ export async function timeEntryAtOrBelow(state: LogState, segment: SegmentView, 
   return timeEntryOf(segment, loaded, floorEntry(timeFormat, loaded, loaded.length / timeFormat.entryBytes, timestampMs));
 }
 
-/** @returns the last entry of a closed segment's time index, which bears its largest time; undefined when no batch has one. */
+/** @returns the entry with a closed segment's max timestamp; undefined if no batch has a timestamp. */
 export async function lastTimeEntry(state: LogState, segment: SegmentView): Promise<TimeEntry | undefined> {
   const loaded = await loadIndex(state, segment, timeFormat);
   return timeEntryOf(segment, loaded, loaded.length / timeFormat.entryBytes - 1);
@@ -88,32 +89,32 @@ function batchOf(segment: SegmentView, entries: Uint8Array, entry: number): Inde
   return { bytes: readInt32(entries, at + 4), lastOffset: segment.base + readInt32(entries, at) };
 }
 
-/** The entries of an index file that count: a closed segment's all, of the active one's those that were flushed. Not to be changed. */
+/** Loads an index file; for the active segment, only the flushed entries. Do not modify the result. */
 export async function loadIndex(state: LogState, segment: SegmentView, format: IndexFormat): Promise<Uint8Array> {
   const { indexes, ports } = state.context;
-  const path = segmentPath(state.folder, segment.base, format.suffix);
+  const path = segmentPath(state.directory, segment.base, format.suffix);
   const cached = indexes.get(path);
   if (cached !== undefined) return cached;
   const { generation } = state;
   const flushed = flushedEntries(state, segment, format);
   if (flushed === 0) return noEntries;
-  // No file has more entries than its segment has batches, whatever its length says.
+  // A valid index cannot have more entries than its segment has batches.
   const bytesMax = (Math.floor(segment.bytes / batchHeaderBytes) + 1) * format.entryBytes;
   const bytes = await readSideFile(ports.disk, path, bytesMax);
-  const believed = bytes === undefined ? undefined : believedPart(state, segment, format, bytes, flushed);
-  if (believed === undefined) return rebuildIndex(state, segment, format, `${path} is missing, unreadable or contradicts its segment`);
-  // What was read before a flush, a roll or a cut is good for this look-up and for no later one.
-  if (state.generation === generation && flushedEntries(state, segment, format) === flushed) indexes.put(path, believed);
-  return believed;
+  const valid = bytes === undefined ? undefined : validEntries(state, segment, format, bytes, flushed);
+  if (valid === undefined) return rebuildIndex(state, segment, format, `${path} is missing, unreadable or contradicts its segment`);
+  // Do not cache the result if a flush, roll or truncation happened during the read.
+  if (state.generation === generation && flushedEntries(state, segment, format) === flushed) indexes.put(path, valid);
+  return valid;
 }
 
-/** Of the active segment; undefined for a closed one. */
+/** Undefined for a closed segment. */
 function flushedEntries(state: LogState, segment: SegmentView, format: IndexFormat): number | undefined {
   if (segment !== state.active) return undefined;
   return format === offsetFormat ? state.active.offsets.flushed : state.active.times.flushed;
 }
 
-function believedPart(
+function validEntries(
   state: LogState,
   segment: SegmentView,
   format: IndexFormat,
@@ -130,7 +131,7 @@ function believedPart(
   return format === offsetFormat && isTooShort(state, segment, bytes) ? undefined : bytes;
 }
 
-/** The last entry leaves more of the segment to be searched than any interval of ours would. */
+/** Whether more data follows the last entry than the index interval allows. */
 function isTooShort(state: LogState, segment: SegmentView, bytes: Uint8Array): boolean {
   const lastPosition = bytes.length === 0 ? 0 : readInt32(bytes, bytes.length - 4);
   return segment.bytes - lastPosition > batchBytesMax + state.config["index.interval.bytes"];

@@ -1,21 +1,19 @@
-// Names of a partition's files, which are Kafka's. Anything else in the folder is a stranger that nobody touches.
+// The names of a partition's files, which follow Kafka's. Files with other names are ignored.
 
 import type { Offset } from "@varve/model";
 
-/** Of the files that belong to one segment, or (snapshot) to one offset. `txnindex` is Kafka's; we delete it with its segment. */
+/** Only Kafka writes `txnindex` files; Varve deletes them with their segment. */
 export type SegmentSuffix = "log" | "index" | "timeindex" | "txnindex" | "snapshot";
 
 export const epochCheckpointName = "leader-epoch-checkpoint";
 export const cleanerCheckpointName = "cleaner-checkpoint";
-/** A file that is being written to replace another; worthless after a crash. */
-export const temporarySuffix = ".tmp";
 
 const offsetDigits = 20;
 const pattern = /^([0-9]{20})\.(log|index|timeindex|txnindex|snapshot)$/;
 
-/** `<folder>/00000000000000000042.log` */
-export function segmentPath(folder: string, offset: number, suffix: SegmentSuffix): string {
-  return `${folder}/${String(offset).padStart(offsetDigits, "0")}.${suffix}`;
+/** `<directory>/00000000000000000042.log` */
+export function segmentPath(directory: string, offset: number, suffix: SegmentSuffix): string {
+  return `${directory}/${String(offset).padStart(offsetDigits, "0")}.${suffix}`;
 }
 
 export interface SegmentFileName {
@@ -23,7 +21,7 @@ export interface SegmentFileName {
   readonly suffix: SegmentSuffix;
 }
 
-/** @returns undefined for a name that is not one of ours. */
+/** @returns undefined for an unrecognized name. */
 export function parseSegmentName(name: string): SegmentFileName | undefined {
   const match = pattern.exec(name);
   if (match === null) return undefined;

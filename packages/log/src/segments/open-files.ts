@@ -1,4 +1,4 @@
-// Open read handles of all logs, up to a number; the least recently used are closed first. Appends go through handles of their own.
+// An LRU pool of read handles, shared by all logs. write-files.ts pools the write handles.
 
 import { type Disk, DiskError, type DiskFile } from "@varve/runtime";
 
@@ -6,7 +6,7 @@ interface Entry {
   readonly path: string;
   readonly opening: Promise<DiskFile>;
   users: number;
-  /** No longer in the map: closed by the last who uses it. */
+  /** Removed from the pool; its last user closes it. */
   isForgotten: boolean;
 }
 
@@ -17,7 +17,7 @@ export class OpenFiles {
   readonly #entries = new Map<string, Entry>();
   readonly #closing = new Set<Promise<void>>();
 
-  /** @param filesMax at least 1; more are open only while more are read at once. */
+  /** @param filesMax at least 1; exceeded only while more files are being read concurrently. */
   constructor(disk: Disk, filesMax: number) {
     this.#disk = disk;
     this.#filesMax = filesMax;
@@ -27,9 +27,12 @@ export class OpenFiles {
     return this.#entries.size;
   }
 
-  /** See `DiskFile.read`. @throws {DiskError} as open and read do; unreadable for a file that somebody has taken away. */
+  /**
+   * See `DiskFile.read`.
+   * @throws {DiskError} with a missing file reported as unreadable.
+   */
   async read(path: string, into: Uint8Array, position: number): Promise<number> {
-    const entry = this.#take(path);
+    const entry = this.#acquire(path);
     try {
       return await (await entry.opening).read(into, position);
     } catch (error) {
@@ -40,9 +43,12 @@ export class OpenFiles {
     }
   }
 
-  /** Length of a file when it was opened: ask only of files that nobody writes. @throws {DiskError} not-found. */
+  /**
+   * The length at open time, so stale for a file being written.
+   * @throws {DiskError} not-found.
+   */
   async size(path: string): Promise<number> {
-    const entry = this.#take(path);
+    const entry = this.#acquire(path);
     try {
       return (await entry.opening).size;
     } finally {
@@ -50,7 +56,10 @@ export class OpenFiles {
     }
   }
 
-  /** Lets go of a file before it is deleted, cut or replaced; resolves when its handle is closed or will be by those who still read. */
+  /**
+   * Call before deleting, truncating or replacing a file. A handle in use is closed by its last
+   * reader.
+   */
   async forget(path: string): Promise<void> {
     const entry = this.#entries.get(path);
     if (entry !== undefined) this.#drop(entry);
@@ -63,10 +72,10 @@ export class OpenFiles {
     await Promise.all(this.#closing);
   }
 
-  #take(path: string): Entry {
+  #acquire(path: string): Entry {
     const known = this.#entries.get(path);
     if (known !== undefined) {
-      // The map's order is the order of use.
+      // Reinsert to keep the map in LRU order.
       this.#entries.delete(path);
       this.#entries.set(path, known);
       known.users += 1;
@@ -84,7 +93,7 @@ export class OpenFiles {
       return await this.#disk.open(path, "read");
     } catch (error) {
       if (!(error instanceof DiskError) || error.kind !== "too-many-files") throw error;
-      // Others of this process want descriptors too: give up what is idle here, and try once more.
+      // The process is out of descriptors: close the idle handles and retry once.
       this.#evict(1);
       await Promise.all(this.#closing);
       return await this.#disk.open(path, "read");
@@ -115,7 +124,7 @@ export class OpenFiles {
   }
 
   #close(entry: Entry): void {
-    // One that never opened has nothing to close, and what reading loses when a close fails is nothing.
+    // Errors are harmless: the file either never opened or was only read.
     const closed = entry.opening.then((file) => file.close()).catch(() => {});
     const done = closed.then(() => {
       this.#closing.delete(done);

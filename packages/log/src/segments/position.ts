@@ -1,32 +1,32 @@
-// Places in a log and what an opener may believe about them. No behaviour.
+// Types for positions in a log, and for how much of a log is trusted when it is opened.
 
 import type { Offset } from "@varve/model";
 
-/** A place in a log: the offset, the segment that holds it, and the byte in that segment's file. */
+/** An offset, with its segment and its byte position in that segment. */
 export interface LogPosition {
   readonly offset: Offset;
   readonly segmentBase: Offset;
   readonly bytes: number;
 }
 
-/** What `SegmentedLog.open` takes as whole without looking at it. */
+/** The part of a log that `openSegmentedLog` assumes to be intact. */
 export type Trusted =
-  /** The previous life ended by `close` and a sync: all that is there. */
+  /** After a clean shutdown. */
   | { readonly kind: "all" }
-  /** Everything below a position that was synced: the last mark. */
+  /** Everything below the recovery point. */
   | { readonly kind: "position"; readonly position: LogPosition }
   /**
-   * Everything below an offset whose byte is not known: the log start of a log that was never marked, or where a truncation below the
-   * mark ended the log. It is the base of a batch there (`cutEnd` says which), or the log start.
+   * Everything below an offset whose byte position is unknown: the start of a log without a
+   * recovery point, or a batch boundary to which the log was truncated below its recovery point.
    */
   | { readonly kind: "offset"; readonly offset: Offset };
 
-/** What came of `SegmentedLog.adoptTail`. */
+/** The result of `SegmentedLog.adoptTail`. */
 export interface AdoptedTail {
-  /** The log's end from now on. */
+  /** The new log end. */
   readonly end: Offset;
   readonly keptBytes: number;
-  readonly cutBytes: number;
-  /** Why the rest was cut; undefined when nothing was. */
-  readonly cutBecause: string | undefined;
+  readonly truncatedBytes: number;
+  /** Undefined if nothing was truncated. */
+  readonly truncationReason: string | undefined;
 }

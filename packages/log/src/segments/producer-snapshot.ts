@@ -1,33 +1,35 @@
-// The `.snapshot` file: what all producers had written below an offset. It begins as Kafka's file of that name, entry for entry; behind
-// that, where Kafka's readers do not look, stands what Kafka forgets: each producer's older batches, and where to take up the rest of a
-// log's derived state. The checksum covers both. Layout: docs/formats/segment.md.
+// Encodes `.snapshot` files: Kafka's producer snapshot, then an extension that Kafka ignores, with
+// older batches and a restart point. One checksum covers both. Layout: docs/formats/segment.md.
 
 import type { Compression, Offset } from "@varve/model";
+import { readInt32, readInt64, writeInt32, writeInt64 } from "../io/integers.ts";
 import type { EpochStart } from "./epochs.ts";
 import type { EvictedBounds } from "./producer-eviction.ts";
-import { type Producer, producerBatchesMax, strangerProducer } from "./producers.ts";
-import { readInt32, readInt64, writeInt32, writeInt64 } from "./sparse-index.ts";
+import { emptyProducer, type Producer, producerBatchesMax } from "./producers.ts";
 
-/** A larger file was not written by us. */
+/** A larger file is treated as corrupt. */
 export const snapshotBytesMax = 16_777_216;
 
-/** What is known of the segment that holds the snapshot's offset, so that nothing below it must be read to go on from there. */
+/** The active segment's state at the snapshot offset, so that opening need not scan below it. */
 export interface RestartPoint {
   readonly segmentBase: number;
-  /** Where the snapshot's offset stands in that segment. */
+  /** The byte position of the snapshot offset. */
   readonly bytes: number;
-  /** Largest time of the segment's first batch; -1 is none. */
+  /** The max timestamp of the segment's first batch, or -1. */
   readonly firstTimestampMs: number;
   readonly maxTimestampMs: number;
-  /** Last offset of the batch that bears it. */
+  /** The last offset of the batch with `maxTimestampMs`. */
   readonly maxTimestampOffset: number;
-  /** Time of the last entry of the time index; -1 is none. */
+  /** The timestamp of the last time index entry, or -1. */
   readonly indexedTimestampMs: number;
   readonly bytesSinceIndexEntry: number;
-  /** Entries of the two indexes, which are in their files and synced. */
+  /** The number of synced entries in each index file. */
   readonly offsetEntries: number;
   readonly timeEntries: number;
-  /** Leader epochs below the snapshot's offset. The epoch checkpoint, which is Kafka's, has no checksum. */
+  /**
+   * Leader epochs below the snapshot offset, repeated here because their checkpoint has no
+   * checksum.
+   */
   readonly epochs: readonly EpochStart[];
 }
 
@@ -38,19 +40,19 @@ export interface ProducerSnapshot {
 }
 
 const kafkaVersion = 1;
-const ourVersion = 1;
+const extensionVersion = 1;
 const crcAt = 2;
 const countAt = 6;
 const entriesAt = 10;
 const entryBytes = 46;
-const ourHeaderBytes = 3;
+const extensionHeaderBytes = 3;
 const restartBytes = 64;
 const epochBytes = 12;
 const batchBytes = 24;
 const evictedBytes = 18;
 const none = -1;
 
-/** @param restart undefined at a segment's base, where all but the producers begins anew. */
+/** @param restart undefined at a segment's base, where only producer state carries over. */
 export function encodeProducerSnapshot(
   producers: Iterable<Producer>,
   restart: RestartPoint | undefined,
@@ -59,15 +61,15 @@ export function encodeProducerSnapshot(
 ): Uint8Array {
   const sorted = [...producers].sort((a, b) => a.id - b.id);
   const older = sorted.reduce((count, producer) => count + Math.max(0, producer.lastSequences.length - 1), 0);
-  const hasOurs = restart !== undefined || older > 0 || evicted !== undefined;
-  const oursAt = entriesAt + sorted.length * entryBytes;
-  const oursBytes =
-    ourHeaderBytes + bytesOfRestart(restart) + sorted.length + older * batchBytes + (evicted === undefined ? 0 : evictedBytes);
-  const bytes = new Uint8Array(oursAt + (hasOurs ? oursBytes : 0));
+  const hasExtension = restart !== undefined || older > 0 || evicted !== undefined;
+  const extensionAt = entriesAt + sorted.length * entryBytes;
+  const extensionBytes =
+    extensionHeaderBytes + bytesOfRestart(restart) + sorted.length + older * batchBytes + (evicted === undefined ? 0 : evictedBytes);
+  const bytes = new Uint8Array(extensionAt + (hasExtension ? extensionBytes : 0));
   writeInt16(bytes, 0, kafkaVersion);
   writeInt32(bytes, countAt, sorted.length);
   for (const [index, producer] of sorted.entries()) writeEntry(bytes, entriesAt + index * entryBytes, producer);
-  if (hasOurs) writeOurs(bytes, oursAt, sorted, restart);
+  if (hasExtension) writeExtension(bytes, extensionAt, sorted, restart);
   if (evicted !== undefined) {
     const at = bytes.length - evictedBytes;
     writeInt64(bytes, at, evicted.id);
@@ -78,17 +80,20 @@ export function encodeProducerSnapshot(
   return bytes;
 }
 
-/** @returns undefined for anything but a whole snapshot, Kafka's or ours. @param nowMs when the producers were last seen: now. */
+/**
+ * @param nowMs becomes each producer's `lastSeenMs`.
+ * @returns undefined if the snapshot is invalid.
+ */
 export function decodeProducerSnapshot(bytes: Uint8Array, compression: Compression, nowMs: number): ProducerSnapshot | undefined {
   if (bytes.length < entriesAt || readInt16(bytes, 0) !== kafkaVersion) return undefined;
   if (readInt32(bytes, crcAt) >>> 0 !== compression.crc32c(bytes.subarray(countAt))) return undefined;
   const count = readInt32(bytes, countAt);
-  const oursAt = entriesAt + count * entryBytes;
-  if (count < 0 || oursAt > bytes.length) return undefined;
+  const extensionAt = entriesAt + count * entryBytes;
+  if (count < 0 || extensionAt > bytes.length) return undefined;
   const producers: Producer[] = [];
   for (let index = 0; index < count; index++) producers.push(readEntry(bytes, entriesAt + index * entryBytes, nowMs));
-  if (oursAt === bytes.length) return { producers, restart: undefined };
-  return readOurs(bytes, oursAt, producers);
+  if (extensionAt === bytes.length) return { producers, restart: undefined };
+  return readExtension(bytes, extensionAt, producers);
 }
 
 function writeEntry(bytes: Uint8Array, at: number, producer: Producer): void {
@@ -103,7 +108,7 @@ function writeEntry(bytes: Uint8Array, at: number, producer: Producer): void {
 }
 
 function readEntry(bytes: Uint8Array, at: number, nowMs: number): Producer {
-  const producer = strangerProducer(readInt64(bytes, at), readInt16(bytes, at + 8));
+  const producer = emptyProducer(readInt64(bytes, at), readInt16(bytes, at + 8));
   producer.lastTimestampMs = readInt64(bytes, at + 26);
   producer.lastSeenMs = nowMs;
   producer.coordinatorEpoch = readInt32(bytes, at + 34);
@@ -113,11 +118,11 @@ function readEntry(bytes: Uint8Array, at: number, nowMs: number): Producer {
   return producer;
 }
 
-function writeOurs(bytes: Uint8Array, oursAt: number, producers: readonly Producer[], restart: RestartPoint | undefined): void {
-  let at = oursAt;
-  writeInt16(bytes, at, ourVersion);
+function writeExtension(bytes: Uint8Array, extensionAt: number, producers: readonly Producer[], restart: RestartPoint | undefined): void {
+  let at = extensionAt;
+  writeInt16(bytes, at, extensionVersion);
   bytes[at + 2] = restart === undefined ? 0 : 1;
-  at += ourHeaderBytes;
+  at += extensionHeaderBytes;
   if (restart !== undefined) {
     writeRestart(bytes, at, restart);
     at += bytesOfRestart(restart);
@@ -135,20 +140,23 @@ function writeOurs(bytes: Uint8Array, oursAt: number, producers: readonly Produc
   }
 }
 
-/** The checksum has passed, so what does not fit here is of another version, and left alone. */
-function readOurs(bytes: Uint8Array, oursAt: number, producers: readonly Producer[]): ProducerSnapshot {
-  const kafkas = { producers, restart: undefined };
-  let at = oursAt + ourHeaderBytes;
-  if (at > bytes.length || readInt16(bytes, oursAt) !== ourVersion) return kafkas;
-  const hasRestart = bytes[oursAt + 2] === 1;
+/**
+ * The checksum has passed, so an extension that does not parse is from another version, and is
+ * ignored.
+ */
+function readExtension(bytes: Uint8Array, extensionAt: number, producers: readonly Producer[]): ProducerSnapshot {
+  const withoutExtension = { producers, restart: undefined };
+  let at = extensionAt + extensionHeaderBytes;
+  if (at > bytes.length || readInt16(bytes, extensionAt) !== extensionVersion) return withoutExtension;
+  const hasRestart = bytes[extensionAt + 2] === 1;
   const restart = hasRestart ? readRestart(bytes, at) : undefined;
-  if (hasRestart && restart === undefined) return kafkas;
+  if (hasRestart && restart === undefined) return withoutExtension;
   at += bytesOfRestart(restart);
   for (const producer of producers) {
     const older = bytes[at] ?? 0;
     at += 1;
     if (older >= producerBatchesMax || at + older * batchBytes > bytes.length) return { producers, restart };
-    const newest = takeBatches(producer);
+    const newest = popBatch(producer);
     for (let index = 0; index < older; index++, at += batchBytes) {
       addBatch(producer, readInt32(bytes, at), readInt64(bytes, at + 4), readInt32(bytes, at + 12), readInt64(bytes, at + 16));
     }
@@ -209,7 +217,7 @@ function addBatch(producer: Producer, lastSequence: number, lastOffset: number, 
   producer.timestampsMs.push(timestampMs);
 }
 
-function takeBatches(producer: Producer): [number, number, number, number] | undefined {
+function popBatch(producer: Producer): [number, number, number, number] | undefined {
   const lastSequence = producer.lastSequences.pop();
   if (lastSequence === undefined) return undefined;
   return [lastSequence, producer.lastOffsets.pop()!, producer.offsetDeltas.pop()!, producer.timestampsMs.pop()!];

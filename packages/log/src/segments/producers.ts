@@ -1,6 +1,5 @@
-// Producers that have written here, each with its last batches: what tells a repeated batch from a new one and from a lost one. The state
-// follows from the batches in the log alone, apart from evictions. On disk: producer-snapshot.ts.
-// Source: kafka-protocol.md 3.10; Kafka's ProducerStateManager and ProducerAppendInfo.
+// A partition's idempotent producer state, which detects duplicates and sequence gaps. Apart from
+// evictions, it derives from the log alone. The rules follow Kafka's ProducerStateManager.
 
 import { ClusterError, type Compression, type Failure, type Offset } from "@varve/model";
 import {
@@ -19,21 +18,20 @@ import {
 } from "@varve/record";
 import { EvictionGuard, ProducerBudget } from "./producer-eviction.ts";
 
-/** Batches of one producer that a repeat is recognised among: as many as a client may have in flight. */
+/** Batches remembered per producer: as many as a client may have in flight. */
 export const producerBatchesMax = 5;
 /**
- * Producers remembered in one partition. One more, and the one that has not written for longest is forgotten (one with an open transaction
- * last of all). See producer-eviction.ts for what happens when it returns.
+ * Producers per partition. Beyond it the least recent writer is evicted, those with an open
+ * transaction last. See producer-eviction.ts.
  */
 export const producersMax = 10_000;
 
-/** What `check` answers. */
 export type ProducerCheck =
   | { readonly kind: "new" }
   | { readonly kind: "duplicate"; readonly baseOffset: Offset; readonly lastOffset: Offset; readonly appendTimeMs: number }
   | { readonly kind: "refused"; readonly failure: Failure };
 
-/** One producer. Arrays hold its last batches, oldest first; a batch has the same place in all. */
+/** The parallel arrays describe the producer's last batches, oldest first. */
 export interface Producer {
   readonly id: number;
   epoch: number;
@@ -42,13 +40,13 @@ export interface Producer {
   /** Records in the batch minus one. */
   readonly offsetDeltas: number[];
   readonly timestampsMs: number[];
-  /** Largest time in its last batch or marker; -1 is none. */
+  /** The max timestamp of its last batch or marker, or -1. */
   lastTimestampMs: number;
-  /** Monotonic time of its last write here, or of when this process learned of it: no jump of the clock may make us forget it. */
+  /** When it last wrote or was loaded. Monotonic, so that a clock jump cannot expire it. */
   lastSeenMs: number;
-  /** -1 until a transaction marker came. */
+  /** -1 until the first transaction marker. */
   coordinatorEpoch: number;
-  /** First offset of its open transaction; -1 is none. */
+  /** The first offset of its open transaction, or -1. */
   transactionStart: number;
 }
 
@@ -56,7 +54,7 @@ const isNew: ProducerCheck = { kind: "new" };
 const none = -1;
 
 export class ProducerTable {
-  /** The one that has not written for longest first. */
+  /** Least recent writer first. */
   #producers = new Map<number, Producer>();
   readonly #compression: Compression;
   readonly #budget: ProducerBudget;
@@ -91,7 +89,7 @@ export class ProducerTable {
     this.#remove(id);
   }
 
-  /** Takes a producer as a snapshot tells it, in the place of one with its id. */
+  /** Adds a producer, replacing any with the same id. */
   restore(producer: Producer): void {
     this.#remove(producer.id);
     this.#makeSpace(producer.lastSeenMs);
@@ -99,14 +97,14 @@ export class ProducerTable {
     this.#producers.set(producer.id, producer);
   }
 
-  /** What a client's batch is to what the log holds. Allocates nothing for a new one. */
+  /** Validates a batch's epoch and sequence. Does not allocate for a new batch. */
   check(batch: Uint8Array, nowMs: number, expiryMs: number, keepsTimestamps = true): ProducerCheck {
     const id = producerIdOf(batch, 0);
     if (id < 0) return isNew;
     const producer = this.#producers.get(id);
     if (producer === undefined && this.evicted.rejects(batch, nowMs, keepsTimestamps)) {
       const cause = "too many producers wrote to this broker recently; reuse producers instead of creating new ones";
-      return refused(
+      return rejected(
         "UNKNOWN_PRODUCER_ID",
         `the state of producer ${id} may have been evicted, so a duplicate cannot be ruled out: ${cause}`,
       );
@@ -115,11 +113,11 @@ export class ProducerTable {
     const epoch = producerEpochOf(batch, 0);
     const sequence = baseSequenceOf(batch, 0);
     if (epoch < producer.epoch) {
-      return refused("INVALID_PRODUCER_EPOCH", `producer ${id} sends with epoch ${epoch}; epoch ${producer.epoch} has written here`);
+      return rejected("INVALID_PRODUCER_EPOCH", `producer ${id} sent epoch ${epoch}, but its current epoch is ${producer.epoch}`);
     }
     if (epoch > producer.epoch) {
       if (sequence === 0) return isNew;
-      return refused("OUT_OF_ORDER_SEQUENCE_NUMBER", `producer ${id} begins epoch ${epoch} with sequence ${sequence}, not 0`);
+      return rejected("OUT_OF_ORDER_SEQUENCE_NUMBER", `producer ${id} begins epoch ${epoch} with sequence ${sequence}, not 0`);
     }
     const lastSequence = sequencePlus(sequence, lastOffsetDeltaOf(batch, 0));
     for (let at = producer.lastSequences.length - 1; at >= 0; at--) {
@@ -137,13 +135,13 @@ export class ProducerTable {
     const last = producer.lastSequences.at(-1);
     const expected = last === undefined ? 0 : sequencePlus(last, 1);
     if (sequence === expected) return isNew;
-    return refused(
+    return rejected(
       "OUT_OF_ORDER_SEQUENCE_NUMBER",
       `producer ${id} sends sequence ${sequence}, the log expects ${expected} of epoch ${epoch}`,
     );
   }
 
-  /** A stamped batch was appended at `at`. It passed whoever checked it: nothing is refused here. */
+  /** Records the appended batch at `at`, without validating it. */
   note(bytes: Uint8Array, at: number, nowMs: number): void {
     const id = producerIdOf(bytes, at);
     if (id < 0) return;
@@ -182,12 +180,12 @@ export class ProducerTable {
   #touch(id: number, epoch: number, nowMs: number): Producer {
     const known = this.#producers.get(id);
     if (known === undefined) {
-      const producer = strangerProducer(id, epoch);
+      const producer = emptyProducer(id, epoch);
       producer.lastSeenMs = nowMs;
       this.restore(producer);
       return producer;
     }
-    // The map's order is the order of writing.
+    // Reinsert to keep the map in order of last write.
     this.#producers.delete(id);
     this.#producers.set(id, known);
     if (known.epoch !== epoch) forgetBatches(known, epoch);
@@ -212,8 +210,8 @@ export class ProducerTable {
   }
 }
 
-/** A producer of whom nothing but its epoch is known. */
-export function strangerProducer(id: number, epoch: number): Producer {
+/** A producer with no batches yet. */
+export function emptyProducer(id: number, epoch: number): Producer {
   return {
     id,
     epoch,
@@ -247,7 +245,7 @@ function isExpired(producer: Producer, nowMs: number, expiryMs: number): boolean
   return producer.transactionStart === none && nowMs - producer.lastSeenMs >= expiryMs;
 }
 
-/** Of a transaction marker; undefined in any other control batch, and in one that cannot be read. */
+/** Undefined unless the batch is a readable transaction marker. */
 function coordinatorEpochOf(bytes: Uint8Array, at: number, compression: Compression): number | undefined {
   try {
     const record = readControlBatch(bytes, at, compression)[0];
@@ -258,6 +256,6 @@ function coordinatorEpochOf(bytes: Uint8Array, at: number, compression: Compress
   }
 }
 
-function refused(code: Failure["code"], message: string): ProducerCheck {
+function rejected(code: Failure["code"], message: string): ProducerCheck {
   return { kind: "refused", failure: { code, message } };
 }

@@ -1,8 +1,8 @@
-// Where the last reads of a log ended: whoever reads on from there needs no index. As many as a log has readers, as a rule.
+// Remembers where recent reads ended, so that sequential readers skip the index lookup.
 
 import type { Offset } from "@varve/model";
 
-/** Readers of one log that are remembered. */
+/** Per log; each sequential reader uses one. */
 export const readHintsMax = 16;
 
 export class ReadHints {
@@ -10,7 +10,10 @@ export class ReadHints {
   readonly #bytes: number[] = new Array<number>(readHintsMax).fill(0);
   #next = 0;
 
-  /** The batch at `offset` stands at `bytes` of the segment that holds it. @param from what that reader came for: its older hint goes. */
+  /**
+   * Records that `offset` is at position `bytes` of its segment, replacing the reader's hint for
+   * `from`.
+   */
   note(from: Offset, offset: Offset, bytes: number): void {
     let slot = this.#offsets.indexOf(from);
     if (slot < 0) {
@@ -21,7 +24,7 @@ export class ReadHints {
     this.#bytes[slot] = bytes;
   }
 
-  /** @returns the byte; undefined when it is not known. */
+  /** @returns the byte position of `offset`, if known. */
   at(offset: Offset): number | undefined {
     const slot = this.#offsets.indexOf(offset);
     return slot < 0 ? undefined : this.#bytes[slot];

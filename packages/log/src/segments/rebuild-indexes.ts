@@ -1,11 +1,10 @@
-// Makes both indexes of a segment anew from its batches. Side files hold nothing that the batches do not say, so whatever is wrong with
-// them costs a scan and nothing else. Batches that cannot be read are left out.
+// Rebuilds a segment's offset and time indexes from its readable batches.
 
-import { mayPass } from "../disk-verdict.ts";
-import { replaceFile } from "./files.ts";
-import { scanWithGaps } from "./gaps.ts";
+import { isTransient } from "../io/disk-errors.ts";
+import { replaceFile } from "../io/files.ts";
 import { segmentPath } from "./names.ts";
 import { ActiveSegment } from "./segment.ts";
+import { scanSkippingCorrupt } from "./skip-corrupt.ts";
 import { type IndexFormat, offsetFormat, timeFormat } from "./sparse-index.ts";
 import type { LogState, SegmentView } from "./state.ts";
 
@@ -15,8 +14,9 @@ interface Rebuilt {
 }
 
 /**
- * Asked twice at once, it works once.
- * @returns the entries of the index of that format; both are in the cache then, and for a closed segment in their files.
+ * Rebuilds and caches both indexes, and saves those of a closed segment. Concurrent calls share one
+ * rebuild.
+ * @returns the entries of the index in `format`.
  */
 export async function rebuildIndex(state: LogState, segment: SegmentView, format: IndexFormat, because: string): Promise<Uint8Array> {
   let running = state.rebuilding.get(segment.base);
@@ -30,59 +30,65 @@ export async function rebuildIndex(state: LogState, segment: SegmentView, format
 
 async function rebuild(state: LogState, segment: SegmentView, because: string): Promise<Rebuilt> {
   const { ports, indexes } = state.context;
-  ports.logger.warn("an index is rebuilt from its segment", { segment: segment.path, because });
+  ports.logger.warn("rebuilding an index from its segment", { segment: segment.path, because });
   const { generation } = state;
   const isActive = segment === state.active;
-  // Of the active segment only what was flushed is wanted: what came later is in memory.
-  const scratch = new ActiveSegment(state.folder, segment.base, 0);
+  // The active segment needs only its flushed entries; the rest are in memory.
+  const scratch = new ActiveSegment(state.directory, segment.base, 0);
   const bytes = isActive ? flushedBytes(state) : segment.bytes;
-  const { kind } = await scanWithGaps(state, segment, { bytes: 0, offset: segment.base }, bytes, (batches, at, sizeBytes, position) => {
-    // Behind a gap the batch does not stand where the last one ended.
-    scratch.bytes = position;
-    scratch.note(batches, at, sizeBytes, state.config["index.interval.bytes"]);
-    return "go-on";
-  });
+  const { kind } = await scanSkippingCorrupt(
+    state,
+    segment,
+    { bytes: 0, offset: segment.base },
+    bytes,
+    (batches, at, sizeBytes, position) => {
+      // The scan may have skipped a corrupt batch.
+      scratch.bytes = position;
+      scratch.note(batches, at, sizeBytes, state.config["index.interval.bytes"]);
+      return "continue";
+    },
+  );
   if (!isActive) scratch.indexMaxTimestamp();
   const rebuilt = { offsets: scratch.offsets.pending.slice(), times: scratch.times.pending.slice() };
   const isGone = () => !state.segments.some(({ base }) => base === segment.base);
   const isStale = () => state.generation !== generation || isActive !== (segment === state.active) || isGone();
   if (isStale()) return rebuilt;
-  // It ends at damage whose length leads nowhere. What lies behind it is not forgotten for good: the disk may give more the next time.
-  const isWhole = kind !== "bad";
+  // Do not save a partial index: a later scan may get past the bad batch.
+  const isComplete = kind !== "bad";
   for (const [format, entries] of [
     [offsetFormat, rebuilt.offsets],
     [timeFormat, rebuilt.times],
   ] as const) {
-    const path = segmentPath(state.folder, segment.base, format.suffix);
-    if (!isActive && isWhole) await keep(state, path, entries);
+    const path = segmentPath(state.directory, segment.base, format.suffix);
+    if (!isActive && isComplete) await saveIndex(state, path, entries);
     indexes.put(path, entries);
   }
-  if (isActive || !isWhole) return rebuilt;
-  state.unsynced.folder = true;
+  if (isActive || !isComplete) return rebuilt;
+  state.unsynced.directory = true;
   const closed = state.closed.find(({ base }) => base === segment.base);
   if (closed !== undefined) closed.maxTimestampMs = scratch.maxTimestampMs;
   return rebuilt;
 }
 
-/** Without room it is good for as long as it is remembered: whoever reads needs no room on the disk. */
-async function keep({ context, folder }: LogState, path: string, entries: Uint8Array): Promise<void> {
+/** Tolerates transient errors, so that reads work on a full disk using the cached index. */
+async function saveIndex({ context, directory }: LogState, path: string, entries: Uint8Array): Promise<void> {
   const { disk, logger } = context.ports;
   try {
     await replaceFile(disk, path, entries, true);
   } catch (error) {
-    if (!mayPass(error)) throw error;
-    logger.warn("an index that was rebuilt finds no room", { folder, path, error });
+    if (!isTransient(error)) throw error;
+    logger.warn("could not save a rebuilt index", { folder: directory, path, error });
   }
 }
 
-/** Where the first batch stands that the active segment's index holds in memory; its end when it holds none. */
+/** The position of the active segment's first unflushed index entry, or else the segment's end. */
 function flushedBytes(state: LogState): number {
   const { offsets, bytes } = state.active;
   if (offsets.pending.length === 0) return bytes;
   return new DataView(offsets.pending.buffer, offsets.pending.byteOffset).getInt32(4);
 }
 
-/** Lets rebuilds come to an end before the files below them change. */
+/** Waits for running rebuilds. Call it before changing segment files. */
 export async function rebuildsDone(state: LogState): Promise<void> {
   await Promise.allSettled(state.rebuilding.values());
 }

@@ -1,41 +1,40 @@
-// Finds the way on behind damage: the next batch of a segment that is whole, by the bad one's own length or by the offset index.
+// Finds the next valid batch after a corrupt one, using its length field or the offset index.
 
 import { DiskError, stepBudgetMs, turn } from "@varve/runtime";
-import { behindByLength, type WholeBatch, wholeAt } from "./gaps.ts";
-import { unlessUnreadable } from "./holes.ts";
-import { indexedBehind } from "./index-lookup.ts";
+import { unlessUnreadable } from "../io/partial-read.ts";
+import { indexedAfter } from "./index-lookup.ts";
+import { nextByLength, type ValidBatch, validBatchAt } from "./skip-corrupt.ts";
 import type { LogState, SegmentView } from "./state.ts";
 
 /**
- * @param position where a batch that should begin at `offset` is bad.
- * @returns the first whole batch behind it; undefined when the segment has none that could be found.
+ * @param position of the corrupt batch, which should have started at `offset`.
+ * @returns undefined if no valid batch was found in the rest of the segment.
  */
-export async function findNextWhole(
+export async function findNextValid(
   state: LogState,
   segment: SegmentView,
   position: number,
   offset: number,
-): Promise<WholeBatch | undefined> {
-  const next = orNone(await unlessUnreadable(behindByLength(state, segment, position, offset)));
+): Promise<ValidBatch | undefined> {
+  const next = orNone(await unlessUnreadable(nextByLength(state, segment, position, offset)));
   const { clock } = state.context.ports;
-  let turnedMs = clock.monotonicMs();
+  let yieldedMs = clock.monotonicMs();
   for (
-    let indexed = await indexedBehind(state, segment, position);
+    let indexed = await indexedAfter(state, segment, position);
     indexed !== undefined;
-    indexed = await indexedBehind(state, segment, indexed.bytes)
+    indexed = await indexedAfter(state, segment, indexed.bytes)
   ) {
-    // A length that points behind the next indexed batch is not to be believed.
+    // Distrust a length that points past the next indexed batch.
     if (next !== undefined && next.bytes <= indexed.bytes) return next;
-    const whole = orNone(await unlessUnreadable(wholeAt(state, segment, indexed.bytes, offset, indexed.lastOffset)));
-    if (whole !== undefined) return whole;
-    if (clock.monotonicMs() - turnedMs < stepBudgetMs) continue;
+    const valid = orNone(await unlessUnreadable(validBatchAt(state, segment, indexed.bytes, offset, indexed.lastOffset)));
+    if (valid !== undefined) return valid;
+    if (clock.monotonicMs() - yieldedMs < stepBudgetMs) continue;
     await turn(clock);
-    turnedMs = clock.monotonicMs();
+    yieldedMs = clock.monotonicMs();
   }
   return next;
 }
 
-/** A batch that cannot be read is none. */
-function orNone(found: WholeBatch | undefined | DiskError): WholeBatch | undefined {
+function orNone(found: ValidBatch | undefined | DiskError): ValidBatch | undefined {
   return found instanceof DiskError ? undefined : found;
 }

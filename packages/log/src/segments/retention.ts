@@ -4,15 +4,15 @@
 import type { Offset } from "@varve/model";
 import { batchHeaderBytes } from "@varve/record";
 import { DiskError } from "@varve/runtime";
-import { deleteSegment } from "./cut.ts";
 import { rebuildsDone } from "./rebuild-indexes.ts";
 import type { ClosedSegment } from "./segment.ts";
 import { dropSnapshots } from "./side-files.ts";
 import type { LogState } from "./state.ts";
 import { syncLog } from "./sync.ts";
 import { maxTimestampOfClosed } from "./time-bounds.ts";
+import { deleteSegment } from "./truncate.ts";
 
-/** See `SegmentedLog.retentionStart`. Source: kafka-protocol.md 3.8. */
+/** See `SegmentedLog.retentionStart`. */
 export async function retentionStart(state: LogState, nowMs: number, highWatermark: Offset): Promise<Offset | undefined> {
   const { config, generation } = state;
   if (!config["cleanup.policy"].includes("delete")) return undefined;
@@ -25,8 +25,8 @@ export async function retentionStart(state: LogState, nowMs: number, highWaterma
     if (segment.end > highWatermark) break;
     bytesLeft -= segment.bytes;
     if (segment.end <= state.logStart) continue;
-    const isTooMuch = retentionBytes >= 0 && bytesLeft >= retentionBytes;
-    if (!isTooMuch && !(await isTooOld(state, segment, nowMs, segment === candidates.at(-1)))) break;
+    const exceedsSize = retentionBytes >= 0 && bytesLeft >= retentionBytes;
+    if (!exceedsSize && !(await isTooOld(state, segment, nowMs, segment === candidates.at(-1)))) break;
     start = segment.end;
   }
   return state.generation === generation && start > state.logStart ? start : undefined;
@@ -45,20 +45,20 @@ export function hasExpired({ closed, logStart }: LogState): boolean {
 
 /** See `SegmentedLog.deleteBelowStart`. */
 export async function deleteBelowStart(state: LogState): Promise<number> {
-  // One that a roll ends meanwhile has a snapshot at its end that is not synced.
-  const doomedEnd = state.closed.findLast(({ end }) => end <= state.logStart)?.end;
-  if (doomedEnd === undefined) return 0;
-  // What goes is told of by the snapshot at its end alone.
+  // Fix the range now: a segment rolled during the sync has an unsynced snapshot at its end.
+  const deleteBelow = state.closed.findLast(({ end }) => end <= state.logStart)?.end;
+  if (deleteBelow === undefined) return 0;
+  // That snapshot will be the only record of the deleted segments' producers.
   await syncLog(state);
   let deleted = 0;
   for (;;) {
     const segment = state.closed[0];
-    if (segment === undefined || segment.end > doomedEnd) break;
+    if (segment === undefined || segment.end > deleteBelow) break;
     state.closed.shift();
     state.closedBytes -= segment.bytes;
     state.generation += 1;
-    state.unsynced.folder = true;
-    // From here on nobody begins one that would write files of it.
+    state.unsynced.directory = true;
+    // The segment is now unlisted, so no new rebuild can recreate its index files.
     await rebuildsDone(state);
     const unsynced = state.unsynced.sealed.find(({ path }) => path === segment.path);
     if (unsynced !== undefined) {
@@ -68,7 +68,7 @@ export async function deleteBelowStart(state: LogState): Promise<number> {
     try {
       await deleteSegment(state, segment.base);
     } catch (error) {
-      // Its batches go last: whole or not at all, and the next call tries again.
+      // The .log file is deleted last, so the segment is intact and the next call can retry.
       state.closed.unshift(segment);
       state.closedBytes += segment.bytes;
       throw error;

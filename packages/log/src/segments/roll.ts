@@ -1,13 +1,13 @@
-// Ends the active segment and begins the next, and says when that is due.
+// Decides when to roll the active segment, and rolls it.
 
 import { murmur2 } from "@varve/record";
-import { createOrEmpty } from "./files.ts";
+import { createOrEmpty } from "../io/files.ts";
 import { ActiveSegment } from "./segment.ts";
 import { sealIndexes, writeBaseSnapshot } from "./side-files.ts";
 import { offsetFormat, relativeOffsetMax, timeFormat } from "./sparse-index.ts";
 import type { LogState } from "./state.ts";
 
-/** Entries that the end of a segment may still add to its time index: one with an offset entry, and the last. */
+/** One time index entry for the next append, and one written on roll. */
 const timeEntriesReserved = 2;
 
 /** See `SegmentedLog.mustRoll`. */
@@ -28,7 +28,7 @@ function isTooOld({ active, config }: LogState, nowMs: number): boolean {
   const leftMs = config["segment.ms"] - (nowMs - active.openedMs);
   const jitterMsMax = Math.min(config["segment.jitter.ms"], config["segment.ms"]);
   if (leftMs >= jitterMsMax) return false;
-  // Derived from the path, so that a restart does not draw again.
+  // Derived from the path, so that it is stable across restarts.
   active.jitter ??= (murmur2(Uint8Array.from(active.path, (character) => character.charCodeAt(0))) >>> 0) / 2 ** 32;
   return leftMs < active.jitter * jitterMsMax;
 }
@@ -39,13 +39,13 @@ export async function roll(state: LogState): Promise<void> {
   await state.checkpointing?.catch(() => {});
   await sealIndexes(state);
   await writeBaseSnapshot(state);
-  const next = new ActiveSegment(state.folder, state.active.end, state.context.ports.clock.wallMs());
+  const next = new ActiveSegment(state.directory, state.active.end, state.context.ports.clock.wallMs());
   const file = await state.context.writeFiles.open(next.path, createOrEmpty);
   state.closed.push(state.active.closed());
   state.closedBytes += state.active.bytes;
   state.unsynced.sealed.push(state.file);
   state.unsynced.active = false;
-  state.unsynced.folder = true;
+  state.unsynced.directory = true;
   state.active = next;
   state.file = file;
   state.checkpointBytes = 0;

@@ -1,48 +1,48 @@
-// Walks over the batches of a segment file from a known place on, checking each: header, checksum, offsets that continue. In steps, so
-// that requests get their turn; in a bounded buffer. What is done with the batches is the visitor's business.
+// Scans a segment's batches, verifying header, CRC and offset continuity. It uses a bounded buffer
+// and yields to the event loop.
 
 import type { Compression } from "@varve/model";
 import { baseOffsetOf, batchHeaderBytes, batchSize, checkStoredBatch, lastOffsetOf } from "@varve/record";
 import { type Clock, type DiskError, stepBudgetMs, turn } from "@varve/runtime";
-import { readUpToHole } from "./holes.ts";
+import { readUntilError } from "../io/partial-read.ts";
 import type { OpenFiles } from "./open-files.ts";
 
-/** A batch that claims more than this is damaged: twice the largest `max.message.bytes`. */
+/** Twice the largest `max.message.bytes`; a longer batch is corrupt. */
 export const batchBytesMax = 16_777_216;
-/** What a scan reads at once. */
+/** Bytes per read. */
 export const scanBytes = 1_048_576;
-/** What it reads first: most scans are short. */
+/** The first read is smaller, because most scans are short. */
 const firstScanBytes = 65_536;
 
-/** A place in one segment file, and the offset that the batch there must begin with; undefined when any will do. */
-export interface ScanPlace {
+/** A byte position, and the base offset expected there if known. */
+export interface ScanPosition {
   readonly bytes: number;
   readonly offset: number | undefined;
 }
 
 export interface ScanEnd {
-  /** Behind the last batch that was whole. */
+  /** The end of the last valid batch. */
   readonly bytes: number;
-  /** The offset that must come next; that of the start when no batch was whole. */
+  /** The next expected offset. */
   readonly offset: number | undefined;
-  /** `end`: up to the last byte. `stopped`: by the visitor. `bad`: what follows is no batch. */
+  /** Whether the scan reached its end, was stopped by the visitor, or hit an invalid batch. */
   readonly kind: "end" | "stopped" | "bad";
   /** What is wrong at `bytes`; empty unless `bad`. */
   readonly problem: string;
-  /** What is wrong is that the disk cannot read there. */
-  readonly hole?: DiskError;
+  /** Set if the problem is an unreadable block. */
+  readonly readError?: DiskError;
 }
 
 /**
- * Is shown every whole batch; the bytes are the scan's again when it returns.
- * @returns whether to go on: `stop-before` leaves this batch out; a sentence says what is wrong with it, and ends the scan before it too.
+ * Called for each valid batch; `bytes` is valid only during the call. Returning `stop-before` or a
+ * problem ends the scan and excludes this batch.
  */
 export type BatchVisitor = (
   bytes: Uint8Array,
   at: number,
   sizeBytes: number,
   position: number,
-) => "go-on" | "stop-before" | { readonly problem: string };
+) => "continue" | "stop-before" | { readonly problem: string };
 
 export interface ScanPorts {
   readonly ports: { readonly clock: Clock; readonly compression: Compression };
@@ -50,33 +50,33 @@ export interface ScanPorts {
 }
 
 /**
- * @param end the file counts up to this byte.
- * @param rewrite is given every run of whole batches, with its position, before the scan goes on.
+ * @param end the byte position to stop at.
+ * @param onRun awaited for each buffer of valid batches, with its position.
  */
 export async function scanBatches(
   { ports, files }: ScanPorts,
   path: string,
-  from: ScanPlace,
+  from: ScanPosition,
   end: number,
   visit: BatchVisitor,
-  rewrite?: (bytes: Uint8Array, position: number) => Promise<void>,
+  onRun?: (bytes: Uint8Array, position: number) => Promise<void>,
 ): Promise<ScanEnd> {
   const read = (into: Uint8Array, at: number) => files.read(path, into, at);
   let position = from.bytes;
   let offset = from.offset;
   let buffer = new Uint8Array(Math.max(0, Math.min(firstScanBytes, end - position)));
-  let turnedMs = ports.clock.monotonicMs();
+  let yieldedMs = ports.clock.monotonicMs();
   while (position < end) {
     const wanted = Math.min(buffer.length, end - position);
-    const { bytes: held, hole } = await readUpToHole(read, buffer.subarray(0, wanted), position);
+    const { bytes: bytesRead, readError } = await readUntilError(read, buffer.subarray(0, wanted), position);
     let at = 0;
     let outcome: BatchOutcome = needsMore;
-    while (at < held) {
-      outcome = judgeBatch(buffer, at, held, end - position - at, offset, ports.compression);
-      if (outcome.kind !== "whole") break;
+    while (at < bytesRead) {
+      outcome = inspectBatch(buffer, at, bytesRead, end - position - at, offset, ports.compression);
+      if (outcome.kind !== "valid") break;
       const { sizeBytes } = outcome;
       const verdict = visit(buffer, at, sizeBytes, position + at);
-      if (verdict !== "go-on") {
+      if (verdict !== "continue") {
         outcome = verdict === "stop-before" ? { kind: "stopped" } : { kind: "bad", problem: verdict.problem };
         break;
       }
@@ -84,28 +84,28 @@ export async function scanBatches(
       at += sizeBytes;
       outcome = needsMore;
     }
-    if (at > 0 && rewrite !== undefined) await rewrite(buffer.subarray(0, at), position);
+    if (at > 0 && onRun !== undefined) await onRun(buffer.subarray(0, at), position);
     position += at;
     if (outcome.kind === "stopped") return { bytes: position, offset, kind: "stopped", problem: "" };
     if (outcome.kind === "bad") return { bytes: position, offset, kind: "bad", problem: outcome.problem };
-    if (hole !== undefined) return { bytes: position, offset, kind: "bad", problem: hole.message, hole };
-    if (held < wanted) {
-      const problem = `the file ends ${end - position - (held - at)} bytes before its length`;
+    if (readError !== undefined) return { bytes: position, offset, kind: "bad", problem: readError.message, readError };
+    if (bytesRead < wanted) {
+      const problem = `the file ends ${end - position - (bytesRead - at)} bytes earlier than expected`;
       return { bytes: position, offset, kind: "bad", problem };
     }
     const bytesWanted = Math.max(outcome.kind === "more" ? outcome.bytesWanted : 0, Math.min(scanBytes, end - position));
     if (bytesWanted > buffer.length) buffer = new Uint8Array(bytesWanted);
-    if (ports.clock.monotonicMs() - turnedMs >= stepBudgetMs) {
+    if (ports.clock.monotonicMs() - yieldedMs >= stepBudgetMs) {
       await turn(ports.clock);
-      turnedMs = ports.clock.monotonicMs();
+      yieldedMs = ports.clock.monotonicMs();
     }
   }
   return { bytes: position, offset, kind: "end", problem: "" };
 }
 
 export type BatchOutcome =
-  | { readonly kind: "whole"; readonly sizeBytes: number }
-  /** The batch goes on behind the buffer: it needs so many bytes, or 0 when nothing is known of it. */
+  | { readonly kind: "valid"; readonly sizeBytes: number }
+  /** The batch extends past the buffer. `bytesWanted` is 0 if its size is unknown. */
   | { readonly kind: "more"; readonly bytesWanted: number }
   | { readonly kind: "stopped" }
   | { readonly kind: "bad"; readonly problem: string };
@@ -113,33 +113,33 @@ export type BatchOutcome =
 const needsMore: BatchOutcome = { kind: "more", bytesWanted: 0 };
 
 /**
- * What stands at `at`.
- * @param held bytes that the buffer holds. @param left bytes of the segment from `at` on.
- * @param offset what the batch must begin with; undefined when any will do.
+ * Checks the batch at `at`.
+ * @param bytesRead bytes in the buffer.
+ * @param left bytes in the segment from `at`.
+ * @param offset the expected base offset, if known.
  */
-export function judgeBatch(
+export function inspectBatch(
   bytes: Uint8Array,
   at: number,
-  held: number,
+  bytesRead: number,
   left: number,
   offset: number | undefined,
   compression: Compression,
 ): BatchOutcome {
   if (left < batchHeaderBytes) return { kind: "bad", problem: `${left} bytes are left, less than a header` };
-  if (held - at < batchHeaderBytes) return { kind: "more", bytesWanted: batchHeaderBytes };
+  if (bytesRead - at < batchHeaderBytes) return { kind: "more", bytesWanted: batchHeaderBytes };
   const sizeBytes = batchSize(bytes, at);
   if (sizeBytes > left || sizeBytes > batchBytesMax) {
     return { kind: "bad", problem: `a batch claims ${sizeBytes} bytes; ${left} are left, ${batchBytesMax} allowed` };
   }
-  if (sizeBytes > held - at) return { kind: "more", bytesWanted: sizeBytes };
+  if (sizeBytes > bytesRead - at) return { kind: "more", bytesWanted: sizeBytes };
   const problem = batchProblem(bytes, at, offset, compression);
-  return problem === undefined ? { kind: "whole", sizeBytes } : { kind: "bad", problem };
+  return problem === undefined ? { kind: "valid", sizeBytes } : { kind: "bad", problem };
 }
 
 /**
- * @param bytes hold the batch whole, by its own length, or end before that.
- * @param offset what it must begin with; undefined when any will do.
- * @returns what is wrong with the batch at `at`.
+ * @param offset the expected base offset, if known.
+ * @returns why the batch at `at` is invalid or incomplete; undefined if it is valid.
  */
 export function batchProblem(bytes: Uint8Array, at: number, offset: number | undefined, compression: Compression): string | undefined {
   const failure = checkStoredBatch(bytes, at, compression);

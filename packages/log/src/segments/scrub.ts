@@ -1,17 +1,15 @@
-// Reads the log from its start to its end, again and again, so that damage is found before somebody needs what is damaged. How fast is the
-// caller's business.
+// Verifies a log in steps, to find corruption before a consumer does. The caller sets the pace.
 
 import type { Offset } from "@varve/model";
 import { readFromDisk } from "./read.ts";
 import type { LogState } from "./state.ts";
 
-/** What one step of the scrub saw. */
 export interface ScrubStep {
   readonly readBytes: number;
-  /** Ranges found damaged in this step, or known before; they are offline, and logged. */
-  readonly damagedRanges: number;
-  /** The step came to the log's end; the next one begins at its start. */
-  readonly roundDone: boolean;
+  /** Corrupt ranges that this step hit, whether new or already known. */
+  readonly corruptRanges: number;
+  /** The step reached the log end; the next one starts over. */
+  readonly reachedEnd: boolean;
 }
 
 /** See `SegmentedLog.scrubStep`. */
@@ -20,13 +18,13 @@ export async function scrubStep(state: LogState, bytesMax: number): Promise<Scru
   const { end } = state.active;
   if (from >= end) {
     state.scrubFrom = state.logStart;
-    return { readBytes: 0, damagedRanges: 0, roundDone: true };
+    return { readBytes: 0, corruptRanges: 0, reachedEnd: true };
   }
   const { generation } = state;
   const result = await readFromDisk(state, from, bytesMax, end);
-  if (state.generation !== generation || result.kind === "out-of-range") return { readBytes: 0, damagedRanges: 0, roundDone: false };
+  if (state.generation !== generation || result.kind === "out-of-range") return { readBytes: 0, corruptRanges: 0, reachedEnd: false };
   const next = result.kind === "damaged" ? result.resumeAt : result.nextOffset;
-  const roundDone = next >= end;
-  state.scrubFrom = roundDone ? state.logStart : next;
-  return { readBytes: result.kind === "damaged" ? 0 : result.byteLength, damagedRanges: result.kind === "damaged" ? 1 : 0, roundDone };
+  const reachedEnd = next >= end;
+  state.scrubFrom = reachedEnd ? state.logStart : next;
+  return { readBytes: result.kind === "damaged" ? 0 : result.byteLength, corruptRanges: result.kind === "damaged" ? 1 : 0, reachedEnd };
 }

@@ -1,5 +1,4 @@
-// One segment: the batches from a base offset up to the next roll. The active one grows and knows its indexes' ends; a closed one is a
-// name and a few numbers. Neither decides when to roll, cut or delete: see roll.ts, cut.ts, retention.ts. Layout: docs/formats/segment.md.
+// The in-memory state of active and closed segments. Layout: docs/formats/segment.md.
 
 import type { Offset } from "@varve/model";
 import { baseOffsetOf, lastOffsetOf, maxTimestampOf } from "@varve/record";
@@ -8,55 +7,55 @@ import { segmentPath } from "./names.ts";
 import type { RestartPoint } from "./producer-snapshot.ts";
 import { GrowingIndex, offsetFormat, relativeOffsetMax, timeFormat } from "./sparse-index.ts";
 
-/** Above every `index.interval.bytes` but the largest; an int32, as snapshots keep it. */
+/** Snapshots store the counter as an int32. This exceeds all but the largest `index.interval.bytes`. */
 export const bytesSinceIndexEntryMax = 2_147_483_647;
-/** No time, and no offset that bears one. */
+/** No timestamp or offset. */
 const none = -1;
 
-/** A segment that takes no more batches. */
+/** A rolled segment. */
 export interface ClosedSegment {
   readonly base: Offset;
   readonly path: string;
   readonly bytes: number;
-  /** The next segment's base; its own last batch ends there unless something is lost. */
+  /** The next segment's base. The last batch ends there unless data was lost. */
   readonly end: Offset;
-  /** Largest time in it, -1 when it bears none; undefined until somebody has asked. */
+  /** -1 if no batch has a timestamp; undefined until loaded. */
   maxTimestampMs: number | undefined;
   /** Its last batch is known to end at `end`. */
   reachesEnd: boolean;
 }
 
-/** The segment that the next batch goes to: what its batches add up to. Its file is its owner's. */
+/** The segment being appended to. `LogState` owns its file. */
 export class ActiveSegment {
   readonly base: Offset;
   readonly path: string;
-  /** Length of what counts; the file may be longer after a failed append. */
+  /** The valid length; the file may be longer after a failed append. */
   bytes = 0;
-  /** Offset behind the last batch: the log's end. */
+  /** The log end offset. */
   end: Offset;
-  /** When its first batch came, as far as that is known: what `segment.ms` counts from. */
+  /** When the first batch arrived, estimated after a restart. `segment.ms` counts from here. */
   openedMs: number;
   /** Its fraction of `segment.jitter.ms`, from 0 to 1; set on first use. */
   jitter: number | undefined;
-  /** Largest time of the first batch; -1 when it bears none or there is none. */
+  /** The max timestamp of the first batch, or -1. */
   firstTimestampMs: number = none;
   maxTimestampMs: number = none;
   maxTimestampOffset: number = none;
-  /** Time of the last entry of the time index. */
+  /** The timestamp of the last time index entry. */
   indexedTimestampMs: number = none;
   bytesSinceIndexEntry = 0;
   readonly offsets: GrowingIndex;
   readonly times: GrowingIndex;
 
-  /** @param restart what its first bytes are known to hold, up to `offset`; undefined for nothing. */
-  constructor(folder: string, base: Offset, openedMs: number, restart?: Omit<RestartPoint, "epochs"> & { readonly offset: Offset }) {
+  /** @param restart the state to resume from; omitted for an empty segment. */
+  constructor(directory: string, base: Offset, openedMs: number, restart?: Omit<RestartPoint, "epochs"> & { readonly offset: Offset }) {
     this.base = base;
-    this.path = segmentPath(folder, base, "log");
+    this.path = segmentPath(directory, base, "log");
     this.openedMs = openedMs;
     this.end = restart?.offset ?? base;
-    // What the index files hold beyond the restart point is of a life before, or of nobody.
-    this.offsets = new GrowingIndex(offsetFormat, segmentPath(folder, base, "index"), restart?.offsetEntries ?? 0, true);
-    this.times = new GrowingIndex(timeFormat, segmentPath(folder, base, "timeindex"), restart?.timeEntries ?? 0, true);
+    // The index files may hold stale entries past the restart point.
+    this.offsets = new GrowingIndex(offsetFormat, segmentPath(directory, base, "index"), restart?.offsetEntries ?? 0, true);
+    this.times = new GrowingIndex(timeFormat, segmentPath(directory, base, "timeindex"), restart?.timeEntries ?? 0, true);
     if (restart === undefined) return;
     this.bytes = restart.bytes;
     this.firstTimestampMs = restart.firstTimestampMs;
@@ -66,7 +65,7 @@ export class ActiveSegment {
     this.bytesSinceIndexEntry = restart.bytesSinceIndexEntry;
   }
 
-  /** The batch at `at` stands at the end now: it counts, and is indexed when it is due. Source: Kafka's LogSegment.append. */
+  /** Records the appended batch at `at`, and indexes it if due, as Kafka's LogSegment.append does. */
   note(bytes: Uint8Array, at: number, sizeBytes: number, indexIntervalBytes: number): void {
     const lastOffset = lastOffsetOf(bytes, at);
     const timestampMs = maxTimestampOf(bytes, at);
@@ -75,7 +74,7 @@ export class ActiveSegment {
       this.maxTimestampMs = timestampMs;
       this.maxTimestampOffset = lastOffset;
     }
-    // An offset too far from the base for an entry is the segment's last: the next append rolls.
+    // An offset too far from the base cannot be indexed; the next append rolls the segment.
     if (this.bytesSinceIndexEntry > indexIntervalBytes && lastOffset - this.base <= relativeOffsetMax) {
       this.offsets.addOffset(lastOffset - this.base, this.bytes);
       this.indexMaxTimestamp();
@@ -86,14 +85,14 @@ export class ActiveSegment {
     this.end = (lastOffset + 1) as Offset;
   }
 
-  /** Adds the largest time so far to the time index, unless it stands there. */
+  /** Adds the max timestamp to the time index, unless it is already there. */
   indexMaxTimestamp(): void {
     if (this.maxTimestampMs <= this.indexedTimestampMs) return;
     this.times.addTime(this.maxTimestampMs, Math.min(this.maxTimestampOffset - this.base, relativeOffsetMax));
     this.indexedTimestampMs = this.maxTimestampMs;
   }
 
-  /** What a snapshot at the present end says of this segment, once its indexes are flushed. */
+  /** The state to store in a snapshot. Valid once the indexes are flushed. */
   restartPoint(epochs: readonly EpochStart[]): RestartPoint {
     return {
       segmentBase: this.base,
@@ -114,7 +113,7 @@ export class ActiveSegment {
   }
 }
 
-/** The base offset of the batch at `at`, which was checked. */
+/** The base offset of the verified batch at `at`. */
 export function baseOf(bytes: Uint8Array, at: number): Offset {
   return baseOffsetOf(bytes, at) as Offset;
 }

@@ -1,34 +1,37 @@
-// Writes what can be derived from the batches, so that it need not be: index ends and producer snapshots. Nothing that was acknowledged
-// depends on them: a snapshot carries a checksum, and an index counts only as far as a snapshot says. They bound what a restart reads.
+// Writes the side files, indexes and producer snapshots, which bound the scan at startup. No acked
+// data depends on them: snapshots are checksummed, and record how much of each index is valid.
 
 import type { Offset } from "@varve/model";
-import { mayPass } from "../disk-verdict.ts";
-import { replaceFile, unlinkIfThere } from "./files.ts";
+import { isTransient } from "../io/disk-errors.ts";
+import { replaceFile, unlinkIfExists } from "../io/files.ts";
 import { segmentPath } from "./names.ts";
 import { encodeProducerSnapshot, type RestartPoint } from "./producer-snapshot.ts";
 import type { LogState } from "./state.ts";
 
-/** Snapshots that are kept besides those at the bases of segments and the newest: one that the last mark has surely passed. */
+/**
+ * Kept besides the newest snapshot and those at segment bases, so that one is below the recovery
+ * point.
+ */
 const olderSnapshotsKept = 1;
 
-/** @returns the writing of the side files for the present end, when enough has been appended since the last time; never two at once. */
+/** Starts `writeCheckpoint` if enough was appended since the last one and none is running. */
 export function checkpointWhenDue(state: LogState): Promise<void> | undefined {
   if (state.changing.size > 0 || state.checkpointing !== undefined) return undefined;
   if (state.active.bytes - state.checkpointBytes < state.context.checkpointIntervalBytes) return undefined;
   const { logger } = state.context.ports;
   const done = writeCheckpoint(state).catch((error: unknown) => {
-    if (!mayPass(error)) throw error;
-    logger.warn("no room for the side files of a log; a restart will read more", { folder: state.folder, error });
+    if (!isTransient(error)) throw error;
+    logger.warn("could not write indexes or a producer snapshot; the next startup will scan more", { folder: state.directory, error });
   });
   state.checkpointing = done.finally(() => {
     state.checkpointing = undefined;
   });
-  // Whoever waits for `checkpointing` waits for its end, not for its success.
+  // Errors are reported through `done`; `checkpointing` only signals completion.
   state.checkpointing.catch(() => {});
   return done;
 }
 
-/** Writes them for the end as it is when this is called; appends may go on meanwhile. */
+/** Writes the side files for the current log end. Appends may continue meanwhile. */
 export async function writeCheckpoint(state: LogState): Promise<void> {
   const { active, context } = state;
   const { disk } = context.ports;
@@ -36,17 +39,17 @@ export async function writeCheckpoint(state: LogState): Promise<void> {
   const [offsetEntries, timeEntries] = [active.offsets.count, active.times.count];
   const snapshot = encodeSnapshot(state, active.restartPoint(state.epochs.entries));
   state.checkpointBytes = active.bytes;
-  // The snapshot vouches for the index entries, so they are on the disk before it.
+  // The snapshot declares these index entries valid, so sync them first.
   for (const [index, entries] of [
     [active.offsets, offsetEntries],
     [active.times, timeEntries],
   ] as const) {
-    if ((await index.flush(disk, context.indexes, entries, true)) === "created") state.unsynced.folder = true;
+    if ((await index.flush(disk, context.indexes, entries, true)) === "created") state.unsynced.directory = true;
   }
   await writeSnapshot(state, offset, snapshot);
 }
 
-/** Ends the active segment's indexes; they are to be synced with it. */
+/** Completes the active segment's indexes and queues them for the next sync. */
 export async function sealIndexes(state: LogState): Promise<void> {
   const { active, context } = state;
   active.indexMaxTimestamp();
@@ -54,16 +57,16 @@ export async function sealIndexes(state: LogState): Promise<void> {
     await index.flush(context.ports.disk, context.indexes, index.count, false);
     state.unsynced.sideFiles.push(index.path);
   }
-  state.unsynced.folder = true;
+  state.unsynced.directory = true;
 }
 
-/** The snapshot for a segment that begins at the present end. */
+/** Writes the snapshot for a new segment at the current log end. */
 export async function writeBaseSnapshot(state: LogState): Promise<void> {
   const { active } = state;
   await writeSnapshot(state, active.end, encodeSnapshot(state, undefined));
-  // Once the segments below are deleted, nothing else tells of their producers.
-  state.unsynced.sideFiles.push(segmentPath(state.folder, active.end, "snapshot"));
-  state.unsynced.folder = true;
+  // It must be synced: once earlier segments are deleted, it is the only record of their producers.
+  state.unsynced.sideFiles.push(segmentPath(state.directory, active.end, "snapshot"));
+  state.unsynced.directory = true;
 }
 
 function encodeSnapshot({ producers, context }: LogState, restart: RestartPoint | undefined): Uint8Array {
@@ -73,8 +76,9 @@ function encodeSnapshot({ producers, context }: LogState, restart: RestartPoint 
 
 async function writeSnapshot(state: LogState, offset: Offset, bytes: Uint8Array): Promise<void> {
   const { disk } = state.context.ports;
-  // A new one may be lost with the power, name or content: an older one does, too. One that is replaced may be all there is.
-  await replaceFile(disk, segmentPath(state.folder, offset, "snapshot"), bytes, state.snapshots.includes(offset));
+  // Sync only when replacing a snapshot, which may be the only one. If a new one is lost, an older
+  // one serves.
+  await replaceFile(disk, segmentPath(state.directory, offset, "snapshot"), bytes, state.snapshots.includes(offset));
   if (!state.snapshots.includes(offset)) state.snapshots.push(offset);
   state.snapshots.sort((a, b) => a - b);
   const bases = new Set<number>(state.segments.map(({ base }) => base));
@@ -83,10 +87,10 @@ async function writeSnapshot(state: LogState, offset: Offset, bytes: Uint8Array)
   await dropSnapshots(state, (snapshot) => others.slice(0, -olderSnapshotsKept).includes(snapshot));
 }
 
-/** Deletes snapshots. The caller sees to it that this becomes durable where one that came back would be wrong. */
+/** The caller must sync the directory if a reappearing snapshot would be wrong. */
 export async function dropSnapshots(state: LogState, isDropped: (offset: number) => boolean): Promise<void> {
   for (const dropped of state.snapshots.filter(isDropped)) {
-    await unlinkIfThere(state.context.ports.disk, segmentPath(state.folder, dropped, "snapshot"));
+    await unlinkIfExists(state.context.ports.disk, segmentPath(state.directory, dropped, "snapshot"));
     state.snapshots = state.snapshots.filter((offset) => offset !== dropped);
   }
 }

@@ -1,11 +1,10 @@
-// What one segmented log knows: the data that its operations share (append.ts, roll.ts, read.ts, cut.ts, sync.ts, …), and the questions
-// that several of them ask of it. It changes nothing by itself.
+// The mutable state of one segmented log, shared by the operations in this directory.
 
 import type { Offset, TopicConfig } from "@varve/model";
 import { CleanerState } from "../compaction/cleaner-state.ts";
 import { SwapLock } from "../compaction/swap-lock.ts";
 import type { SegmentContext } from "./context.ts";
-import { DamageList } from "./damage.ts";
+import { CorruptRanges } from "./corrupt-ranges.ts";
 import { EpochCache } from "./epochs.ts";
 import type { LogPosition } from "./position.ts";
 import { ProducerTable } from "./producers.ts";
@@ -16,90 +15,93 @@ import type { WriteFile } from "./write-files.ts";
 
 /** What the next sync must cover. */
 export interface Unsynced {
-  /** Bytes of content since the last sync was taken. */
+  /** Batch bytes appended since the last sync started. */
   contentBytes: number;
   /** The active segment's file has changed. */
   active: boolean;
   /** Files of closed segments, still open for their last sync. */
   sealed: WriteFile[];
-  /** Paths of the side files that a closed segment leaves for good: its indexes, and the snapshot at its end. */
+  /** Paths of rolled segments' indexes and end snapshots. */
   sideFiles: string[];
   epochs: boolean;
-  /** Names were made, replaced or removed. */
-  folder: boolean;
+  /** Files were created, renamed or deleted. */
+  directory: boolean;
 }
 
-/** The bytes that stand behind a trusted place when a log is opened, before anyone has said what they are. */
+/** Data past the log end, left by a crash, a failed append or an unfinished truncation. */
 export interface Residue {
   /** Length of the active segment's file. */
   readonly activeFileBytes: number;
-  /** Segments behind the active one, lowest first. */
+  /** Segments after the active one, in offset order. */
   readonly segments: readonly { readonly base: Offset; readonly bytes: number }[];
-  /** An append that failed left it, in this very life: nobody will want it. */
-  readonly isOurs: boolean;
+  /** True if this process left it, so that it holds nothing to recover. */
+  readonly isDiscardable: boolean;
 }
 
-/** What every segment has. */
+/** The fields common to active and closed segments. */
 export type SegmentView = Pick<ClosedSegment, "base" | "path" | "bytes" | "end">;
 
-/** One of the two ends of a log: old segments go at its start while it grows at its end. */
+/** Retention changes the start of a log while appends change its end. */
 export type LogSide = "start" | "end";
 
 export class LogState {
   readonly context: SegmentContext;
-  readonly folder: string;
+  readonly directory: string;
   config: TopicConfig;
   logStart: Offset;
-  /** Lowest first. */
+  /** In offset order. */
   closed: ClosedSegment[] = [];
   active: ActiveSegment;
-  /** The active segment's, open for writing. */
+  /** The active segment's file. */
   file: WriteFile;
   closedBytes = 0;
   readonly epochs: EpochCache = new EpochCache();
   readonly producers: ProducerTable;
   readonly tail: LogTail;
-  readonly damage: DamageList = new DamageList();
-  /** From here on the log lacked records when it was opened; undefined when it did not. What can be read behind it is found by reading. */
+  readonly corruption: CorruptRanges = new CorruptRanges();
+  /**
+   * The first offset found missing when the log was opened, if any. Reads discover where the gap
+   * ends.
+   */
   lostFrom: Offset | undefined;
   readonly hints: ReadHints = new ReadHints();
-  /** Offsets of the producer snapshots in the folder, rising. */
+  /** Offsets of the producer snapshots on disk, ascending. */
   snapshots: number[] = [];
-  /** Raised when offsets stop to mean what they meant, or files go: a read that began before looks again. */
+  /** Bumped by truncation and segment deletion, so that concurrent reads retry. */
   generation = 0;
   unsynced: Unsynced = nothingUnsynced();
   residue: Residue | undefined;
-  /** Its files are closed, and going. */
+  /** Set once a drop has closed the files. */
   isClosed = false;
-  /** The ends of the log at which an operation changes where it ends or begins, or the files there; never two at one end. */
+  /** The ends of the log with a change in progress. */
   readonly changing: Set<LogSide> = new Set();
   /** The side files were last flushed when the active segment had this length. */
   checkpointBytes = 0;
-  /** The flush of side files that is under way. */
+  /** The running flush of side files. */
   checkpointing: Promise<void> | undefined;
-  /** The latest sync; resolves when it and all before it are done, however they ended. */
+  /** The latest sync; settles after all earlier ones. */
   syncing: Promise<void> = Promise.resolve();
-  /** Positions that syncs under way will answer with; a cut lowers them. */
-  readonly promised: Set<{ position: LogPosition }> = new Set<{ position: LogPosition }>();
+  /** The positions that running syncs will return. A truncation lowers them. */
+  readonly syncResults: Set<{ position: LogPosition }> = new Set<{ position: LogPosition }>();
   /** Indexes that are being rebuilt, by their segment's base. */
   readonly rebuilding: Map<Offset, Promise<{ readonly offsets: Uint8Array; readonly times: Uint8Array }>> = new Map();
   /**
-   * Offsets of which the epochs are known only from a checkpoint without a checksum; undefined when there are none, or once they were
-   * held against the batches. See epoch-audit.ts.
+   * The range whose epochs come only from the checkpoint, which has no checksum. See
+   * epoch-audit.ts.
    */
-  doubtfulEpochs: { readonly from: Offset; readonly to: Offset } | undefined;
+  unverifiedEpochs: { readonly from: Offset; readonly to: Offset } | undefined;
   scrubFrom: Offset;
   cleaner: CleanerState;
   readonly swapLock: SwapLock = new SwapLock();
 
-  constructor(context: SegmentContext, folder: string, config: TopicConfig, logStart: Offset, active: ActiveSegment, file: WriteFile) {
+  constructor(context: SegmentContext, directory: string, config: TopicConfig, logStart: Offset, active: ActiveSegment, file: WriteFile) {
     this.context = context;
-    this.folder = folder;
+    this.directory = directory;
     this.config = config;
     this.logStart = logStart;
     this.active = active;
     this.file = file;
-    this.cleaner = new CleanerState(context, folder);
+    this.cleaner = new CleanerState(context, directory);
     this.scrubFrom = logStart;
     this.producers = new ProducerTable(context.ports.compression, context.producerBudget);
     this.tail = new LogTail(context.tail);
@@ -111,14 +113,14 @@ export class LogState {
 
   get isDirty(): boolean {
     const { unsynced } = this;
-    return unsynced.active || unsynced.folder || unsynced.epochs || unsynced.sealed.length > 0 || unsynced.sideFiles.length > 0;
+    return unsynced.active || unsynced.directory || unsynced.epochs || unsynced.sealed.length > 0 || unsynced.sideFiles.length > 0;
   }
 
-  get isDamaged(): boolean {
-    return !this.damage.isEmpty || (this.lostFrom !== undefined && this.lostFrom >= this.logStart);
+  get isCorrupt(): boolean {
+    return !this.corruption.isEmpty || (this.lostFrom !== undefined && this.lostFrom >= this.logStart);
   }
 
-  /** All segments, lowest first. */
+  /** All segments, in offset order. */
   get segments(): readonly SegmentView[] {
     return [...this.closed, this.active];
   }
@@ -138,5 +140,5 @@ export class LogState {
 }
 
 export function nothingUnsynced(): Unsynced {
-  return { contentBytes: 0, active: false, sealed: [], sideFiles: [], epochs: false, folder: false };
+  return { contentBytes: 0, active: false, sealed: [], sideFiles: [], epochs: false, directory: false };
 }

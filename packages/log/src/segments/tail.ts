@@ -1,37 +1,40 @@
-// The newest batches of all logs in memory, up to a number of bytes; the oldest leave first, whosever they are. Followers and tailing
-// consumers are served from here without a read of the disk. Nothing else is known here: no files, no damage, no log start.
+// The tail cache: the newest batches of all logs, evicted oldest first. It serves followers and
+// caught-up consumers without disk reads.
 //
-// Batches are copied in and copied out. Kept as they come they would be thousands of buffers that outlive the young generation, and the
-// collector would mark the whole heap for every few megabytes of appends: the copy costs 0.1 s/GB, that cost more than all else of an append.
+// Batches are copied in and out, at 0.1 s/GB. Keeping the original buffers would promote thousands
+// of them to the old generation, and the resulting full GCs cost more than the rest of an append.
 
 import type { Offset } from "@varve/model";
 import type { ReadResult } from "../log.ts";
 
-/** Slots of a ring when it begins; a power of two, as all their sizes are. */
+/** The initial ring size. Ring sizes are always powers of two. */
 const slotsMin = 16;
-/** The memory comes in pieces of this size, each when the ring first reaches it: an idle broker holds none. */
+/** Slabs are allocated on first use, so an idle broker holds none. */
 const slabBytesMax = 1_048_576;
 
-/** The memory that all logs of a broker share for their tails: one ring of bytes. Positions count all bytes that ever went in. */
+/** A ring buffer shared by all logs. Positions count every byte ever added, and do not wrap. */
 export class TailPool {
   readonly bytesMax: number;
   readonly #slabBytes: number;
   readonly #slabs: Uint8Array[] = [];
   /** Where the next batch goes. */
   #end = 0;
-  /** Whose batch came when, oldest first: a ring of `count` entries from `head`, with the position of each. */
+  /** Each batch's owner and position, oldest first: a ring of `#count` entries from `#head`. */
   #owners: (LogTail | undefined)[] = new Array<LogTail | undefined>(slotsMin).fill(undefined);
   #positions: number[] = new Array<number>(slotsMin).fill(0);
   #head = 0;
   #count = 0;
 
-  /** @param bytesMax rounded down to whole pieces; 0 keeps nothing. */
+  /** @param bytesMax rounded down to whole slabs; 0 disables the cache. */
   constructor(bytesMax: number) {
     this.#slabBytes = Math.min(slabBytesMax, bytesMax);
     this.bytesMax = bytesMax === 0 ? 0 : bytesMax - (bytesMax % this.#slabBytes);
   }
 
-  /** Copies a batch of `owner` (at most `bytesMax`) in, over the oldest ones. @returns its position. */
+  /**
+   * Copies in a batch of at most `bytesMax`, evicting the oldest.
+   * @returns its position.
+   */
   put(owner: LogTail, batch: Uint8Array): number {
     const position = this.#end;
     this.#end += batch.length;
@@ -51,7 +54,7 @@ export class TailPool {
     return position;
   }
 
-  /** Copies what stands at `position` behind `at` into `target`. */
+  /** Copies `bytes` bytes from `position` to `target` at `at`. */
   copy(position: number, bytes: number, target: Uint8Array, at: number): void {
     for (let done = 0; done < bytes; ) {
       const slab = this.#slab(position + done);
@@ -89,10 +92,10 @@ export class TailPool {
   }
 }
 
-/** The newest batches of one log, back to back up to its end. */
+/** One log's cached batches, contiguous up to its end. */
 export class LogTail {
   readonly #pool: TailPool;
-  /** A ring of `count` batches from `head`: position in the pool and size of each, and the offset behind it. */
+  /** Each batch's pool position, size and end offset: a ring of `#count` entries from `#head`. */
   #positions: number[] = [];
   #sizes: number[] = [];
   #ends: number[] = [];
@@ -110,10 +113,10 @@ export class LogTail {
     return this.#count === 0 ? undefined : this.#start;
   }
 
-  /** @param batch one whole batch at [base, end), where the last one ended. */
+  /** @param batch covers the offsets [base, end), directly after the previous batch. */
   add(batch: Uint8Array, base: number, end: number): void {
     if (batch.length > this.#pool.bytesMax) return this.clear();
-    // It may push out this log's own oldest ones.
+    // This may evict the log's own oldest batches.
     const position = this.#pool.put(this, batch);
     if (this.#count === this.#ends.length) this.#grow();
     const slot = (this.#head + this.#count) & (this.#ends.length - 1);
@@ -148,7 +151,7 @@ export class LogTail {
     return { kind: "batches", chunks: byteLength === 0 ? [] : [batches], byteLength, nextOffset: nextOffset as Offset };
   }
 
-  /** Called by the pool: the batch that was put at `position` is being overwritten, unless it was cut off before. */
+  /** Called by the pool before it overwrites `position`. That batch may already have been dropped. */
   evict(position: number): void {
     if (this.#count === 0 || this.#positions[this.#head] !== position) return;
     this.#start = this.#ends[this.#head]!;
@@ -161,8 +164,8 @@ export class LogTail {
     while (this.#count > 0 && this.#start < offset) this.evict(this.#positions[this.#head]!);
   }
 
-  /** Drops what lies at and above `end`, which is the end of a batch. */
-  cut(end: number): void {
+  /** Drops the batches at and above `end`, which must be a batch boundary. */
+  truncate(end: number): void {
     while (this.#count > 0 && this.#ends[(this.#head + this.#count - 1) & (this.#ends.length - 1)]! > end) this.#count -= 1;
   }
 
@@ -170,7 +173,7 @@ export class LogTail {
     this.#count = 0;
   }
 
-  /** The first batch that ends behind `offset`. */
+  /** The index of the first batch that ends after `offset`. */
   #find(offset: number): number {
     let low = 0;
     let high = this.#count;

@@ -1,5 +1,5 @@
-// The largest time of a closed segment, as its time index says and its batches bear out. No checksum guards that file, and what it says
-// decides which records retention deletes and which a search passes by.
+// Reads a closed segment's max timestamp from its time index. The entry is verified against its
+// batch, because the index has no checksum and retention deletes data based on it.
 
 import type { Offset } from "@varve/model";
 import { lastOffsetOf, maxTimestampOf } from "@varve/record";
@@ -10,13 +10,13 @@ import type { ClosedSegment } from "./segment.ts";
 import { timeFormat } from "./sparse-index.ts";
 import type { LogState, SegmentView } from "./state.ts";
 
-/** -1 when it bears none. Asked once; then it is remembered. Worth nothing when `state.generation` has changed meanwhile. */
+/** Cached; -1 if no batch has a timestamp. Invalid if `state.generation` changed during the call. */
 export async function maxTimestampOfClosed(state: LogState, segment: ClosedSegment): Promise<number> {
   if (segment.maxTimestampMs !== undefined) return segment.maxTimestampMs;
   const { generation } = state;
   let entry = await lastTimeEntry(state, segment);
-  if (await isRefuted(state, segment, entry, generation)) {
-    await rebuildIndex(state, segment, timeFormat, "its last entry is not borne out by a batch");
+  if (await contradictsBatch(state, segment, entry, generation)) {
+    await rebuildIndex(state, segment, timeFormat, "its last entry does not match its batch");
     entry = await lastTimeEntry(state, segment);
   }
   const maxTimestampMs = segment.maxTimestampMs ?? entry?.timestampMs ?? -1;
@@ -25,15 +25,20 @@ export async function maxTimestampOfClosed(state: LogState, segment: ClosedSegme
 }
 
 /**
- * Whether the batch that an entry names does not bear its time; without any entry, whether the first batch bears one.
- * @param generation the state's when the index was asked. Once the log was cut, or files went, nothing is refuted: at the entry's offsets
- * stands nothing any more, which is no damage, or what was written since.
+ * Whether the entry disagrees with its batch or, without an entry, the first batch has a timestamp.
+ * @param generation the log's generation at the index lookup. If it has changed, the result is
+ * false, since the batch may have been removed or replaced.
  */
-export async function isRefuted(state: LogState, segment: SegmentView, entry: TimeEntry | undefined, generation: number): Promise<boolean> {
+export async function contradictsBatch(
+  state: LogState,
+  segment: SegmentView,
+  entry: TimeEntry | undefined,
+  generation: number,
+): Promise<boolean> {
   if (state.generation !== generation) return false;
   const result = await readFromDisk(state, (entry?.lastOffset ?? segment.base) as Offset, 1, segment.end);
   if (state.generation !== generation) return false;
-  // Damage says nothing of the entry, which may be the only way to what lies behind.
+  // Corrupt data does not disprove the entry, which may be the only way to reach later batches.
   if (result.kind === "damaged") return false;
   const batch = result.kind === "batches" ? result.chunks[0] : undefined;
   if (entry === undefined) return batch !== undefined && maxTimestampOf(batch, 0) >= 0;

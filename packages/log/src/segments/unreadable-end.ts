@@ -1,12 +1,12 @@
-// Offsets from which the disk gives back nothing up to the log's end. That may be a disk that is out of order for a moment, so no range goes
-// offline for it and every read tries again. Where it lasts, the log counts as damaged, and is copied anew if others have it.
+// Tracks read errors that extend to the log end. They may be transient, so no range goes offline.
+// If they persist, the log counts as corrupt and is repaired from other replicas.
 
-/** Reads have failed for so long, and none of what they wanted was read in between. Well below the 30 s that a client gives a request. */
+/** How long reads must keep failing. Well below a client's 30 s request timeout. */
 export const unreadableMsMax = 10_000;
-/** Two failures that lie further apart say nothing of the time between them. */
+/** Failures further apart than this are unrelated. */
 const unrelatedAfterMs = 60_000;
 
-/** Reads that have failed, of whichever readers: the lowest and the highest offset, the first and the latest time. */
+/** The offset range and time span of the failed reads. */
 interface Failures {
   readonly first: number;
   readonly last: number;
@@ -17,22 +17,26 @@ interface Failures {
 export class UnreadableEnd {
   #failures: Failures | undefined;
 
-  get lasts(): boolean {
+  get isPersistent(): boolean {
     return this.#failures !== undefined && this.#failures.untilMs - this.#failures.sinceMs >= unreadableMsMax;
   }
 
-  /** Nothing could be read from `offset` on. @param nowMs monotonic. @returns whether it is news that this lasts. */
+  /**
+   * Records a failed read.
+   * @param nowMs monotonic.
+   * @returns whether the failure just became persistent.
+   */
   failed(offset: number, nowMs: number): boolean {
-    if (this.lasts) return false;
+    if (this.isPersistent) return false;
     const known = this.#failures;
     this.#failures =
       known === undefined || nowMs - known.untilMs > unrelatedAfterMs
         ? { first: offset, last: offset, sinceMs: nowMs, untilMs: nowMs }
         : { first: Math.min(known.first, offset), last: Math.max(known.last, offset), sinceMs: known.sinceMs, untilMs: nowMs };
-    return this.lasts;
+    return this.isPersistent;
   }
 
-  /** The offsets in [from, end) were read from the disk, or are not in the log any more. */
+  /** Call when the offsets in [from, end) were read successfully, or removed from the log. */
   forget(from: number, end: number): void {
     if (this.#failures !== undefined && from <= this.#failures.last && this.#failures.first < end) this.#failures = undefined;
   }

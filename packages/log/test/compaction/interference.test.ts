@@ -63,7 +63,7 @@ test.each(actions)("a pass is safe against %s", async (_, action, expected) => {
       const pass = compact(opened.log).catch((error: unknown) => expect(error).toBeInstanceOf(ClusterError));
       await sleep(ports.clock, delayMs);
       await Promise.all([pass, action(opened, ports)]);
-      expect(opened.log.isDamaged).toBe(false);
+      expect(opened.log.isCorrupt).toBe(false);
     });
     world.kill("power");
     await world.run(async (ports) => {
@@ -81,7 +81,7 @@ test("a corrupt batch fails the pass and is reported, not compacted away", async
     const { log } = await filled(ports);
     world.disk.flipBit(segmentPath(directory, 8, "log"), 100);
     await expect(compact(log)).rejects.toThrow(CorruptionError);
-    expect(log.isDamaged).toBe(true);
+    expect(log.isCorrupt).toBe(true);
     await log.raiseLogStart(at(16));
     await compact(log);
     expect(await offsetsOf(log)).toEqual([21, 22, 23]);

@@ -5,7 +5,7 @@ import { ClusterError, codecs, partitionKey, type TopicConfig } from "@varve/mod
 import { DiskError, sleep } from "@varve/runtime";
 import { type DiskOnly, type MachinePorts, Random } from "@varve/sim";
 import { expect, test } from "vitest";
-import type { JournaledLog } from "../../src/journaled-log.ts";
+import type { JournaledLog } from "../../src/partition-log/journaled-log.ts";
 import { append, at, machine, partition } from "../harness.ts";
 import { batchOf, compact, compacted, type Entry, openLog, recordsIn, recordsOf, type Stored } from "./rig.ts";
 
@@ -47,7 +47,7 @@ class History {
   /** Recovers, checks, and compacts until exactly the live records remain. */
   async verify(ports: MachinePorts): Promise<void> {
     const { log } = await openLog(ports, this.#config, options);
-    assert(log.logEnd >= this.#durableEnd && log.logStart <= this.#deletedBelow && !log.isDamaged);
+    assert(log.logEnd >= this.#durableEnd && log.logStart <= this.#deletedBelow && !log.isCorrupt);
     this.#written.length = log.logEnd;
     await this.#check(log);
     do await sleep(ports.clock, 10);
@@ -103,7 +103,7 @@ function live(records: readonly Stored[]): Stored[] {
 async function retried(log: JournaledLog, work: () => Promise<unknown>): Promise<void> {
   await work().catch(async (error: unknown) => {
     if (!(error instanceof DiskError || error instanceof ClusterError)) throw error;
-    await log.makeRoom();
+    await log.resumeWrites();
     await work();
   });
 }

@@ -6,8 +6,8 @@ import { sleep } from "@varve/runtime";
 import type { MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
 import { KeyMap } from "../../src/compaction/key-map.ts";
-import type { JournaledLog } from "../../src/journaled-log.ts";
 import type { LogStore } from "../../src/log.ts";
+import type { JournaledLog } from "../../src/partition-log/journaled-log.ts";
 import { append, at, machine, partition } from "../harness.ts";
 import { batchesOf, compression, readAll } from "../segments/harness.ts";
 import { batchOf, compact, compacted, fill, offsetsOf, openLog, recordsIn, recordsOf } from "./rig.ts";
@@ -196,5 +196,5 @@ test("time lookups and the scrubber use the rewritten indexes", () =>
       expect(recordsIn(batchesOf(await log.findByTime(record.timestamp, log.logEnd)))).toEqual([record]);
     }
     while (!(await log.scrub(200)));
-    expect(log.isDamaged).toBe(false);
+    expect(log.isCorrupt).toBe(false);
   }));

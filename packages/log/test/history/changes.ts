@@ -1,8 +1,8 @@
-// The changes of logs that are under way: begun by a step, answered some time later, or refused. The model follows when one is answered.
+// Tracks in-flight log changes, and applies each to the model when it completes.
 
 import { ClusterError } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
-import { mayPass } from "../../src/disk-verdict.ts";
+import { isTransient } from "../../src/io/disk-errors.ts";
 import type { PartitionModel, Pending } from "./model.ts";
 
 /** Between two tries of a change that was refused. */
@@ -73,7 +73,7 @@ export class Changes {
       } catch (error) {
         if (isOver()) return;
         if (!(error instanceof ClusterError) || error.code !== "KAFKA_STORAGE_ERROR") throw error;
-        if (!mayBeRefused() && !mayPass(error.cause)) throw error;
+        if (!mayBeRefused() && !isTransient(error.cause)) throw error;
       }
       const outcome = outcomes[nextRefusal() % outcomes.length]!;
       if (outcome === "life-ends") endLife();

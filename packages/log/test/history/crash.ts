@@ -1,19 +1,20 @@
-// Runs a history through the deaths of a plan: life after life over one disk, each of which first holds what it finds against the promises.
+// Runs a history through a crash plan, checking the recovered logs against the model after each
+// restart.
 
 import { setImmediate } from "node:timers";
 import { DiskError, sleep } from "@varve/runtime";
 import { type Death, type DiskOnly, diskOnly, type MachinePorts, type Moment, Random, type SimMetrics } from "@varve/sim";
-import { mayPass } from "../../src/disk-verdict.ts";
+import { isTransient } from "../../src/io/disk-errors.ts";
 import type { JournalTuning } from "../../src/journal/tuning.ts";
 import type { LogStore, LogStoreOptions } from "../../src/log.ts";
-import { openLogStore } from "../../src/open-store.ts";
+import { openLogStore } from "../../src/store/open-store.ts";
+import { drawLooks } from "./background-reads.ts";
 import { scriptCompression } from "./batches.ts";
 import { Driver } from "./driver.ts";
 import { DriverState, idOf } from "./driver-state.ts";
-import { drawLooks } from "./looks.ts";
 import { Violation } from "./model.ts";
-import { beginRefusals, drawRefusals, endRefusals, isRefusing, type Refusals, refusalsOf } from "./refusals.ts";
 import { drawHistory, printHistory, type Step } from "./steps.ts";
+import { beginRefusals, drawRefusals, endRefusals, isRefusing, type Refusals, refusalsOf } from "./transient-faults.ts";
 
 /** What ends a life: a death at an effect, or none. */
 export interface PlannedDeath {
@@ -182,7 +183,7 @@ async function unlessDiskFails(opening: Promise<LogStore>, machine: DiskOnly): P
     return await opening;
   } catch (error) {
     if (error instanceof DiskError && error.kind === "io") return "failed";
-    if (isRefusing(machine) && mayPass(error)) return "refused";
+    if (isRefusing(machine) && isTransient(error)) return "refused";
     throw error;
   }
 }

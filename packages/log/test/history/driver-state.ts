@@ -1,4 +1,4 @@
-// What a history has come to, life after life: the models, the configurations, and where the steps stand.
+// The state of a history that outlives restarts: models, configs and progress.
 
 import { defaults, type PartitionId, type TopicConfig, topicConfigTable, toTopicId } from "@varve/model";
 import { PartitionModel } from "./model.ts";

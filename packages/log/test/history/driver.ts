@@ -1,19 +1,19 @@
-// Runs steps against a store and the model beside it, and holds them against each other at every step.
+// Applies each step to both the store and the model, and compares them.
 
 import type { Offset } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
-import type { JournaledLog } from "../../src/journaled-log.ts";
 import type { LogStore, PartitionLog } from "../../src/log.ts";
+import type { JournaledLog } from "../../src/partition-log/journaled-log.ts";
 import { segmentPath } from "../../src/segments/names.ts";
+import { Looks } from "./background-reads.ts";
 import { clientBatch, stampedBatch } from "./batches.ts";
 import { Changes } from "./changes.ts";
 import { type DriverState, idOf } from "./driver-state.ts";
-import { Looks } from "./looks.ts";
 import { type ModelProducer, type PartitionModel, type Pending, Violation } from "./model.ts";
-import { beginRefusals, endRefusals, isRefusing, type Spell } from "./refusals.ts";
 import type { Step } from "./steps.ts";
 import { SyncedFiles } from "./synced-files.ts";
+import { beginRefusals, endRefusals, isRefusing, type Spell } from "./transient-faults.ts";
 
 /** How often an append asks for room before it counts as hung. */
 const roomAsksMax = 200;
@@ -121,16 +121,18 @@ export class Driver {
     this.#looks.check();
     for (const [model, log] of this.#logs()) {
       if (model.pending !== undefined || log.offline !== undefined) continue;
-      const { marked, synced, durable, isJournaled, isEnding } = (log as JournaledLog).partition;
+      const { saved: marked, synced, durable, isJournaled, isTruncating } = (log as JournaledLog).partition;
       if (log.logEnd !== model.end) throw new Violation(`${model.name}: ends at ${log.logEnd}, the model at ${model.end}`);
-      if (isEnding) continue;
+      if (isTruncating) continue;
       this.#syncedFiles.check(model.name, log as JournaledLog);
       if (!isJournaled) continue;
       const ends = [marked, synced, durable].map(({ position }) => position.offset);
-      if (!(durable.covers >= synced.covers && synced.covers >= marked.covers))
-        throw new Violation(`${model.name}: J1 fails: covers ${marked.covers} ${synced.covers} ${durable.covers}`);
-      if (durable.covers === marked.covers && !(ends[0]! <= ends[1]! && ends[1]! <= ends[2]! && ends[2]! <= log.logEnd))
-        throw new Violation(`${model.name}: J1 fails: ${ends} ${log.logEnd} ${isJournaled}`);
+      if (!(durable.coveredLsn >= synced.coveredLsn && synced.coveredLsn >= marked.coveredLsn))
+        throw new Violation(
+          `${model.name}: recovery points are out of order: covers ${marked.coveredLsn} ${synced.coveredLsn} ${durable.coveredLsn}`,
+        );
+      if (durable.coveredLsn === marked.coveredLsn && !(ends[0]! <= ends[1]! && ends[1]! <= ends[2]! && ends[2]! <= log.logEnd))
+        throw new Violation(`${model.name}: recovery points are out of order: ${ends} ${log.logEnd} ${isJournaled}`);
     }
   }
 
@@ -168,7 +170,7 @@ export class Driver {
       this.#machine.disk.capacityBytes < 1e12 ||
       isRefusing(this.#machine) ||
       this.store.writeRefusal !== undefined ||
-      this.#logs().some(([, log]) => (log as JournaledLog).isRefused)
+      this.#logs().some(([, log]) => (log as JournaledLog).isBlocked)
     );
   }
 
@@ -193,7 +195,9 @@ export class Driver {
     const log = this.store.get(idOf(number));
     if (file !== "segment") this.#machine.disk.failNextSync(`journal/${file}`);
     else if (log !== undefined)
-      this.#machine.disk.failNextSync(segmentPath((log as JournaledLog).segments.folder, (log as JournaledLog).segments.activeBase, "log"));
+      this.#machine.disk.failNextSync(
+        segmentPath((log as JournaledLog).segments.directory, (log as JournaledLog).segments.activeBase, "log"),
+      );
   }
 
   #create(number: number, durability: "fsync" | "replicated"): void {
@@ -341,7 +345,7 @@ export class Driver {
     const bytes = Uint8Array.from(parts.flatMap((part) => [...part]));
     do if (!(await this.#room(model, log, bytes.length))) return;
     while (log.room(bytes.length) !== true);
-    const isWritten = this.store.writeRefusal === undefined && !(log as JournaledLog).isRefused;
+    const isWritten = this.store.writeRefusal === undefined && !(log as JournaledLog).isBlocked;
     try {
       log.appendAsFollower(bytes.slice());
     } catch (error) {

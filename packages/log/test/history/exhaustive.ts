@@ -1,5 +1,5 @@
-// Every death that a short history can meet: at each effect on the disk, before it, half done and after it, of the process, of the power, and
-// of both in a row; and for some of them the same again at every effect of the recovery that follows.
+// Enumerates crashes before, during and after each disk operation: process kill, power loss, or
+// both. Some are repeated at each operation of the following recovery.
 
 import type { Moment } from "@varve/sim";
 import { type Crashing, crashSeed, type PlannedDeath } from "./crash.ts";

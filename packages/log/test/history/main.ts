@@ -9,7 +9,7 @@ const failuresMax = flags.first ? 1 : 5;
 let failures = 0;
 let lives = 0;
 const counts = new Map<string, number>();
-const beganMs = performance.now();
+const startedMs = performance.now();
 let seed = first;
 process.on("uncaughtException", (error) => {
   console.error("uncaught at seed", seed, error);
@@ -26,7 +26,7 @@ for (; seed < first + seeds && failures < failuresMax; seed++) {
     console.error((error as Error).message, (error as Error).cause);
   }
 }
-const seconds = (performance.now() - beganMs) / 1000;
+const seconds = (performance.now() - startedMs) / 1000;
 if (flags.counts) console.log([...counts].map(([what, count]) => `${what} ${count}`).join("\n"));
 console.log(`histories: ${seed - first} seeds, ${lives} lives, ${failures} violations, ${Math.round((seed - first) / seconds)} seeds/s`);
 process.exitCode = failures > 0 ? 1 : 0;

@@ -1,5 +1,5 @@
-// The slow model of a data directory: for each partition a list of batches, and the promises that were made so far. After a crash it says
-// which logs may be found, and takes what was found for the truth from then on.
+// The reference model: each partition's batches and what was acked. After a crash it checks that
+// the recovered log is allowed, then adopts it.
 
 import type { PartitionLog } from "../../src/log.ts";
 import { equalBytes, joined, type StoredBatch, takeApart } from "./batches.ts";

@@ -1,7 +1,7 @@
-// What can happen to logs, as data: drawn from a seed, printed when a check fails, written by hand for the exhaustive tests.
+// Log operations as data: generated from a seed, or listed explicitly for the exhaustive tests.
 
 import type { Random } from "@varve/sim";
-import type { Spell } from "./refusals.ts";
+import type { Spell } from "./transient-faults.ts";
 
 /** One step; partitions are numbers from 0. A step that does not fit what it meets (a truncation of no log) is passed over. */
 export type Step =

@@ -1,7 +1,8 @@
-// What a log says is synced, held against the disk: a mark that is wrong costs nothing until the power goes, which it rarely does just then.
+// Checks recovery points against what the disk has synced, since a crash would rarely expose a
+// wrong one.
 
 import type { DiskOnly } from "@varve/sim";
-import type { JournaledLog } from "../../src/journaled-log.ts";
+import type { JournaledLog } from "../../src/partition-log/journaled-log.ts";
 import { segmentPath } from "../../src/segments/names.ts";
 import { Violation } from "./model.ts";
 
@@ -25,13 +26,13 @@ export class SyncedFiles {
    * they were before, until it moves again. @throws {Violation} when something below it would go with the power.
    */
   check(name: string, log: JournaledLog): void {
-    const { synced, endings } = log.partition;
+    const { synced, truncations: endings } = log.partition;
     const seen = this.#seen.get(log);
     if (seen?.synced === synced) return;
     this.#seen.set(log, { synced, endings });
     if ((seen?.endings ?? 0) !== endings) return;
     const { segmentBase, bytes } = synced.position;
-    const { folder } = log.segments;
+    const { directory: folder } = log.segments;
     for (const base of this.#basesOf(folder)) {
       if (base > segmentBase || base < (seen?.synced.position.segmentBase ?? 0)) continue;
       const path = segmentPath(folder, base, "log");

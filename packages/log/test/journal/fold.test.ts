@@ -1,23 +1,23 @@
-// Shows what the frames of a partition amount to: which place is trusted, which batches are written again, where the log begins.
+// How frames determine a log's trusted position, replayed appends and start offset.
 
 import type { Offset } from "@varve/model";
 import { expect, test } from "vitest";
-import { Fold, type KnownPartition, type Outcome } from "../../src/journal/fold.ts";
-import type { Frame, Mark } from "../../src/journal/frame.ts";
+import { Fold, type KnownPartition, type RecoveryPlan } from "../../src/journal/fold.ts";
+import type { Frame, RecoveryPoint } from "../../src/journal/frame.ts";
 
 const key = "AAAAAAAAAAAAAAAAAAAAAA-0";
 const offset = (value: number) => value as Offset;
-const fresh: KnownPartition = { incarnation: 1, mark: undefined, start: undefined };
-const mark = (end: number, covers: number): Mark => ({
+const fresh: KnownPartition = { incarnation: 1, recoveryPoint: undefined, start: undefined };
+const mark = (end: number, covers: number): RecoveryPoint => ({
   position: { offset: offset(end), segmentBase: offset(0), bytes: end * 100 },
-  covers,
+  coveredLsn: covers,
 });
 
 type Written =
   | { kind: "append" }
   | { kind: "truncate"; end: number }
   | { kind: "reset" | "start"; start: number }
-  | { kind: "mark"; mark: Mark }
+  | { kind: "mark"; mark: RecoveryPoint }
   | { kind: "create" | "drop" };
 
 /** Frames from lsn 2 on, all of one round. */
@@ -25,7 +25,7 @@ function fold(
   known: KnownPartition | undefined,
   frames: readonly Written[],
   firstLsn = 2,
-): { readonly fold: Fold; readonly outcome: Outcome | undefined } {
+): { readonly fold: Fold; readonly outcome: RecoveryPlan | undefined } {
   const folded = new Fold(new Map(known === undefined ? [] : [[key, known]]));
   frames.forEach((frame, index) => {
     const common = { lsn: firstLsn + index, round: 2, key };
@@ -35,7 +35,7 @@ function fold(
   return { fold: folded, outcome: folded.outcomes().get(key) };
 }
 
-test("without a frame or a mark the log is scanned from its beginning", () => {
+test("without frames or a recovery point, the log is scanned from its start", () => {
   expect(fold(fresh, []).outcome).toEqual({
     kind: "present",
     trusted: { kind: "offset", offset: 0 },
@@ -46,29 +46,33 @@ test("without a frame or a mark the log is scanned from its beginning", () => {
   });
 });
 
-test("appends behind the mark are written again, those that it covers are not", () => {
-  const { fold: folded, outcome } = fold({ ...fresh, mark: mark(5, 3) }, [{ kind: "append" }, { kind: "append" }, { kind: "append" }]);
+test("only appends after the recovery point are replayed", () => {
+  const { fold: folded, outcome } = fold({ ...fresh, recoveryPoint: mark(5, 3) }, [
+    { kind: "append" },
+    { kind: "append" },
+    { kind: "append" },
+  ]);
   expect(outcome).toMatchObject({ trusted: { kind: "position", position: { offset: 5 } }, isBounded: true, lastLsn: 4 });
   expect([2, 3, 4].map((lsn) => folded.redo().limit(key, lsn))).toEqual([undefined, undefined, Number.POSITIVE_INFINITY]);
 });
 
-test("a mark voids what it covers, not what was put between the sync and the mark", () => {
+test("appends queued between a sync and its mark frame stay live", () => {
   const { fold: folded, outcome } = fold(fresh, [{ kind: "append" }, { kind: "append" }, { kind: "mark", mark: mark(5, 2) }]);
   expect(outcome).toMatchObject({ trusted: { kind: "position", position: { offset: 5 } }, isBounded: true });
   expect([2, 3].map((lsn) => folded.redo().limit(key, lsn))).toEqual([undefined, Number.POSITIVE_INFINITY]);
 });
 
-test("where all is covered by a mark, what stands behind it is adopted", () => {
+test("without live frames, the tail after the recovery point is adopted", () => {
   expect(fold(fresh, [{ kind: "append" }, { kind: "mark", mark: mark(5, 2) }]).outcome).toMatchObject({ isBounded: false });
 });
 
-test("an older mark does not take the place of a newer one", () => {
-  const { outcome } = fold({ ...fresh, mark: mark(9, 1) }, [{ kind: "mark", mark: mark(5, 1) }]);
+test("an older recovery point does not replace a newer one", () => {
+  const { outcome } = fold({ ...fresh, recoveryPoint: mark(9, 1) }, [{ kind: "mark", mark: mark(5, 1) }]);
   expect(outcome).toMatchObject({ trusted: { position: { offset: 9 } } });
 });
 
-test("an append that a later truncation undid is gone, one that it left in part ends there", () => {
-  const { fold: folded, outcome } = fold({ ...fresh, mark: mark(5, 1) }, [
+test("a later truncation limits or cancels an append's replay", () => {
+  const { fold: folded, outcome } = fold({ ...fresh, recoveryPoint: mark(5, 1) }, [
     { kind: "append" },
     { kind: "append" },
     { kind: "truncate", end: 7 },
@@ -78,8 +82,8 @@ test("an append that a later truncation undid is gone, one that it left in part 
   expect([2, 3, 5].map((lsn) => folded.redo().limit(key, lsn))).toEqual([7, 7, Number.POSITIVE_INFINITY]);
 });
 
-test("a truncation below the mark is the new mark, and what came before it is not written again", () => {
-  const { fold: folded, outcome } = fold({ ...fresh, mark: mark(50, 1) }, [
+test("a truncation below the recovery point becomes the trusted end", () => {
+  const { fold: folded, outcome } = fold({ ...fresh, recoveryPoint: mark(50, 1) }, [
     { kind: "append" },
     { kind: "truncate", end: 20 },
     { kind: "append" },
@@ -88,8 +92,8 @@ test("a truncation below the mark is the new mark, and what came before it is no
   expect([2, 4].map((lsn) => folded.redo().limit(key, lsn))).toEqual([undefined, Number.POSITIVE_INFINITY]);
 });
 
-test("a reset makes everything before it void and moves both ends", () => {
-  const { fold: folded, outcome } = fold({ ...fresh, mark: mark(50, 1), start: { offset: offset(10), lsn: 1 } }, [
+test("a reset makes earlier frames obsolete and moves both ends", () => {
+  const { fold: folded, outcome } = fold({ ...fresh, recoveryPoint: mark(50, 1), start: { offset: offset(10), lsn: 1 } }, [
     { kind: "append" },
     { kind: "reset", start: 7 },
     { kind: "append" },
@@ -98,7 +102,7 @@ test("a reset makes everything before it void and moves both ends", () => {
   expect([2, 4].map((lsn) => folded.redo().limit(key, lsn))).toEqual([undefined, Number.POSITIVE_INFINITY]);
 });
 
-test("a log start only rises, but for a reset, and one that the checkpoint knows better is left alone", () => {
+test("only a reset lowers the log start, and a newer checkpoint wins", () => {
   expect(
     fold(fresh, [
       { kind: "start", start: 5 },
@@ -115,8 +119,8 @@ test("a raised log start alone does not say where the log ends", () => {
   expect(fold(fresh, [{ kind: "start", start: 5 }]).outcome).toMatchObject({ isBounded: false, trusted: { kind: "offset", offset: 0 } });
 });
 
-test("frames, marks and log starts of an earlier life of the same id are nothing to the new one", () => {
-  const known: KnownPartition = { incarnation: 6, mark: mark(80, 3), start: { offset: offset(40), lsn: 4 } };
+test("a recreated partition ignores the state of its previous incarnation", () => {
+  const known: KnownPartition = { incarnation: 6, recoveryPoint: mark(80, 3), start: { offset: offset(40), lsn: 4 } };
   const { fold: folded, outcome } = fold(known, [
     { kind: "append" },
     { kind: "truncate", end: 3 },
@@ -136,13 +140,13 @@ test("frames, marks and log starts of an earlier life of the same id are nothing
   expect([2, 7].map((lsn) => folded.redo().limit(key, lsn))).toEqual([undefined, Number.POSITIVE_INFINITY]);
 });
 
-test("a partition that was dropped is gone, whether its folder is still there or not", () => {
+test("a dropped partition is gone whether or not its directory remains", () => {
   expect(fold(fresh, [{ kind: "append" }, { kind: "drop" }]).outcome).toEqual({ kind: "gone" });
   const without = fold(undefined, [{ kind: "append" }, { kind: "drop" }, { kind: "create" }]).fold;
   expect([[...without.dropped], [...without.missing]]).toEqual([[key], []]);
 });
 
-test("frames of a partition that has neither a folder nor a drop say that its folder is missing", () => {
+test("frames without a directory or a drop mean that the partition is missing", () => {
   expect([...fold(undefined, [{ kind: "create" }, { kind: "append" }]).fold.missing]).toEqual([key]);
   expect([...fold(undefined, [{ kind: "create" }]).fold.missing]).toEqual([]);
 });

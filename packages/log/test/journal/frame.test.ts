@@ -1,4 +1,4 @@
-// Shows that a frame comes back as it was written, that its drawing is true, and that nothing else passes for one.
+// Journal frame encoding and validation.
 
 import { readFile } from "node:fs/promises";
 import { type Offset, partitionKey } from "@varve/model";
@@ -6,16 +6,16 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   appendFrameBytes,
-  claimAt,
   decodeFrame,
   type Frame,
   type FrameKind,
   frameHeaderBytes,
   frameKinds,
-  isSealed,
+  hasValidChecksum,
   joinedBatchBytesMin,
   partitionBytes,
   payloadBytes,
+  readFrameHeader,
   sealFrame,
   writeAppend,
   writeFrameHeader,
@@ -39,11 +39,11 @@ const frames: fc.Arbitrary<Frame> = fc
     fc.record({ kind: fc.constantFrom("reset" as const, "start" as const), start: offsets }),
     fc.record({
       kind: fc.constant("mark" as const),
-      mark: fc.record({ position: fc.record({ offset: offsets, segmentBase: offsets, bytes: offsets }), covers: offsets }),
+      recoveryPoint: fc.record({ position: fc.record({ offset: offsets, segmentBase: offsets, bytes: offsets }), coveredLsn: offsets }),
     }),
     fc.record({ kind: fc.constantFrom("create" as const, "drop" as const) }),
   )
-  .chain((frame) => lsns.map((lsn) => ({ ...frame, lsn, round: Math.max(1, lsn - 3), key: partitionKey(id) }) as Frame));
+  .chain((frame) => lsns.map((lsn) => ({ ...frame, lsn, commit: Math.max(1, lsn - 3), key: partitionKey(id) }) as Frame));
 
 /** The frame as bytes, with `before` bytes of something else in front. */
 function written(frame: Frame, before = 0): Uint8Array {
@@ -53,18 +53,18 @@ function written(frame: Frame, before = 0): Uint8Array {
   if (frame.kind === "append") writeAppend(bytes, before, frame.segmentBase, frame.batches);
   else if (frame.kind === "truncate") writeTruncate(bytes, before, frame.end, frame.leaderEpoch);
   else if (frame.kind === "reset" || frame.kind === "start") writeOffset(bytes, before, frame.start);
-  else if (frame.kind === "mark") writeMark(bytes, before, frame.mark);
-  expect(sealFrame(bytes, before, generation, frame.round, scriptCompression)).toBe(before + length);
+  else if (frame.kind === "mark") writeMark(bytes, before, frame.recoveryPoint);
+  expect(sealFrame(bytes, before, generation, frame.commit, scriptCompression)).toBe(before + length);
   return bytes;
 }
 
 function read(bytes: Uint8Array, at = 0): Frame | undefined {
-  const claim = claimAt(bytes, at, generation, bytes.length - at);
-  if (claim === undefined || !isSealed(bytes, at, claim.length, scriptCompression)) return undefined;
+  const claim = readFrameHeader(bytes, at, generation, bytes.length - at);
+  if (claim === undefined || !hasValidChecksum(bytes, at, claim.length, scriptCompression)) return undefined;
   return decodeFrame(bytes, at, claim);
 }
 
-test("a frame of every kind comes back as it was written", () => {
+test("every kind of frame commit-trips", () => {
   fc.assert(
     fc.property(frames, fc.nat(200), (frame, before) => {
       expect(read(written(frame, before), before)).toEqual(frame);
@@ -72,12 +72,12 @@ test("a frame of every kind comes back as it was written", () => {
   );
 });
 
-test("the checksum of a frame is that of its bytes, however it was come by", () => {
+test("a combined checksum equals the checksum of the frame's bytes", () => {
   const sizes = fc.array(fc.constantFrom(20, 3_000, joinedBatchBytesMin, 20_000), { minLength: 1, maxLength: 5 });
   fc.assert(
     fc.property(sizes, fc.nat(50), (valueBytes, before) => {
       const batches = joined(valueBytes.map((bytes, at) => batchAt(at, { valueBytes: bytes })));
-      const frame: Frame = { kind: "append", lsn: 9, round: 9, key: partitionKey(id), segmentBase: 0 as Offset, batches };
+      const frame: Frame = { kind: "append", lsn: 9, commit: 9, key: partitionKey(id), segmentBase: 0 as Offset, batches };
       const bytes = written(frame, before);
       expect(new DataView(bytes.buffer).getUint32(before)).toBe(scriptCompression.crc32c(bytes.subarray(before + 4)));
     }),
@@ -85,8 +85,8 @@ test("the checksum of a frame is that of its bytes, however it was come by", () 
   );
 });
 
-test("every flipped bit makes it no frame", () => {
-  const frame: Frame = { kind: "truncate", lsn: 12, round: 10, key: partitionKey(id), end: 400 as Offset, leaderEpoch: 3 };
+test("any bit flip invalidates a frame", () => {
+  const frame: Frame = { kind: "truncate", lsn: 12, commit: 10, key: partitionKey(id), end: 400 as Offset, leaderEpoch: 3 };
   const bytes = written(frame);
   for (let bit = 0; bit < 8 * bytes.length; bit++) {
     bytes[bit >> 3]! ^= 1 << (bit & 7);
@@ -96,13 +96,13 @@ test("every flipped bit makes it no frame", () => {
   expect(read(bytes)).toEqual(frame);
 });
 
-test("a frame of another generation, or with another salt, is none of ours", () => {
-  const bytes = written({ kind: "drop", lsn: 12, round: 10, key: partitionKey(id) });
-  expect(claimAt(bytes, 0, { ...generation, number: 8 }, bytes.length)).toBeUndefined();
-  expect(claimAt(bytes, 0, { ...generation, salt: 1 }, bytes.length)).toBeUndefined();
+test("a frame with another generation or salt is ignored", () => {
+  const bytes = written({ kind: "drop", lsn: 12, commit: 10, key: partitionKey(id) });
+  expect(readFrameHeader(bytes, 0, { ...generation, number: 8 }, bytes.length)).toBeUndefined();
+  expect(readFrameHeader(bytes, 0, { ...generation, salt: 1 }, bytes.length)).toBeUndefined();
 });
 
-test("whatever bytes stand there, reading them as a frame neither throws nor finds one", () => {
+test("random bytes neither throw nor decode as a frame", () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: frameHeaderBytes, maxLength: 400 }), (bytes) => {
       expect(read(bytes)).toBeUndefined();
@@ -110,7 +110,7 @@ test("whatever bytes stand there, reading them as a frame neither throws nor fin
   );
 });
 
-test("the drawing at the head of the file says where each field stands", async () => {
+test("the layout table in frame.ts matches the encoder", async () => {
   const source = await readFile(new URL("../../src/journal/frame.ts", import.meta.url), "utf8");
   const drawn = new Map(
     [...source.matchAll(/^\/\/ {3,6}([0-9]+) {2}([a-zA-Z]+) +[a-z0-9]+ /gm)].map(([, byte, field]) => [field!, Number(byte)]),
@@ -121,14 +121,14 @@ test("the drawing at the head of the file says where each field stands", async (
     "generation",
     "salt",
     "lsn",
-    "round",
+    "commit",
     "topicId",
     "partition",
     "kind",
     "zero",
     "payload",
   ]);
-  const frame: Frame = { kind: "reset", lsn: 0x0102_0304_0506, round: 0x0102_0304_0501, key: partitionKey(id), start: 9 as Offset };
+  const frame: Frame = { kind: "reset", lsn: 0x0102_0304_0506, commit: 0x0102_0304_0501, key: partitionKey(id), start: 9 as Offset };
   const bytes = written(frame);
   const view = new DataView(bytes.buffer);
   const at = (field: string) => drawn.get(field)!;
@@ -137,7 +137,7 @@ test("the drawing at the head of the file says where each field stands", async (
   expect(view.getUint32(at("generation"))).toBe(generation.number);
   expect(view.getUint32(at("salt"))).toBe(generation.salt);
   expect(view.getBigInt64(at("lsn"))).toBe(BigInt(frame.lsn));
-  expect(view.getBigInt64(at("round"))).toBe(BigInt(frame.round));
+  expect(view.getBigInt64(at("commit"))).toBe(BigInt(frame.commit));
   expect(bytes.subarray(at("topicId"), at("partition"))).toEqual(partitionBytes(id).subarray(0, 16));
   expect(view.getInt32(at("partition"))).toBe(3);
   expect(bytes[at("kind")]).toBe(frameKinds.reset);

@@ -1,9 +1,10 @@
-// Shows that every flipped bit is found: in a segment at its place, with no loss but its own batch; in a side file without any loss.
+// A bit flip in a segment loses only its batch; one in a side file loses nothing.
 
 import { type Offset, toOffset } from "@varve/model";
 import type { MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
-import { createSegmentedLog, openSegmentedLog, type SegmentedLog } from "../../src/segments/segmented-log.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
+import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
 import { basesOf, batchAt, batchesOf, contextOf, folder, joined, machine, topicConfig } from "./harness.ts";
 
 const config = topicConfig({ "segment.bytes": 4096, "index.interval.bytes": 0 });
@@ -58,7 +59,7 @@ async function readOver(log: SegmentedLog): Promise<Reading> {
   return { bases, bytes: joined(batches), damage };
 }
 
-test("every flipped bit of a segment takes its own batch, is reported with file and position, and is never served", async () => {
+test("a bit flip in a segment is reported with file and position, and only its batch is withheld", async () => {
   const { run, disk } = machine();
   await run(async (ports) => {
     const batches = await build(ports);
@@ -76,7 +77,7 @@ test("every flipped bit of a segment takes its own batch, is reported with file 
           expect(bases, what).toEqual([0, 1, 2, 3, 4, 5, 6, 7].filter((base) => base !== index));
           expect(bytes, what).toEqual(joined(batches.filter((_, other) => other !== index)));
           // Found once, remembered: the next read does not go to the disk for it.
-          expect(log.damage.length, what).toBe(1);
+          expect(log.corruptRanges.length, what).toBe(1);
           await log.close();
           disk.flipBit(path, position + at, bit);
           flips += 1;
@@ -119,7 +120,7 @@ test("every flipped bit of a side file is harmless: all batches are served, and 
   });
 });
 
-test("a search by time that meets a damaged batch leaves everything behind it where it was", async () => {
+test("a timestamp search that hits a corrupt batch leaves later batches reachable", async () => {
   const { run, disk } = machine();
   await run(async (ports) => {
     const batches = await build(ports);

@@ -4,11 +4,11 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { toOffset } from "@varve/model";
 import { expect, test } from "vitest";
+import { createSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import { decodeEpochs, encodeEpochs } from "../../src/segments/epochs.ts";
 import { parseSegmentName, segmentPath } from "../../src/segments/names.ts";
 import { encodeProducerSnapshot } from "../../src/segments/producer-snapshot.ts";
 import { ProducerTable } from "../../src/segments/producers.ts";
-import { createSegmentedLog } from "../../src/segments/segmented-log.ts";
 import { GrowingIndex, offsetFormat, timeFormat } from "../../src/segments/sparse-index.ts";
 import { batchAt, compression, contextOf, folder, machine, topicConfig } from "./harness.ts";
 
@@ -38,7 +38,7 @@ function bytesIn(field: string): number {
 
 const view = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
-test("the drawing of Kafka's part of a snapshot is what stands in one", () => {
+test("Kafka's part of a snapshot matches the documented layout", () => {
   const rows = drawing("## Producer snapshots", "The file begins as Kafka's");
   expect(rows.map(({ at, bytes }) => [at, bytes])).toEqual([
     [0, 2],
@@ -58,7 +58,7 @@ test("the drawing of Kafka's part of a snapshot is what stands in one", () => {
   expect([snapshot.getBigInt64(36), snapshot.getInt32(44), snapshot.getBigInt64(48)]).toEqual([88n, -1, -1n]);
 });
 
-test("the drawings of our part of a snapshot, and of the restart point in it, are what stands in one", () => {
+test("the snapshot extension and restart point match the documented layout", () => {
   const ours = drawing("## Producer snapshots", "There Kafka's file ends");
   expect(ours.map(({ at, bytes }) => [at, bytes])).toEqual([
     [0, 2],
@@ -88,7 +88,7 @@ test("the drawings of our part of a snapshot, and of the restart point in it, ar
   expect(part.byteLength).toBe(3 + 64 + 12);
 });
 
-test("the entries of both indexes are as long as the page says", () => {
+test("index entries have the documented sizes", () => {
   for (const [name, format] of [
     [".index", offsetFormat],
     [".timeindex", timeFormat],
@@ -101,7 +101,7 @@ test("the entries of both indexes are as long as the page says", () => {
   expect([view(index.pending).getBigInt64(0), view(index.pending).getInt32(8)]).toEqual([1_700_000_000_001n, 12]);
 });
 
-test("the names of the page are the names on the disk", async () => {
+test("files have the documented names", async () => {
   const world = machine();
   await world.run(async (ports) => {
     await ports.disk.makeFolder(folder);
@@ -123,7 +123,7 @@ test("the names of the page are the names on the disk", async () => {
   for (const name of world.disk.folder(folder).names()) expect([...drawn]).toContain(shape(name));
 });
 
-test("only names of twenty digits and a known ending are a segment's", () => {
+test("a segment file name is twenty digits and a known suffix", () => {
   expect(segmentPath("p", 42, "log")).toBe("p/00000000000000000042.log");
   expect(parseSegmentName("00000000000000000042.timeindex")).toEqual({ offset: 42, suffix: "timeindex" });
   for (const name of ["42.log", "00000000000000000042.log.tmp", "00000000000000000042.cleaned", "99999999999999999999.log", "x", ""]) {
@@ -131,7 +131,7 @@ test("only names of twenty digits and a known ending are a segment's", () => {
   }
 });
 
-test("an epoch checkpoint that is not whole, or whose lines do not rise, is none", () => {
+test("an incomplete or unordered epoch checkpoint is rejected", () => {
   const entries = [
     { epoch: 0, startOffset: toOffset(0) },
     { epoch: 3, startOffset: toOffset(9_007_199_254_740_991) },

@@ -1,4 +1,4 @@
-// What the tests of segments share: a machine with nothing but a disk, batches by the few numbers that matter, and a folder of its own.
+// A simulated disk, a partition directory and batch builders for the segment tests.
 
 import { type Compression, defaults, type Offset, type TopicConfig, toOffset, topicConfigTable } from "@varve/model";
 import { BatchBuilder, baseOffsetOf, batchSize, lastOffsetOf, stampBatch } from "@varve/record";
@@ -7,7 +7,8 @@ import { nodeCompression } from "@varve/runtime/node";
 import { type DiskOnly, diskOnly, type MachinePorts } from "@varve/sim";
 import type { ReadResult } from "../../src/log.ts";
 import { createSegmentContext, type SegmentContext } from "../../src/segments/context.ts";
-import { createSegmentedLog, type SegmentedLog } from "../../src/segments/segmented-log.ts";
+import { createSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
+import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
 
 export const folder = "p";
 export const compression: Compression = nodeCompression;

@@ -1,13 +1,14 @@
-// One random history of one log beside the slow model: whatever is appended, rolled, cut, reset, raised, retained, closed, killed or robbed
-// of its power, the log holds what the model holds, and reads, searches, epochs and producers say the same.
+// Runs random operations and crashes on one log, comparing reads, searches, epochs and producer
+// state with the model.
 
 import { type Offset, toOffset } from "@varve/model";
 import { baseOffsetOf } from "@varve/record";
 import { type DiskOnly, type MachinePorts, Random } from "@varve/sim";
 import { expect } from "vitest";
 import { createSegmentContext, type SegmentContext } from "../../src/segments/context.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import type { LogPosition, Trusted } from "../../src/segments/position.ts";
-import { createSegmentedLog, openSegmentedLog, type SegmentedLog } from "../../src/segments/segmented-log.ts";
+import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
 import { batchAt, batchesOf, compression, endOf, folder, joined, machine, topicConfig } from "./harness.ts";
 import { ModelLog } from "./model.ts";
 
@@ -15,8 +16,8 @@ const livesPerSeed = 6;
 const stepsPerLife = 25;
 
 /** Where a history ends a life, and how the next one takes it up. */
-type Ending = "close" | "kill-adopt" | "kill-cut" | "power-adopt" | "power-cut";
-const endings: readonly Ending[] = ["close", "kill-adopt", "kill-cut", "power-adopt", "power-cut"];
+type Truncation = "close" | "kill-adopt" | "kill-cut" | "power-adopt" | "power-cut";
+const endings: readonly Truncation[] = ["close", "kill-adopt", "kill-cut", "power-adopt", "power-cut"];
 
 export class History {
   readonly seed: number;
@@ -105,7 +106,7 @@ export class History {
     this.closed = true;
   }
 
-  async open(ports: MachinePorts, ending: Ending): Promise<SegmentedLog> {
+  async open(ports: MachinePorts, ending: Truncation): Promise<SegmentedLog> {
     const { model, mark } = this;
     const below = this.cutBelowMark;
     const trusted: Trusted = this.closed
@@ -130,7 +131,7 @@ export class History {
   }
 
   async cutToTrusted(log: SegmentedLog): Promise<void> {
-    await log.cut(log.logEnd);
+    await log.truncate(log.logEnd);
     // Until the next sync what was cut may come back.
     this.cutSinceMark = true;
     const { start } = this.model;
@@ -197,12 +198,12 @@ export class History {
     } else if (kind < 71) {
       const end = random.integer(model.start, model.end + 2);
       this.trace.push(`cut ${end}`);
-      const boundary = model.cutEnd(end);
-      expect(await log.cutEnd(toOffset(end))).toBe(boundary);
+      const boundary = model.truncatedEnd(end);
+      expect(await log.truncatedEnd(toOffset(end))).toBe(boundary);
       this.cutSinceMark ||= boundary < model.end;
       // The truncation's frame is durable before the file is cut.
       if (boundary < this.mark!.position.offset) this.cutBelowMark = toOffset(Math.min(boundary, this.cutBelowMark ?? boundary));
-      expect(await log.cut(toOffset(end))).toBe(boundary);
+      expect(await log.truncate(toOffset(end))).toBe(boundary);
       model.cut(end);
       if (boundary < this.mark!.position.offset && random.chance(0.5)) await this.sync(log);
     } else if (kind < 73) {
@@ -336,6 +337,6 @@ export class History {
     expect(joined(got)).toEqual(joined(wanted.map(({ bytes }) => bytes)));
     this.checkEpochs(log);
     this.checkProducers(log);
-    expect(log.damage).toEqual([]);
+    expect(log.corruptRanges).toEqual([]);
   }
 }

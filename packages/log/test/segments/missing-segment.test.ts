@@ -1,8 +1,8 @@
-// Shows that a search by time does not step over a segment that is missing; cluster seed 431 of the simulation did.
+// A timestamp search does not skip over a missing segment.
 
 import { toOffset } from "@varve/model";
 import { expect, test } from "vitest";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/segmented-log.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import { batchAt, contextOf, folder, machine, topicConfig } from "./harness.ts";
 
 const config = topicConfig({});
@@ -12,7 +12,7 @@ const timeOf = (offset: number) => 1_000 * (offset + 1);
 test.each([
   ["the oldest segment", 0],
   ["a segment in the middle", 3],
-])("where %s is missing, a search for a time in it answers the damage", async (_, base) => {
+])("if %s is missing, a search for a timestamp in it reports corruption", async (_, base) => {
   await machine().run(async (ports) => {
     await ports.disk.makeFolder(folder);
     const before = await createSegmentedLog(contextOf(ports), folder, config, zero);
@@ -26,7 +26,7 @@ test.each([
     const log = await openSegmentedLog(contextOf(ports), folder, config, { kind: "position", position }, zero);
     const resumeAt = toOffset(base + 3);
     expect(await log.findByTime(timeOf(base + 1), log.logEnd)).toMatchObject({ kind: "damaged", from: base, resumeAt });
-    expect(log.isDamaged).toBe(true);
+    expect(log.isCorrupt).toBe(true);
     expect(await log.findByTime(timeOf(7), log.logEnd, resumeAt)).toMatchObject({ kind: "batches", nextOffset: 8 });
   });
 });

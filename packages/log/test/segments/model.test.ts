@@ -1,4 +1,4 @@
-// Shows by random histories that a log cannot be told from the slow model.
+// Compares a log with the reference model on random histories.
 
 import { test } from "vitest";
 import { History } from "./history.ts";
@@ -16,7 +16,6 @@ async function playAll(deathsIn: number): Promise<void> {
   }
 }
 
-test(`a log and the slow model agree over ${seeds} histories that are killed or lose their power between two operations`, () => playAll(0));
+test(`a log matches the model over ${seeds} histories that crash between operations`, () => playAll(0));
 
-test(`a log and the slow model agree over ${seeds} histories that die at any operation of the disk, also while they are taken up`, () =>
-  playAll(0.7));
+test(`a log matches the model over ${seeds} histories that crash at any disk operation, including recovery`, () => playAll(0.7));

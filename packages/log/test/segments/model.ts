@@ -1,4 +1,4 @@
-// The slow, obvious log: a list of batches and what was promised of them. The real one must be indistinguishable from it.
+// The reference model of a log: a list of batches and how far they are durable.
 
 import type { Offset } from "@varve/model";
 import { baseSequenceOf, lastOffsetOf, leaderEpochOf, maxTimestampOf, producerEpochOf, producerIdOf } from "@varve/record";
@@ -39,14 +39,14 @@ export class ModelLog {
     this.end = batch.end;
   }
 
-  cutEnd(end: number): number {
+  truncatedEnd(end: number): number {
     if (end >= this.end) return this.end;
     const straddling = this.batches.find((batch) => batch.base < end && end < batch.end);
     return Math.max(this.start, straddling?.base ?? end);
   }
 
   cut(end: number): void {
-    const boundary = this.cutEnd(end);
+    const boundary = this.truncatedEnd(end);
     if (boundary === this.end) return;
     this.batches = this.batches.filter((batch) => batch.end <= boundary);
     // A cut inside the batch that holds the log start leaves nothing at all.

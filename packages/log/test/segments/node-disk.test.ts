@@ -1,5 +1,4 @@
-// Shows on a real file system what the simulated disk showed: a log grows, rolls, is read, cut, closed, left and taken up again; and a bit
-// that flipped in its file is found.
+// Recovery and corruption detection on a real file system.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +7,7 @@ import { toOffset } from "@varve/model";
 import { nodeClock, nodeDisk } from "@varve/runtime/node";
 import { afterEach, expect, test } from "vitest";
 import { createSegmentContext, type SegmentContext } from "../../src/segments/context.ts";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/segmented-log.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import { basesOf, batchAt, compression, endOf, folder, joined, readAll, topicConfig } from "./harness.ts";
 
 const folders: string[] = [];
@@ -31,7 +30,7 @@ function contextIn(path: string): SegmentContext {
   return createSegmentContext(ports, { tailBytesMax: 0, openFilesMax: 2, producerExpiryMs: 86_400_000, checkpointIntervalBytes: 20_000 });
 }
 
-test("a log that was appended to, synced and left without a close is whole again, with and without its tail", async () => {
+test("a synced log reopens without a clean close, with and without its tail", async () => {
   const path = dataFolder();
   const context = contextIn(path);
   await context.ports.disk.makeFolder(folder);
@@ -55,7 +54,7 @@ test("a log that was appended to, synced and left without a close is whole again
 
   const clean = await openSegmentedLog(contextIn(path), folder, config, { kind: "all" }, zero);
   expect([clean.logEnd, clean.latestEpoch?.epoch]).toEqual([end, 2]);
-  expect(await clean.cut(mark.offset)).toBe(mark.offset);
+  expect(await clean.truncate(mark.offset)).toBe(mark.offset);
   await clean.sync();
   const kept = batches.filter((batch) => endOf(batch) <= mark.offset);
   expect(joined(await readAll(clean, 0, clean.logEnd))).toEqual(joined(kept));
@@ -65,7 +64,7 @@ test("a log that was appended to, synced and left without a close is whole again
   await clean.close();
 
   const cutting = await openSegmentedLog(contextIn(path), folder, config, { kind: "offset", offset: mark.offset }, toOffset(500));
-  expect(await cutting.cut(cutting.logEnd)).toBe(mark.offset);
+  expect(await cutting.truncate(cutting.logEnd)).toBe(mark.offset);
   await cutting.drop();
 });
 

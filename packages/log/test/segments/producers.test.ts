@@ -1,12 +1,12 @@
-// Shows what a producer's batch is to a log: new, sent before, or out of order; and that the state on disk is the state in memory.
+// Sequence validation, duplicate detection and producer snapshots.
 
 import { toOffset } from "@varve/model";
 import { buildEndTransactionMarker } from "@varve/record";
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import { decodeProducerSnapshot, encodeProducerSnapshot, type RestartPoint } from "../../src/segments/producer-snapshot.ts";
 import { ProducerTable, producerBatchesMax, producersMax } from "../../src/segments/producers.ts";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/segmented-log.ts";
 import { batchAt, compression, contextOf, folder, machine, topicConfig } from "./harness.ts";
 
 const dayMs = 86_400_000;
@@ -33,14 +33,14 @@ function producing(): {
   };
 }
 
-test("sequences that continue are new, also from any beginning", () => {
+test("consecutive sequences are accepted from any starting value", () => {
   const { send } = producing();
   expect(send(500, { records: 3 })).toBe("new");
   expect(send(503, { records: 2 })).toBe("new");
   expect(send(505)).toBe("new");
 });
 
-test("a batch that was sent before is known by its first and last sequence, and answered with its offsets", () => {
+test("a duplicate is matched by its sequence range and gets its original offsets", () => {
   const { send } = producing();
   for (const sequence of [0, 3, 6, 9, 12]) expect(send(sequence, { records: 3 })).toBe("new");
   expect(send(0, { records: 3 })).toBe("duplicate of 100 to 102");
@@ -49,7 +49,7 @@ test("a batch that was sent before is known by its first and last sequence, and 
   expect(send(13, { records: 2 })).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
 });
 
-test("a sequence that leaves a gap, or lies before what is remembered, is out of order", () => {
+test("a sequence gap, or a sequence older than the remembered batches, is out of order", () => {
   const { send } = producing();
   for (let sequence = 0; sequence <= producerBatchesMax; sequence++) expect(send(sequence)).toBe("new");
   expect(send(producerBatchesMax + 2)).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
@@ -57,14 +57,14 @@ test("a sequence that leaves a gap, or lies before what is remembered, is out of
   expect(send(1)).toBe("duplicate of 101 to 101");
 });
 
-test("behind the last sequence comes 0", () => {
+test("sequences wrap to 0", () => {
   const { send } = producing();
   expect(send(2 ** 31 - 2, { records: 4 })).toBe("new");
   expect(send(2)).toBe("new");
   expect(send(2 ** 31 - 2, { records: 4 })).toBe("duplicate of 100 to 103");
 });
 
-test("a newer epoch begins with 0, and then the older one is refused", () => {
+test("a newer epoch starts at sequence 0 and fences the older one", () => {
   const { send } = producing();
   expect(send(0)).toBe("new");
   expect(send(1, { epoch: 1 })).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
@@ -74,7 +74,7 @@ test("a newer epoch begins with 0, and then the older one is refused", () => {
   expect(send(0, { epoch: 1 })).toBe("duplicate of 101 to 101");
 });
 
-test("who has not written for long is a stranger; who writes in time is not, whatever the age of his records", () => {
+test("producers expire by write time, not by record timestamp", () => {
   const { send, table } = producing();
   expect(send(0, { nowMs: 0 })).toBe("new");
   expect(send(0, { nowMs: dayMs - 1 })).toBe("duplicate of 100 to 100");
@@ -129,7 +129,7 @@ const restart: RestartPoint = {
   ],
 };
 
-test("a snapshot gives back every producer's batches, and the restart point", () => {
+test("a snapshot restores every producer's batches and the restart point", () => {
   const { table, send } = producing();
   for (let sequence = 0; sequence < 12; sequence += 2) send(sequence, { records: 2, nowMs: 77 });
   table.note(batchAt(200, { producer: { id: 3, epoch: 2, baseSequence: 5 } }), 0, 77);
@@ -139,14 +139,14 @@ test("a snapshot gives back every producer's batches, and the restart point", ()
   }
 });
 
-test("a snapshot of producers with one batch each, at a segment's base, is Kafka's and nothing else", () => {
+test("a base snapshot with one batch per producer has no extension", () => {
   const { table } = producing();
   table.note(batchAt(200, { producer: { id: 3, epoch: 2, baseSequence: 5 } }), 0, 0);
   expect(encodeProducerSnapshot(table.all(), undefined, compression).length).toBe(10 + 46);
   expect(encodeProducerSnapshot([], undefined, compression).length).toBe(10);
 });
 
-test("no change of a snapshot's bytes, and no rubbish in its place, is taken for a snapshot", () => {
+test("a modified or random snapshot is rejected", () => {
   const { table, send } = producing();
   for (let sequence = 0; sequence < 3; sequence++) send(sequence);
   const snapshot = encodeProducerSnapshot(table.all(), restart, compression);
@@ -166,7 +166,7 @@ test("no change of a snapshot's bytes, and no rubbish in its place, is taken for
     expect(decodeProducerSnapshot(snapshot.slice(0, length), compression, 0)).toBeUndefined();
 });
 
-test("a snapshot whose checksum holds and whose counts do not is read as far as it goes, and no further", () => {
+test("a snapshot with a valid checksum but wrong counts is never read past its end", () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 4, maxLength: 300 }), (rest) => {
       const bytes = new Uint8Array(6 + rest.length);
@@ -183,7 +183,7 @@ test("a snapshot whose checksum holds and whose counts do not is read as far as 
   );
 });
 
-test("after a restart, too, the producer is forgotten first that has been silent for longest", async () => {
+test("eviction order survives a restart", async () => {
   const world = machine();
   await world.run(async (ports) => {
     await ports.disk.makeFolder(folder);

@@ -1,11 +1,12 @@
-// Shows what an opening reads and what it can do without: little after a kill, nothing after a close, and any side file may be rubbish.
+// Opening a log reads a bounded amount, and tolerates corrupt side files.
 
 import { toOffset } from "@varve/model";
 import type { MachinePorts } from "@varve/sim";
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import { batchBytesMax } from "../../src/segments/scan.ts";
-import { createSegmentedLog, openSegmentedLog, type SegmentedLog } from "../../src/segments/segmented-log.ts";
+import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
 import { basesOf, batchAt, contextOf, folder, joined, machine, readAll, topicConfig, watchReads } from "./harness.ts";
 
 const checkpointIntervalBytes = 50_000;
@@ -35,7 +36,7 @@ async function readsOf(
   return { log: await open({ ...ports, disk }), bytes };
 }
 
-test("after a kill an opening reads no more than lies behind the last checkpoint, however long the log is", async () => {
+test("after a crash, opening reads only the data after the last checkpoint", async () => {
   for (const logBytes of [200_000, 3_600_000]) {
     const world = machine();
     let mark = { offset: zero, segmentBase: zero, bytes: 0 };
@@ -58,7 +59,7 @@ test("after a kill an opening reads no more than lies behind the last checkpoint
   }
 });
 
-test("without any snapshot an opening reads all there is, and knows the same", async () => {
+test("without snapshots, a full scan restores the same state", async () => {
   const world = machine();
   let mark = { offset: zero, segmentBase: zero, bytes: 0 };
   await world.run(async (ports) => {
@@ -78,7 +79,7 @@ test("without any snapshot an opening reads all there is, and knows the same", a
   });
 });
 
-test("whatever stands in the side files, an opening does not fail, takes little memory, and serves every batch", async () => {
+test("a log with arbitrary side files opens in bounded memory and serves every batch", async () => {
   const world = machine();
   const batches: Uint8Array[] = [];
   await world.run(async (ports) => {
@@ -120,7 +121,7 @@ test("whatever stands in the side files, an opening does not fail, takes little 
   });
 });
 
-test("a length that no batch has is damage, and is not believed with memory", async () => {
+test("an impossible batch length is corruption, and is not allocated", async () => {
   const world = machine();
   await world.run(async (ports) => {
     await ports.disk.makeFolder(folder);
@@ -136,13 +137,13 @@ test("a length that no batch has is damage, and is not believed with memory", as
     const again = await openSegmentedLog(contextOf(watched), folder, config, { kind: "offset", offset: zero }, zero);
     const adopted = await again.adoptTail();
     expect(adopted.end).toBe(1);
-    expect(adopted.cutBecause).toContain("claims 2147483659 bytes");
+    expect(adopted.truncationReason).toContain("claims 2147483659 bytes");
     expect(largest).toBeLessThan(batchBytesMax);
     expect(world.disk.contents(path).length).toBe(batchAt(0).length);
   });
 });
 
-test("a segment that is missing, or shorter than the mark says, takes its offsets offline, and the log goes on behind", async () => {
+test("a missing or short segment takes only its own offsets offline", async () => {
   for (const loss of ["missing", "short"] as const) {
     const world = machine();
     let mark = { offset: zero, segmentBase: zero, bytes: 0 };
@@ -160,7 +161,7 @@ test("a segment that is missing, or shorter than the mark says, takes its offset
     await world.run(async (ports) => {
       if (loss === "missing") await ports.disk.unlink(path);
       const log = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), folder, config, { kind: "position", position: mark }, zero);
-      await log.cut(log.logEnd);
+      await log.truncate(log.logEnd);
       expect(log.logEnd).toBe(9);
       log.appendStamped(batchAt(9));
       const readable = loss === "missing" ? [0, 1, 2, 3, 4, 5, 9] : [0, 1, 2, 3, 4, 5, 6, 9];
@@ -181,7 +182,7 @@ test("a segment that is missing, or shorter than the mark says, takes its offset
   }
 });
 
-test("a bit that flipped below the mark, met while a log is taken up, costs its batch and not the log", async () => {
+test("a bit flip below the recovery point, found while opening, loses only its batch", async () => {
   const world = machine();
   let mark = { offset: zero, segmentBase: zero, bytes: 0 };
   const size = batchAt(0).length;

@@ -1,15 +1,16 @@
-// Shows how a log loses its oldest segments by age and size, how it is emptied, and how the scrub goes through it.
+// Retention by age and size, reset, and the scrub.
 
 import { toOffset } from "@varve/model";
 import type { DiskOnly } from "@varve/sim";
 import { expect, test } from "vitest";
-import { createSegmentedLog, openSegmentedLog, type SegmentedLog } from "../../src/segments/segmented-log.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
+import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
 import { basesOf, batchAt, contextOf, fill, folder, joined, logFiles, machine, readAll, topicConfig, withLog } from "./harness.ts";
 
 const zero = toOffset(0);
 const startMs = 1_700_000_000_000;
 
-test("retention by age takes whole segments from the front, below the high watermark, the active one last", async () => {
+test("retention by age deletes the oldest segments below the high watermark, the active one last", async () => {
   const config = topicConfig({ "retention.ms": 1_000, "segment.bytes": 4_096 });
   const use = async (log: SegmentedLog, world: DiskOnly) => {
     // Segments of two: newest records at +10, +500, +300 and +900 ms.
@@ -36,7 +37,7 @@ test("retention by age takes whole segments from the front, below the high water
   await withLog(use, config);
 });
 
-test("a segment whose file is gone is old enough to go", async () => {
+test("a segment whose file is missing counts as expired", async () => {
   const config = topicConfig({ "retention.ms": 1_000 });
   await machine().run(async (ports) => {
     await ports.disk.makeFolder(folder);
@@ -52,7 +53,7 @@ test("a segment whose file is gone is old enough to go", async () => {
   });
 });
 
-test("retention by size takes segments as long as the rest is no smaller than the bound", async () => {
+test("retention by size leaves at least retention.bytes", async () => {
   const size = batchAt(0).length;
   const use = async (log: SegmentedLog) => {
     for (let base = 0; base < 5; base++) {
@@ -96,27 +97,27 @@ test("a time index that claims a segment to be older than it is deletes nothing"
   });
 });
 
-test("the scrub reads all of the log in steps, reports damage once a round, and begins again", async () => {
+test("the scrub reads the log in steps, reports corruption once per pass, and starts over", async () => {
   const use = async (log: SegmentedLog, world: DiskOnly) => {
     const batches = await fill(log, 40);
     world.disk.flipBit(`${folder}/00000000000000000000.log`, batches[0]!.length + 70, 3);
     for (let round = 0; round < 2; round++) {
-      const steps: { readBytes: number; damagedRanges: number; roundDone: boolean }[] = [];
+      const steps: { readBytes: number; corruptRanges: number; reachedEnd: boolean }[] = [];
       do {
         steps.push(await log.scrubStep(700));
         expect(steps.length).toBeLessThan(100);
-      } while (!steps.at(-1)!.roundDone);
+      } while (!steps.at(-1)!.reachedEnd);
       expect(steps.reduce((sum, { readBytes }) => sum + readBytes, 0)).toBe(joined(batches).length - batches[1]!.length);
-      expect(steps.reduce((sum, { damagedRanges }) => sum + damagedRanges, 0)).toBe(1);
+      expect(steps.reduce((sum, { corruptRanges }) => sum + corruptRanges, 0)).toBe(1);
     }
-    expect(log.damage.map(({ from, resumeAt }) => [from, resumeAt])).toEqual([[1, 3]]);
+    expect(log.corruptRanges.map(({ from, resumeAt }) => [from, resumeAt])).toEqual([[1, 3]]);
     // Memory still has it as it was written.
     expect(basesOf(await log.read(toOffset(1), 1, log.logEnd))).toEqual([1]);
   };
   await withLog(use);
 });
 
-test("emptied, a log begins again where it is told, and nothing of before is left", async () => {
+test("a reset removes all state and restarts the log at the given offset", async () => {
   await withLog(async (log, world) => {
     await fill(log, 50);
     await log.sync();

@@ -1,11 +1,12 @@
-// Shows what one log on one disk does: it grows, rolls, is read from memory and disk, is cut, deleted, and opens again as it was.
+// Appending, rolling, reading, truncating, deleting and reopening one log.
 
 import { toOffset } from "@varve/model";
 import { batchSize } from "@varve/record";
 import { type DiskFile, sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
-import { createSegmentedLog, openSegmentedLog, type SegmentedLog } from "../../src/segments/segmented-log.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
+import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
 import {
   basesOf,
   batchAt,
@@ -40,7 +41,7 @@ test("what was appended over many segments is read back, byte for byte, from mem
   }
 });
 
-test("a log that was closed opens with all that it held, and reads no content for it", async () => {
+test("a cleanly closed log reopens without reading its batches", async () => {
   const { run } = machine();
   const kept: Uint8Array[] = [];
   await run(async (ports) => {
@@ -62,7 +63,7 @@ test("a log that was closed opens with all that it held, and reads no content fo
   });
 });
 
-test("a read gives the batch that holds its offset, none that reaches past its bound, and the first whatever its size", async () => {
+test("a read starts at the offset's batch, respects the bound, and may return one oversized batch", async () => {
   for (const tailBytesMax of [0, 1_000_000]) {
     const use = async (log: SegmentedLog) => {
       // Batches at 0, 1, 3, 6, 7, 9.
@@ -82,7 +83,7 @@ test("a read gives the batch that holds its offset, none that reaches past its b
   }
 });
 
-test("a segment ends by its size, by its age, and by its index; never when it is empty", async () => {
+test("a segment rolls by size, age or index size, but never while empty", async () => {
   await withLog(async (log) => {
     expect(log.mustRoll(10_000_000, Number.MAX_SAFE_INTEGER)).toBe(false);
     const batch = batchAt(0, { valueBytes: 2_000 });
@@ -128,7 +129,7 @@ test("a batch of several megabytes is written in pieces and read whole", async (
   await withLog(use, topicConfig(), { tailBytesMax: 0 });
 });
 
-test("offsets that run far past the base leave the index alone, and the next batch begins a segment", async () => {
+test("a relative offset overflow skips the index and rolls on the next append", async () => {
   const use = async (log: SegmentedLog) => {
     const wide = batchAt(0);
     // The last offset, as a batch of two billion records would have it; the header says so, nobody looks behind it.
@@ -152,7 +153,7 @@ function crc(bytes: Uint8Array): number {
   return compression.crc32c(bytes);
 }
 
-test("a young log is cut without an index being made anew: it has none that could be missing", async () => {
+test("truncating a log with no index file yet triggers no rebuild", async () => {
   const { run } = machine();
   const warnings: string[] = [];
   await run(async (ports) => {
@@ -161,13 +162,13 @@ test("a young log is cut without an index being made anew: it has none that coul
     const log = await createSegmentedLog(contextOf({ ...ports, logger }), folder, topicConfig({ "index.interval.bytes": 200 }), zero);
     await fill(log, 100);
     const end = toOffset(log.logEnd - 1);
-    expect(await log.cut(end)).toBeLessThanOrEqual(end);
+    expect(await log.truncate(end)).toBeLessThanOrEqual(end);
     await log.close();
   });
   expect(warnings).toEqual([]);
 });
 
-test("a read that is under way when the log is cut tells of the log before or after it, and of nothing else", async () => {
+test("a read that races with a truncation sees the log before or after it", async () => {
   const use = async (log: SegmentedLog, _: unknown, { clock }: MachinePorts) => {
     const before = await fill(log, 60);
     const end = log.logEnd;
@@ -176,7 +177,7 @@ test("a read that is under way when the log is cut tells of the log before or af
       return log.read(toOffset(offset), 5_000, toOffset(end));
     };
     const reading = Promise.all(Array.from({ length: end }, (__, offset) => readAt(offset, (offset % 20) * 0.1)));
-    await log.cut(toOffset(30));
+    await log.truncate(toOffset(30));
     const replacement = batchAt(30, { epoch: 1, fill: 0xee });
     log.appendStamped(replacement);
     const after = [...before.filter((batch) => endOf(batch) <= 30), replacement];
@@ -197,7 +198,7 @@ test("a read that is under way when the log is cut tells of the log before or af
   await withLog(use, small, { tailBytesMax: 0 });
 });
 
-test("no more files are open for reading than may be, and what is evicted is opened again", async () => {
+test("read handles are bounded, and evicted files are reopened", async () => {
   const world = machine();
   await world.run(async (ports) => {
     await ports.disk.makeFolder(folder);
@@ -235,7 +236,7 @@ test("no more files are open for reading than may be, and what is evicted is ope
   });
 });
 
-test("deleted, a log leaves no file and no folder", async () => {
+test("a dropped log leaves no files or directory", async () => {
   await withLog(async (log, world) => {
     await fill(log, 50);
     const syncing = log.sync();
@@ -245,11 +246,11 @@ test("deleted, a log leaves no file and no folder", async () => {
   });
 });
 
-test("two changes of one end of a log at once are an error of ours", async () => {
+test("concurrent changes to the same end violate an invariant", async () => {
   await withLog(async (log) => {
     await fill(log, 5);
     const rolling = log.roll();
-    await expect(log.cut(zero)).rejects.toThrowError("two changes of the log's end at once");
+    await expect(log.truncate(zero)).rejects.toThrowError("two changes of the log's end at once");
     expect(() => log.appendStamped(batchAt(log.logEnd))).toThrowError("two changes of the log's end at once");
     await rolling;
   });

@@ -1,15 +1,15 @@
-// Shows what a sync answers while the log goes on, and what a full disk does to a log.
+// Syncs that overlap with other operations, and a full disk.
 
 import { toOffset } from "@varve/model";
 import { DiskError, sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { temporarySuffix } from "../../src/segments/names.ts";
-import { createSegmentedLog, openSegmentedLog } from "../../src/segments/segmented-log.ts";
+import { temporarySuffix } from "../../src/io/files.ts";
+import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import { basesOf, batchAt, contextOf, fill, folder, joined, machine, readAll, small, topicConfig, watchOpens, withLog } from "./harness.ts";
 
 const zero = toOffset(0);
 
-test("a sync answers with the end at its call, and with a cut's end when the log was cut meanwhile", async () => {
+test("a sync returns the log end at its call, or lower after a concurrent truncation", async () => {
   await withLog(async (log) => {
     await fill(log, 10);
     const end = log.logEnd;
@@ -17,7 +17,7 @@ test("a sync answers with the end at its call, and with a cut's end when the log
     await fill(log, 3);
     expect((await syncing).offset).toBe(end);
     expect(log.isDirty).toBe(true);
-    const [later, cut] = [log.sync(), log.cut(toOffset(7))];
+    const [later, cut] = [log.sync(), log.truncate(toOffset(7))];
     expect(await cut).toBe(7);
     expect((await later).offset).toBeLessThanOrEqual(end + 6);
     expect(await log.sync()).toEqual(log.position);
@@ -25,7 +25,7 @@ test("a sync answers with the end at its call, and with a cut's end when the log
   });
 });
 
-test("an answer to a second sync waits for the first one's files", async () => {
+test("a second sync waits for the first one's files", async () => {
   const world = machine();
   await world.run(async (ports) => {
     await ports.disk.makeFolder(folder);
@@ -50,7 +50,7 @@ test("an answer to a second sync waits for the first one's files", async () => {
   });
 });
 
-test("behind a sync that was refused the next one still waits for one that began before it", async () => {
+test("a sync still waits for an earlier one when a sync between them failed", async () => {
   const world = machine();
   await world.run(async (ports) => {
     await ports.disk.makeFolder(folder);
@@ -90,7 +90,7 @@ test("behind a sync that was refused the next one still waits for one that began
   });
 });
 
-test("syncs that overlap write the leader epochs one after the other, and the later one last", async () => {
+test("overlapping syncs write the epoch checkpoint in order", async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const world = machine(seed);
     await world.run(async (ports) => {
@@ -107,7 +107,7 @@ test("syncs that overlap write the leader epochs one after the other, and the la
   }
 });
 
-test("a full disk fails the append and nothing else: cut back, the log goes on where it was", async () => {
+test("a full disk fails only the append, and the log continues after a truncation", async () => {
   const world = machine();
   await world.run(async (ports) => {
     await ports.disk.makeFolder(folder);
@@ -119,7 +119,7 @@ test("a full disk fails the append and nothing else: cut back, the log goes on w
     expect([log.logEnd, log.hasResidue]).toEqual([1, true]);
     expect(basesOf(await log.read(zero, 1_000, log.logEnd))).toEqual([0]);
     expect(() => log.appendStamped(batchAt(1))).toThrowError("neither adopted nor cut");
-    expect(await log.cut(log.logEnd)).toBe(1);
+    expect(await log.truncate(log.logEnd)).toBe(1);
     expect(world.disk.contents(`${folder}/00000000000000000000.log`).length).toBe(batchAt(0).length);
     world.disk.capacityBytes += 10_000;
     log.appendStamped(refused);
@@ -128,7 +128,7 @@ test("a full disk fails the append and nothing else: cut back, the log goes on w
   });
 });
 
-test("closed after an append that failed, a log opens as it was before that append", async () => {
+test("a failed append leaves no trace after close and reopen", async () => {
   const world = machine();
   await world.run(async (ports) => {
     await ports.disk.makeFolder(folder);
@@ -145,7 +145,7 @@ test("closed after an append that failed, a log opens as it was before that appe
   });
 });
 
-test("a roll that the full disk stops is tried again, and the log is none the worse", async () => {
+test("a roll can be retried after a full disk", async () => {
   const world = machine();
   await world.run(async (ports) => {
     await ports.disk.makeFolder(folder);
@@ -166,7 +166,7 @@ test("a roll that the full disk stops is tried again, and the log is none the wo
   });
 });
 
-test("a side file that its sync finds no room for is no failure of the disk: it is written anew with the next sync", async () => {
+test("running out of space in a side file's fsync is transient", async () => {
   const world = machine();
   await world.run(async (ports) => {
     let refusals = 0;

@@ -1,4 +1,4 @@
-// What the memory of the newest batches shows: which are in it, whose leave first, and that what was read stays what it was.
+// The tail cache: reads, eviction and truncation.
 
 import { expect, test } from "vitest";
 import { LogTail, TailPool } from "../../src/segments/tail.ts";
@@ -31,7 +31,7 @@ test("batches are read back to back, from the one that holds the offset, as far 
   expect(tail.read(9, 1_000, 1_000)).toBeUndefined();
 });
 
-test("the oldest batches leave first, whosever they are", () => {
+test("the oldest batches are evicted first, across all logs", () => {
   const pool = new TailPool(10);
   const [one, other] = [new LogTail(pool), new LogTail(pool)];
   one.add(batch(4, 1), 0, 1);
@@ -53,7 +53,7 @@ test("what was read does not change when its batch is overwritten", () => {
   expect(read?.chunks).toEqual([batch(4, 1)]);
 });
 
-test("a batch that is larger than the memory empties the log's tail, and the next one begins it anew", () => {
+test("a batch larger than the cache clears the log's tail", () => {
   const tail = new LogTail(new TailPool(4));
   tail.add(batch(4, 1), 0, 1);
   tail.add(batch(5, 2), 1, 2);
@@ -62,11 +62,11 @@ test("a batch that is larger than the memory empties the log's tail, and the nex
   expect(bytesRead(tail, 2)).toEqual([3]);
 });
 
-test("a cut drops the batches behind it, and those that follow take their offsets", () => {
+test("a truncation drops later batches, and new ones reuse their offsets", () => {
   const pool = new TailPool(12);
   const [one, other] = [new LogTail(pool), new LogTail(pool)];
   for (const value of [1, 2, 3]) one.add(batch(2, value), value - 1, value);
-  one.cut(1);
+  one.truncate(1);
   one.add(batch(2, 4), 1, 2);
   expect(bytesRead(one, 0)).toEqual([1, 1, 4, 4]);
   // The places of the cut ones are overwritten in their turn without touching what took their offsets.
@@ -77,7 +77,7 @@ test("a cut drops the batches behind it, and those that follow take their offset
   expect(bytesRead(other, 0)).toEqual([5, 5, 5, 5, 5, 5, 5, 5, 6, 6, 6, 6]);
 });
 
-test("batches that straddle the pieces of the memory, and its end, come back whole", () => {
+test("batches that span slabs or wrap around are read intact", () => {
   const tail = new LogTail(new TailPool(3 * 1_048_576));
   const sizes = [700_000, 700_000, 1_600_000, 900_000, 2_000_000];
   sizes.forEach((size, at) => {
@@ -90,7 +90,7 @@ test("batches that straddle the pieces of the memory, and its end, come back who
   expect(tail.read(3, 10_000_000, 10)?.byteLength).toBe(2_900_000);
 });
 
-test("a memory of no bytes keeps nothing", () => {
+test("a cache of size 0 keeps nothing", () => {
   const tail = new LogTail(new TailPool(0));
   tail.add(batch(1, 1), 0, 1);
   expect(tail.start).toBeUndefined();

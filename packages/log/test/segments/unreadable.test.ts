@@ -1,10 +1,11 @@
-// Shows that a sector which the disk cannot read any more takes the batches in it, and nothing else.
+// An unreadable sector loses only the batches in it.
 
 import { toOffset } from "@varve/model";
 import { DiskError, sleep } from "@varve/runtime";
 import { sectorBytes, soundDisk } from "@varve/sim";
 import { describe, expect, test } from "vitest";
-import { openSegmentedLog, type SegmentedLog } from "../../src/segments/segmented-log.ts";
+import { openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
+import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
 import { basesOf, batchAt, contextOf, folder, topicConfig, withLog } from "./harness.ts";
 
 const config = topicConfig({ "segment.bytes": 40_000, "index.interval.bytes": 4_000 });
@@ -49,7 +50,7 @@ function placeOf({ file, position }: { readonly file: string; readonly position:
 const all = Array.from({ length: 2 * batchesPerSegment }, (_, offset) => offset);
 
 describe("a sector that cannot be read", () => {
-  test("takes the batches that lie in it, with file and position; all others are served", async () => {
+  test("takes only its batches offline, and is reported with file and position", async () => {
     await withLog(
       async (log, { disk }, ports) => {
         const bytes = await fillTwo(log);
@@ -84,7 +85,7 @@ describe("a sector that cannot be read", () => {
     );
   });
 
-  test("next to another one in the next segment is stepped over like it", async () => {
+  test("is skipped together with an adjacent one in the next segment", async () => {
     await withLog(
       async (log, { disk }) => {
         const bytes = await fillTwo(log);
@@ -102,7 +103,7 @@ describe("a sector that cannot be read", () => {
     );
   });
 
-  test("at the end of the log, with nothing behind it to go on with, is a read that failed", async () => {
+  test("fails the read if nothing readable follows it", async () => {
     await withLog(
       async (log, { disk }) => {
         const bytes = await fillTwo(log);
@@ -111,7 +112,7 @@ describe("a sector that cannot be read", () => {
         const lastReadable = toOffset(batchesPerSegment + last - 1);
         expect(basesOf(await log.read(lastReadable, 100_000, log.logEnd))).toEqual([lastReadable]);
         await expect(log.read(toOffset(batchesPerSegment + last), 100_000, log.logEnd)).rejects.toMatchObject({ kind: "unreadable" });
-        expect(log.damage).toEqual([]);
+        expect(log.corruptRanges).toEqual([]);
         await log.roll();
         log.appendStamped(batchAt(log.logEnd));
         const result = await log.read(toOffset(batchesPerSegment + last), 100_000, log.logEnd);
@@ -153,12 +154,12 @@ describe("a sector that cannot be read", () => {
     );
   });
 
-  test("keeps a truncation from reaching into what could not be read", async () => {
+  test("fails a truncation into the unreadable range", async () => {
     await withLog(
       async (log, { disk }) => {
         const bytes = await fillTwo(log);
         disk.spoil(segments[1], 2 * bytes);
-        await expect(log.cut(toOffset(batchesPerSegment + 3))).rejects.toMatchObject({ kind: "unreadable" });
+        await expect(log.truncate(toOffset(batchesPerSegment + 3))).rejects.toMatchObject({ kind: "unreadable" });
         expect(log.logEnd).toBe(2 * batchesPerSegment);
       },
       config,
@@ -167,7 +168,7 @@ describe("a sector that cannot be read", () => {
   });
 });
 
-test("a log whose end cannot be read counts as damaged after 10 s, and no longer once it was read", async () => {
+test("a log whose end is unreadable counts as corrupt after 10 s, until a read succeeds", async () => {
   await withLog(
     async (log, { disk }, { clock }) => {
       await fillTwo(log);
@@ -177,12 +178,12 @@ test("a log whose end cannot be read counts as damaged after 10 s, and no longer
       for (const pauseMs of [0, 9_900, 100]) {
         await sleep(clock, pauseMs);
         await expect(read()).rejects.toMatchObject({ kind: "unreadable" });
-        verdicts.push(log.isDamaged);
+        verdicts.push(log.isCorrupt);
       }
       expect(verdicts).toEqual([false, false, true]);
       disk.faults = soundDisk;
       expect(basesOf(await read())).toEqual([12, 13]);
-      expect(log.isDamaged).toBe(false);
+      expect(log.isCorrupt).toBe(false);
     },
     config,
     { tailBytesMax: 0 },
@@ -206,14 +207,14 @@ test.each([
       if (isReadBetween) await log.read(toOffset(16), 1, log.logEnd);
       await sleep(clock, pauseMs);
       await failAt(22);
-      expect(log.isDamaged).toBe(isDamaged);
+      expect(log.isCorrupt).toBe(isDamaged);
     },
     config,
     { tailBytesMax: 0 },
   );
 });
 
-test("an index that is rebuilt on a full disk serves its readers all the same", async () => {
+test("an index rebuilt on a full disk still serves reads", async () => {
   await withLog(
     async (log, { disk }, ports) => {
       await fillTwo(log);
@@ -226,7 +227,7 @@ test("an index that is rebuilt on a full disk serves its readers all the same", 
   );
 });
 
-test("a disk that reads nothing for a while is no damage: the read fails, and the same read later succeeds", async () => {
+test("a temporary read outage is not recorded as corruption", async () => {
   await withLog(
     async (log, { disk }) => {
       await fillTwo(log);
@@ -234,7 +235,7 @@ test("a disk that reads nothing for a while is no damage: the read fails, and th
       for (const offset of [0, batchesPerSegment, 2 * batchesPerSegment - 1])
         await expect(log.read(toOffset(offset), 10_000, log.logEnd)).rejects.toBeInstanceOf(DiskError);
       disk.faults = soundDisk;
-      expect(log.damage).toEqual([]);
+      expect(log.corruptRanges).toEqual([]);
       expect(await readOver(log)).toEqual({ bases: all, damage: [] });
     },
     config,

@@ -1,0 +1,121 @@
+// Reads and writes the checkpoint files: Kafka's text format with extra columns (hence version 1)
+// and a checksum, since a wrong recovery point would truncate acked data. Format:
+// docs/formats/data-directory.md.
+
+import { type Compression, CorruptionError, type Offset, type PartitionId, partitionKey, toTopicId } from "@varve/model";
+import type { Disk } from "@varve/runtime";
+import { readTextFile, replaceTextFile } from "../io/text-file.ts";
+import type { Generation, RecoveryPoint } from "../journal/frame.ts";
+
+export const recoveryPointFile = "recovery-point-offset-checkpoint";
+export const logStartFile = "log-start-offset-checkpoint";
+
+/** The content of the recovery point checkpoint. */
+export interface RecoveryCheckpoint {
+  /** The generation that writes the journal after this checkpoint. */
+  readonly generation: Generation;
+  /** All frames below this LSN are obsolete, and no new frame is numbered below it. */
+  readonly floorLsn: number;
+  readonly recoveryPoints: ReadonlyMap<string, PartitionRecoveryPoint>;
+}
+
+export interface PartitionRecoveryPoint extends RecoveryPoint {
+  readonly id: PartitionId;
+}
+
+/** A log start offset as of an LSN. */
+export interface LogStartPoint {
+  readonly id: PartitionId;
+  readonly offset: Offset;
+  readonly lsn: number;
+}
+
+const encoder = new TextEncoder();
+
+export function render(version: number, head: readonly string[], lines: readonly string[], compression: Compression): string {
+  const body = `${[String(version), String(lines.length), ...head, ...lines].join("\n")}\n`;
+  return `${body}crc32c ${compression.crc32c(encoder.encode(body)).toString(16).padStart(8, "0")}\n`;
+}
+
+interface Parsed {
+  readonly head: readonly number[];
+  readonly rows: readonly { readonly id: PartitionId; readonly numbers: readonly number[] }[];
+}
+
+/** @throws {CorruptionError} unless `text` is intact output of `render`. */
+export function parse(
+  path: string,
+  text: string,
+  columns: { readonly head: number; readonly row: number },
+  compression: Compression,
+): Parsed {
+  const fail = (problem: string): never => {
+    throw new CorruptionError(path, 0, problem);
+  };
+  const lines = text.split("\n");
+  const checksumLine = lines.at(-2) ?? "";
+  const body = text.slice(0, Math.max(0, text.length - checksumLine.length - 1));
+  const checksum = compression.crc32c(encoder.encode(body)).toString(16).padStart(8, "0");
+  if (lines.at(-1) !== "" || checksumLine !== `crc32c ${checksum}`) fail("the checkpoint does not match its checksum");
+  if (lines[0] !== "1") fail(`the checkpoint has version ${JSON.stringify(lines[0])}; only version 1 is supported`);
+  const headLines = columns.head > 0 ? 1 : 0;
+  const content = lines.slice(2, -2);
+  if (content.length !== headLines + Number(lines[1]))
+    fail(`the checkpoint declares ${lines[1]} lines but has ${content.length - headLines}`);
+  const numbersOf = (words: readonly string[], count: number): readonly number[] => {
+    const numbers = words.map(Number);
+    if (numbers.length !== count || !numbers.every((number) => Number.isSafeInteger(number) && number >= 0))
+      fail(`"${words.join(" ")}" is not ${count} numbers`);
+    return numbers;
+  };
+  return {
+    head: headLines === 0 ? [] : numbersOf(content[0]!.split(" "), columns.head),
+    rows: content.slice(headLines).map((line) => {
+      const [topicId, ...words] = line.split(" ");
+      const [partition, ...numbers] = numbersOf(words, columns.row + 1);
+      return { id: { topicId: toTopicId(topicId ?? ""), partition: partition! }, numbers };
+    }),
+  };
+}
+
+/** Durable when it resolves. */
+export async function writeRecoveryPoints(disk: Disk, points: RecoveryCheckpoint, compression: Compression): Promise<void> {
+  const { generation, floorLsn } = points;
+  const lines = [...points.recoveryPoints.values()].map(
+    ({ id, position, coveredLsn }) =>
+      `${id.topicId} ${id.partition} ${position.offset} ${position.segmentBase} ${position.bytes} ${coveredLsn}`,
+  );
+  await replaceTextFile(disk, recoveryPointFile, render(1, [`${generation.number} ${generation.salt} ${floorLsn}`], lines, compression));
+}
+
+/**
+ * @returns undefined if the file is missing.
+ * @throws {CorruptionError}
+ */
+export async function readRecoveryPoints(disk: Disk, compression: Compression): Promise<RecoveryCheckpoint | undefined> {
+  const text = await readTextFile(disk, recoveryPointFile);
+  if (text === undefined) return undefined;
+  const { head, rows } = parse(recoveryPointFile, text, { head: 3, row: 4 }, compression);
+  const recoveryPoints = rows.map(({ id, numbers: [offset, segmentBase, bytes, coveredLsn] }): [string, PartitionRecoveryPoint] => [
+    partitionKey(id),
+    { id, position: { offset: offset as Offset, segmentBase: segmentBase as Offset, bytes: bytes! }, coveredLsn: coveredLsn! },
+  ]);
+  return { generation: { number: head[0]!, salt: head[1]! }, floorLsn: head[2]!, recoveryPoints: new Map(recoveryPoints) };
+}
+
+/** Durable when it resolves. */
+export async function writeLogStarts(disk: Disk, starts: Iterable<LogStartPoint>, compression: Compression): Promise<void> {
+  const lines = [...starts].map(({ id, offset, lsn }) => `${id.topicId} ${id.partition} ${offset} ${lsn}`);
+  await replaceTextFile(disk, logStartFile, render(1, [], lines, compression));
+}
+
+/**
+ * @returns an empty map if the file is missing.
+ * @throws {CorruptionError}
+ */
+export async function readLogStarts(disk: Disk, compression: Compression): Promise<ReadonlyMap<string, LogStartPoint>> {
+  const text = await readTextFile(disk, logStartFile);
+  if (text === undefined) return new Map();
+  const { rows } = parse(logStartFile, text, { head: 0, row: 2 }, compression);
+  return new Map(rows.map(({ id, numbers: [offset, lsn] }) => [partitionKey(id), { id, offset: offset as Offset, lsn: lsn! }]));
+}

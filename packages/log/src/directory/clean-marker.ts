@@ -1,0 +1,47 @@
+// The clean-shutdown marker, which lets the next startup skip recovery. It is durably removed
+// before the next journal write.
+
+import type { Compression } from "@varve/model";
+import type { Disk } from "@varve/runtime";
+import { unlinkIfExists } from "../io/files.ts";
+import { isUnreadable } from "../io/read-retries.ts";
+import { readTextFile, replaceTextFile } from "../io/text-file.ts";
+
+export const cleanMarkerFile = ".varve_cleanshutdown";
+
+export interface CleanMarker {
+  readonly generation: number;
+  readonly lastLsn: number;
+  /** An earlier crash has not been reported to the controller yet. See `LogStore.mayLackUnsynced`. */
+  readonly mayLackUnsynced: boolean;
+}
+
+const encoder = new TextEncoder();
+
+/** Durable when it resolves. */
+export async function writeCleanMarker(disk: Disk, marker: CleanMarker, compression: Compression): Promise<void> {
+  const { generation, lastLsn, mayLackUnsynced } = marker;
+  const body = `{"version":1,"generation":${generation},"lastLsn":${lastLsn},"mayLackUnsynced":${mayLackUnsynced}}`;
+  await replaceTextFile(disk, cleanMarkerFile, `${body}\n${compression.crc32c(encoder.encode(body))}\n`);
+}
+
+/**
+ * @returns undefined if the marker is missing, unreadable or corrupt; recovery then runs as after a
+ * crash.
+ */
+export async function readCleanMarker(disk: Disk, compression: Compression): Promise<CleanMarker | undefined> {
+  const text = await readTextFile(disk, cleanMarkerFile).catch((error: unknown) => {
+    if (isUnreadable(error)) return undefined;
+    throw error;
+  });
+  if (text === undefined) return undefined;
+  const [body, checksum] = text.split("\n");
+  const match = /^\{"version":1,"generation":([0-9]+),"lastLsn":([0-9]+),"mayLackUnsynced":(true|false)\}$/.exec(body!);
+  if (match === null || String(compression.crc32c(encoder.encode(body!))) !== checksum) return undefined;
+  return { generation: Number(match[1]), lastLsn: Number(match[2]), mayLackUnsynced: match[3] === "true" };
+}
+
+/** Durable once the data directory is synced. */
+export async function removeCleanMarker(disk: Disk): Promise<void> {
+  await unlinkIfExists(disk, cleanMarkerFile);
+}

@@ -1,0 +1,128 @@
+// Keeps high watermarks across restarts, so that a leader below min.insync.replicas can still serve
+// what was committed. The file is a hint: losing it only delays reads.
+
+import { CorruptionError, type Offset, type PartitionId, partitionKey } from "@varve/model";
+import { DiskError, type Ports, type Timer } from "@varve/runtime";
+import { isTransient } from "../io/disk-errors.ts";
+import { readTextFile, replaceTextFile } from "../io/text-file.ts";
+import type { LogStore, PartitionLog } from "../log.ts";
+import { parse, render } from "./checkpoint.ts";
+
+const fileName = "replication-offset-checkpoint";
+/** Source: Kafka's replica.high.watermark.checkpoint.interval.ms. */
+const intervalMs = 5_000;
+
+type CheckpointPorts = Pick<Ports, "clock" | "compression" | "disk" | "logger">;
+
+export interface HighWatermarkOptions {
+  readonly logs: Pick<LogStore, "get">;
+  /** The open replicas. A log that is not among them yet keeps its entry. */
+  readonly replicas: () => Iterable<{ readonly log: PartitionLog; readonly highWatermark: Offset }>;
+  readonly onDiskFailure: (error: Error) => void;
+}
+
+interface Entry {
+  readonly id: PartitionId;
+  readonly offset: number;
+  /** The leader epoch of the record before `offset`. */
+  readonly epoch: number;
+}
+
+export class HighWatermarkCheckpoint {
+  readonly #ports: CheckpointPorts;
+  readonly #options: HighWatermarkOptions;
+  readonly #entries: Map<string, Entry>;
+  #isDirty = false;
+  #timer: Timer;
+  #saving: Promise<void> | undefined;
+
+  /** Reads the checkpoint, and rewrites it periodically until `close`. */
+  static async open(ports: CheckpointPorts, options: HighWatermarkOptions): Promise<HighWatermarkCheckpoint> {
+    return new HighWatermarkCheckpoint(ports, options, await readEntries(ports));
+  }
+
+  private constructor(ports: CheckpointPorts, options: HighWatermarkOptions, entries: readonly Entry[]) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#entries = new Map(entries.map((entry) => [partitionKey(entry.id), entry]));
+    this.#timer = this.#schedule();
+  }
+
+  /**
+   * How far `log` is known to be committed. It may have been truncated or replaced since the
+   * checkpoint, but two logs with the same epoch at an offset are equal up to there (KIP-101).
+   */
+  restore(log: PartitionLog): Offset | undefined {
+    const entry = this.#entries.get(partitionKey(log.id));
+    if (entry === undefined) return undefined;
+    const end = log.endOfEpoch(entry.epoch);
+    return end?.epoch === entry.epoch ? (Math.min(entry.offset, end.endOffset) as Offset) : undefined;
+  }
+
+  /** Writes the final checkpoint. Call it after the replicas have stopped, before the logs close. */
+  async close(): Promise<void> {
+    this.#timer.cancel();
+    await this.#saving;
+    await this.#save();
+  }
+
+  #schedule(): Timer {
+    return this.#ports.clock.setTimer(intervalMs, () => {
+      this.#timer = this.#schedule();
+      this.#saving ??= this.#save().finally(() => {
+        this.#saving = undefined;
+      });
+    });
+  }
+
+  async #save(): Promise<void> {
+    const { disk, compression } = this.#ports;
+    this.#collect();
+    if (!this.#isDirty) return;
+    const lines = [...this.#entries.values()].map(({ id, offset, epoch }) => `${id.topicId} ${id.partition} ${offset} ${epoch}`);
+    try {
+      await replaceTextFile(disk, fileName, render(1, [], lines, compression));
+      this.#isDirty = false;
+    } catch (error) {
+      if (isTransient(error)) return;
+      if (!(error instanceof DiskError)) throw error;
+      this.#options.onDiskFailure(error);
+    }
+  }
+
+  #collect(): void {
+    const { logs, replicas } = this.#options;
+    for (const [key, { id }] of this.#entries) if (logs.get(id) === undefined) this.#entries.delete(key);
+    for (const { log, highWatermark: offset } of replicas()) {
+      const epoch = offset > log.logStart ? epochBefore(log, offset) : undefined;
+      const key = partitionKey(log.id);
+      const saved = this.#entries.get(key);
+      if (epoch === undefined || (saved?.offset === offset && saved.epoch === epoch)) continue;
+      this.#entries.set(key, { id: log.id, offset, epoch });
+      this.#isDirty = true;
+    }
+  }
+}
+
+function epochBefore(log: PartitionLog, offset: Offset): number | undefined {
+  let epoch = log.latestEpoch?.epoch;
+  while (epoch !== undefined) {
+    const previous = log.endOfEpoch(epoch - 1);
+    if (previous === undefined || previous.endOffset < offset) break;
+    epoch = previous.epoch;
+  }
+  return epoch;
+}
+
+async function readEntries({ disk, compression, logger }: CheckpointPorts): Promise<readonly Entry[]> {
+  try {
+    const text = await readTextFile(disk, fileName);
+    if (text === undefined) return [];
+    const { rows } = parse(fileName, text, { head: 0, row: 2 }, compression);
+    return rows.map(({ id, numbers: [offset, epoch] }) => ({ id, offset: offset!, epoch: epoch! }));
+  } catch (error) {
+    if (!(error instanceof CorruptionError) && !isTransient(error)) throw error;
+    logger.warn("ignoring an unreadable high watermark checkpoint", { error });
+    return [];
+  }
+}

@@ -1,0 +1,88 @@
+// Lists and removes the partition directories of a data directory.
+
+import { type PartitionId, partitionKey, type TopicId } from "@varve/model";
+import { type Clock, type Disk, DiskError } from "@varve/runtime";
+import { unlinkIfExists } from "../io/files.ts";
+import { isCorruption, readWithRetries } from "../io/read-retries.ts";
+import { partitionDirectoryPattern } from "./identity.ts";
+import { partitionMetadataFile, readPartitionMetadata } from "./partition-metadata.ts";
+
+/** A complete partition directory. */
+export interface FoundPartition {
+  readonly id: PartitionId;
+  /** Also the directory's name. */
+  readonly key: string;
+  readonly incarnation: number;
+}
+
+export interface PartitionDirectories {
+  readonly found: readonly FoundPartition[];
+  /** Directories whose creation or deletion was interrupted. */
+  readonly incomplete: readonly string[];
+}
+
+/** @returns undefined unless `name` is `<topic id>-<partition>`. */
+export function parseDirectoryName(name: string): PartitionId | undefined {
+  const match = partitionDirectoryPattern.exec(name);
+  return match === null ? undefined : { topicId: match[1] as TopicId, partition: Number(match[2]) };
+}
+
+/**
+ * @throws {CorruptionError} for a corrupt partition.metadata. With peers, it counts as incomplete
+ * instead.
+ */
+export async function listPartitionDirectories(
+  { clock, disk }: { readonly clock: Clock; readonly disk: Disk },
+  hasPeers: boolean,
+): Promise<PartitionDirectories> {
+  const found: FoundPartition[] = [];
+  const incomplete: string[] = [];
+  for (const name of await disk.list("")) {
+    const id = parseDirectoryName(name);
+    if (id === undefined) continue;
+    const incarnation = await readWithRetries(clock, () => readPartitionMetadata(disk, name, id)).catch((error: unknown) => {
+      if (!hasPeers || !isCorruption(error)) throw error;
+      return undefined;
+    });
+    if (incarnation === undefined) incomplete.push(name);
+    else found.push({ id, key: partitionKey(id), incarnation });
+  }
+  return { found, incomplete };
+}
+
+/** Deletes the directory and its files, if it exists. Durable once the data directory is synced. */
+export async function removePartitionDirectory(disk: Disk, directory: string): Promise<void> {
+  try {
+    for (const name of await disk.list(directory)) await unlinkIfExists(disk, `${directory}/${name}`);
+    await disk.syncFolder(directory);
+    await disk.removeFolder(directory);
+  } catch (error) {
+    if (!(error instanceof DiskError) || error.kind !== "not-found") throw error;
+  }
+}
+
+/** Removes partition.metadata, after which the directory can only be deleted or recreated. */
+export async function markDirectoryIncomplete(disk: Disk, directory: string): Promise<void> {
+  await unlinkIfExists(disk, `${directory}/${partitionMetadataFile}`);
+}
+
+/** Whether the directory has a non-empty segment, which an interrupted creation never leaves. */
+export async function holdsRecords(disk: Disk, directory: string): Promise<boolean> {
+  for (const name of await listIfExists(disk, directory)) {
+    if (!name.endsWith(".log")) continue;
+    const file = await disk.open(`${directory}/${name}`, "read");
+    const { size } = file;
+    await file.close();
+    if (size > 0) return true;
+  }
+  return false;
+}
+
+async function listIfExists(disk: Disk, directory: string): Promise<readonly string[]> {
+  try {
+    return await disk.list(directory);
+  } catch (error) {
+    if (!(error instanceof DiskError) || error.kind !== "not-found") throw error;
+    return [];
+  }
+}

@@ -1,0 +1,84 @@
+// File operations: bounded whole-file reads, atomic replacement, and calls that tolerate a missing
+// file.
+
+import { type Disk, DiskError, type DiskFile } from "@varve/runtime";
+import { unlessUnreadable } from "./partial-read.ts";
+
+/** Marks a replacement file that is still being written. Deleted after a crash. */
+export const temporarySuffix = ".tmp";
+
+/** @returns undefined if the file is missing or exceeds `bytesMax`. */
+export async function readSmallFile(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {
+  const file = await unlessMissing(disk.open(path, "read"));
+  if (file === undefined) return undefined;
+  try {
+    if (file.size > bytesMax) return undefined;
+    const bytes = new Uint8Array(file.size);
+    return bytes.subarray(0, await file.read(bytes, 0));
+  } finally {
+    await file.close();
+  }
+}
+
+/** Like `readSmallFile`, for files that can be rebuilt: an unreadable one counts as missing. */
+export async function readSideFile(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {
+  const bytes = await unlessUnreadable(readSmallFile(disk, path, bytesMax));
+  return bytes instanceof DiskError ? undefined : bytes;
+}
+
+/**
+ * Creates or replaces a file by rename; the caller syncs the directory. With `sync`, power loss
+ * leaves the old or the new content. Without it, the reader must be able to detect garbage.
+ */
+export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array, sync: boolean): Promise<void> {
+  const temporary = path + temporarySuffix;
+  await unlinkIfExists(disk, temporary);
+  const file = await disk.open(temporary, "create");
+  try {
+    if (bytes.length > 0) await file.write(bytes, 0);
+    if (sync) await file.sync();
+  } catch (error) {
+    // Even a failed fsync is transient here, because a retry rewrites the whole temporary file.
+    if (error instanceof DiskError && error.wantsRoom) throw new DiskError("no-space", path, error.message, { cause: error });
+    throw error;
+  } finally {
+    await file.close();
+  }
+  await disk.rename(temporary, path);
+}
+
+/** @returns whether the file existed. */
+export async function unlinkIfExists(disk: Disk, path: string): Promise<boolean> {
+  return (await unlessMissing(disk.unlink(path).then(() => true))) ?? false;
+}
+
+export async function syncIfExists(disk: Disk, path: string): Promise<void> {
+  const file = await unlessMissing(disk.open(path, "write"));
+  if (file === undefined) return;
+  try {
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+async function unlessMissing<Value>(call: Promise<Value>): Promise<Value | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof DiskError && error.kind === "not-found") return undefined;
+    throw error;
+  }
+}
+
+/** Opens a file for writing, creating or emptying it. */
+export async function createOrEmpty(disk: Disk, path: string): Promise<DiskFile> {
+  const file = await openOrCreate(disk, path);
+  if (file.size > 0) await file.truncate(0);
+  return file;
+}
+
+/** Opens a file for writing, keeping any content. */
+export async function openOrCreate(disk: Disk, path: string): Promise<DiskFile> {
+  return (await unlessMissing(disk.open(path, "write"))) ?? disk.open(path, "create");
+}

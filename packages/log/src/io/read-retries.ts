@@ -1,0 +1,28 @@
+// Retries a log's failed reads during startup, before treating the log as corrupt.
+
+import { CorruptionError } from "@varve/model";
+import { type Clock, DiskError, sleep } from "@varve/runtime";
+
+const triesMax = 3;
+const backoffMs = 1_000;
+
+/** @throws the last error from `read`. */
+export async function readWithRetries<Value>(clock: Clock, read: () => Promise<Value>): Promise<Value> {
+  for (let tries = 1; ; tries += 1) {
+    try {
+      return await read();
+    } catch (error) {
+      if (!isUnreadable(error) || tries === triesMax) throw error;
+      await sleep(clock, backoffMs);
+    }
+  }
+}
+
+/** Whether the error means that the log must be replicated again. */
+export function isCorruption(error: unknown): boolean {
+  return error instanceof CorruptionError || isUnreadable(error);
+}
+
+export function isUnreadable(error: unknown): boolean {
+  return error instanceof DiskError && error.kind === "unreadable";
+}

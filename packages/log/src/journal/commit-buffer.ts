@@ -1,0 +1,93 @@
+// The frames and waiters of one group commit. Two buffers alternate: one collects while the other
+// is written. Their memory is reused.
+
+import type { Compression, Offset } from "@varve/model";
+import { alignCommit, type FrameKind, type Generation, type RecoveryPoint, sealFrame, writeFrameHeader } from "./frame.ts";
+import type { JournalPartition } from "./journal-partition.ts";
+
+/** The initial size, restored when the journal is idle. */
+export const commitBufferBytesMin = 65_536;
+
+/** A caller waiting for the commit to be durable. */
+export interface CommitWaiter {
+  readonly resolve: () => void;
+  readonly reject: (error: Error) => void;
+}
+
+export class CommitBuffer {
+  bytes: Uint8Array = new Uint8Array(commitBufferBytesMin);
+  length = 0;
+  frames = 0;
+  firstLsn = 0;
+  /** Batch bytes, excluding frame headers. */
+  batchBytes = 0;
+  /** Whether a commit is needed. Recovery points alone do not set this. */
+  isDue = false;
+  /** Control frames cannot be discarded, so they rule out a direct commit. */
+  hasControl = false;
+  /** Whether the recovery points must be written without delay. */
+  recoveryPointsAreDue = false;
+  /** Partitions that have a frame here, or whose durable end this commit advances. */
+  readonly members: JournalPartition[] = [];
+  readonly recoveryPoints: { readonly partition: JournalPartition; readonly recoveryPoint: RecoveryPoint }[] = [];
+  /** Log starts that take effect once the commit is durable. */
+  readonly starts: { readonly partition: JournalPartition; readonly offset: Offset; readonly lsn: number }[] = [];
+  readonly waiters: CommitWaiter[] = [];
+
+  /**
+   * Reserves a frame and writes its header; the caller writes the payload.
+   * @returns its position.
+   */
+  put(kind: FrameKind, partition: Uint8Array, lsn: number, frameBytes: number): number {
+    const at = this.length;
+    if (at + frameBytes > this.bytes.length) this.#grow(at + frameBytes);
+    if (this.frames === 0) this.firstLsn = lsn;
+    writeFrameHeader(this.bytes, at, kind, partition, lsn, frameBytes);
+    this.length = at + frameBytes;
+    this.frames++;
+    return at;
+  }
+
+  /** Adds `partition` to `members`. */
+  join(partition: JournalPartition): void {
+    if (partition.buffer === this) return;
+    partition.buffer = this;
+    partition.liveLsnBeforeBuffer = partition.liveLsn;
+    this.members.push(partition);
+  }
+
+  /**
+   * Completes all frames and pads them to a page boundary. A partial write to an uncached page
+   * would make the kernel read it first, blocking the event loop.
+   * @returns the bytes to write.
+   */
+  seal(generation: Generation, compression: Compression): Uint8Array {
+    for (let at = 0; at < this.length; ) at = sealFrame(this.bytes, at, generation, this.firstLsn, compression);
+    return this.bytes.subarray(0, alignCommit(this.length)).fill(0, this.length);
+  }
+
+  clear(): void {
+    this.length = 0;
+    this.frames = 0;
+    this.firstLsn = 0;
+    this.batchBytes = 0;
+    this.isDue = false;
+    this.hasControl = false;
+    this.recoveryPointsAreDue = false;
+    this.members.length = 0;
+    this.recoveryPoints.length = 0;
+    this.starts.length = 0;
+    this.waiters.length = 0;
+  }
+
+  /** Releases memory left over from large commits. */
+  shrink(): void {
+    if (this.length === 0 && this.bytes.length > commitBufferBytesMin) this.bytes = new Uint8Array(commitBufferBytesMin);
+  }
+
+  #grow(bytes: number): void {
+    const grown = new Uint8Array(Math.max(alignCommit(bytes), 2 * this.bytes.length));
+    grown.set(this.bytes.subarray(0, this.length));
+    this.bytes = grown;
+  }
+}

@@ -1,0 +1,100 @@
+// Detects a stalled disk while the slow commit is still running. An idle journal is not polled.
+
+import type { Failure } from "@varve/model";
+import type { Clock, Logger, Timer } from "@varve/runtime";
+
+/**
+ * A longer commit is a stall. SSD garbage collection or kernel writeback can delay a healthy fsync
+ * by a second or two. Added to `replica.lag.time.max.ms` (10 s), which the next leader needs to
+ * shrink the ISR, this stays well below a client's 30 s timeout.
+ */
+export const commitMsMax = 3_000;
+/**
+ * A stall ends after this long without a slow commit, so a flapping disk does not regain
+ * leadership.
+ */
+export const healthyMsMin = 10_000;
+export const pollIntervalMs = 250;
+
+export interface StallDetectorOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** `stall` has changed. */
+  readonly onStall: () => void;
+}
+
+export class StallDetector {
+  readonly #options: StallDetectorOptions;
+  #startedMs: number | undefined;
+  /**
+   * Polls during the current commit. Counting polls keeps a paused process from looking like a slow
+   * disk.
+   */
+  #polls = 0;
+  /** Polls since the last one that found a slow commit. */
+  #healthyPolls = 0;
+  #stall: Failure | undefined;
+  #timer: Timer | undefined;
+
+  constructor(options: StallDetectorOptions) {
+    this.#options = options;
+  }
+
+  /** The age of the current commit, including any wait for a journal file; 0 if idle. */
+  get commitMs(): number {
+    return this.#startedMs === undefined ? 0 : this.#options.clock.monotonicMs() - this.#startedMs;
+  }
+
+  get stall(): Failure | undefined {
+    return this.#stall;
+  }
+
+  /** Call when a commit starts, or starts waiting for a journal file. */
+  commitStarted(): void {
+    this.#startedMs ??= this.#options.clock.monotonicMs();
+    this.#schedulePoll();
+  }
+
+  /** Call when the commit is durable. */
+  commitEnded(): void {
+    this.#startedMs = undefined;
+    this.#polls = 0;
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #schedulePoll(): void {
+    this.#timer ??= this.#options.clock.setTimer(pollIntervalMs, () => {
+      this.#timer = undefined;
+      this.#poll();
+      if (this.#startedMs !== undefined || this.#stall !== undefined) this.#schedulePoll();
+    });
+  }
+
+  #poll(): void {
+    if (this.#startedMs !== undefined) this.#polls += 1;
+    this.#healthyPolls += 1;
+    // The first poll may come right after the commit started.
+    if ((this.#polls - 1) * pollIntervalMs >= commitMsMax) this.#reportStall();
+    else if (this.#stall !== undefined && this.#healthyPolls * pollIntervalMs >= healthyMsMin) this.#clearStall();
+  }
+
+  #reportStall(): void {
+    this.#healthyPolls = 0;
+    if (this.#stall !== undefined) return;
+    const message = `the disk is stalled: an fsync took longer than ${commitMsMax} ms`;
+    this.#stall = { code: "KAFKA_STORAGE_ERROR", message };
+    const { logger, onStall } = this.#options;
+    logger.warn("the disk is stalled; writes are waiting for fsync", { roundMs: this.commitMs });
+    onStall();
+  }
+
+  #clearStall(): void {
+    this.#stall = undefined;
+    const { logger, onStall } = this.#options;
+    logger.info("the disk is no longer stalled");
+    onStall();
+  }
+}

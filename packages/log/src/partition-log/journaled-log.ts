@@ -1,0 +1,484 @@
+// Implements `PartitionLog` on segments and the shared journal, ordering the writes to both so that
+// a crash at any point is recoverable.
+
+import { ClusterError, type Failure, InvariantError, type Offset, type PartitionId, partitionKey, type TopicConfig } from "@varve/model";
+import { checkKeys, lastOffsetDeltaOf, stampBatch, stampLogAppendTime } from "@varve/record";
+import { DiskError } from "@varve/runtime";
+import type { PassResources, PassResult } from "../compaction/pass.ts";
+import { isCompacted } from "../compaction/plan.ts";
+import { isTransient } from "../io/disk-errors.ts";
+import { Pins } from "../io/pins.ts";
+import { JournalPartition } from "../journal/journal-partition.ts";
+import type { AppendResult, CleaningProgress, EpochEnd, PartitionLog, ReadResult, ReplicaCleaning } from "../log.ts";
+import type { LogPosition } from "../segments/position.ts";
+import type { SegmentedLog } from "../segments/segmented-log.ts";
+import { FlushSchedule } from "./flush-schedule.ts";
+import { checkStamped, trimLeadingGap } from "./follower-batches.ts";
+import { LogLocks } from "./locks.ts";
+import type { JournaledLogOptions } from "./options.ts";
+import { PendingReads } from "./pending-reads.ts";
+import { Truncator } from "./truncator.ts";
+
+/** Rolled segments that may stay open awaiting their sync. A further roll syncs them first. */
+export const sealedFilesMax = 4;
+
+/** How a transient disk error during a change affects appends. */
+type ErrorPolicy = "block-appends" | "allow-appends";
+
+export class JournaledLog implements PartitionLog {
+  readonly id: PartitionId;
+  readonly partition: JournalPartition;
+  readonly segments: SegmentedLog;
+  readonly #options: JournaledLogOptions;
+  readonly #locks = new LogLocks();
+  #config: TopicConfig;
+  #highWatermark = 0 as Offset;
+  #listener: (() => void) | undefined;
+  #offline: Failure | undefined;
+  /** Blocks appends until any partial write is removed and any pending truncation is finished. */
+  #blockedBy: DiskError | undefined;
+  readonly #truncator: Truncator;
+  readonly #pins = new Pins();
+  readonly #reads: PendingReads;
+  readonly #flushes: FlushSchedule;
+
+  constructor(options: JournaledLogOptions) {
+    const { id, segments, config } = options;
+    this.id = id;
+    this.segments = segments;
+    this.#options = options;
+    this.#config = config;
+    this.#reads = new PendingReads(options.clock);
+    this.#flushes = new FlushSchedule(options.clock, () => this.#ignoreClusterError(this.#flush()));
+    const journalView = {
+      get position() {
+        return segments.position;
+      },
+      sync: () => this.#pins.hold(() => this.#sync()),
+      notifyDurable: () => this.#listener?.(),
+    };
+    this.partition = new JournalPartition(id, journalView, config.durability === "fsync", options.recoveryPoint, options.start);
+    this.#truncator = new Truncator(options.journal, this.partition, () => {
+      // A reset can move the log end below the high watermark.
+      this.#highWatermark = Math.min(this.#highWatermark, segments.logEnd) as Offset;
+    });
+  }
+
+  get logStart(): Offset {
+    return this.segments.logStart;
+  }
+
+  get logEnd(): Offset {
+    return this.segments.logEnd;
+  }
+
+  get durableEnd(): Offset {
+    return this.partition.durableEnd;
+  }
+
+  get byteLength(): number {
+    return this.segments.byteLength;
+  }
+
+  get latestEpoch(): { readonly epoch: number; readonly startOffset: Offset } | undefined {
+    return this.segments.latestEpoch;
+  }
+
+  get isCorrupt(): boolean {
+    return this.segments.isCorrupt;
+  }
+
+  get isHeldUp(): boolean {
+    return this.#blockedBy !== undefined || !this.#locks.end.isFree || this.#reads.areStalled;
+  }
+
+  get offline(): Failure | undefined {
+    return this.#offline;
+  }
+
+  room(batchBytes: number): true | Promise<void> {
+    if (this.#offline !== undefined || this.#blockedBy !== undefined) return true;
+    if (!this.#locks.end.isFree) return this.#locks.end.released();
+    if (this.segments.mustRoll(batchBytes, this.#options.clock.wallMs()))
+      return this.#ignoreClusterError(this.#changeEnd(() => this.#roll()));
+    const ready = this.partition.isJournaled ? this.#options.journal.checkCapacity(batchBytes) : true;
+    if (ready !== true || this.segments.isWritable) return ready;
+    return this.#ignoreClusterError(this.#handleDiskErrors(() => this.segments.makeWritable()));
+  }
+
+  appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number): AppendResult {
+    const rejection = this.#rejection();
+    if (rejection !== undefined) return { kind: "refused", failure: rejection };
+    const check = this.segments.checkProducer(batch, this.#options.clock.monotonicMs());
+    if (check.kind !== "new") return check;
+    const invalid = isCompacted(this.#config) ? checkKeys(batch, this.#options.compression) : undefined;
+    if (invalid !== undefined) return { kind: "refused", failure: invalid };
+    const baseOffset = this.segments.logEnd;
+    if (baseOffset + lastOffsetDeltaOf(batch, 0) >= Number.MAX_SAFE_INTEGER) return { kind: "refused", failure: this.#offsetOverflow() };
+    stampBatch(batch, 0, baseOffset, leaderEpoch);
+    if (this.#config["message.timestamp.type"] === "LogAppendTime") stampLogAppendTime(batch, 0, nowMs, this.#options.compression);
+    const failure = this.#write(batch);
+    if (failure !== undefined) return { kind: "refused", failure };
+    return { kind: "appended", baseOffset, lastOffset: (this.segments.logEnd - 1) as Offset, appendTimeMs: nowMs };
+  }
+
+  appendAsFollower(received: Uint8Array): void {
+    const rejection = this.#rejection();
+    if (rejection !== undefined) throw new ClusterError(rejection.code, rejection.message);
+    const { logEnd, latestEpoch } = this.segments;
+    const batches = trimLeadingGap(received, logEnd, this.#options.compression);
+    checkStamped(batches, { name: partitionKey(this.id), end: logEnd, epoch: latestEpoch?.epoch ?? -1 }, this.#options.compression);
+    const failure = this.#write(batches);
+    if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
+  }
+
+  read(from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult> {
+    this.#checkOnline();
+    if (this.#reads.areStalled && this.segments.isOnDiskOnly(from)) return this.#reads.reject(this.id);
+    const result = this.segments.read(from, bytesMax, below);
+    return result instanceof Promise ? this.#pins.hold(() => this.#reads.track(result)) : result;
+  }
+
+  async readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult> {
+    this.#checkOnline();
+    return this.#pins.hold(() => this.#reads.serialize(() => this.segments.readStored(from, bytesMax, below)));
+  }
+
+  isOnDiskOnly(from: Offset): boolean {
+    return this.segments.isOnDiskOnly(from);
+  }
+
+  findByTime(timestampMs: number, below: Offset, from?: Offset): Promise<ReadResult | undefined> {
+    this.#checkOnline();
+    return this.#pins.hold(() => this.#reads.serialize(() => this.segments.findByTime(timestampMs, below, from)));
+  }
+
+  endOfEpoch(epoch: number): EpochEnd | undefined {
+    return this.segments.endOfEpoch(epoch);
+  }
+
+  truncateTo(end: Offset, leaderEpoch: number): Promise<void> {
+    return this.#change(async () => {
+      if (end >= this.segments.logEnd) return;
+      const newEnd = await this.segments.truncatedEnd(end);
+      // The log start may lie inside a batch, so truncating to it is a reset.
+      if (newEnd <= this.segments.logStart) return this.#reset(newEnd);
+      const { sealedOffset, targetOffset } = this.segments.cleaner;
+      if (newEnd < Math.max(sealedOffset, targetOffset)) return this.#reset(this.segments.logStart);
+      const { journal } = this.#options;
+      // An unjournaled log has no appends to replay: recovery would keep only what a recovery point
+      // covers.
+      if (!this.partition.isJournaled) await journal.saveRecoveryPoint(this.partition);
+      // Journal first, or a crash could leave the segment shorter than its recovery point.
+      await journal.control(this.partition, { kind: "truncate", end: newEnd, leaderEpoch });
+      await this.#truncator.apply(() => this.segments.truncate(newEnd));
+    });
+  }
+
+  resetTo(start: Offset): Promise<void> {
+    return this.#change(() => this.#reset(start));
+  }
+
+  async raiseLogStart(start: Offset): Promise<void> {
+    await this.#changeStart(async () => {
+      if (start > this.segments.logEnd)
+        throw new ClusterError(
+          "OFFSET_OUT_OF_RANGE",
+          `${partitionKey(this.id)}: log start offset ${start} is beyond the log end offset ${this.segments.logEnd}`,
+        );
+      if (start <= this.segments.logStart) return;
+      await this.#raiseStart(start);
+      await this.#deleteBelowStart();
+    });
+    await this.#releaseActive();
+  }
+
+  noteHighWatermark(highWatermark: Offset): void {
+    if (highWatermark > this.#highWatermark) this.#highWatermark = highWatermark;
+    this.segments.cleaner.followReplicas(this.#highWatermark);
+  }
+
+  get cleaning(): CleaningProgress {
+    return this.segments.cleaner;
+  }
+
+  noteReplicaCleaning(replicas: ReplicaCleaning | undefined): void {
+    this.segments.cleaner.replicas = replicas;
+    this.segments.cleaner.followReplicas(this.#highWatermark);
+  }
+
+  onDurable(listener: (() => void) | undefined): void {
+    this.#listener = listener;
+  }
+
+  async configure(config: TopicConfig): Promise<void> {
+    this.#config = config;
+    this.segments.configure(config);
+    const isJournaled = config.durability === "fsync";
+    if (isJournaled === this.partition.isJournaled) return;
+    await this.#change(async () => {
+      if (isJournaled === this.partition.isJournaled) return;
+      await this.#options.journal.saveRecoveryPoint(this.partition);
+      this.partition.isJournaled = isJournaled;
+    });
+  }
+
+  /** Deletes old segments by age and size. @returns how many. */
+  async retain(nowMs: number): Promise<number> {
+    const deleted = await this.#changeStart(async () => {
+      const start = await this.segments.retentionStart(nowMs, this.#highWatermark);
+      if (start !== undefined) await this.#raiseStart(start);
+      // Also retries deletions that failed earlier.
+      return this.#deleteBelowStart();
+    });
+    return deleted + (await this.#releaseActive());
+  }
+
+  /** Whether `compact` may have work. */
+  get isCleanable(): boolean {
+    return this.#offline === undefined && (isCompacted(this.#config) || this.cleaning.cleanedOffset < this.cleaning.targetOffset);
+  }
+
+  /** See `SegmentedLog.compact`. */
+  compact(resources: PassResources): Promise<PassResult | undefined> {
+    return this.segments.compact({
+      ...resources,
+      highWatermark: () => this.#highWatermark,
+      isOnline: () => this.#offline === undefined,
+      pinned: (work) => this.#pins.hold(work),
+      exclusive: (work) => this.#changeStart(work).then(() => this.#listener?.()),
+      roll: () => this.#rollIdle(),
+      advanceRecoveryPoint: () => this.#options.journal.saveRecoveryPoint(this.partition),
+    });
+  }
+
+  /**
+   * Verifies about `bytesMax` bytes.
+   * @returns whether the scrub has reached the log end.
+   */
+  scrub(bytesMax: number): Promise<boolean> {
+    return this.#pins.hold(async () => (await this.segments.scrubStep(bytesMax)).reachedEnd);
+  }
+
+  /** Whether a transient disk error is blocking appends. */
+  get isBlocked(): boolean {
+    return this.#blockedBy !== undefined;
+  }
+
+  /** Makes all further appends and reads fail with `failure`. */
+  takeOffline(failure: Failure): void {
+    this.#offline = failure;
+  }
+
+  /** Cleans up after a transient disk error and, if that succeeds, accepts appends again. */
+  async resumeWrites(): Promise<void> {
+    if (this.#blockedBy === undefined || this.#offline !== undefined) return;
+    await this.#ignoreClusterError(
+      this.#change(async () => {
+        await this.segments.truncate(this.segments.logEnd);
+        this.#blockedBy = undefined;
+      }),
+    );
+  }
+
+  /** Waits for queued changes, then takes the log offline. */
+  quiesce(): Promise<void> {
+    return this.#change(async () => {
+      if (this.#blockedBy !== undefined) await this.segments.truncate(this.segments.logEnd);
+      this.#offline = { code: "BROKER_NOT_AVAILABLE", message: `${partitionKey(this.id)}: the broker is shutting down` };
+    });
+  }
+
+  /** Syncs and closes the segments. Call `quiesce` first. */
+  async close(): Promise<void> {
+    this.#flushes.cancel();
+    await this.#pins.released();
+    await this.segments.close();
+  }
+
+  /**
+   * Deletes the log; can be retried.
+   * @param markIncomplete called once the `drop` frame is durable, before the files are deleted.
+   * @param dispose see `SegmentedLog.drop`.
+   */
+  drop(markIncomplete: () => Promise<void>, dispose?: (directory: string) => Promise<void>): Promise<void> {
+    const remove = async () => {
+      if (this.partition.drop === undefined) await this.#options.journal.control(this.partition, { kind: "drop" });
+      this.#offline = { code: "UNKNOWN_TOPIC_ID", message: `${partitionKey(this.id)}: the partition was deleted` };
+      this.#listener?.();
+      await this.#pins.released();
+      await markIncomplete();
+      await this.segments.drop(dispose);
+    };
+    return this.#locks.both(() => (this.partition.drop === undefined ? this.#runExclusive(remove) : this.#handleDiskErrors(remove)));
+  }
+
+  /** The error has already been recorded, and the next append reports it. */
+  async #ignoreClusterError(changed: Promise<void>): Promise<void> {
+    try {
+      await changed;
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+    }
+  }
+
+  async #raiseStart(start: Offset): Promise<void> {
+    await this.#options.journal.control(this.partition, { kind: "start", start });
+    this.segments.raiseStart(start);
+  }
+
+  /**
+   * Recovery starts at the saved recovery point, so that must first move to a surviving segment.
+   * This can take as long as syncing a whole segment.
+   */
+  async #deleteBelowStart(): Promise<number> {
+    if (!this.segments.hasExpired) return 0;
+    const { position } = this.partition.saved;
+    if (position.offset <= this.segments.logStart && position.segmentBase !== this.segments.activeBase)
+      await this.#options.journal.saveRecoveryPoint(this.partition);
+    return this.segments.deleteBelowStart();
+  }
+
+  /**
+   * Rolls an active segment that blocks retention. Runs after the closed ones were deleted, because
+   * a roll needs a little disk space. @returns how many segments that deleted.
+   */
+  async #releaseActive(): Promise<number> {
+    if (!this.segments.blocksRetention) return 0;
+    try {
+      await this.#rollIdle();
+      return await this.#changeStart(() => this.#deleteBelowStart());
+    } catch (error) {
+      // The new log start is durable already, and the next retention check retries the rest.
+      if (error instanceof ClusterError) return 0;
+      throw error;
+    }
+  }
+
+  #rejection(): Failure | undefined {
+    if (this.#offline !== undefined) return this.#offline;
+    if (this.#blockedBy === undefined) return this.#options.rejection();
+    if (this.#truncator.isUnapplied) return { code: "KAFKA_STORAGE_ERROR", message: this.#unfinishedMessage };
+    const why = this.#blockedBy.kind === "no-space" ? "the disk is full" : this.#blockedBy.message;
+    return { code: "KAFKA_STORAGE_ERROR", message: `${partitionKey(this.id)}: ${why}; appends resume once that is resolved` };
+  }
+
+  #offsetOverflow(): Failure {
+    const message = `${partitionKey(this.id)}: the log ends at ${this.logEnd}, and offsets cannot exceed 2^53 - 1; write to another topic`;
+    return { code: "POLICY_VIOLATION", message };
+  }
+
+  #checkOnline(): void {
+    if (this.#offline !== undefined) throw new ClusterError(this.#offline.code, this.#offline.message);
+  }
+
+  /** Writes to the segment first, so that no frame is journaled for a failed append. */
+  #write(batches: Uint8Array): Failure | undefined {
+    if (!this.#locks.end.isFree) throw new InvariantError(`${partitionKey(this.id)}: append during a change to the log end`);
+    const { segments } = this;
+    const { activeBase: segmentBase, logEnd } = segments;
+    try {
+      segments.appendStamped(batches);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      return this.#writeFailed(error);
+    }
+    this.#options.journal.append(this.partition, segmentBase, batches);
+    this.#options.onAppended(batches.length);
+    if (!this.partition.isJournaled) this.#flushes.appended(segments.logEnd - logEnd, this.#config);
+    return undefined;
+  }
+
+  #writeFailed(error: DiskError): Failure {
+    if (error.kind !== "no-space") {
+      this.#options.onFailure(error);
+      return { code: "KAFKA_STORAGE_ERROR", message: `${partitionKey(this.id)}: ${error.message}` };
+    }
+    this.#blockAppends(error);
+    return this.#rejection()!;
+  }
+
+  #blockAppends(error: DiskError): void {
+    this.#blockedBy = error;
+    this.#options.onTransientError(error);
+  }
+
+  /** Runs a change that excludes all others. */
+  #change<Value>(change: () => Promise<Value>): Promise<Value> {
+    return this.#locks.both(() => this.#runExclusive(change));
+  }
+
+  #changeEnd<Value>(change: () => Promise<Value>): Promise<Value> {
+    return this.#truncator.isUnfinished ? this.#change(change) : this.#locks.end.run(() => this.#runAtOneEnd(change, "block-appends"));
+  }
+
+  /** Appends and rolls continue during the change, even if it fails. The caller retries. */
+  #changeStart<Value>(change: () => Promise<Value>): Promise<Value> {
+    return this.#truncator.isUnfinished ? this.#change(change) : this.#locks.start.run(() => this.#runAtOneEnd(change, "allow-appends"));
+  }
+
+  async #runExclusive<Value>(change: () => Promise<Value>): Promise<Value> {
+    this.#checkOnline();
+    return this.#handleDiskErrors(async () => {
+      await this.#truncator.finish();
+      return change();
+    });
+  }
+
+  async #runAtOneEnd<Value>(change: () => Promise<Value>, errorPolicy: ErrorPolicy): Promise<Value> {
+    this.#checkOnline();
+    // A truncation failed while this change was queued, and finishing it needs both locks.
+    if (this.#truncator.isUnfinished) throw new ClusterError("KAFKA_STORAGE_ERROR", this.#unfinishedMessage);
+    return this.#handleDiskErrors(change, errorPolicy);
+  }
+
+  get #unfinishedMessage(): string {
+    return `${partitionKey(this.id)}: a truncation hit a disk error and will be retried`;
+  }
+
+  /** Reports disk errors to the store and rethrows them as KAFKA_STORAGE_ERROR. */
+  async #handleDiskErrors<Value>(change: () => Promise<Value>, errorPolicy: ErrorPolicy = "block-appends"): Promise<Value> {
+    try {
+      return await change();
+    } catch (error) {
+      if (error instanceof DiskError) {
+        if (!isTransient(error)) this.#options.onFailure(error);
+        // A read error blocks appends only if it interrupted a truncation.
+        else if (errorPolicy === "block-appends" && (error.kind !== "unreadable" || this.#truncator.isUnapplied)) this.#blockAppends(error);
+        throw new ClusterError("KAFKA_STORAGE_ERROR", `${partitionKey(this.id)}: ${error.message}`, { cause: error });
+      }
+      throw error;
+    }
+  }
+
+  async #reset(start: Offset): Promise<void> {
+    await this.#options.journal.control(this.partition, { kind: "reset", start });
+    await this.#truncator.apply(() => this.segments.reset(start));
+  }
+
+  /** Rolls without an append, so it also syncs: nothing else would close the old segment's file. */
+  async #rollIdle(): Promise<void> {
+    const { segments } = this;
+    // A failed append may have left bytes past the end, which must not stay in a closed segment.
+    if (segments.hasResidue) await this.#change(() => segments.truncate(segments.logEnd));
+    await this.#changeEnd(async () => {
+      if (!segments.hasResidue) await this.#roll();
+    });
+    await this.#flush();
+  }
+
+  #flush(): Promise<void> {
+    return this.#changeStart(() => this.#options.journal.syncSegments(this.partition));
+  }
+
+  async #roll(): Promise<void> {
+    // A log that rolls faster than the flusher syncs would otherwise run out of file descriptors.
+    if (this.segments.sealedFiles >= sealedFilesMax) await this.#options.journal.syncSegments(this.partition);
+    await this.segments.roll();
+  }
+
+  async #sync(): Promise<LogPosition> {
+    await this.#truncator.settled();
+    return this.segments.sync();
+  }
+}

@@ -1,0 +1,26 @@
+// The dependencies and callbacks that the store passes to each log.
+
+import type { Compression, Failure, Offset, PartitionId, TopicConfig } from "@varve/model";
+import type { Clock, DiskError } from "@varve/runtime";
+import type { RecoveryPoint } from "../journal/frame.ts";
+import type { Journal } from "../journal/journal.ts";
+import type { SegmentedLog } from "../segments/segmented-log.ts";
+
+export interface JournaledLogOptions {
+  readonly id: PartitionId;
+  readonly segments: SegmentedLog;
+  readonly config: TopicConfig;
+  readonly journal: Journal;
+  /** The log end, which must be synced. */
+  readonly recoveryPoint: RecoveryPoint;
+  readonly start: { readonly offset: Offset; readonly lsn: number };
+  readonly clock: Clock;
+  readonly compression: Compression;
+  /** Why the store is rejecting all appends, if it is. */
+  readonly rejection: () => Failure | undefined;
+  readonly onAppended: (bytes: number) => void;
+  /** An append or change failed. Call `resumeWrites` when a retry may succeed. */
+  readonly onTransientError: (error: DiskError) => void;
+  /** Reports a fatal disk error. */
+  readonly onFailure: (error: unknown) => void;
+}

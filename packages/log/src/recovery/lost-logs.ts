@@ -1,0 +1,50 @@
+// Persists the list of missing logs until the controller knows of them. Without it, a recreated
+// empty log would look like one that never had records.
+
+import { CorruptionError, type PartitionId } from "@varve/model";
+import type { Disk, Logger } from "@varve/runtime";
+import { logStartFile, recoveryPointFile } from "../directory/checkpoint.ts";
+import { cleanMarkerFile } from "../directory/clean-marker.ts";
+import { identityFile, partitionDirectoryPattern } from "../directory/identity.ts";
+import { parseDirectoryName } from "../directory/partition-directory.ts";
+import { quarantinePermanently } from "../directory/quarantine.ts";
+import { unlinkIfExists } from "../io/files.ts";
+import { readTextFile, replaceTextFile } from "../io/text-file.ts";
+import { journalDirectory } from "../journal/ring.ts";
+
+export const lostLogsFile = "lost-partitions";
+/** With more lost logs, the whole data directory counts as lost. */
+export const lostLogsMax = 1_000;
+
+/**
+ * Adds the keys in `lost` to the file and removes those in `present`. Durable when it resolves.
+ * @returns all logs to report to the controller.
+ * @throws {CorruptionError} if there are more than `lostLogsMax`.
+ */
+export async function recordLostLogs(disk: Disk, lost: ReadonlySet<string>, present: ReadonlySet<string>): Promise<readonly PartitionId[]> {
+  const text = await readTextFile(disk, lostLogsFile);
+  if (text === undefined && lost.size === 0) return [];
+  const keys = [...new Set([...(text ?? "").split("\n"), ...lost])].filter(
+    (key) => parseDirectoryName(key) !== undefined && !present.has(key),
+  );
+  if (keys.length > lostLogsMax) throw new CorruptionError(keys[0]!, 0, `this and ${keys.length - 1} other partitions are missing`);
+  await replaceTextFile(disk, lostLogsFile, keys.join("\n"));
+  return keys.map((key) => parseDirectoryName(key)!);
+}
+
+/** Call once the controller knows. Durable once the data directory is synced. */
+export async function clearLostLogs(disk: Disk): Promise<void> {
+  await unlinkIfExists(disk, lostLogsFile);
+}
+
+/** Quarantines every log because shared state is corrupt. The next open assigns a new directory id. */
+export async function quarantineDataDirectory(disk: Disk, logger: Logger, error: CorruptionError): Promise<void> {
+  logger.error("the data directory is corrupt; quarantining its logs and replicating them from other brokers where possible", {
+    error,
+  });
+  const directories = (await disk.list("")).filter((name) => partitionDirectoryPattern.test(name));
+  await quarantinePermanently(disk, [...directories, journalDirectory, recoveryPointFile, logStartFile, cleanMarkerFile, lostLogsFile]);
+  // Only after the move is synced: a directory with logs but no meta.properties fails startup.
+  await unlinkIfExists(disk, identityFile);
+  await disk.syncFolder("");
+}

@@ -1,0 +1,314 @@
+// Opens the logs at startup, replaying the journal after a crash. Recovery is repeatable until the
+// caller checkpoints its result. Rules: docs/formats/journal.md, "Recovery".
+
+import { CorruptionError, type Offset, type PartitionId, partitionKey, type TopicConfig } from "@varve/model";
+import type { Disk, Logger } from "@varve/runtime";
+import type { LogStartPoint, RecoveryCheckpoint } from "../directory/checkpoint.ts";
+import { type FoundPartition, holdsRecords, removePartitionDirectory } from "../directory/partition-directory.ts";
+import { quarantinePermanently } from "../directory/quarantine.ts";
+import { isCorruption, readWithRetries } from "../io/read-retries.ts";
+import { Fold, type RecoveryPlan } from "../journal/fold.ts";
+import { journalDirectory } from "../journal/ring.ts";
+import { replayRuns, type Scan, type ScanPorts, scanJournal } from "../journal/scan.ts";
+import type { SegmentContext } from "../segments/context.ts";
+import { openSegmentedLog } from "../segments/disk-segmented-log.ts";
+import { segmentPath } from "../segments/names.ts";
+import type { Trusted } from "../segments/position.ts";
+import type { SegmentedLog } from "../segments/segmented-log.ts";
+import { recordLostLogs } from "./lost-logs.ts";
+import { RedoWriter } from "./redo.ts";
+
+/** Logs that are opened or synced at the same time. */
+export const recoveriesAtOnceMax = 8;
+
+export interface RecoveredLog {
+  readonly id: PartitionId;
+  readonly segments: SegmentedLog;
+}
+
+export interface Recovery {
+  readonly logs: readonly RecoveredLog[];
+  /** Higher than the LSN of any frame written so far. */
+  readonly nextLsn: number;
+  /** See `LogStore.lostLogs`. */
+  readonly lost: readonly PartitionId[];
+}
+
+export interface RecoveryOptions {
+  readonly context: SegmentContext;
+  readonly ports: ScanPorts;
+  readonly logger: Logger;
+  readonly configOf: (id: PartitionId) => TopicConfig;
+  readonly points: RecoveryCheckpoint;
+  readonly starts: ReadonlyMap<string, LogStartPoint>;
+  /** If true, missing logs are reported as lost instead of failing startup. */
+  readonly hasPeers: boolean;
+  readonly found: readonly FoundPartition[];
+  /** Directories whose creation or deletion was interrupted. */
+  readonly incomplete: readonly string[];
+}
+
+/** Opens the logs after a clean shutdown, reading only listings and side files. */
+export async function openClean(options: RecoveryOptions, lastLsn: number): Promise<Recovery> {
+  const missing = await declareLost(options, findMissing(options, new Set(), []));
+  await removeIncomplete(options, options.incomplete, missing);
+  const { logs, lost = missing } = await openEach(options, options.found, async ({ id, key, incarnation }) => {
+    const segments = await openSegmentedLog(
+      options.context,
+      key,
+      options.configOf(id),
+      { kind: "all" },
+      startOf(options, key, incarnation),
+    );
+    return { id, segments };
+  });
+  return { logs, nextLsn: nextLsnOf(options, lastLsn), lost };
+}
+
+/**
+ * Opens the logs after a crash. Their content is durable when it resolves.
+ * @throws {CorruptionError} if the synced part of the journal is corrupt, or if a partition
+ * directory is missing and the broker has no peers.
+ */
+export async function recover(options: RecoveryOptions): Promise<Recovery> {
+  const { ports, points, found } = options;
+  const fold = new Fold(
+    new Map(
+      found.map(({ key, incarnation }) => [
+        key,
+        { incarnation, recoveryPoint: points.recoveryPoints.get(key), start: options.starts.get(key) },
+      ]),
+    ),
+  );
+  const scan = await scanJournal(ports, points.generation, points.floorLsn, (frame) => fold.add(frame));
+  const keys = findMissing(options, fold.dropped, fold.missing);
+  await rewriteLastCommit(ports.disk, scan);
+  const missing = await declareLost(options, keys);
+  await removeDropped(options, fold, missing);
+  const outcomes = fold.outcomes();
+  const present = found.flatMap((partition) => {
+    const outcome = outcomes.get(partition.key)!;
+    return outcome.kind === "present" ? [{ ...partition, outcome }] : [];
+  });
+  const { logs, lost = missing } = await openEach(options, present, async ({ id, key, outcome }) => {
+    return { id, key, outcome, segments: await openAt(options, id, key, outcome) };
+  });
+  const opened = new Map(logs.map((log) => [log.key, log]));
+  const redo = new RedoWriter(opened, fold.redo());
+  await replayRuns(ports, points.generation, scan, (frame) => redo.add(frame));
+  await redo.flush();
+  await mapConcurrently(logs, ({ segments, outcome }) => makeDurable(ports.disk, segments, outcome));
+  // The partition directories must be durable before a checkpoint names them.
+  await ports.disk.syncFolder("");
+  return { logs, nextLsn: nextLsnOf(options, scan.newestLsn), lost };
+}
+
+/** @returns the opened logs and, if any could not be opened, the updated list of lost logs. */
+async function openEach<Partition extends FoundPartition, Log>(
+  options: RecoveryOptions,
+  partitions: readonly Partition[],
+  open: (partition: Partition) => Promise<Log>,
+): Promise<{ readonly logs: readonly Log[]; readonly lost?: readonly PartitionId[] }> {
+  const corrupt = new Set<string>();
+  const opened = await mapConcurrently(partitions, async (partition) => {
+    try {
+      return await readWithRetries(options.ports.clock, () => open(partition));
+    } catch (error) {
+      if (!options.hasPeers || !isCorruption(error)) throw error;
+      options.logger.error("a log cannot be opened", { partition: partition.key, reason: String(error) });
+      corrupt.add(partition.key);
+      return undefined;
+    }
+  });
+  const logs = opened.filter((log) => log !== undefined);
+  if (corrupt.size === 0) return { logs };
+  return { logs, lost: await declareLost({ ...options, found: options.found.filter(({ key }) => !corrupt.has(key)) }, corrupt) };
+}
+
+/**
+ * The last commit may exist only in the page cache. It must be durable before recovery truncates or
+ * deletes anything because of it.
+ */
+async function rewriteLastCommit(disk: Disk, { lastCommit }: Scan): Promise<void> {
+  if (lastCommit === undefined) return;
+  const file = await disk.open(`${journalDirectory}/${lastCommit.name}`, "write");
+  try {
+    const bytes = new Uint8Array(lastCommit.endBytes - lastCommit.position);
+    await file.read(bytes, lastCommit.position);
+    await file.write(bytes, lastCommit.position);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+async function removeDropped(options: RecoveryOptions, fold: Fold, lost: readonly PartitionId[]): Promise<void> {
+  const { disk } = options.ports;
+  const gone = [...fold.outcomes()].flatMap(([key, { kind }]) => (kind === "gone" ? [key] : []));
+  const leftover = options.incomplete.filter((key) => fold.dropped.has(key));
+  await removeIncomplete(
+    options,
+    options.incomplete.filter((key) => !fold.dropped.has(key)),
+    lost,
+  );
+  for (const key of [...gone, ...leftover]) {
+    await removePartitionDirectory(disk, key);
+    options.logger.info("removed the remaining files of a deleted partition", { partition: key });
+  }
+  if (gone.length + leftover.length > 0) await disk.syncFolder("");
+}
+
+/**
+ * Removes half-created directories, whose topic may be gone. Any that holds records is left to the
+ * operator.
+ */
+async function removeIncomplete(
+  { ports: { disk }, logger }: RecoveryOptions,
+  directories: readonly string[],
+  lost: readonly PartitionId[],
+): Promise<void> {
+  const lostKeys = new Set(lost.map(partitionKey));
+  for (const key of directories) {
+    if (lostKeys.has(key) || (await holdsRecords(disk, key))) continue;
+    await removePartitionDirectory(disk, key);
+    logger.info("removed an incomplete partition directory", { partition: key });
+  }
+}
+
+/** Opens a log at its trusted position and prepares it for redo. */
+async function openAt(
+  options: RecoveryOptions,
+  id: PartitionId,
+  key: string,
+  outcome: RecoveryPlan & { kind: "present" },
+): Promise<SegmentedLog> {
+  const { trusted, resetAt, logStart, isBounded } = outcome;
+  const segments = await openSegmentedLog(
+    options.context,
+    key,
+    options.configOf(id),
+    trusted,
+    Math.min(logStart, offsetOf(trusted)) as Offset,
+  );
+  try {
+    if (resetAt !== undefined) await segments.reset(resetAt);
+    else if (isBounded) await segments.truncate(segments.logEnd);
+    else {
+      const { end, truncatedBytes, truncationReason } = await segments.adoptTail();
+      if (truncatedBytes > 0)
+        options.logger.warn("truncated a torn tail", { partition: key, offset: end, bytes: truncatedBytes, because: truncationReason });
+    }
+  } catch (error) {
+    // Close the files without deleting them: a new log may soon reuse their paths.
+    if (isCorruption(error)) await segments.drop(async () => {});
+    throw error;
+  }
+  return segments;
+}
+
+async function makeDurable(disk: Disk, segments: SegmentedLog, { logStart }: RecoveryPlan & { kind: "present" }): Promise<void> {
+  if (logStart > segments.logEnd) await segments.reset(logStart);
+  else segments.raiseStart(logStart);
+  await syncActiveLength(disk, segments);
+  await segments.sync();
+  // The previous process may not have synced the directory entries.
+  await disk.syncFolder(segments.directory);
+}
+
+/** Sets the length even if it looks right: the previous process may not have synced a truncation. */
+async function syncActiveLength(disk: Disk, { directory, activeBase, activeBytes }: SegmentedLog): Promise<void> {
+  const file = await disk.open(segmentPath(directory, activeBase, "log"), "write");
+  try {
+    await file.truncate(activeBytes);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+function offsetOf(trusted: Trusted): number {
+  if (trusted.kind === "all") return Number.POSITIVE_INFINITY;
+  return trusted.kind === "position" ? trusted.position.offset : trusted.offset;
+}
+
+function startOf({ starts }: RecoveryOptions, key: string, incarnation: number): Offset {
+  const start = starts.get(key);
+  return start !== undefined && start.lsn >= incarnation ? start.offset : (0 as Offset);
+}
+
+/** One above the highest LSN recorded anywhere on disk. */
+function nextLsnOf({ points, starts, found }: RecoveryOptions, newestLsn: number): number {
+  let newest = Math.max(newestLsn, points.floorLsn - 1);
+  for (const { coveredLsn } of points.recoveryPoints.values()) newest = Math.max(newest, coveredLsn);
+  for (const { lsn } of starts.values()) newest = Math.max(newest, lsn);
+  for (const { incarnation } of found) newest = Math.max(newest, incarnation);
+  return newest + 1;
+}
+
+/**
+ * Finds the missing logs. They are never silently recreated, since they may have held acked
+ * records.
+ * @param named partitions that have journal frames but no directory.
+ * @throws {CorruptionError} if one is missing and the broker has no peers.
+ */
+function findMissing(
+  { points, found, hasPeers }: RecoveryOptions,
+  dropped: ReadonlySet<string>,
+  named: Iterable<string>,
+): ReadonlySet<string> {
+  const present = new Set(found.map(({ key }) => key));
+  const checkpointed = [...points.recoveryPoints.keys()].filter((key) => !present.has(key) && !dropped.has(key));
+  const keys = new Set([...checkpointed, ...named]);
+  const [first] = keys;
+  if (first !== undefined && !hasPeers) throw missingDirectory(first);
+  return keys;
+}
+
+/**
+ * Records `keys` as lost and quarantines their remains.
+ * @returns all logs to report to the controller.
+ */
+async function declareLost(
+  { found, hasPeers, ports, logger }: RecoveryOptions,
+  keys: ReadonlySet<string>,
+): Promise<readonly PartitionId[]> {
+  if (!hasPeers) return [];
+  // Must precede the next checkpoint, which no longer lists them.
+  const lost = await recordLostLogs(ports.disk, keys, new Set(found.map(({ key }) => key)));
+  const [first] = keys;
+  if (first === undefined) return lost;
+  logger.error("partitions are missing; replicating them from other brokers where possible", { partitions: keys.size, first });
+  await quarantinePermanently(ports.disk, [...keys]);
+  return lost;
+}
+
+function missingDirectory(key: string): CorruptionError {
+  return new CorruptionError(
+    key,
+    0,
+    "the partition directory is missing or incomplete; restore it, because its records may have been acknowledged",
+  );
+}
+
+/** At most `recoveriesAtOnceMax` at a time; results in order. */
+async function mapConcurrently<Item, Result>(items: readonly Item[], work: (item: Item) => Promise<Result>): Promise<readonly Result[]> {
+  const results: Result[] = new Array(items.length);
+  let next = 0;
+  let failure: { readonly error: unknown } | undefined;
+  const worker = async () => {
+    while (next < items.length && failure === undefined) {
+      const at = next++;
+      try {
+        results[at] = await work(items[at]!);
+      } catch (error) {
+        // A fatal error must not wait for other workers, which may hang.
+        if (!isCorruption(error)) throw error;
+        failure ??= { error };
+      }
+    }
+  };
+  // Startup continues after corruption, so all workers must be done with the files first.
+  await Promise.all(Array.from({ length: Math.min(recoveriesAtOnceMax, items.length) }, worker));
+  if (failure !== undefined) throw failure.error;
+  return results;
+}

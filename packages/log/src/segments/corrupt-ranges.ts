@@ -1,0 +1,47 @@
+// Remembers a log's corrupt offset ranges, so that fetches do not reread them. The list is bounded;
+// the next read rediscovers a dropped range.
+
+import type { CorruptionError, Offset } from "@varve/model";
+import { UnreadableEnd } from "./unreadable-end.ts";
+
+export const corruptRangesMax = 64;
+
+export interface CorruptRange {
+  readonly from: Offset;
+  /** The first readable offset after the range. */
+  readonly resumeAt: Offset;
+  readonly error: CorruptionError;
+}
+
+export class CorruptRanges {
+  readonly unreadableEnd: UnreadableEnd = new UnreadableEnd();
+  /** In the order in which they were found. */
+  #ranges: CorruptRange[] = [];
+
+  get ranges(): readonly CorruptRange[] {
+    return this.#ranges;
+  }
+
+  get isEmpty(): boolean {
+    return this.#ranges.length === 0 && !this.unreadableEnd.isPersistent;
+  }
+
+  at(offset: number): CorruptRange | undefined {
+    return this.#ranges.find((range) => range.from <= offset && offset < range.resumeAt);
+  }
+
+  /** @returns whether the range is new. */
+  add(range: CorruptRange): boolean {
+    if (this.#ranges.some((known) => known.from === range.from && known.resumeAt === range.resumeAt)) return false;
+    this.#ranges.push(range);
+    if (this.#ranges.length > corruptRangesMax) this.#ranges.shift();
+    return true;
+  }
+
+  /** Drops the ranges outside the log's new bounds, [start, end). */
+  keepWithin(start: number, end: number): void {
+    this.#ranges = this.#ranges.filter((range) => range.resumeAt > start && range.resumeAt <= end);
+    this.unreadableEnd.forget(0, start);
+    this.unreadableEnd.forget(end, Number.POSITIVE_INFINITY);
+  }
+}

@@ -1,0 +1,155 @@
+// Schedules retention, producer expiry, compaction and the background scrub, one log at a time.
+
+import { ClusterError } from "@varve/model";
+import { type Clock, type Logger, stepBudgetMs, type Timer, turn } from "@varve/runtime";
+import type { LogCleaner } from "../compaction/log-cleaner.ts";
+import { isTransient } from "../io/disk-errors.ts";
+import { isUnreadable } from "../io/read-retries.ts";
+import type { JournaledLog } from "../partition-log/journaled-log.ts";
+import { unreadableMsMax } from "../segments/unreadable-end.ts";
+
+/** After this long on one log, move on to the next, in case its I/O hangs. */
+export const stepMsMax = 5_000;
+/** The interval between scrub reads. */
+export const scrubStepMs = 1_000;
+/**
+ * The interval between full scrubs. A single node, which cannot repair, also waits this long for
+ * the first.
+ */
+export const scrubIntervalMs = 86_400_000;
+/** A broker with peers scrubs soon after startup, to repair corruption from while it was down. */
+export const scrubFirstMs = 10_000;
+
+export interface MaintenanceOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly logs: () => Iterable<JournaledLog>;
+  readonly cleaner: LogCleaner | undefined;
+  readonly retentionCheckMs: number;
+  readonly checkSpace: () => void;
+  readonly scrubBytesPerSecond: number;
+  readonly hasPeers?: boolean;
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** "done" also covers a log that has to be skipped for now. */
+type ScrubOutcome = "more" | "done" | "unreadable";
+
+export class Maintenance {
+  readonly #options: MaintenanceOptions;
+  readonly #timers = new Set<Timer>();
+  readonly #running = new Set<Promise<void>>();
+  /** Running retention checks. */
+  readonly #retaining = new Map<JournaledLog, Promise<void>>();
+  /** Running scrub reads. */
+  readonly #scrubbing = new Map<JournaledLog, Promise<void>>();
+  #isClosed = false;
+
+  constructor(options: MaintenanceOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#every(this.#options.retentionCheckMs, () => this.#retain());
+    const { cleaner } = this.#options;
+    if (cleaner !== undefined) this.#every(cleaner.backoffMs, () => cleaner.run());
+    const firstMs = this.#options.hasPeers === true ? scrubFirstMs : scrubIntervalMs;
+    if (this.#options.scrubBytesPerSecond > 0) this.#after(firstMs, () => this.#scrubAll());
+  }
+
+  /** Resolves when all running tasks have finished. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const timer of this.#timers) timer.cancel();
+    await Promise.all([...this.#running, ...this.#retaining.values(), ...this.#scrubbing.values()]);
+  }
+
+  async #retain(): Promise<void> {
+    const { clock } = this.#options;
+    this.#options.checkSpace();
+    const nowMs = clock.wallMs();
+    let budgetEndsMs = clock.monotonicMs() + stepBudgetMs;
+    for (const log of [...this.#options.logs()]) {
+      if (this.#isClosed) return;
+      if (log.offline !== undefined || this.#retaining.has(log)) continue;
+      await this.#waitBounded(this.#retaining, log, unlessOffline(log.retain(nowMs)));
+      log.segments.expireProducers(clock.monotonicMs());
+      if (clock.monotonicMs() < budgetEndsMs) continue;
+      await turn(clock);
+      budgetEndsMs = clock.monotonicMs() + stepBudgetMs;
+    }
+  }
+
+  /** Waits for `work` for at most `stepMsMax`. The log stays in `busy` until the work settles. */
+  #waitBounded(busy: Map<JournaledLog, Promise<void>>, log: JournaledLog, work: Promise<void>): Promise<void> {
+    const { clock, onFailure } = this.#options;
+    return new Promise((resolve) => {
+      const timer = clock.setTimer(stepMsMax, resolve);
+      const ended = work.catch(onFailure).finally(() => {
+        busy.delete(log);
+        timer.cancel();
+        resolve();
+      });
+      busy.set(log, ended);
+    });
+  }
+
+  #scrubAll(): Promise<void> {
+    return this.#scrub(this.#options.logs()[Symbol.iterator](), undefined);
+  }
+
+  /** Runs one scrub step and schedules the next. */
+  async #scrub(logs: Iterator<JournaledLog>, current: JournaledLog | undefined, isSecondTry = false): Promise<void> {
+    const log = current ?? (logs.next().value as JournaledLog | undefined);
+    if (log === undefined) return this.#after(scrubIntervalMs, () => this.#scrubAll());
+    const outcome = log.offline !== undefined || this.#scrubbing.has(log) ? "done" : await this.#scrubStep(log);
+    // Only the scrub reads a follower's log, and it takes a second failure to tell a bad sector at
+    // the log end from a transient error.
+    if (outcome === "unreadable" && !isSecondTry) this.#after(unreadableMsMax, () => this.#scrub(logs, log, true));
+    else this.#after(scrubStepMs, () => this.#scrub(logs, outcome === "more" ? log : undefined));
+  }
+
+  async #scrubStep(log: JournaledLog): Promise<ScrubOutcome> {
+    const { scrubBytesPerSecond, logger } = this.#options;
+    let outcome: ScrubOutcome = "done";
+    const read = async () => {
+      try {
+        outcome = (await log.scrub((scrubBytesPerSecond * scrubStepMs) / 1000)) ? "done" : "more";
+      } catch (error) {
+        if (!isTransient(error)) throw error;
+        if (isUnreadable(error)) outcome = "unreadable";
+        logger.warn("the scrub could not read a segment", { error });
+      }
+    };
+    await this.#waitBounded(this.#scrubbing, log, read());
+    return outcome;
+  }
+
+  #every(ms: number, work: () => Promise<void>): void {
+    this.#after(ms, async () => {
+      await work();
+      this.#every(ms, work);
+    });
+  }
+
+  #after(ms: number, work: () => Promise<void>): void {
+    if (this.#isClosed) return;
+    const timer = this.#options.clock.setTimer(ms, () => {
+      this.#timers.delete(timer);
+      const running: Promise<void> = work()
+        .catch(this.#options.onFailure)
+        .finally(() => this.#running.delete(running));
+      this.#running.add(running);
+    });
+    this.#timers.add(timer);
+  }
+}
+
+/** Ignores transient disk errors, and errors from a log that went offline or was dropped. */
+async function unlessOffline(work: Promise<unknown>): Promise<void> {
+  try {
+    await work;
+  } catch (error) {
+    if (!(error instanceof ClusterError) && !isTransient(error)) throw error;
+  }
+}

@@ -1,0 +1,90 @@
+// Opens a data directory. The order matters: lock it, check its identity, recover, checkpoint to
+// make the old journal obsolete, remove the clean-shutdown marker, and only then accept appends.
+
+import { type Compression, CorruptionError } from "@varve/model";
+import type { Disk, DiskLock } from "@varve/runtime";
+import { type RecoveryCheckpoint, readLogStarts, readRecoveryPoints, recoveryPointFile } from "../directory/checkpoint.ts";
+import { type CleanMarker, readCleanMarker, removeCleanMarker } from "../directory/clean-marker.ts";
+import { generateIdentity, lockDirectory, readIdentity, writeIdentity } from "../directory/identity.ts";
+import { listPartitionDirectories } from "../directory/partition-directory.ts";
+import type { LogStore, LogStoreOptions } from "../log.ts";
+import { quarantineDataDirectory } from "../recovery/lost-logs.ts";
+import { openClean, type Recovery, type RecoveryOptions, recover } from "../recovery/recovery.ts";
+import { createSegmentContext } from "../segments/context.ts";
+import { JournaledLogStore, type LogPorts } from "./store.ts";
+
+/** The checkpoint of a new data directory. */
+const noPoints: RecoveryCheckpoint = { generation: { number: 0, salt: 0 }, floorLsn: 1, recoveryPoints: new Map() };
+
+/**
+ * Opens a data directory, recovering it if needed. All log content is durable when it resolves.
+ * @throws {DataDirectoryError} if it is locked or belongs to another node.
+ * @throws {CorruptionError} if it is corrupt and the broker has no peers.
+ * @throws the signal's reason.
+ */
+export async function openLogStore(ports: LogPorts, options: LogStoreOptions, signal: AbortSignal): Promise<LogStore> {
+  const lock = await lockDirectory(ports.disk);
+  try {
+    return await open(ports, options, lock, signal).catch(async (error: unknown) => {
+      if (options.hasPeers !== true || !(error instanceof CorruptionError)) throw error;
+      await quarantineDataDirectory(ports.disk, ports.logger, error);
+      return open(ports, options, lock, signal);
+    });
+  } catch (error) {
+    await lock.release();
+    throw error;
+  }
+}
+
+async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, signal: AbortSignal): Promise<LogStore> {
+  const { disk, compression, clock, logger, entropy } = ports;
+  const { hasPeers = false } = options;
+  const startedMs = clock.monotonicMs();
+  const storedIdentity = await readIdentity(disk, options);
+  const points = storedIdentity === undefined ? noPoints : await readPoints(disk, compression);
+  const marker = storedIdentity === undefined ? undefined : await readCleanMarker(disk, compression);
+  const startedClean = marker !== undefined && matchesCheckpoint(marker, points);
+  const mayLackUnsynced = storedIdentity !== undefined && (!startedClean || marker.mayLackUnsynced);
+  const context = createSegmentContext(ports, options);
+  const directories = await listPartitionDirectories(ports, hasPeers);
+  const starts = await readLogStarts(disk, compression);
+  signal.throwIfAborted();
+  const { configOf } = options;
+  const recoveryOptions: RecoveryOptions = { context, ports, logger, configOf, hasPeers, points, starts, ...directories };
+  const recovery =
+    storedIdentity === undefined
+      ? emptyRecovery
+      : startedClean
+        ? await openClean(recoveryOptions, marker.lastLsn)
+        : await recover(recoveryOptions);
+  signal.throwIfAborted();
+  const identity = storedIdentity ?? generateIdentity(entropy, options);
+  const generation = { number: points.generation.number + 1, salt: entropy.u32() };
+  const opened = { ports, options, context, lock, identity, startedClean, mayLackUnsynced, generation, recovery, starts };
+  const store = await JournaledLogStore.start(opened);
+  await removeCleanMarker(disk);
+  // Both branches sync the directory, which makes the marker's removal durable.
+  if (storedIdentity === undefined) await writeIdentity(disk, identity);
+  else await disk.syncFolder("");
+  await store.startBackgroundTasks();
+  logger.info("opened the logs", {
+    logs: recovery.logs.length,
+    clean: startedClean,
+    milliseconds: Math.round(clock.monotonicMs() - startedMs),
+  });
+  return store;
+}
+
+const emptyRecovery: Recovery = { logs: [], nextLsn: 1, lost: [] };
+
+async function readPoints(disk: Disk, compression: Compression): Promise<RecoveryCheckpoint> {
+  const points = await readRecoveryPoints(disk, compression);
+  if (points === undefined)
+    throw new CorruptionError(recoveryPointFile, 0, "the file is missing; restore it, because recovery needs it to identify acked records");
+  return points;
+}
+
+/** An interrupted startup may already have written the next generation's checkpoint. */
+function matchesCheckpoint(marker: CleanMarker, { generation }: RecoveryCheckpoint): boolean {
+  return marker.generation === generation.number || marker.generation + 1 === generation.number;
+}

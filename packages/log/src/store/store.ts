@@ -1,0 +1,423 @@
+// Implements `LogStore`: creates and deletes logs, writes checkpoints, shuts down, and handles disk
+// errors.
+
+import { ClusterError, type Compression, type Failure, type PartitionId, partitionKey, type TopicConfig } from "@varve/model";
+import { type Clock, type Disk, DiskError, type DiskLock, type Entropy, type Logger, type Metrics, sleep } from "@varve/runtime";
+import { LogCleaner } from "../compaction/log-cleaner.ts";
+import { type LogStartPoint, writeLogStarts, writeRecoveryPoints } from "../directory/checkpoint.ts";
+import { writeCleanMarker } from "../directory/clean-marker.ts";
+import { raiseFormat } from "../directory/identity.ts";
+import { markDirectoryIncomplete } from "../directory/partition-directory.ts";
+import { quarantineReplicated } from "../directory/quarantine.ts";
+import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
+import type { Generation } from "../journal/frame.ts";
+import { Journal } from "../journal/journal.ts";
+import { defaultTuning } from "../journal/tuning.ts";
+import type { LogStore, LogStoreIdentity, LogStoreOptions, PartitionLog } from "../log.ts";
+import { JournaledLog } from "../partition-log/journaled-log.ts";
+import { clearLostLogs } from "../recovery/lost-logs.ts";
+import type { Recovery } from "../recovery/recovery.ts";
+import type { SegmentContext } from "../segments/context.ts";
+import type { SegmentedLog } from "../segments/segmented-log.ts";
+import { LogCreator } from "./log-creator.ts";
+import { Maintenance } from "./maintenance.ts";
+import { SpaceMonitor } from "./space-monitor.ts";
+
+export interface LogPorts {
+  readonly clock: Clock;
+  readonly entropy: Entropy;
+  readonly disk: Disk;
+  readonly compression: Compression;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+/** The result of opening a data directory. */
+export interface OpenedDirectory {
+  readonly ports: LogPorts;
+  readonly options: LogStoreOptions;
+  readonly context: SegmentContext;
+  readonly lock: DiskLock;
+  readonly identity: LogStoreIdentity;
+  readonly startedClean: boolean;
+  readonly mayLackUnsynced: boolean;
+  /** This process's journal generation. */
+  readonly generation: Generation;
+  /** The recovered logs, already durable. */
+  readonly recovery: Recovery;
+  /** The content of the log start checkpoint, by partition key. */
+  readonly starts: ReadonlyMap<string, LogStartPoint>;
+}
+
+/** Logs that are closed at the same time. */
+const closesAtOnceMax = 8;
+/** Backoff after a deletion hits a transient disk error. */
+const dropRetryMs = 1_000;
+
+export class JournaledLogStore implements LogStore {
+  readonly identity: LogStoreIdentity;
+  readonly startedClean: boolean;
+  #mayLackUnsynced: boolean;
+  readonly #opened: OpenedDirectory;
+  readonly #logs = new Map<string, JournaledLog>();
+  /** Logs being created or deleted. */
+  readonly #changing = new Map<string, Promise<unknown>>();
+  readonly #journal: Journal;
+  readonly #space: SpaceMonitor;
+  readonly #maintenance: Maintenance;
+  readonly #creator: LogCreator;
+  /** Serialized, because each move takes the next quarantine number. */
+  #quarantining: Promise<void> = Promise.resolve();
+  #raisingFormat: Promise<void> | undefined;
+  #lostLogs: readonly PartitionId[];
+  /** Set during shutdown; aborts it when a disk error would block it. */
+  #abortShutdown: ((error: DiskError) => void) | undefined;
+  #checkpoint: Promise<void> = Promise.resolve();
+  /** The content of the log start checkpoint. */
+  #savedStarts: ReadonlyMap<string, LogStartPoint>;
+  #state: "open" | "closing" | "closed" | "failed" = "open";
+  /** The fatal disk error, if any. */
+  #failure: DiskError | undefined;
+  #onSyncStall: () => void = () => {};
+
+  private constructor(opened: OpenedDirectory, journal: Journal) {
+    const { ports, options } = opened;
+    const onFailure = (error: unknown) => this.#fail(error);
+    this.identity = opened.identity;
+    this.startedClean = opened.startedClean;
+    this.#mayLackUnsynced = opened.mayLackUnsynced;
+    this.#opened = opened;
+    this.#journal = journal;
+    this.#creator = new LogCreator(ports.disk, opened.context, journal);
+    this.#lostLogs = opened.recovery.lost;
+    this.#savedStarts = opened.starts;
+    this.#space = new SpaceMonitor({ ...ports, freeBytesMin: options.diskFreeBytesMin, onRetry: () => this.#resumeWrites(), onFailure });
+    const logs = () => this.#logs.values();
+    const cleaner =
+      options.cleaner && new LogCleaner({ ...ports, ...options, ...options.cleaner, logs, raiseFormat: () => this.raiseFormat() });
+    this.#maintenance = new Maintenance({
+      ...ports,
+      ...options,
+      cleaner,
+      logs,
+      checkSpace: () => this.#space.checkInBackground(),
+      onFailure,
+    });
+  }
+
+  /**
+   * Starts a generation. Its first checkpoint, durable when this resolves, makes all older frames
+   * obsolete.
+   */
+  static async start(opened: OpenedDirectory): Promise<JournaledLogStore> {
+    const { ports, options, recovery, generation } = opened;
+    const { nextLsn } = recovery;
+    const holder: { store?: JournaledLogStore } = {};
+    const journal = await Journal.open(ports, {
+      files: options.journalFiles,
+      fileBytes: options.journalFileBytes,
+      waitingBytesMax: options.journalWaitingBytesMax,
+      diskFreeBytesMin: options.diskFreeBytesMin,
+      tuning: { ...defaultTuning, ...options.tuning },
+      generation,
+      nextLsn,
+      saveCheckpoint: (floorLsn) => holder.store!.#saveCheckpoint(floorLsn),
+      onTransientError: (error) => holder.store!.#onJournalError(error),
+      onStall: () => holder.store!.#onSyncStall(),
+      onFailure: (error) => holder.store!.#fail(error),
+    });
+    const store = new JournaledLogStore(opened, journal);
+    holder.store = store;
+    for (const { id, segments } of recovery.logs) store.#add(id, segments, options.configOf(id), nextLsn - 1);
+    await store.#saveCheckpoint(() => nextLsn);
+    return store;
+  }
+
+  get mayLackUnsynced(): boolean {
+    return this.#mayLackUnsynced;
+  }
+
+  get lostLogs(): readonly PartitionId[] {
+    return this.#lostLogs;
+  }
+
+  noteLossTold(): void {
+    this.#mayLackUnsynced = false;
+    this.#lostLogs = [];
+  }
+
+  isDamaged(id: PartitionId): boolean {
+    return this.#logs.get(partitionKey(id))?.isCorrupt === true;
+  }
+
+  onDamaged(listener: (id: PartitionId) => void): void {
+    this.#opened.context.onCorruption = (directory) => {
+      const log = this.#logs.get(directory);
+      if (log !== undefined) listener(log.id);
+    };
+    for (const log of this.#logs.values()) if (log.isCorrupt) listener(log.id);
+  }
+
+  /** Starts background work, once the data directory is ready for appends. */
+  async startBackgroundTasks(): Promise<void> {
+    await this.#space.check();
+    this.#journal.grow();
+    this.#maintenance.start();
+  }
+
+  *logs(): Iterable<PartitionLog> {
+    for (const [key, log] of this.#logs) if (!this.#changing.has(key)) yield log;
+  }
+
+  get(id: PartitionId): PartitionLog | undefined {
+    const key = partitionKey(id);
+    return this.#changing.has(key) ? undefined : this.#logs.get(key);
+  }
+
+  create(id: PartitionId, topicName: string, config: TopicConfig): Promise<PartitionLog> {
+    const key = partitionKey(id);
+    if (this.#logs.has(key)) throw new ClusterError("TOPIC_ALREADY_EXISTS", `partition ${key} already has a log on this broker`);
+    return this.#change(key, () => this.#create(id, key, topicName, config));
+  }
+
+  drop(id: PartitionId): Promise<void> {
+    return this.#remove(id);
+  }
+
+  setAside(id: PartitionId): Promise<void> {
+    return this.#remove(id, (directory) => {
+      this.#quarantining = this.#quarantining.catch(() => {}).then(() => quarantineReplicated(this.#opened.ports.disk, [directory]));
+      return this.#quarantining;
+    });
+  }
+
+  #remove(id: PartitionId, dispose?: (directory: string) => Promise<void>): Promise<void> {
+    const key = partitionKey(id);
+    return this.#change(key, async () => {
+      const log = this.#logs.get(key);
+      if (log === undefined) throw new ClusterError("UNKNOWN_TOPIC_ID", `partition ${key} has no log on this broker`);
+      while (!(await this.#tryRemove(log, key, dispose))) await sleep(this.#opened.ports.clock, dropRetryMs);
+      // Later checkpoints omit the log, so only now may its `drop` frame be released.
+      this.#logs.delete(key);
+      this.#journal.releaseDropped(log.partition);
+    });
+  }
+
+  /**
+   * A `drop` frame pins the journal until the files are deleted. The store must do the retrying,
+   * because the caller's retry could queue behind tasks that wait for the journal.
+   * @returns false if the deletion should be retried.
+   */
+  async #tryRemove(log: JournaledLog, key: string, dispose?: (directory: string) => Promise<void>): Promise<boolean> {
+    const { disk } = this.#opened.ports;
+    try {
+      await log.drop(() => markDirectoryIncomplete(disk, key), dispose);
+      await disk.syncFolder("");
+      return true;
+    } catch (error) {
+      const cause = error instanceof ClusterError ? error.cause : error;
+      if (log.partition.drop === undefined || !isTransient(cause)) throw error;
+      if (this.#state === "open") return false;
+      // Recovery will finish the deletion at the next startup.
+      this.#abortShutdown?.(cause);
+      throw error;
+    }
+  }
+
+  get writeRefusal(): Failure | undefined {
+    return this.#space.rejection;
+  }
+
+  get descriptorShortage(): string | undefined {
+    return this.#space.descriptorShortage;
+  }
+
+  get syncStall(): Failure | undefined {
+    return this.#journal.stall;
+  }
+
+  onSyncStall(listener: () => void): void {
+    this.#onSyncStall = listener;
+  }
+
+  raiseFormat(): Promise<void> {
+    this.#raisingFormat ??= raiseFormat(this.#opened.ports.disk, this.identity).catch((error: unknown) => {
+      this.#raisingFormat = undefined;
+      if (!isTransient(error)) this.#fail(error);
+      throw error;
+    });
+    return this.#raisingFormat;
+  }
+
+  async close(): Promise<void> {
+    if (this.#state !== "open") return;
+    this.#state = "closing";
+    try {
+      await this.#shutDown();
+    } catch (error) {
+      const cause = error instanceof ClusterError ? error.cause : error;
+      if (!(cause instanceof DiskError)) throw error;
+      if (isTransient(cause)) await this.#shutDownUncleanly(cause);
+      else this.#fail(cause);
+    }
+    await this.#raisingFormat?.catch(() => {});
+    if (this.#failure !== undefined) throw this.#failure;
+    this.#state = "closed";
+    await this.#opened.lock.release();
+  }
+
+  async #shutDown(): Promise<void> {
+    const { ports, generation } = this.#opened;
+    // A transient disk error could block shutdown indefinitely, so retry only once.
+    const stuck = new Promise<never>((_, reject) => {
+      this.#abortShutdown = reject;
+    });
+    if (this.#journal.isStuck) this.#journal.retryFreeing();
+    await Promise.race([stuck, this.#quiesce()]);
+    this.#space.close();
+    await this.#creator.clear();
+    const logs = [...this.#logs.values()];
+    for (let at = 0; at < logs.length; at += closesAtOnceMax)
+      await settleUnlessFatal(logs.slice(at, at + closesAtOnceMax).map((log) => log.close()));
+    await this.#journal.close();
+    const lastLsn = this.#journal.nextLsn - 1;
+    for (const { partition } of logs) partition.savedUpTo({ position: partition.segments.position, coveredLsn: lastLsn });
+    await this.#saveCheckpoint(() => lastLsn + 1);
+    const marker = { generation: generation.number, lastLsn, mayLackUnsynced: this.#mayLackUnsynced };
+    if (this.#opened.recovery.lost.length > 0 && this.#lostLogs.length === 0) await clearLostLogs(ports.disk);
+    await writeCleanMarker(ports.disk, marker, ports.compression);
+  }
+
+  /**
+   * Waits for all pending changes, concurrently: one log may be waiting for a journal pinned by
+   * another log, and only that other log's error can abort the wait.
+   */
+  async #quiesce(): Promise<void> {
+    const keys = new Set([...this.#logs.keys(), ...this.#changing.keys()]);
+    await Promise.all([this.#maintenance.close(), ...[...keys].map((key) => this.#quiesceLog(key))]);
+    await this.#journal.quiesce();
+  }
+
+  async #quiesceLog(key: string): Promise<void> {
+    await Promise.allSettled([this.#changing.get(key)]);
+    const log = this.#logs.get(key);
+    if (log !== undefined && log.offline === undefined) await log.quiesce();
+  }
+
+  /**
+   * Shuts down without the marker. Waits for all I/O, so that none races with the directory's next
+   * owner.
+   */
+  async #shutDownUncleanly(cause: DiskError): Promise<void> {
+    // No acked data is lost; the next startup just has to run recovery.
+    this.#opened.ports.logger.warn("closed without a clean-shutdown marker; the next startup will run recovery", { error: cause });
+    const failure: Failure = { code: "BROKER_NOT_AVAILABLE", message: "the broker is shutting down" };
+    const abandoned = this.#abandon(failure);
+    await Promise.allSettled([abandoned, this.#maintenance.close(), ...this.#changing.values()]);
+    const logs = [...this.#logs.values()];
+    // Includes logs whose creation has only just finished.
+    for (const log of logs) log.takeOffline(failure);
+    await Promise.allSettled([this.#checkpoint, ...logs.map((log) => log.quiesce())]);
+  }
+
+  async #create(id: PartitionId, key: string, topicName: string, config: TopicConfig): Promise<PartitionLog> {
+    if (this.#space.rejection !== undefined) throw new ClusterError(this.#space.rejection.code, this.#space.rejection.message);
+    const { segments, incarnation } = await this.#creator.create(id, key, topicName, config);
+    return this.#add(id, segments, config, incarnation);
+  }
+
+  #add(id: PartitionId, segments: SegmentedLog, config: TopicConfig, coveredLsn: number): JournaledLog {
+    const { ports } = this.#opened;
+    const log = new JournaledLog({
+      id,
+      segments,
+      config,
+      journal: this.#journal,
+      recoveryPoint: { position: segments.position, coveredLsn },
+      start: { offset: segments.logStart, lsn: coveredLsn },
+      clock: ports.clock,
+      compression: ports.compression,
+      rejection: () => this.#space.rejection,
+      onAppended: (bytes) => this.#space.appended(bytes),
+      onTransientError: (error) => this.#space.onTransientError(error),
+      onFailure: (error) => this.#fail(error),
+    });
+    this.#logs.set(partitionKey(id), log);
+    return log;
+  }
+
+  /** Runs a log's creation or deletion, at most one per key. */
+  async #change<Value>(key: string, change: () => Promise<Value>): Promise<Value> {
+    if (this.#state !== "open") throw new ClusterError("BROKER_NOT_AVAILABLE", "the broker is shutting down");
+    if (this.#changing.has(key)) throw new ClusterError("KAFKA_STORAGE_ERROR", `partition ${key} is being created or deleted`);
+    const running = change();
+    this.#changing.set(key, running);
+    try {
+      return await running;
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      if (!isTransient(error)) this.#fail(error);
+      this.#space.noteShortage(error);
+      throw new ClusterError("KAFKA_STORAGE_ERROR", `partition ${key}: ${error.message}`, { cause: error });
+    } finally {
+      this.#changing.delete(key);
+    }
+  }
+
+  /** Serializes checkpoint writes. */
+  #saveCheckpoint(floorLsn: () => number): Promise<void> {
+    // A failed checkpoint must not block the next.
+    this.#checkpoint = this.#checkpoint.catch(() => {}).then(() => this.#writeCheckpoint(floorLsn));
+    return this.#checkpoint;
+  }
+
+  async #writeCheckpoint(floorLsnOf: () => number): Promise<void> {
+    const { ports, generation } = this.#opened;
+    const { disk, compression } = ports;
+    // Capture the floor, recovery points and log starts in one turn, so that they are consistent.
+    const floorLsn = floorLsnOf();
+    const partitions = [...this.#logs].map(([key, { partition }]) => ({ key, partition, recoveryPoint: partition.synced }));
+    const starts = new Map(
+      [...this.#logs].flatMap(([key, { id, partition }]) => (partition.start.offset > 0 ? [[key, { id, ...partition.start }]] : [])),
+    );
+    // Log starts first: the recovery point checkpoint makes their frames obsolete.
+    if (starts.size !== this.#savedStarts.size || [...starts].some(([key, { lsn }]) => this.#savedStarts.get(key)?.lsn !== lsn)) {
+      await writeLogStarts(disk, starts.values(), compression);
+      this.#savedStarts = starts;
+    }
+    const recoveryPoints = new Map(partitions.map(({ key, partition, recoveryPoint }) => [key, { id: partition.id, ...recoveryPoint }]));
+    await writeRecoveryPoints(disk, { generation, floorLsn, recoveryPoints }, compression);
+    for (const { partition, recoveryPoint } of partitions) partition.savedUpTo(recoveryPoint);
+  }
+
+  #resumeWrites(): void {
+    this.#journal.retryFreeing();
+    for (const log of this.#logs.values()) log.resumeWrites().catch((error: unknown) => this.#fail(error));
+  }
+
+  #onJournalError(error: DiskError): void {
+    this.#space.onTransientError(error);
+    if (this.#journal.isStuck) this.#abortShutdown?.(error);
+  }
+
+  /** Takes all logs offline and rejects waiters. Resolves when the journal's I/O has finished. */
+  #abandon(failure: Failure): Promise<void> {
+    const ended = this.#journal.fail();
+    this.#space.close();
+    for (const log of this.#logs.values()) log.takeOffline(failure);
+    return ended;
+  }
+
+  /** Takes the store offline after a fatal disk error. Any other error is a bug and is rethrown. */
+  #fail(error: unknown): void {
+    if (!(error instanceof DiskError)) throw error;
+    if (this.#failure !== undefined) return;
+    this.#state = "failed";
+    this.#failure = error;
+    const failure: Failure = { code: "KAFKA_STORAGE_ERROR", message: `the disk failed: ${error.message}` };
+    void this.#abandon(failure);
+    this.#abortShutdown?.(error);
+    this.#opened.ports.logger.error("the disk failed; the log store is offline", { error });
+    this.#opened.options.onDiskFailure(error);
+  }
+}
