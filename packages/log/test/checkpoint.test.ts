@@ -18,7 +18,9 @@ const position = { offset: 1234 as Offset, segmentBase: 1000 as Offset, bytes: 4
 const points = {
   generation: { number: 12, salt: 4_000_000_000 },
   floorLsn: 900,
-  marks: new Map([0, 7].map((number) => [partitionKey(partition(number)), { id: partition(number), position, covers: 890 + number }])),
+  recoveryPoints: new Map(
+    [0, 7].map((number) => [partitionKey(partition(number)), { id: partition(number), position, coveredLsn: 890 + number }]),
+  ),
 };
 
 test("recovery points round-trip in Kafka's format", async () => {

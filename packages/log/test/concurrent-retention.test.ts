@@ -9,7 +9,7 @@ const config = { ...topicConfig, "segment.bytes": 4_096, "retention.bytes": 4_09
 const batchesBefore = 30;
 const valueBytes = 500;
 
-/** What is true of a removal, whoever asks for it. */
+/** The checks shared by retention and deleteRecords. */
 async function goesBesideAppends(remove: (log: JournaledLog) => Promise<unknown>): Promise<void> {
   const under = machine(1, { faults: { ...soundDisk, syncMs: 5, nameMs: 5 } });
   let stored = 0;

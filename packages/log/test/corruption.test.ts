@@ -9,7 +9,7 @@ import { append, appendDurably, batch, contents, durable, machine, open, partiti
 
 const journal = "journal/0000.journal";
 
-/** Four rounds of one frame each, the last one too, and no mark since; the process is dead. */
+/** Crashes after four single-frame commits, with no later recovery point. */
 async function fourRounds(seed = 1): Promise<DiskOnly> {
   const under = machine(seed);
   await under.run(async (ports) => {
@@ -20,7 +20,7 @@ async function fourRounds(seed = 1): Promise<DiskOnly> {
   return under;
 }
 
-/** Where the rounds begin, and how many bytes of frames each has. */
+/** Each commit's position and length. */
 function rounds(under: DiskOnly): readonly { readonly at: number; readonly bytes: number }[] {
   const bytes = under.disk.contents(journal);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -90,7 +90,7 @@ test("a frame lost inside the last commit ends the journal, even if later frames
   await under.run(async (ports) => {
     const store = await open(ports);
     const logs = await Promise.all([0, 1, 2].map(async (number) => store.create(partition(number), "orders", topicConfig)));
-    // All in one turn, so in one round.
+    // One turn, so one commit.
     for (const log of logs) await append(log, batch(1, 30));
     await durable(ports, logs[2]!);
   });
@@ -101,7 +101,8 @@ test("a frame lost inside the last commit ends the journal, even if later frames
     const store = await open(ports);
     return [0, 1, 2].map((number) => store.get(partition(number))!.logEnd);
   });
-  // The batches that follow the lost frame were in no synced round as far as the journal can say; they are in the segments, and whole.
+  // The journal cannot show that the later batches were synced, but they are intact in the
+  // segments.
   expect(ends).toEqual({ kind: "finished", value: [1, 1, 1] });
 });
 

@@ -4,7 +4,7 @@ import { DiskError, sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
 import { append, appendDurably, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
 
-/** Counts effects of a kind whose path begins so. */
+/** Counts disk operations by kind and path prefix. */
 function counting(under: ReturnType<typeof machine>, kind: string, path: string): { count: number } {
   const counted = { count: 0 };
   under.disk.onEffect = (_, what, where) => {
@@ -69,7 +69,7 @@ test("a large commit of few partitions syncs the segments and skips the journal"
     expect(written.count).toBe(0);
     expect(ports.metrics.value("varve_journal_direct_rounds_total")).toBe(1);
     await sleep(ports.clock, 1_100);
-    // The mark, alone.
+    // Only the recovery point.
     expect(written.count).toBe(1);
   });
 });

@@ -51,12 +51,15 @@ export function open(
 
 let marks = 0;
 
-/** A client's batch that looks like no other. */
+/** A unique client batch. */
 export function batch(records = 1, valueBytes = 100, timestampMs = 1_767_225_600_000): Uint8Array {
   return clientBatch({ records, valueBytes, timestampMs, mark: ++marks });
 }
 
-/** Appends one batch, after waiting for room. @returns the stamped bytes. */
+/**
+ * Waits for capacity and appends one batch.
+ * @returns the stamped bytes.
+ */
 export async function append(log: PartitionLog, bytes: Uint8Array = batch(), leaderEpoch = 0): Promise<Uint8Array> {
   for (let room = log.room(bytes.length); room !== true; room = log.room(bytes.length)) await room;
   const result = log.appendAsLeader(bytes, leaderEpoch, 1_767_225_600_000);

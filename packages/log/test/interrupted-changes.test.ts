@@ -8,7 +8,7 @@ import { append, appendDurably, at, batch, contents, durable, machine, open, par
 const folder = "AAAAAAAAAAAAAAAAAAAAAA-0";
 const config = { ...topicConfig, "segment.bytes": 2_000 };
 
-/** Every effect of a truncation of two segments, and of a reset, that a disk without room or a process without a file may be refused. */
+/** Each disk operation of a two-segment truncation or a reset that can fail transiently. */
 const refusals = [
   ["reset", "disk.create", "00000000000000000040.log"],
   ["reset", "disk.unlink", "00000000000000000000.log"],
@@ -19,35 +19,32 @@ const refusals = [
   ["truncation", "disk.truncate", "00000000000000000000.log"],
 ] as const;
 
-test.each(refusals)(
-  "a %s whose %s of %s is refused is made when the disk allows it, and nothing is appended before",
-  async (kind, effect, file) => {
-    const under = machine();
-    await under.run(async (ports) => {
-      const store = await open(ports);
-      const log = (await store.create(partition(0), "orders", config)) as JournaledLog;
-      const other = await store.create(partition(1), "orders", topicConfig);
-      for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
-      await durable(ports, log);
-      under.disk.refuseNext(effect, `${folder}/${file}`, "no-space");
-      const change = kind === "reset" ? log.resetTo(at(40)) : log.truncateTo(at(2), 0);
-      await expect(change).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
-      expect(log.appendAsLeader(batch(), 0, 0)).toMatchObject({ kind: "refused" });
-      // Nobody else is held up by it, and no sync hears of it.
-      await log.partition.segments.sync();
-      await sleep(ports.clock, 3_000);
-      await appendDurably(ports, other);
-      await appendDurably(ports, log);
-      expect([log.logStart, log.logEnd]).toEqual(kind === "reset" ? [40, 41] : [0, 3]);
-      await store.close();
-    });
-    await under.run(async (ports) => {
-      const log = (await open(ports)).get(partition(0))!;
-      expect((await contents(log)).map(({ base }) => base)).toEqual(kind === "reset" ? [40] : [0, 2]);
-    });
-    expect(under.trace.counts.get("disk.fault.refused")).toBe(1);
-  },
-);
+test.each(refusals)("a %s whose %s of %s fails is retried, and blocks appends until then", async (kind, effect, file) => {
+  const under = machine();
+  await under.run(async (ports) => {
+    const store = await open(ports);
+    const log = (await store.create(partition(0), "orders", config)) as JournaledLog;
+    const other = await store.create(partition(1), "orders", topicConfig);
+    for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
+    await durable(ports, log);
+    under.disk.refuseNext(effect, `${folder}/${file}`, "no-space");
+    const change = kind === "reset" ? log.resetTo(at(40)) : log.truncateTo(at(2), 0);
+    await expect(change).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
+    expect(log.appendAsLeader(batch(), 0, 0)).toMatchObject({ kind: "refused" });
+    // Other logs and syncs are unaffected.
+    await log.partition.segments.sync();
+    await sleep(ports.clock, 3_000);
+    await appendDurably(ports, other);
+    await appendDurably(ports, log);
+    expect([log.logStart, log.logEnd]).toEqual(kind === "reset" ? [40, 41] : [0, 3]);
+    await store.close();
+  });
+  await under.run(async (ports) => {
+    const log = (await open(ports)).get(partition(0))!;
+    expect((await contents(log)).map(({ base }) => base)).toEqual(kind === "reset" ? [40] : [0, 2]);
+  });
+  expect(under.trace.counts.get("disk.fault.refused")).toBe(1);
+});
 
 test("recovery completes a reset that failed before a crash", async () => {
   const under = machine();
@@ -65,7 +62,7 @@ test("recovery completes a reset that failed before a crash", async () => {
   });
 });
 
-/** Every effect of a removal that a disk without room or a process without a file may be refused. */
+/** Each disk operation of a drop that can fail transiently. */
 const removals = [
   ["disk.unlink", `${folder}/partition.metadata`],
   ["disk.unlink", `${folder}/00000000000000000000.log`],
@@ -118,7 +115,7 @@ test("a failed directory sync after a roll is retried before the new segment cou
     await appendDurably(ports, log, batch(1, 1_000));
     await sleep(ports.clock, 7_000);
     under.disk.refuseNext("disk.sync-folder", folder, "too-many-files");
-    // It rolls, and its round syncs the segment.
+    // This rolls, and commits directly.
     await appendDurably(ports, log, batch(1, 1_800));
     expect(under.trace.counts.get("disk.fault.refused")).toBe(1);
   });

@@ -33,24 +33,21 @@ async function opened<Value>(under: DiskOnly, look: (store: LogStore, ports: Mac
 
 const ends: readonly End[] = ["clean", "process"];
 
-test.each(ends)(
-  "after a %s end a partition whose folder is gone is told of at each start until somebody has heard it, and the others are there",
-  async (end) => {
-    const under = await twoLogs(end);
-    under.disk.root.set(under.disk.nextSequence(), folder, undefined);
-    await expect(under.run((ports) => open(ports))).rejects.toThrow(CorruptionError);
-    under.machine.kill("process");
-    for (let start = 0; start < 3; start += 1) {
-      const [lost, ends] = await opened(under, (store) => [store.lostLogs, [first, second].map((id) => store.get(id)?.logEnd)] as const);
-      expect([lost, ends]).toEqual([[first], [undefined, 3]]);
-    }
-    await opened(under, async (store) => {
-      store.noteLossTold();
-      await store.close();
-    });
-    expect(await opened(under, (store) => store.lostLogs)).toEqual([]);
-  },
-);
+test.each(ends)("after a %s stop, a missing partition is listed as lost until reported, and the others open", async (end) => {
+  const under = await twoLogs(end);
+  under.disk.root.set(under.disk.nextSequence(), folder, undefined);
+  await expect(under.run((ports) => open(ports))).rejects.toThrow(CorruptionError);
+  under.machine.kill("process");
+  for (let start = 0; start < 3; start += 1) {
+    const [lost, ends] = await opened(under, (store) => [store.lostLogs, [first, second].map((id) => store.get(id)?.logEnd)] as const);
+    expect([lost, ends]).toEqual([[first], [undefined, 3]]);
+  }
+  await opened(under, async (store) => {
+    store.noteLossTold();
+    await store.close();
+  });
+  expect(await opened(under, (store) => store.lostLogs)).toEqual([]);
+});
 
 test("a recreated log no longer counts as lost, even if never reported", async () => {
   const under = await twoLogs("process");

@@ -19,7 +19,7 @@ test("a durability change waits for its recovery point, even across a direct com
       await append(log);
       const changed = log.configure(topicConfig);
       await sleep(ports.clock, 0.5);
-      // One round runs while the next collects what only a segment can take.
+      // While one commit runs, the next collects enough to go direct.
       await append(other, batch(1, 50));
       await sleep(ports.clock, 0.2);
       await append(other, batch(1, 30_000));

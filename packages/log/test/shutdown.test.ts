@@ -9,12 +9,12 @@ import { append, appendDurably, at, batch, contents, durable, machine, open, par
 
 const folders = ["AAAAAAAAAAAAAAAAAAAAAA-0", "AAAAAAAAAAAAAAAAAAAAAA-1"] as const;
 const config = { ...topicConfig, "segment.bytes": 2_000 };
-/** One small file: two rounds fill it. */
+/** One small file, which two commits fill. */
 const smallRing = { journalFiles: 1, tuning: { firstFileBytesMax: 8_192, usedFilesTarget: 4, unsyncedMsMax: 60_000 } };
 /** Far more than any stop below takes. */
 const stopMsMax = 120_000;
 
-/** Refuses an effect each time, until the function that it returns is called. */
+/** Fails a disk operation until the returned function is called. */
 function refuseAlways({ disk }: DiskOnly, effect: string, path: string): () => void {
   disk.onEffect = (_, kind, where) => {
     if (kind === effect && where === path) disk.refuseNext(effect, path, "too-many-files");
@@ -28,7 +28,7 @@ async function closesInTime({ clock }: MachinePorts, store: LogStore): Promise<b
   return Promise.race([store.close().then(() => true), sleep(clock, stopMsMax).then(() => false)]);
 }
 
-/** Appends until a round finds no place in the ring. */
+/** Appends until the ring is full. */
 async function fillRing({ clock }: MachinePorts, log: JournaledLog): Promise<void> {
   do {
     await append(log, batch(1, 100));
@@ -159,7 +159,7 @@ test.each(waits)("shutdown with %s does not wait for a journal pinned by another
 
 test("a fatal error closing one log is reported despite a transient error in another", async () => {
   let refusals = 0;
-  // Which of the two comes first is the seed's.
+  // The seed decides which comes first.
   for (let seed = 1; seed <= 8; seed++) {
     const under = machine(seed);
     const failures: unknown[] = [];

@@ -7,7 +7,10 @@ import { append, durable, machine, open, partition, topicConfig } from "./harnes
 
 const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {}, with: () => silent };
 
-/** A store whose disk stalls, one append after the other, for as long as each of `stallsMs` says. @returns when its word changed, from the first on. */
+/**
+ * Stalls successive appends for each of `stallsMs`.
+ * @returns the times at which `syncStall` changed.
+ */
 async function toldAt(...stallsMs: readonly number[]): Promise<readonly (readonly [boolean, number])[]> {
   const under = machine();
   const told: (readonly [boolean, number])[] = [];

@@ -93,9 +93,9 @@ test("a wrong cluster, node or format, or a missing identity, fails startup with
   expect(await refusal({ nodeId: 2 })).toEqual(["other-node", expect.stringContaining("belongs to node 1, this is node 2")]);
   const identity = under.disk.contents("meta.properties");
   under.disk.overwrite("meta.properties", new TextDecoder().decode(identity).indexOf("version=") + 8, Uint8Array.of("9".charCodeAt(0)));
-  expect(await refusal({})).toEqual(["other-format", expect.stringContaining("format 9, this program knows 2")]);
+  expect(await refusal({})).toEqual(["other-format", expect.stringContaining("format 9, but this release supports up to 2")]);
   await under.run(({ disk }) => disk.unlink("meta.properties"));
-  expect(await refusal({})).toEqual(["damaged", expect.stringContaining("meta.properties is missing, yet there is data")]);
+  expect(await refusal({})).toEqual(["damaged", expect.stringContaining("meta.properties is missing, but the directory holds data")]);
 });
 
 test("a second store cannot open a locked directory", async () => {
@@ -153,7 +153,7 @@ test("a directory with records but no metadata is neither opened nor deleted", a
     await file.close();
     await expect(store.create(partition(6), "orders", topicConfig)).rejects.toMatchObject({
       code: "KAFKA_STORAGE_ERROR",
-      message: expect.stringContaining("the folder is nobody's"),
+      message: expect.stringContaining("holds records but no partition.metadata"),
     });
     expect(store.get(partition(6))).toBeUndefined();
     await store.close();

@@ -15,7 +15,7 @@ const folder = "AAAAAAAAAAAAAAAAAAAAAA-0";
 const config = { ...topicConfig, "segment.bytes": 2_000 };
 const noFiles = { ...soundDisk, tooManyFiles: 1 };
 
-/** Begins to refuse at the first effect of a kind whose path begins so. */
+/** Starts failing at the first operation with this kind and path prefix. */
 function refuseFrom({ disk }: DiskOnly, kind: string, path: string, faults: typeof soundDisk): void {
   disk.onEffect = (_, what, where) => {
     if (what === kind && where.startsWith(path)) disk.faults = faults;
@@ -135,7 +135,7 @@ test("shutdown does not wait for a full journal that cannot be freed", async () 
   await under.run(async (ports) => {
     const store = await open(ports, options);
     expect(store.startedClean).toBe(false);
-    // The second append was never answered.
+    // The second append was never acked.
     expect(store.get(partition(0))!.logEnd).toBe(1);
   });
 });
@@ -202,7 +202,7 @@ test("a failed fsync is reported without waiting for side files", async () => {
     await appendDurably(ports, log, batch(1, 800));
     under.disk.failNextSync(`${folder}/00000000000000000000.log`);
     under.disk.faults = { ...soundDisk, nameMs: 1_000 };
-    // Its round syncs the segment, and has an epoch checkpoint to write beside.
+    // A direct commit, which also writes the epoch checkpoint.
     await append(log, batch(1, 800), 1);
     const startedMs = ports.clock.monotonicMs();
     while (failed === 0) await sleep(ports.clock, 1);

@@ -3,10 +3,10 @@
 
 import { lastOffsetOf } from "@varve/record";
 import type { SegmentContext } from "../segments/context.ts";
-import type { FoundSegment } from "../segments/inventory.ts";
 import { segmentPath } from "../segments/names.ts";
 import type { Trusted } from "../segments/position.ts";
 import { scanBatches } from "../segments/scan.ts";
+import type { FoundSegment } from "../segments/segment.ts";
 import { deleteSegment } from "../segments/truncate.ts";
 import type { CleanerCheckpoint } from "./cleaner-state.ts";
 

@@ -1,17 +1,12 @@
 // Lists a partition directory's segments and snapshots, and loads its checkpoints.
 
-import type { Offset } from "@varve/model";
 import { CleanerState } from "../compaction/cleaner-state.ts";
 import { finishMerge } from "../compaction/recover.ts";
 import { readSideFile, temporarySuffix, unlinkIfExists } from "../io/files.ts";
 import type { SegmentContext } from "./context.ts";
 import { decodeEpochs, type EpochStart, epochCheckpointBytesMax } from "./epochs.ts";
 import { cleanerCheckpointName, epochCheckpointName, parseSegmentName, segmentPath } from "./names.ts";
-
-export interface FoundSegment {
-  readonly base: Offset;
-  readonly bytes: number;
-}
+import type { FoundSegment } from "./segment.ts";
 
 export interface Inventory {
   /** In offset order. */

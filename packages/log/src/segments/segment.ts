@@ -12,6 +12,12 @@ export const bytesSinceIndexEntryMax = 2_147_483_647;
 /** No timestamp or offset. */
 const none = -1;
 
+/** A segment file found when opening a log. */
+export interface FoundSegment {
+  readonly base: Offset;
+  readonly bytes: number;
+}
+
 /** A rolled segment. */
 export interface ClosedSegment {
   readonly base: Offset;

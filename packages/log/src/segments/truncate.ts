@@ -32,7 +32,7 @@ export async function truncatedEnd(state: LogState, end: Offset): Promise<Offset
   return toOffset(Math.max(state.logStart, (await findTruncationPoint(state, end))?.offset ?? 0));
 }
 
-/** See `SegmentedLog.cut`. */
+/** See `SegmentedLog.truncate`. */
 export async function truncateLog(state: LogState, end: Offset): Promise<Offset> {
   await quiesce(state);
   const point = await findTruncationPoint(state, end);

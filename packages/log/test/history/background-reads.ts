@@ -11,7 +11,7 @@ import type { Step } from "./steps.ts";
 const lookBytesMax = 1_000;
 const looksPerStep = 0.25;
 
-/** Strews looks among the steps. */
+/** Inserts background reads among the steps. */
 export function drawLooks(random: Random, steps: readonly Step[], partitions: number): readonly Step[] {
   return steps.flatMap((step): readonly Step[] => {
     if (!random.chance(looksPerStep)) return [step];
@@ -23,12 +23,12 @@ export class Looks {
   readonly #isOver: () => boolean;
   #failure: { readonly error: unknown } | undefined;
 
-  /** @param isOver nothing that is read now counts: the process is dead, or its disk has failed. */
+  /** @param isOver whether to ignore results, after a crash or a disk failure. */
   constructor(isOver: () => boolean) {
     this.#isOver = isOver;
   }
 
-  /** Begins to read at a part of the records. */
+  /** Starts a read at a fraction of the log. */
   begin(model: PartitionModel, log: PartitionLog, part: number): void {
     const from = Math.floor(model.start + part * (model.end - model.start));
     this.#look(model, log, from as Offset).catch((error: unknown) => {
@@ -36,7 +36,7 @@ export class Looks {
     });
   }
 
-  /** @throws what a read has found that no read may find. */
+  /** @throws if a read returned an invalid result. */
   check(): void {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
@@ -47,7 +47,7 @@ export class Looks {
       if (result.kind === "damaged" && !this.#isOver())
         throw new Violation(`${model.name}: a read at ${from} finds damage: ${result.error.message}`);
     } catch (error) {
-      // The log may have been dropped or the disk refuse the read meanwhile.
+      // The log may have been dropped, or the read may hit an injected error.
       if (error instanceof Violation || !(error instanceof DiskError || log.offline !== undefined || this.#isOver())) throw error;
     }
   }

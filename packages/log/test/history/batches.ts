@@ -19,7 +19,7 @@ export interface BatchShape {
   /** Of each record's value. */
   readonly valueBytes: number;
   readonly timestampMs: number;
-  /** Told apart from all others by it. */
+  /** Makes the batch unique. */
   readonly mark: number;
   readonly producer?: { readonly id: number; readonly epoch: number; readonly baseSequence: number };
 }
@@ -47,7 +47,7 @@ export function stampedBatch(shape: BatchShape, baseOffset: number, leaderEpoch:
 /** One batch of a log. */
 export interface StoredBatch {
   readonly base: number;
-  /** The offset behind it. */
+  /** The offset after the batch. */
   readonly next: number;
   readonly bytes: Uint8Array;
 }

@@ -5,24 +5,24 @@ import { type Clock, sleep } from "@varve/runtime";
 import { isTransient } from "../../src/io/disk-errors.ts";
 import type { PartitionModel, Pending } from "./model.ts";
 
-/** Between two tries of a change that was refused. */
+/** Backoff before retrying a failed change. */
 const retryMs = 7;
-/** What becomes of refused changes, in turn. */
+/** Failed changes cycle through these treatments. */
 const outcomes = ["again", "again", "left", "life-ends"] as const;
 
 export interface ChangesOptions {
   readonly clock: Clock;
-  /** Nothing that is heard now counts: the process is dead, or its disk has failed. */
+  /** Whether to ignore results, after a crash or a disk failure. */
   readonly isOver: () => boolean;
-  /** Whether a change may be refused without a cause that says why. */
+  /** Whether a change may fail without a cause. */
   readonly mayBeRefused: () => boolean;
-  /** The life ends, so that the next one finds out what became of a refused change. */
+  /** Ends the process, leaving a failed change to recovery. */
   readonly endLife: () => void;
-  /** Of refused changes, over all lives. */
+  /** Counts failed changes across restarts. */
   readonly nextRefusal: () => number;
 }
 
-/** What a change answers with: what it does to the model. */
+/** A completed change's effect on the model. */
 export type Change = () => Promise<() => void>;
 
 export class Changes {
@@ -34,7 +34,7 @@ export class Changes {
     this.#options = options;
   }
 
-  /** Begins a change that ends when it ends. */
+  /** Starts a change without waiting for it. */
   begin(model: PartitionModel, pending: Pending, change: Change): void {
     model.pending = pending;
     const settled = this.#untilMade(model, change).catch((error: unknown) => {
@@ -53,14 +53,14 @@ export class Changes {
     await Promise.all(this.#running);
   }
 
-  /** @throws what a change has thrown that it may not throw. */
+  /** @throws any unexpected error from a change. */
   check(): void {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
   /**
-   * A change that was refused may have been made or not, as far as anyone can tell. It is asked for again until it is made; or it is left,
-   * to be looked at when nothing refuses any more; or this life ends.
+   * A failed change has an unknown outcome. It is retried, checked once the faults stop, or left to
+   * recovery.
    */
   async #untilMade(model: PartitionModel, change: Change): Promise<void> {
     const { clock, isOver, mayBeRefused, nextRefusal, endLife } = this.#options;

@@ -16,14 +16,14 @@ import { Violation } from "./model.ts";
 import { drawHistory, printHistory, type Step } from "./steps.ts";
 import { beginRefusals, drawRefusals, endRefusals, isRefusing, type Refusals, refusalsOf } from "./transient-faults.ts";
 
-/** What ends a life: a death at an effect, or none. */
+/** A planned crash at a disk operation. */
 export interface PlannedDeath {
-  /** Counted from the first of that life; among those whose kind and path begin so, when `of` says how. */
+  /** Counted from process start, among the operations that match `of` if it is set. */
   readonly effect: number;
   readonly of?: string;
   readonly moment: Moment;
   readonly death: Death;
-  /** The power goes too, with nothing in between; what becomes of unsynced changes then. */
+  /** Makes it a power loss, and sets the fate of unsynced changes. */
   readonly thenPower?: "drop" | "keep" | "draw";
 }
 
@@ -34,23 +34,22 @@ export interface Crashing {
   readonly segmentBytes?: number;
   readonly store?: Partial<LogStoreOptions>;
   readonly tuning?: Partial<JournalTuning>;
-  /** One for each life, until they are used up. */
+  /** One per incarnation, until they are used up. */
   readonly deaths: readonly (PlannedDeath | undefined)[];
   readonly refusals?: Refusals;
 }
 
-/** What a run was. */
 export interface Crashed {
-  /** Effects of each life, the last ones without a death. */
+  /** Disk operations per incarnation; the last ones do not crash. */
   readonly effects: readonly number[];
   readonly lives: number;
   /** Of everything that happened. */
   readonly traceHash: string;
-  /** Of the disk's troubles, and of what the journal did. */
+  /** Counts of disk faults and journal events. */
   readonly counts: ReadonlyMap<string, number>;
   /** What each log held at the end. */
   readonly ends: string;
-  /** What each life found once it had recovered; undefined for one that died before. */
+  /** What each incarnation recovered; undefined if it crashed first. */
   readonly found: readonly (string | undefined)[];
 }
 
@@ -58,7 +57,7 @@ const livesMax = 60;
 /** What the page cache showed after a sync that failed must be on the disk once recovery has relied on it. */
 const afterFailure: PlannedDeath = { effect: 40, moment: "after", death: "process", thenPower: "drop" };
 const journalCounters = ["varve_journal_rounds_total", "varve_journal_direct_rounds_total", "varve_journal_waits_total"] as const;
-/** Of one life: it hangs when it takes more. */
+/** An incarnation that takes longer counts as hung. */
 const eventsMax = 30_000;
 const signal = new AbortController().signal;
 export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
@@ -86,7 +85,7 @@ const tuningDefaults = {
   markDelayMsMax: 10,
 };
 
-/** @throws {Violation} when a promise is broken; whatever else the log throws where nobody may. */
+/** @throws {Violation} if a guarantee is broken, or any unexpected error from the log. */
 export async function crash(plan: Crashing): Promise<Crashed> {
   const machine = diskOnly({ seed: plan.seed, turn, eventsMax });
   const state = new DriverState(plan.partitions, plan.segmentBytes ?? 2_000);
@@ -115,12 +114,12 @@ export async function crash(plan: Crashing): Promise<Crashed> {
     found.push(state.found);
     for (const name of journalCounters) counts.set(name, (counts.get(name) ?? 0) + (metrics?.value(name) ?? 0));
     effects.push(machine.disk.effects - before);
-    // A life that a refusal ends leaves its death to the next: there are no fewer deaths for all the refusals.
+    // If a transient error ends an incarnation, its planned crash carries over to the next.
     if (outcome.kind === "died" || !state.wasRefused) deaths++;
     if (outcome.kind === "died" && planned?.thenPower !== undefined) machine.machine.kill("power", planned.thenPower);
     if (outcome.kind === "finished") {
       isDone = outcome.value === "done";
-      // A life that its own disk ended: the process goes, and sometimes the power with it.
+      // After a fatal disk error the process exits, sometimes with power loss.
       hasFailed = outcome.value === "failed";
       if (hasFailed) machine.machine.kill(state.marks % 4 === 0 ? "power" : "process");
     }
@@ -146,8 +145,8 @@ async function live(
   state.wasRefused = false;
   machine.disk.capacityBytes = 1e12;
   endRefusals(machine);
-  const spell = plan.refusals?.openings[life];
-  if (spell !== undefined) beginRefusals(machine, spell);
+  const period = plan.refusals?.openings[life];
+  if (period !== undefined) beginRefusals(machine, period);
   let fail = () => {};
   const failed = new Promise<"failed">((resolve) => {
     fail = () => resolve("failed");
@@ -171,13 +170,13 @@ async function live(
   return Promise.race([failed, living.catch((error: unknown) => unlessFailed(state, error))]);
 }
 
-/** A disk that failed refuses everything in words of its own. */
+/** A failed disk can surface as any error. */
 function unlessFailed(state: DriverState, error: unknown): "failed" {
   if (state.hasFailed || (error instanceof DiskError && error.kind === "io")) return "failed";
   throw error;
 }
 
-/** A sync that fails while the store is being opened is one more way to end a life, and so is a refusal. */
+/** A disk error during startup also ends the incarnation. */
 async function unlessDiskFails(opening: Promise<LogStore>, machine: DiskOnly): Promise<LogStore | "refused" | "failed"> {
   try {
     return await opening;
@@ -215,12 +214,12 @@ async function goOn(
   endRefusals(machine);
   const mayBeUnclean = refusalsOf(machine) > refused;
   if (!mayBeUnclean && machine.disk.openFiles > 0) throw new Violation(`${machine.disk.openFiles} files are open behind a clean shutdown`);
-  // What a clean shutdown leaves is there again, and nothing but that.
+  // A clean restart must find exactly the same logs.
   const again = await openLogStore({ ...ports, compression: scriptCompression }, options, signal);
   if (!again.startedClean && !mayBeUnclean) throw new Violation("a clean shutdown was not taken for one");
   for (const [number, model] of state.models.entries()) {
     const log = again.get(idOf(number));
-    // A making that was refused, as was all that followed: the next start may find it made.
+    // A creation whose rollback also failed may turn out to have succeeded.
     if (mayBeUnclean && model.mayAppear) continue;
     if ((log !== undefined) !== model.exists) throw new Violation(`${model.name}: ${model.exists ? "gone" : "back"} after a clean restart`);
     if (log !== undefined) await model.same(log);
@@ -229,18 +228,18 @@ async function goOn(
   return how;
 }
 
-/** A history and deaths, all of it from a seed. */
+/** Generates a history and its crashes from a seed. */
 export function drawCrashing(seed: number): Crashing {
   const random = new Random(seed, "history");
   const partitions = random.integer(1, 3);
   const steps = drawHistory(random, random.integer(8, 60), partitions);
   const deaths: (PlannedDeath | undefined)[] = [];
   for (let life = random.integer(1, 5); life > 0; life--) deaths.push(drawDeath(random));
-  // From draws of their own: a history without them is what it would be if there were none.
+  // A separate random stream, so that the rest of the history does not depend on these.
   const strewn = new Random(seed, "refusals");
   const { steps: refused, refusals } = drawRefusals(strewn, steps);
   const all = drawLooks(new Random(seed, "looks"), refused, partitions);
-  // What is refused comes to fewer effects, at which fewer of the planned deaths are met.
+  // Transient errors mean fewer disk operations, so fewer planned crashes are reached.
   if (refused.length > steps.length) for (let more = strewn.integer(1, 3); more > 0; more--) deaths.push(drawDeath(strewn));
   return {
     seed,
@@ -268,7 +267,7 @@ export function drawCrashing(seed: number): Crashing {
   };
 }
 
-/** Effects at which a death does most harm, and how many of them a life has, about. */
+/** The riskiest operations to crash at, and their approximate count per incarnation. */
 const momentous: readonly (readonly [string, number])[] = [
   ["disk.write-sync journal/", 12],
   ["disk.sync journal/", 12],
@@ -289,14 +288,14 @@ function drawDeath(random: Random): PlannedDeath {
     death: random.pick(["process", "power"] as const),
     ...(random.chance(0.4) ? { thenPower: random.pick(["drop", "drop", "keep", "draw"] as const) } : {}),
   };
-  // The first few effects of a life are its recovery.
+  // An incarnation's first operations are its recovery.
   if (random.chance(0.3)) return { effect: random.integer(1, 40), ...common };
   if (random.chance(0.3)) return { effect: random.integer(1, 250), ...common };
   const [of, count] = random.pick(momentous);
   return { of, effect: random.integer(1, count), ...common };
 }
 
-/** Runs one; an error says what to run again. */
+/** An error includes how to reproduce the run. */
 export async function crashSeed(plan: Crashing): Promise<Crashed> {
   try {
     return await crash(plan);

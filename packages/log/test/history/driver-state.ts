@@ -13,11 +13,11 @@ export class DriverState {
   producers = 0;
   refusedChanges = 0;
   capacityBytes: number | undefined;
-  /** What this life found, in words. */
+  /** A description of what this incarnation recovered. */
   found: string | undefined;
   /** The store said that its disk failed. */
   hasFailed = false;
-  /** This life ends because something was refused. */
+  /** A transient error is ending this incarnation. */
   wasRefused = false;
 
   constructor(partitions: number, segmentBytes: number) {

@@ -11,16 +11,16 @@ import { clientBatch, stampedBatch } from "./batches.ts";
 import { Changes } from "./changes.ts";
 import { type DriverState, idOf } from "./driver-state.ts";
 import { type ModelProducer, type PartitionModel, type Pending, Violation } from "./model.ts";
-import type { Step } from "./steps.ts";
+import type { FaultPeriod, Step } from "./steps.ts";
 import { SyncedFiles } from "./synced-files.ts";
-import { beginRefusals, endRefusals, isRefusing, type Spell } from "./transient-faults.ts";
+import { beginRefusals, endRefusals, isRefusing } from "./transient-faults.ts";
 
-/** How often an append asks for room before it counts as hung. */
+/** Capacity checks before an append counts as hung. */
 const roomAsksMax = 200;
 /** How long `settle` waits for everything to be durable, in virtual time. */
 const settleMsMax = 60_000;
 const bytesPerStepMax = 20_000;
-/** More than any round of a history holds. */
+/** Larger than any commit of a history. */
 const fillAppendsMax = 400;
 
 /** Old segments go while the log grows. */
@@ -36,7 +36,7 @@ export class Driver {
   readonly #changes: Changes;
   readonly #looks: Looks;
   readonly #syncedFiles: SyncedFiles;
-  #spell: Spell | undefined;
+  #period: FaultPeriod | undefined;
 
   constructor(state: DriverState, machine: DiskOnly, ports: MachinePorts, store: LogStore) {
     this.#state = state;
@@ -59,7 +59,7 @@ export class Driver {
     for (const [number, model] of state.models.entries()) this.#listen(model, store.get(idOf(number)));
   }
 
-  /** Runs on from where the history stands; resolves at its end, or where it says that the process ends. */
+  /** Continues the history until its end or its next restart. */
   async run(steps: readonly Step[]): Promise<"done" | "restart"> {
     while (this.#state.cursor < steps.length) {
       const step = steps[this.#state.cursor++]!;
@@ -83,7 +83,7 @@ export class Driver {
     this.#check();
   }
 
-  /** Nothing refuses any more: what was refused is made or is not, and everything is there. */
+  /** With the faults over, each failed change must be fully applied or not at all. */
   async #lookAtAll(): Promise<void> {
     for (const [number, model] of this.#state.models.entries()) {
       const log = this.store.get(idOf(number));
@@ -115,7 +115,7 @@ export class Driver {
     });
   }
 
-  /** J1, and that the ends are where the model has them. */
+  /** Checks saved ≤ synced ≤ durable ≤ log end, and the log's bounds against the model. */
   #check(): void {
     this.#changes.check();
     this.#looks.check();
@@ -150,7 +150,7 @@ export class Driver {
       case "room":
         return this.#makeRoom();
       case "refuse":
-        return this.#refuse(step.spell);
+        return this.#refuse(step.period);
       case "fill":
         return this.#fill(step.valueBytes);
       case "sync-fails":
@@ -164,7 +164,7 @@ export class Driver {
     }
   }
 
-  /** Whether appends may be refused for want of room: it lifts by itself, some time after there is room. */
+  /** Whether appends may be rejected for lack of space, which clears only after a delay. */
   get #isFull(): boolean {
     return (
       this.#machine.disk.capacityBytes < 1e12 ||
@@ -174,16 +174,16 @@ export class Driver {
     );
   }
 
-  #refuse(spell: Spell): void {
-    this.#spell = spell;
-    beginRefusals(this.#machine, spell);
-    this.#ports.clock.setTimer(spell.ms, () => {
-      if (this.#spell === spell) this.#calm();
+  #refuse(period: FaultPeriod): void {
+    this.#period = period;
+    beginRefusals(this.#machine, period);
+    this.#ports.clock.setTimer(period.ms, () => {
+      if (this.#period === period) this.#calm();
     });
   }
 
   #calm(): void {
-    this.#spell = undefined;
+    this.#period = undefined;
     endRefusals(this.#machine);
   }
 
@@ -308,7 +308,7 @@ export class Driver {
     model.appended(batch);
   }
 
-  /** Many small appends of all partitions in turn, until the journal has no room or one is refused. */
+  /** Appends to all partitions in turn, until the journal is full or an append is rejected. */
   #fill(valueBytes: number): void {
     for (let number = 0; number < fillAppendsMax; number++) {
       const logs = this.#logs().filter(([model]) => model.pending === undefined || goesBesideAppends(model.pending));
@@ -349,19 +349,22 @@ export class Driver {
     try {
       log.appendAsFollower(bytes.slice());
     } catch (error) {
-      // One that is refused at once leaves what an earlier one left.
+      // An append rejected before writing does not replace an earlier partial write.
       if (isWritten) model.leftBehind(bytes);
       return this.#refused(log, String(error));
     }
     model.appended(bytes);
   }
 
-  /** Waits for room. @returns false when the log has gone meanwhile. */
+  /**
+   * Waits for capacity.
+   * @returns false if the log has gone meanwhile.
+   */
   async #room(model: PartitionModel, log: PartitionLog, bytes: number): Promise<boolean> {
     for (let asked = 0; asked < roomAsksMax; asked++) {
       const room = log.room(bytes);
       if (room === true) return true;
-      // A full disk may keep a roll from ending, and a failed one keeps everything.
+      // A full disk can block a roll, and a failed one blocks everything.
       if (this.#machine.disk.capacityBytes < 1e12) this.#makeRoom();
       if (this.#state.hasFailed) return false;
       await this.#orFail(room);

@@ -5,10 +5,10 @@ import type { Moment } from "@varve/sim";
 import { type Crashing, crashSeed, type PlannedDeath } from "./crash.ts";
 import type { Step } from "./steps.ts";
 
-/** To die before an effect is to die after the one before it. */
+/** A crash before an operation equals a crash after the previous one. */
 const moments: readonly Moment[] = ["torn", "after"];
 
-/** The deaths that may come at one moment. */
+/** The kinds of crash tried at each point. */
 const kinds: readonly Omit<PlannedDeath, "effect" | "moment">[] = [
   { death: "process" },
   { death: "power" },
@@ -26,7 +26,7 @@ export interface ShortHistory extends Omit<Crashing, "seed" | "deaths"> {
   readonly steps: readonly Step[];
 }
 
-/** @throws {Error} with what to run again, when a promise is broken. */
+/** @throws {Error} with how to reproduce it, if a guarantee is broken. */
 export async function everyDeath(history: ShortHistory, seed: number): Promise<Exhausted> {
   const whole = await crashSeed({ ...history, seed, deaths: [] });
   const effects = whole.effects.reduce((sum, count) => sum + count, 0);
@@ -43,8 +43,8 @@ export async function everyDeath(history: ShortHistory, seed: number): Promise<E
 }
 
 /**
- * For every `stride`-th first death, every death in the life that follows, up to the first of its own appends, and once more after that.
- * @param effectsMax of the second life that are tried: its recovery and a little more.
+ * For every `stride`-th first crash, tries each second crash up to just after the first new append.
+ * @param effectsMax how many operations after the restart to try.
  */
 export async function everySecondDeath(history: ShortHistory, seed: number, stride: number, effectsMax: number): Promise<Exhausted> {
   const whole = await crashSeed({ ...history, seed, deaths: [] });
@@ -71,8 +71,8 @@ export async function everySecondDeath(history: ShortHistory, seed: number, stri
 }
 
 /**
- * For every `stride`-th first death, a death of the process at every effect of the recovery that follows: the next recovery finds the same.
- * @throws {Error} when it does not.
+ * For every `stride`-th first crash, kills the process at each operation of recovery.
+ * @throws {Error} unless the next recovery gives the same result.
  */
 export async function recoveryAgain(history: ShortHistory, seed: number, stride: number): Promise<Exhausted> {
   const whole = await crashSeed({ ...history, seed, deaths: [] });
@@ -87,7 +87,7 @@ export async function recoveryAgain(history: ShortHistory, seed: number, stride:
     for (let second = 1; ; second++) {
       const { found } = await crashSeed({ ...history, seed, deaths: [first, { effect: second, moment: "after", death: "process" }] });
       histories++;
-      // The recovery was through before the process died: so were all its effects.
+      // Recovery finished before the crash, so all its operations have been tried.
       if (found[1] !== undefined || found.length < 3) break;
       if (found[2] !== expected)
         throw new Error(
@@ -109,7 +109,7 @@ const wait = (ms: number): Step => ({ kind: "wait", ms });
 const settle: Step = { kind: "settle" };
 const create = (partition: number, durability: "fsync" | "replicated" = "fsync"): Step => ({ kind: "create", partition, durability });
 
-/** Small, and between them they go through every kind of frame, of round and of background work. */
+/** Together these cover every kind of frame, commit and background task. */
 export const shortHistories: readonly ShortHistory[] = [
   {
     name: "appends of one partition, each waiting for the one before",

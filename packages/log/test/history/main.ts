@@ -31,7 +31,7 @@ if (flags.counts) console.log([...counts].map(([what, count]) => `${what} ${coun
 console.log(`histories: ${seed - first} seeds, ${lives} lives, ${failures} violations, ${Math.round((seed - first) / seconds)} seeds/s`);
 process.exitCode = failures > 0 ? 1 : 0;
 
-/** What cannot be read is refused: a run over no seeds would look like one that found nothing. */
+/** Reject bad arguments, because a run over no seeds would look like a pass. */
 function readArguments() {
   try {
     const options = { first: { type: "boolean" }, counts: { type: "boolean" }, verbose: { type: "boolean" } } as const;

@@ -4,7 +4,7 @@
 import type { PartitionLog } from "../../src/log.ts";
 import { equalBytes, joined, type StoredBatch, takeApart } from "./batches.ts";
 
-/** A change that was asked for and not answered: a crash may find it done or not. */
+/** An unacked change, which may or may not survive a crash. */
 export type Pending =
   | { readonly kind: "truncate"; readonly end: number }
   | { readonly kind: "reset"; readonly start: number }
@@ -19,7 +19,7 @@ export interface ModelProducer {
   readonly sent: readonly { readonly client: Uint8Array; readonly base: number; readonly next: number }[];
 }
 
-/** Kafka's number of batches that are known again. */
+/** The size of Kafka's duplicate detection window. */
 const producerBatchesMax = 5;
 
 export class Violation extends Error {
@@ -32,15 +32,18 @@ export class PartitionModel {
   batches: StoredBatch[] = [];
   start = 0;
   end = 0;
-  /** The highest durable end that was reported, but for what was cut since. */
+  /** The highest reported durable end, lowered by truncations. */
   durable = 0;
   highWatermark = 0;
   epoch = 0;
   pending: Pending | undefined;
-  /** Its making was refused: the next life may find it made. */
+  /** Creation failed, but the log may still exist after a restart. */
   mayAppear = false;
   producers = new Map<number, ModelProducer>();
-  /** Batches of a follower's append that met a full disk: the first of them may stand behind the end until the next append. */
+  /**
+   * A follower append that hit a full disk. A prefix may remain past the log end until the next
+   * append.
+   */
   residue: readonly StoredBatch[] = [];
 
   constructor(name: string) {
@@ -75,7 +78,7 @@ export class PartitionModel {
     }
   }
 
-  /** An append of several batches was refused in its middle. */
+  /** An append of several batches failed partway. */
   leftBehind(stamped: Uint8Array): void {
     this.residue = takeApart(stamped);
   }
@@ -121,7 +124,7 @@ export class PartitionModel {
     return Math.max(this.start, inside?.base ?? end);
   }
 
-  /** A log was found after a crash or a restart: holds it against the promises, then takes it for the truth. */
+  /** Checks a recovered log against what was acked, then adopts it. */
   async found(log: PartitionLog | undefined): Promise<void> {
     const { pending } = this;
     if (log === undefined) {
@@ -133,7 +136,7 @@ export class PartitionModel {
       this.created();
     }
     const found = await readAll(this.name, log);
-    // Not before: a disk that fails in the middle of this leaves the question to the next life.
+    // Only now: a disk failure above leaves the check to the next incarnation.
     this.pending = undefined;
     if (found.end > this.end) this.appended(joined(this.residue.filter(({ next }) => next <= found.end).map(({ bytes }) => bytes)));
     this.residue = [];
@@ -147,14 +150,14 @@ export class PartitionModel {
       throw new Violation(`${this.name}: opened with durable end ${log.durableEnd} below the log's end ${log.logEnd}`);
   }
 
-  /** A change was refused, nothing refuses any more, and it is made or is not; whatever was to be made up for has been. */
+  /** Resolves the outcome of a failed change, once faults and retries are over. */
   async settled(log: PartitionLog | undefined): Promise<void> {
     const { pending } = this;
     this.pending = undefined;
     if (pending === undefined) throw new Violation(`${this.name}: nothing was refused`);
     if (log === undefined) {
       if (this.exists && pending.kind !== "drop") throw new Violation(`${this.name}: the log is gone behind a refused ${pending.kind}`);
-      // What a refused making has left, and could not take away again, may be found by the next life.
+      // A creation whose rollback failed may show up after a restart.
       if (this.exists) this.dropped();
       else this.mayAppear = true;
       return;
@@ -218,7 +221,7 @@ export class PartitionModel {
     });
   }
 
-  /** Producers whose last batch is not in the log any more: nobody can say what it knows of them. */
+  /** The log's state is unspecified for producers whose last batch it no longer holds. */
   #forgetProducers(): void {
     for (const [id, { sent }] of this.producers) {
       const kept = sent.filter(

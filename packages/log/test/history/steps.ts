@@ -1,9 +1,21 @@
 // Log operations as data: generated from a seed, or listed explicitly for the exhaustive tests.
 
 import type { Random } from "@varve/sim";
-import type { Spell } from "./transient-faults.ts";
 
-/** One step; partitions are numbers from 0. A step that does not fit what it meets (a truncation of no log) is passed over. */
+/** Which operations fail, how often, and for how long in virtual time. */
+export interface FaultPeriod {
+  /** Probabilities, as in `DiskFaults`. */
+  readonly tooManyFiles: number;
+  readonly noSpace: number;
+  readonly syncWantsRoom: number;
+  readonly stalls: number;
+  readonly ms: number;
+}
+
+/**
+ * Partitions are numbered from 0. An inapplicable step, such as truncating a missing log, is
+ * skipped.
+ */
 export type Step =
   | { readonly kind: "create"; readonly partition: number; readonly durability: "fsync" | "replicated" }
   | { readonly kind: "drop"; readonly partition: number }
@@ -14,21 +26,21 @@ export type Step =
       readonly valueBytes: number;
       readonly idempotent: boolean;
     }
-  /** The batch that an idempotent producer sent so many batches ago comes again. */
+  /** Resends one of an idempotent producer's recent batches. */
   | { readonly kind: "retry"; readonly partition: number; readonly back: number }
   | { readonly kind: "follow"; readonly partition: number; readonly batches: number; readonly valueBytes: number }
-  /** Appends of all partitions in turn, until the journal has no room for another. */
+  /** Appends to all partitions in turn until the journal is full. */
   | { readonly kind: "fill"; readonly valueBytes: number }
   /** A new leader epoch. */
   | { readonly kind: "epoch"; readonly partition: number }
-  /** Cuts at so many offsets below the end. */
+  /** Truncates relative to the log end. */
   | { readonly kind: "truncate"; readonly partition: number; readonly back: number }
-  /** Begins again at so many offsets from the end, in either direction. */
+  /** Resets relative to the log end, in either direction. */
   | { readonly kind: "reset"; readonly partition: number; readonly ahead: number }
-  /** Deletes the first of so many parts of the records. */
+  /** Deletes a leading fraction of the records. */
   | { readonly kind: "raise"; readonly partition: number; readonly part: number }
   | { readonly kind: "retain"; readonly partition: number }
-  /** Begins to read behind so much of the records. */
+  /** Starts a background read at a fraction of the log. */
   | { readonly kind: "look"; readonly partition: number; readonly part: number }
   | { readonly kind: "durability"; readonly partition: number; readonly to: "fsync" | "replicated" }
   /** Virtual time passes. */
@@ -37,20 +49,20 @@ export type Step =
   | { readonly kind: "settle" }
   | { readonly kind: "restart" }
   | { readonly kind: "stall"; readonly ms: number }
-  /** The disk is full, but for so many bytes. */
+  /** Fills the disk, leaving the given number of bytes. */
   | { readonly kind: "full"; readonly freeBytes: number }
   | { readonly kind: "room" }
-  /** For a while the operating system refuses what the disk could do. */
-  | { readonly kind: "refuse"; readonly spell: Spell }
+  /** Starts a period of transient disk errors. */
+  | { readonly kind: "refuse"; readonly period: FaultPeriod }
   /**
-   * The next sync of a file fails; the process ends, as it must. Not one of a folder: names live in the file system's own journal, which
-   * never says that it failed and then goes on as if it had not.
+   * Fails the next file fsync, which ends the process. Directory syncs are exempt: the file
+   * system's own journal never reports a failure and then carries on.
    */
   | { readonly kind: "sync-fails"; readonly partition: number; readonly file: "segment" | "0000.journal" | "0001.journal" };
 
 type DrawnKind = Exclude<Step["kind"], "refuse">;
 
-/** Weights of the kinds in a drawn history; refusals are strewn among them. */
+/** Step weights in a random history; transient errors are added separately. */
 const weights: readonly (readonly [DrawnKind, number])[] = [
   ["append", 40],
   ["wait", 18],

@@ -22,8 +22,9 @@ export class SyncedFiles {
   }
 
   /**
-   * To be called after every step. What is looked at is what `synced` has moved over since; behind a truncation or a reset it speaks of the files as
-   * they were before, until it moves again. @throws {Violation} when something below it would go with the power.
+   * Call after every step to check the range that `synced` has advanced over. After a truncation or
+   * reset, `synced` describes the old files until it moves again.
+   * @throws {Violation} if power loss would lose data below it.
    */
   check(name: string, log: JournaledLog): void {
     const { synced, truncations: endings } = log.partition;

@@ -2,38 +2,28 @@
 // delays single operations so that others overtake them.
 
 import { type DiskOnly, type Random, soundDisk } from "@varve/sim";
-import type { Step } from "./steps.ts";
+import type { FaultPeriod, Step } from "./steps.ts";
 
-/** What is refused, how often, and for how long in virtual time. */
-export interface Spell {
-  /** Probabilities, as in `DiskFaults`. */
-  readonly tooManyFiles: number;
-  readonly noSpace: number;
-  readonly syncWantsRoom: number;
-  readonly stalls: number;
-  readonly ms: number;
-}
-
-/** The spells of a history that do not begin with a step. */
+/** Fault periods during startup and shutdown. */
 export interface Refusals {
-  /** From the opening of each life until it is through or gives up. */
-  readonly openings: readonly (Spell | undefined)[];
+  /** For the duration of each startup. */
+  readonly openings: readonly (FaultPeriod | undefined)[];
   /** From the beginning of each clean shutdown. */
-  readonly closing: Spell | undefined;
+  readonly closing: FaultPeriod | undefined;
 }
 
 const spellMs = [2, 20, 200, 1_500] as const;
-/** The lives that may begin in a spell. */
+/** How many startups may have faults. */
 const livesMax = 6;
 
-/** A third of all histories has none. @returns the steps with the spells among them that begin between steps. */
+/** @returns the steps with fault periods inserted. A third of all histories get none. */
 export function drawRefusals(random: Random, steps: readonly Step[]): { readonly steps: readonly Step[]; readonly refusals: Refusals } {
   const often = random.pick([0, 0, 0.05, 0.1, 0.2, 0.3]);
   if (often === 0) return { steps, refusals: { openings: [], closing: undefined } };
   const kind = random.pick(["too-many-files", "too-many-files", "no-space", "both"] as const);
-  const draw = (): Spell => drawSpell(random, kind);
+  const draw = (): FaultPeriod => drawSpell(random, kind);
   return {
-    steps: steps.flatMap((step): readonly Step[] => (random.chance(often) ? [{ kind: "refuse", spell: draw() }, step] : [step])),
+    steps: steps.flatMap((step): readonly Step[] => (random.chance(often) ? [{ kind: "refuse", period: draw() }, step] : [step])),
     refusals: {
       openings: Array.from({ length: livesMax }, () => (random.chance(0.3) ? draw() : undefined)),
       closing: random.chance(0.3) ? draw() : undefined,
@@ -41,7 +31,7 @@ export function drawRefusals(random: Random, steps: readonly Step[]): { readonly
   };
 }
 
-function drawSpell(random: Random, kind: "too-many-files" | "no-space" | "both"): Spell {
+function drawSpell(random: Random, kind: "too-many-files" | "no-space" | "both"): FaultPeriod {
   const often = random.pick([0.05, 0.2, 0.5, 1]);
   return {
     tooManyFiles: kind === "no-space" ? 0 : often,
@@ -55,8 +45,8 @@ function drawSpell(random: Random, kind: "too-many-files" | "no-space" | "both")
 /** Reads take long enough for a log to change beside them. */
 const calmDisk = { ...soundDisk, readMs: 2, stallMs: 50 };
 
-/** Begins a spell, which ends at `endRefusals`. */
-export function beginRefusals({ disk }: DiskOnly, { ms: _, ...faults }: Spell): void {
+/** Starts a fault period, which lasts until `endRefusals`. */
+export function beginRefusals({ disk }: DiskOnly, { ms: _, ...faults }: FaultPeriod): void {
   disk.faults = { ...calmDisk, ...faults };
 }
 
@@ -68,7 +58,7 @@ export function isRefusing({ disk }: DiskOnly): boolean {
   return disk.faults.tooManyFiles + disk.faults.noSpace + disk.faults.syncWantsRoom > 0;
 }
 
-/** How often anything was refused so far. */
+/** The number of errors injected so far. */
 export function refusalsOf({ trace }: DiskOnly): number {
   const count = (what: string) => trace.counts.get(`disk.fault.${what}`) ?? 0;
   return count("refused-too-many-files") + count("refused-no-space") + count("sync-wants-room");

@@ -17,10 +17,10 @@ type Written =
   | { kind: "append" }
   | { kind: "truncate"; end: number }
   | { kind: "reset" | "start"; start: number }
-  | { kind: "mark"; mark: RecoveryPoint }
+  | { kind: "mark"; recoveryPoint: RecoveryPoint }
   | { kind: "create" | "drop" };
 
-/** Frames from lsn 2 on, all of one round. */
+/** Frames from lsn 2 on, all of one commit. */
 function fold(
   known: KnownPartition | undefined,
   frames: readonly Written[],
@@ -28,7 +28,7 @@ function fold(
 ): { readonly fold: Fold; readonly outcome: RecoveryPlan | undefined } {
   const folded = new Fold(new Map(known === undefined ? [] : [[key, known]]));
   frames.forEach((frame, index) => {
-    const common = { lsn: firstLsn + index, round: 2, key };
+    const common = { lsn: firstLsn + index, commit: 2, key };
     if (frame.kind === "append") folded.add({ ...common, kind: "append", segmentBase: offset(0), batches: new Uint8Array(0) });
     else folded.add({ ...common, leaderEpoch: 0, ...frame } as unknown as Frame);
   });
@@ -57,17 +57,17 @@ test("only appends after the recovery point are replayed", () => {
 });
 
 test("appends queued between a sync and its mark frame stay live", () => {
-  const { fold: folded, outcome } = fold(fresh, [{ kind: "append" }, { kind: "append" }, { kind: "mark", mark: mark(5, 2) }]);
+  const { fold: folded, outcome } = fold(fresh, [{ kind: "append" }, { kind: "append" }, { kind: "mark", recoveryPoint: mark(5, 2) }]);
   expect(outcome).toMatchObject({ trusted: { kind: "position", position: { offset: 5 } }, isBounded: true });
   expect([2, 3].map((lsn) => folded.redo().limit(key, lsn))).toEqual([undefined, Number.POSITIVE_INFINITY]);
 });
 
 test("without live frames, the tail after the recovery point is adopted", () => {
-  expect(fold(fresh, [{ kind: "append" }, { kind: "mark", mark: mark(5, 2) }]).outcome).toMatchObject({ isBounded: false });
+  expect(fold(fresh, [{ kind: "append" }, { kind: "mark", recoveryPoint: mark(5, 2) }]).outcome).toMatchObject({ isBounded: false });
 });
 
 test("an older recovery point does not replace a newer one", () => {
-  const { outcome } = fold({ ...fresh, recoveryPoint: mark(9, 1) }, [{ kind: "mark", mark: mark(5, 1) }]);
+  const { outcome } = fold({ ...fresh, recoveryPoint: mark(9, 1) }, [{ kind: "mark", recoveryPoint: mark(5, 1) }]);
   expect(outcome).toMatchObject({ trusted: { position: { offset: 9 } } });
 });
 

@@ -21,7 +21,7 @@ export function machine(seed = 1): DiskOnly {
   return diskOnly({ seed, turn: () => new Promise((resolve) => setImmediate(resolve)) });
 }
 
-/** A disk that tells of every read: how many bytes, from where. */
+/** Wraps a disk to observe each read's size and position. */
 export function watchReads(disk: Disk, told: (path: string, bytes: number, position: number) => void): Disk {
   return watchOpens(disk, (file) => {
     const read = file.read.bind(file);
@@ -32,7 +32,7 @@ export function watchReads(disk: Disk, told: (path: string, bytes: number, posit
   });
 }
 
-/** A disk of which every file is shown before it is used, and may be changed. */
+/** Wraps a disk to inspect or replace each opened file. */
 export function watchOpens(disk: Disk, shown: (file: DiskFile) => void): Disk {
   return {
     open: async (path, mode) => {

@@ -15,18 +15,18 @@ import { ModelLog } from "./model.ts";
 const livesPerSeed = 6;
 const stepsPerLife = 25;
 
-/** Where a history ends a life, and how the next one takes it up. */
-type Truncation = "close" | "kill-adopt" | "kill-cut" | "power-adopt" | "power-cut";
-const endings: readonly Truncation[] = ["close", "kill-adopt", "kill-cut", "power-adopt", "power-cut"];
+/** How an incarnation ends, and how the next one opens the log. */
+type Ending = "close" | "kill-adopt" | "kill-cut" | "power-adopt" | "power-cut";
+const endings: readonly Ending[] = ["close", "kill-adopt", "kill-cut", "power-adopt", "power-cut"];
 
 export class History {
   readonly seed: number;
   readonly random: Random;
   readonly world: DiskOnly;
   model = new ModelLog();
-  /** What a mark would say, and what the model held then. */
+  /** The recovery point, and the model's state at that time. */
   mark: { position: LogPosition; model: ModelLog } | undefined;
-  /** A truncation below the mark, as a fold would find it. */
+  /** A truncation below the recovery point. */
   cutBelowMark: Offset | undefined;
   cutSinceMark = false;
   resetSinceMark: number | undefined;
@@ -61,7 +61,7 @@ export class History {
     return createSegmentContext({ ...ports, compression }, this.contextOptions);
   }
 
-  /** @param deathsIn rate of lives that end in the middle of an operation, also of taking up the log. */
+  /** @param deathsIn the rate of crashes in the middle of an operation, including recovery. */
   async play(deathsIn = 0): Promise<void> {
     const { world, random } = this;
     await world.run(async (ports) => {
@@ -106,7 +106,7 @@ export class History {
     this.closed = true;
   }
 
-  async open(ports: MachinePorts, ending: Truncation): Promise<SegmentedLog> {
+  async open(ports: MachinePorts, ending: Ending): Promise<SegmentedLog> {
     const { model, mark } = this;
     const below = this.cutBelowMark;
     const trusted: Trusted = this.closed
@@ -122,7 +122,7 @@ export class History {
       await log.reset(toOffset(this.resetSinceMark));
       model.reset(this.resetSinceMark);
     } else if (trusted.kind !== "all") {
-      // What a cut took may come back with the power: its frame says so, and nobody adopts then.
+      // Truncated data may reappear after power loss, so recovery must not adopt the tail.
       if (ending === "kill-cut" || ending === "power-cut" || this.cutSinceMark) await this.cutToTrusted(log);
       else await this.adopt(log);
     }
@@ -151,8 +151,8 @@ export class History {
   }
 
   /**
-   * What was behind the log's end did not survive. When the log start lay there too, nothing did, and the log began anew: then it may
-   * have forgotten the producers, or a snapshot may have told it of them.
+   * If the log start was past the surviving end, the log was reset, and may or may not remember its
+   * producers.
    */
   lose(log: SegmentedLog): void {
     const { model } = this;
@@ -238,7 +238,7 @@ export class History {
     expect([log.logStart, log.logEnd]).toEqual([model.start, model.end]);
   }
 
-  /** What goes lies below the mark: journal.md 8. */
+  /** Deleted segments must lie below the recovery point. */
   async deleteBelowStart(log: SegmentedLog): Promise<void> {
     if (this.mark!.position.offset < log.logStart || this.cutBelowMark !== undefined) await this.sync(log);
     await log.deleteBelowStart();

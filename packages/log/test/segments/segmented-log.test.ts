@@ -250,8 +250,8 @@ test("concurrent changes to the same end violate an invariant", async () => {
   await withLog(async (log) => {
     await fill(log, 5);
     const rolling = log.roll();
-    await expect(log.truncate(zero)).rejects.toThrowError("two changes of the log's end at once");
-    expect(() => log.appendStamped(batchAt(log.logEnd))).toThrowError("two changes of the log's end at once");
+    await expect(log.truncate(zero)).rejects.toThrowError("concurrent changes to the log end");
+    expect(() => log.appendStamped(batchAt(log.logEnd))).toThrowError("concurrent changes to the log end");
     await rolling;
   });
 });

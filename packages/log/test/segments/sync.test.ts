@@ -37,7 +37,7 @@ test("a second sync waits for the first one's files", async () => {
     const first = log.sync().then(() => {
       firstIsDone = true;
     });
-    // Nothing is dirty for it: what it answers for is with the first.
+    // The first sync already took all dirty files.
     expect((await log.sync()).offset).toBe(1);
     expect(firstIsDone).toBe(true);
     await first;
@@ -68,7 +68,7 @@ test("a sync still waits for an earlier one when a sync between them failed", as
     held = new Promise((resolve) => {
       release = resolve;
     });
-    // It has the ended segment, and nobody else does.
+    // Only this sync covers the rolled segment.
     const first = log.sync();
     log.appendStamped(batchAt(2));
     await log.roll();
@@ -118,7 +118,7 @@ test("a full disk fails only the append, and the log continues after a truncatio
     expect(() => log.appendStamped(refused)).toThrowError(DiskError);
     expect([log.logEnd, log.hasResidue]).toEqual([1, true]);
     expect(basesOf(await log.read(zero, 1_000, log.logEnd))).toEqual([0]);
-    expect(() => log.appendStamped(batchAt(1))).toThrowError("neither adopted nor cut");
+    expect(() => log.appendStamped(batchAt(1))).toThrowError("neither adopted nor truncated");
     expect(await log.truncate(log.logEnd)).toBe(1);
     expect(world.disk.contents(`${folder}/00000000000000000000.log`).length).toBe(batchAt(0).length);
     world.disk.capacityBytes += 10_000;
