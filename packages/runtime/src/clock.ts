@@ -1,18 +1,18 @@
-// Time as a port. Nothing here or above reads a clock of the platform.
+// The clock port. Other packages read time only through it, so that the simulator can control time.
 
 export interface Timer {
-  /** After it the callback never runs. Idempotent. */
+  /** Prevents the callback from running. Idempotent. */
   cancel(): void;
 }
 
 export interface Clock {
   /** Milliseconds since the Unix epoch, an integer. May jump either way; for timestamps only. */
   wallMs(): number;
-  /** Milliseconds since some start, with fractions. Never falls; for durations and deadlines. */
+  /** Fractional milliseconds from an arbitrary origin. Never decreases; for durations and deadlines. */
   monotonicMs(): number;
   /** Runs `callback` once, after at least `delayMs`. A pending timer keeps the process alive. */
   setTimer(delayMs: number, callback: () => void): Timer;
-  /** Runs `callback` once I/O that is ready has been handled: the place between two steps of long work. */
+  /** Runs `callback` after ready I/O has been handled, like `setImmediate`. */
   defer(callback: () => void): void;
 }
 
@@ -32,10 +32,10 @@ export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
   });
 }
 
-/** How long a step of long work may hold the loop before it lets requests through, in milliseconds. Source: design.md, "One loop". */
+/** How long a long-running task may block the event loop before it yields. */
 export const stepBudgetMs = 2;
 
-/** Resolves when other work has had its turn. Long work awaits it whenever `stepBudgetMs` have passed since its last turn. */
+/** Yields to the event loop. Long-running tasks await it every `stepBudgetMs`. */
 export function turn(clock: Clock): Promise<void> {
   return new Promise((resolve) => clock.defer(resolve));
 }

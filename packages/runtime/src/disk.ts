@@ -1,14 +1,17 @@
-// The disk as a port: one data directory, addressed by paths relative to it ("a/b.log", no "..", "/" between names).
-// Two kinds of cost, two kinds of call: appends go to the page cache and return at once; everything that may wait is a promise.
+// The disk port: one data directory, with relative paths such as "a/b.log" and no "..". Appends to
+// the page cache are synchronous; anything that may block returns a promise.
 
 export type DiskErrorKind = "not-found" | "exists" | "no-space" | "too-many-files" | "locked" | "not-empty" | "unreadable" | "io";
 
-/** A call on the disk failed. `unreadable` is a read that failed: what stands there may be fine elsewhere and later. `io` after a write or a sync means that the file's content is unknown: see design.md 6.10. */
+/**
+ * A failed disk operation. `unreadable` is a failed read, which may succeed later or on another
+ * replica. After `io` from a write or sync, the file's content is unknown.
+ */
 export class DiskError extends Error {
   override readonly name = "DiskError";
   readonly kind: DiskErrorKind;
   readonly path: string;
-  /** A sync found no room for what had been written: that file's content is unknown, and no other's. */
+  /** An fsync ran out of space. This file's content is unknown; other files are unaffected. */
   readonly wantsRoom: boolean;
   constructor(kind: DiskErrorKind, path: string, message: string, options?: { cause?: unknown; wantsRoom?: boolean }) {
     super(`${path}: ${message}`, options);
@@ -18,28 +21,28 @@ export class DiskError extends Error {
   }
 }
 
-/** Largest write that may hold the loop; a larger one is cut into several or made with `write`. Source: design.md, "One loop". */
+/** Bounds how long `writeSync` blocks the event loop. Split larger writes or use `write`. */
 export const syncWriteBytesMax = 1_048_576;
 
-/** An open file. Positions and lengths are bytes. A call after `close` is an error of the caller. */
+/** An open file. Positions and lengths are bytes. It must not be used after `close`. */
 export interface DiskFile {
   readonly path: string;
-  /** Length as this process has made it, without asking the disk. */
+  /** The length as tracked by this handle, without a system call. */
   readonly size: number;
   /**
-   * Writes all of `bytes` at `position` into the page cache and returns; extends the file when it ends behind it. At most
-   * `syncWriteBytesMax`. The bytes are the caller's again when it returns.
-   * @throws {DiskError} no-space (what was written up to there is undefined), io.
+   * Writes all of `bytes`, at most `syncWriteBytesMax`, to the page cache, extending the file if
+   * needed. The caller may reuse the buffer on return.
+   * @throws {DiskError} no-space (the write may be partial), io.
    */
   writeSync(bytes: Uint8Array, position: number): void;
-  /** As `writeSync`, of any length, without holding the loop; `bytes` must not change until it resolves. */
+  /** An asynchronous write of any length. `bytes` must not change until it resolves. */
   write(bytes: Uint8Array, position: number): Promise<void>;
-  /** @returns how many bytes were read into `into` from `position`: fewer than its length only at the end of the file. */
+  /** @returns the bytes read, which is short only at the end of the file. */
   read(into: Uint8Array, position: number): Promise<number>;
   truncate(length: number): Promise<void>;
   /**
-   * fdatasync: resolves when the content and the length that the file had at the call are on the disk. Syncs of one file may overlap.
-   * @throws {DiskError} io: never call it again, nothing more can be promised of this disk.
+   * fdatasync: resolves when the content and length as of the call are durable. Calls may overlap.
+   * @throws {DiskError} io. Never retry: a later success would not prove durability.
    */
   sync(): Promise<void>;
   close(): Promise<void>;
@@ -53,26 +56,32 @@ export interface Disk {
   /** Files and sockets that the process may hold open (`ulimit -n`), if known. */
   descriptorLimit?(): number | undefined;
   /**
-   * - "read": must exist, reads only.
-   * - "write": must exist, reads and writes.
-   * - "create": must not exist; made empty, reads and writes. Durable by `syncFolder` of its folder.
+   * - "read": an existing file, read-only.
+   * - "write": an existing file, read-write.
+   * - "create": a new file, read-write. Its name is durable once its directory is synced.
    * @throws {DiskError} not-found, exists, too-many-files, no-space, io.
    */
   open(path: string, mode: "read" | "write" | "create"): Promise<DiskFile>;
-  /** Replaces `to` when it exists. Durable by `syncFolder` of both folders. */
+  /** Replaces `to` if it exists. Durable once both directories are synced. */
   rename(from: string, to: string): Promise<void>;
   unlink(path: string): Promise<void>;
-  /** Names in a folder ("" is the data directory), sorted by code unit. @throws {DiskError} not-found. */
-  list(folder: string): Promise<readonly string[]>;
-  /** Makes one level. @throws {DiskError} exists, not-found (its parent). */
+  /** Names in a directory ("" is the data directory), sorted by code unit. @throws {DiskError} not-found. */
+  list(directory: string): Promise<readonly string[]>;
+  /**
+   * Not recursive.
+   * @throws {DiskError} exists, not-found (the parent).
+   */
   makeFolder(path: string): Promise<void>;
   /** @throws {DiskError} not-empty, not-found. */
   removeFolder(path: string): Promise<void>;
-  /** Makes the creations, renames and removals in this folder durable. */
+  /** Makes the creations, renames and removals in this directory durable. */
   syncFolder(path: string): Promise<void>;
   /** When the file was last written, as wall-clock milliseconds. */
   modifiedMs(path: string): Promise<number>;
   space(): Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
-  /** Holds the data directory for this process; freed by the system when the process ends in whatever way. @throws {DiskError} locked. */
+  /**
+   * Locks the data directory. The kernel releases the lock on any process exit.
+   * @throws {DiskError} locked.
+   */
   lock(): Promise<DiskLock>;
 }

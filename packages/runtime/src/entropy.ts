@@ -1,8 +1,8 @@
-// Chance as a port: ids, jitter, sampling.
+// The randomness port, for IDs, jitter and sampling.
 
 export interface Entropy {
   /** Uniform over [0, 2^32). */
   u32(): number;
-  /** `length` random bytes, fresh. */
+  /** Returns a new buffer of random bytes. */
   bytes(length: number): Uint8Array;
 }

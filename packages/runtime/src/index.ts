@@ -1,4 +1,4 @@
-// The outside world as ports. Their Node implementations are in `@varve/runtime/node`, their seeded ones in `@varve/sim`.
+// Ports: the interfaces for all I/O, implemented in `@varve/runtime/node` and `@varve/sim`.
 
 export * from "./clock.ts";
 export * from "./disk.ts";
@@ -9,5 +9,5 @@ export * from "./memory-pool.ts";
 export * from "./metrics.ts";
 export * from "./network.ts";
 export * from "./ports.ts";
-export * from "./steps.ts";
 export * from "./tcp.ts";
+export * from "./time-slicer.ts";

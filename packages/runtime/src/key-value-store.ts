@@ -1,5 +1,5 @@
-// An ordered key-value store as a port, with what LevelDB gives: atomic batches, synced when asked, and iteration by key.
-// It may lose a damaged batch without a word (design.md, "Controller"): whoever stores here checks what comes back.
+// The ordered key-value store port, modelled on LevelDB. A store may silently drop a corrupt batch,
+// so callers must validate what they read.
 
 export type StoreOperation =
   | { readonly type: "put"; readonly key: string; readonly value: Uint8Array }
@@ -7,7 +7,7 @@ export type StoreOperation =
 
 export interface KeyValueStore {
   get(key: string): Promise<Uint8Array | undefined>;
-  /** All or nothing, in the order of the calls; on the disk when it resolves. The values must not change until then. */
+  /** Atomic, applied in call order, and durable when it resolves. Values must not change until then. */
   write(operations: readonly StoreOperation[]): Promise<void>;
   /** Pairs with `from` ≤ key < `to`, by code unit. */
   entries(from: string, to: string): AsyncIterable<readonly [key: string, value: Uint8Array]>;
@@ -15,7 +15,8 @@ export interface KeyValueStore {
 }
 
 /**
- * Opens the store in a folder of the data directory, made when missing. @throws {DiskError} locked, io; {CorruptionError} when what lies there is
- * damaged, which reading it may also find out.
+ * Opens or creates a store under the data directory.
+ * @throws {DiskError} locked, io.
+ * @throws {CorruptionError} if the store is corrupt. Later reads can throw this too.
  */
-export type OpenKeyValueStore = (folder: string) => Promise<KeyValueStore>;
+export type OpenKeyValueStore = (directory: string) => Promise<KeyValueStore>;

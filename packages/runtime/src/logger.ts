@@ -1,4 +1,4 @@
-// Diagnostics as a port. Messages are sentences for the operator; values go into fields.
+// The logging port. Messages are written for operators; values go into fields.
 
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined | Error>>;
 

@@ -1,4 +1,5 @@
-// Metrics as a port: prom-client's three instruments. Names bear the prefix `varve_` and base units; label values are bounded.
+// The metrics port. Names start with `varve_` and use base units. Label cardinality must be
+// bounded.
 
 export interface MetricOptions<Label extends string> {
   readonly name: `varve_${string}`;
@@ -26,8 +27,8 @@ export const gaugeSeriesMax = 10_000;
 
 export interface Metrics {
   counter<Label extends string = never>(options: MetricOptions<Label>): Counter<Label>;
-  /** Read when metrics are asked for. A labelled gauge returns its current series, most important first. */
+  /** `read` runs at each scrape. A labelled gauge returns its series, most important first. */
   gauge<Label extends string = never>(options: MetricOptions<Label>, read: () => number | readonly GaugeSeries<Label>[]): void;
-  /** @param buckets upper bounds, rising. */
+  /** `buckets` holds ascending upper bounds. */
   histogram<Label extends string = never>(options: MetricOptions<Label> & { readonly buckets: readonly number[] }): Histogram<Label>;
 }

@@ -1,5 +1,5 @@
-// The network as a port: message streams, which is what gRPC gives. A stream is a call of a named method at an address, then messages
-// as bytes both ways, in order, each whole or not at all; half-close; a final status. A unary call is a stream of one message each way.
+// The message network port, modelled on gRPC: bidirectional streams of whole, ordered messages with
+// half-close and a final status. A unary call has one message in each direction.
 
 /** gRPC's status codes, by name. Source: grpc/doc/statuscodes.md. */
 export const statusNumbers = {
@@ -27,61 +27,62 @@ export type StatusName = keyof typeof statusNumbers;
 export interface StreamStatus {
   readonly status: StatusName;
   readonly message: string;
-  /** A code of our error table, where the other side named one (trailer `varve-error`). */
+  /** The Varve error name from the `varve-error` trailer, if any. */
   readonly error?: string;
 }
 
-/** What the owner of one end of a stream is told. Calls never nest: none comes during a call that the owner makes on the stream. */
+/** The events of one end of a stream. They never fire from inside a call to the stream. */
 export interface StreamEvents {
-  /** The next message. The bytes are the receiver's to keep and to change. */
+  /** The receiver owns the bytes and may modify them. */
   message(bytes: Uint8Array): void;
-  /** `write` returned false before; now there is room again. */
+  /** The stream is writable again after `write` returned false, like Node's "drain". */
   room(): void;
-  /** The other side sends no more messages. */
+  /** The peer half-closed the stream. */
   ended(): void;
-  /** The stream is over: the last call of all, and exactly one. */
+  /** Always the last event, and fired exactly once. */
   closed(status: StreamStatus): void;
 }
 
-/** One message, whole or as parts that go out back to back: who puts bytes around others need not copy them together first. */
+/** One message, optionally in parts so that the sender need not concatenate them. */
 export type OutgoingMessage = Uint8Array | readonly Uint8Array[];
 
 interface StreamEnd {
   /**
-   * The bytes must not change until the other side has answered, or the stream is over: the transport may read them late.
-   * @returns false when the transport holds enough: the caller waits for `room`. The message is taken in either case. Ignored once closed.
+   * Queues a message; ignored once closed. The transport may read the bytes late, so they must not
+   * change until the peer responds or the stream closes.
+   * @returns false on backpressure. The message is still queued, but wait for `room` to write more.
    */
   write(message: OutgoingMessage): boolean;
-  /** No `message` until `resume`; at most one that was on its way may still come. */
+  /** Stops `message` events until `resume`. One in-flight message may still arrive. */
   pause(): void;
   resume(): void;
 }
 
-/** The calling side's end. */
+/** The client's end. */
 export interface OutgoingStream extends StreamEnd {
-  /** Half-close: no more messages from here. */
+  /** Half-closes the stream. */
   end(): void;
-  /** Ends the stream on both sides; `closed` comes with CANCELLED. */
+  /** Closes both ends; `closed` fires with CANCELLED. */
   cancel(): void;
 }
 
-/** The answering side's end. */
+/** The server's end. */
 export interface IncomingStream extends StreamEnd {
   /** `/package.Service/Method`. */
   readonly method: string;
-  /** Names the connection that carries it, for limits and logs; equal for two streams of one connection. */
+  /** Identifies the stream's connection, for limits and logs. */
   readonly peer: string;
   /**
-   * Sends the status after what was written, and ends the stream. Where the caller takes nothing of that for a minute the stream is reset: `closed`
-   * comes with this status, and the caller hears of RESOURCE_EXHAUSTED.
+   * Sends the status after pending messages. If the client reads nothing for a minute, the stream
+   * is reset: `closed` fires here with this status, and the client gets RESOURCE_EXHAUSTED.
    */
   finish(status: StreamStatus): void;
 }
 
 export interface MessageListener {
-  /** `host:port` that it is bound to, with the real port. */
+  /** `host:port` with the bound port. */
   readonly address: string;
-  /** Takes no new streams; resolves when the open ones have ended, at the latest after `graceMs`, when they are cut. */
+  /** Stops accepting streams and waits for open ones, aborting them after `graceMs`. */
   close(graceMs: number): Promise<void>;
 }
 
@@ -91,22 +92,22 @@ export interface ListenOptions {
   /** A longer message ends its stream with RESOURCE_EXHAUSTED. */
   readonly messageBytesMax: number;
   readonly streamsPerConnectionMax: number;
-  /** The methods that are answered, as `/package.Service/Method`; a stream of any other ends with UNIMPLEMENTED and is never shown. */
+  /** As `/package.Service/Method`. Other methods fail with UNIMPLEMENTED without reaching `accept`. */
   readonly methods: readonly string[];
-  /** Those of `methods` whose streams carry bulk bytes to this side: their connections get a wide receive window. */
+  /** The methods that receive bulk data. Their connections get a large receive window. */
   readonly bulkMethods: readonly string[];
 }
 
 export interface ConnectOptions {
   readonly messageBytesMax: number;
   /**
-   * While streams are open: the peer is asked for a sign of life after half of this time, and given up when the other half has brought none. So
-   * one that stands still for less than half of it loses nothing. Any byte is a sign of life. Absent: 20 s.
+   * The keepalive timeout while streams are open; default 20 s. The peer is pinged after half of it
+   * and must send any byte within the other half, so a stall shorter than half is harmless.
    */
   readonly silenceMsMax?: number;
 }
 
-/** A connection to one address; it connects when first used and again when it was lost. */
+/** A connection to one address. It connects on first use and reconnects on demand. */
 export interface MessageConnection {
   readonly address: string;
   /** Bytes read on the current connection, including parts of messages. A change shows that the peer is alive. */
@@ -118,7 +119,10 @@ export interface MessageConnection {
 }
 
 export interface MessageNetwork {
-  /** @param accept is called for each stream, and returns who is told of it, or the status that refuses it. @throws when the address is taken. */
+  /**
+   * @param accept returns each new stream's event handlers, or a status to reject it.
+   * @throws if the address is in use.
+   */
   listen(options: ListenOptions, accept: (stream: IncomingStream) => StreamEvents | StreamStatus): Promise<MessageListener>;
   connect(address: string, options: ConnectOptions): MessageConnection;
 }

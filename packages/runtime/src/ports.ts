@@ -1,4 +1,4 @@
-// The outside world of one process, whole.
+// The ports through which one process does its I/O.
 
 import type { Compression } from "@varve/model";
 import type { Clock } from "./clock.ts";

@@ -1,4 +1,4 @@
-// Node's checksums and codecs: what is compressed comes back, what others wrote is read, and nothing goes past its cap.
+// Node's checksums and codecs: round trips, interoperability and output limits.
 
 import { createRequire } from "node:module";
 import { crc32, gzipSync, zstdCompressSync } from "node:zlib";
@@ -30,7 +30,7 @@ function kindOf(act: () => unknown): string {
 }
 
 describe("CRC-32C", () => {
-  test("of the digits 1 to 9 is the value that every description of it gives", () => {
+  test("matches the standard check value", () => {
     expect(nodeCompression.crc32c(utf8.encode("123456789"))).toBe(0xe3069283);
   });
 
@@ -45,7 +45,7 @@ describe("CRC-32C", () => {
 });
 
 describe.each(compressed)("%s", (codec) => {
-  test("gives back what it was given, of any size", () => {
+  test("round-trips input of any size", () => {
     const content = fc.oneof(
       fc.uint8Array({ maxLength: 2_000 }),
       fc.nat(200_000).map((length) => new Uint8Array(length).map((_, index) => index >> 4)),
@@ -64,7 +64,7 @@ describe.each(compressed)("%s", (codec) => {
     expect(Object.getPrototypeOf(nodeCompression.decompress(codec, packed, mebibyte))).toBe(Uint8Array.prototype);
   });
 
-  test("opens up to its cap and not a byte further", () => {
+  test("enforces the output limit exactly", () => {
     const packed = nodeCompression.compress(codec, sentence);
     expect(nodeCompression.decompress(codec, packed, sentence.length)).toEqual(sentence);
     expect(kindOf(() => nodeCompression.decompress(codec, packed, sentence.length - 1))).toBe("too-large");
@@ -76,7 +76,7 @@ describe.each(compressed)("%s", (codec) => {
     expect(kindOf(() => nodeCompression.decompress(codec, bomb, mebibyte))).toBe("too-large");
   });
 
-  test("cut anywhere it is damaged", () => {
+  test("rejects truncated input", () => {
     const packed = nodeCompression.compress(codec, sentence.subarray(0, 300));
     for (let length = 0; length < packed.length; length++) {
       // What is left of xerial's framing without its blocks is a sound framing of nothing.
@@ -93,7 +93,7 @@ describe.each(compressed)("%s", (codec) => {
     expect(kindOf(() => nodeCompression.decompress(codec, Uint8Array.from([...packed, ...behind]), mebibyte))).toBe("damaged");
   });
 
-  test("random damage gives an answer within the cap", () => {
+  test("stays within the limit on random corruption", () => {
     const packed = nodeCompression.compress(codec, sentence);
     const flips = fc.array(fc.tuple(fc.nat(packed.length - 1), fc.integer({ min: 1, max: 255 })), { minLength: 1, maxLength: 5 });
     fc.assert(
@@ -112,7 +112,7 @@ describe.each(compressed)("%s", (codec) => {
   });
 });
 
-describe("what others write", () => {
+describe("other encoders", () => {
   test("gzip of several members is one content", () => {
     const [front, back] = [sentence.subarray(0, 1_000), sentence.subarray(1_000)];
     expect(nodeCompression.decompress("gzip", Buffer.concat([gzipSync(front), gzipSync(back)]), mebibyte)).toEqual(sentence);
@@ -129,7 +129,7 @@ describe("what others write", () => {
     expect(nodeCompression.decompress("snappy", snappy.compressSync(sentence), mebibyte)).toEqual(sentence);
   });
 
-  test("lz4 with checksums of block and content is read, and each checksum is believed", () => {
+  test("lz4 block and content checksums are verified", () => {
     const frame = lz4.compressFrameSync(Buffer.from(sentence), { blockChecksums: true, contentChecksum: true });
     expect(nodeCompression.decompress("lz4", frame, mebibyte)).toEqual(sentence);
     for (const fromEnd of [1, 9]) {
@@ -158,22 +158,22 @@ describe("xerial's framing of snappy", () => {
     ["a block of no bytes", [...header, 0, 0, 0, 0], "claims 0 bytes"],
     ["a block of a negative size", [...header, 0xff, 0xff, 0xff, 0xff, 1], "claims -1 bytes"],
     ["a block longer than what is left", [...header, 0, 0, 0, 9, 1, 0, 7], "claims 9 bytes, 3 are left"],
-    ["a version that we cannot read", [...header.slice(0, 15), 2, 0, 0, 0, 3, 1, 0, 7], "can be read from version 2 on"],
+    ["a version that we cannot read", [...header.slice(0, 15), 2, 0, 0, 0, 3, 1, 0, 7], "unsupported xerial version 2"],
     [
       "a block that claims more than snappy can pack",
       [...header, 0, 0, 0, 4, 0xff, 0xff, 0x3f, 0],
       "4 bytes cannot hold the 1048575 that they claim",
     ],
-  ])("refuses %s", (_what, bytes, message) => {
+  ])("rejects %s", (_what, bytes, message) => {
     expect(() => nodeCompression.decompress("snappy", Uint8Array.from(bytes), mebibyte)).toThrow(message);
   });
 
-  test("a length that lies never reaches the library", () => {
+  test("an impossible length never reaches the library", () => {
     const lies = Uint8Array.from([0xff, 0xff, 0xff, 0xff, 0x0f, 0]);
     expect(kindOf(() => decompressSnappy(lies, mebibyte, () => expect.unreachable()))).toBe("too-large");
   });
 
-  test("a literal of a negative length ends, as damage", () => {
+  test("a negative literal length is corruption", () => {
     const looping = Uint8Array.from([10, 0xfc, 0xfa, 0xff, 0xff, 0xff]);
     expect(kindOf(() => nodeCompression.decompress("snappy", looping, mebibyte))).toBe("damaged");
   });
@@ -201,16 +201,16 @@ describe("lz4's frames", () => {
   test.each([
     ["blocks that depend on each other", frame(0x40, 0x40, ...end), "depend on each other"],
     ["a dictionary", frame(0x61, 0x40, ...end), "needs a dictionary"],
-    ["another version", frame(0xa0, 0x40, ...end), "no known version"],
-    ["a block size without a meaning", frame(0x60, 0x30, ...end), "block size 48 means nothing"],
+    ["another version", frame(0xa0, 0x40, ...end), "unsupported flags"],
+    ["a block size without a meaning", frame(0x60, 0x30, ...end), "block size 48 is invalid"],
     ["a header that was changed", frame(0x60, 0x40, ...end).with(5, 0x50), "does not match its checksum"],
     ["a block larger than the frame allows", frame(0x60, 0x40, 1, 0, 1, 0x80, ...new Array(65_537).fill(0), ...end), "claims 65537 bytes"],
     ["a frame without an end mark", frame(0x60, 0x40, ...stored(1)), "without its end mark"],
-  ])("refuses %s", (_what, bytes, message) => {
+  ])("rejects %s", (_what, bytes, message) => {
     expect(() => nodeCompression.decompress("lz4", bytes, mebibyte)).toThrow(message);
   });
 
-  test("a content size that lies is damage", () => {
+  test("a wrong content size is corruption", () => {
     const descriptor = [0x68, 0x40, 4, 0, 0, 0, 0, 0, 0, 0];
     const lying = Uint8Array.from([
       0x04,
@@ -225,7 +225,7 @@ describe("lz4's frames", () => {
     expect(() => nodeCompression.decompress("lz4", lying, mebibyte)).toThrow("it holds 3 bytes, not what its header says");
   });
 
-  test("a block is never given more room than it can fill, nor more than one byte past the cap", () => {
+  test("a block's buffer is bounded by its possible size and by the limit plus one", () => {
     const rooms: number[] = [];
     const spy = (prefixed: Uint8Array): Uint8Array => {
       rooms.push(new DataView(prefixed.buffer).getUint32(0, true));

@@ -15,7 +15,7 @@ import {
 } from "@varve/runtime/contract";
 import { nodeClock, nodeCompression, nodeDisk, nodeEntropy, nodeStores, nodeTcp } from "@varve/runtime/node";
 
-/** Makes the port in a folder of its own, which is gone afterwards. */
+/** Makes the port in a directory of its own, which is gone afterwards. */
 function inFolder<Port>(make: (folder: string) => Port): Rig<Port> {
   return async (script: (port: Port, clock: Clock) => Promise<void>) => {
     const folder = mkdtempSync(join(tmpdir(), "varve-contract-"));

@@ -1,4 +1,4 @@
-// The disk of the platform: what only a real file system can show (modes, real errors). Its contract is run in contract.test.ts.
+// Behaviour of the Node disk port that needs a real file system: modes and system errors.
 
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -17,7 +17,7 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true }));
 
 describe("a file", () => {
-  test("refuses a synchronous write that would hold the loop for long", async () => {
+  test("rejects an oversized synchronous write", async () => {
     const file = await nodeDisk(root).open("a.log", "create");
     file.writeSync(new Uint8Array(syncWriteBytesMax), 0);
     expect(() => file.writeSync(new Uint8Array(syncWriteBytesMax + 1), 0)).toThrow("at most 1048576");
@@ -25,7 +25,7 @@ describe("a file", () => {
     await file.close();
   });
 
-  test("is private to its owner, as is a folder", async () => {
+  test("is private to its owner, as is a directory", async () => {
     const disk = nodeDisk(join(root, "deep", "data"));
     await disk.makeFolder("f");
     await (await disk.open("f/a", "create")).close();
@@ -36,19 +36,19 @@ describe("a file", () => {
 });
 
 describe("the data directory", () => {
-  test("is made with all above it, and found again", () => {
+  test("is created recursively and can be reopened", () => {
     nodeDisk(join(root, "a/b/c"));
     nodeDisk(join(root, "a/b/c"));
     expect(statSync(join(root, "a/b/c")).mode & 0o777).toBe(0o700);
   });
 
-  test("cannot be made where something else has its name, or that of a folder above it", () => {
+  test("cannot be created over or under a file", () => {
     writeFileSync(join(root, "taken"), "");
     for (const path of ["taken", "taken/below"]) expect(() => nodeDisk(join(root, path))).toThrow("cannot make the data directory");
   });
 
-  test.skipIf(process.platform !== "linux")("cannot be made in a folder that takes none: the attempt ends", () => {
-    expect(() => nodeDisk("/proc/varve/data")).toThrow("/proc takes no new folders");
+  test.skipIf(process.platform !== "linux")("cannot be made in a directory that takes none: the attempt ends", () => {
+    expect(() => nodeDisk("/proc/varve/data")).toThrow("/proc does not allow new directories");
   });
 });
 
@@ -65,7 +65,7 @@ describe("paths", () => {
 });
 
 describe("errors", () => {
-  test("of the system bear the port's kinds and name the path", async () => {
+  test("map to DiskError kinds and name the path", async () => {
     const disk = nodeDisk(root);
     await disk.makeFolder("f");
     await (await disk.open("f/a", "create")).close();
@@ -86,7 +86,7 @@ describe("errors", () => {
     await file.close();
   });
 
-  test("a process that has all the files open that it may is told so", () => {
+  test("descriptor exhaustion is too-many-files", () => {
     const program = `
       import { nodeDisk } from "@varve/runtime/node";
       const disk = nodeDisk(process.argv[1]);
@@ -107,7 +107,7 @@ describe("errors", () => {
     await file.close();
   });
 
-  test("a sync that fails is an io error, and says when it was for want of room", () => {
+  test("a failed fsync is an io error that flags ENOSPC", () => {
     const codes = ["ENOSPC", "EDQUOT", "EIO"].map((code) => syncError(Object.assign(new Error(code), { code }), "a"));
     expect(codes.map(({ kind, wantsRoom }) => [kind, wantsRoom])).toEqual([
       ["io", true],

@@ -1,4 +1,4 @@
-// Shows that the syncs of one file on Node never hide a failure from each other.
+// Concurrent fsyncs of one file never hide a failure.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -22,7 +22,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 const inputOutput = Object.assign(new Error("EIO: i/o error, fdatasync"), { code: "EIO", syscall: "fdatasync" });
 
-test("a sync that is asked for while another runs begins when that has ended, one for all who asked; a failure is everybody's from then on", async () => {
+test("syncs queued behind a running one coalesce, and a failure is permanent", async () => {
   const file = await nodeDisk(folder).open("a", "create");
   const outcomes: string[] = [];
   const sync = (name: string) =>

@@ -1,4 +1,4 @@
-// The end of the log: what a reader who has stopped reading can cost.
+// Log output with a stalled reader or a full disk.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -23,7 +23,7 @@ vi.mock("node:fs", async (load) => ({
 
 const imported = `import { LogOutput } from ${JSON.stringify(new URL("../src/node/log-output.ts", import.meta.url).href)};`;
 
-test("a reader who has stopped reading holds up nobody: the loop turns, what waits is bounded, the rest is dropped", async () => {
+test("a stalled reader does not block the event loop, and excess lines are dropped", async () => {
   const program = `
     ${imported}
     const output = new LogOutput(1);
@@ -87,7 +87,7 @@ test.each([
   expect(written).toEqual(expected);
 });
 
-test("a full disk costs the lines that meet it, and the log goes on", async () => {
+test("a full disk drops lines, and logging then resumes", async () => {
   write.mockImplementationOnce((_descriptor, _bytes, _from, done) => done(Object.assign(new Error("full"), { code: "ENOSPC" })));
   const output = new LogOutput(2);
   for (const line of ["one\n", "two\n"]) {

@@ -31,7 +31,7 @@ test("a line has level, time in ISO form, process, fields and message", () => {
   expect(line?.pid).toBeTypeOf("number");
 });
 
-test("lines that waited for the library bear the time when they were made, and stand in order", () => {
+test("buffered lines keep their order and original timestamps", () => {
   const [first, second] = lines(
     run(`log.info("one"); const until = Date.now() + 30; while (Date.now() < until); log.warn("two"); process.exit();`),
   );
@@ -48,7 +48,7 @@ test.each(["process.exit(0);", "throw new Error('the end');", "setTimeout(() => 
   },
 );
 
-test("more lines than may wait are all written", () => {
+test("overflowing the startup buffer loses no lines", () => {
   expect(lines(run(`for (let at = 0; at < 500; at++) log.info("x");`))).toHaveLength(500);
 });
 
@@ -64,7 +64,7 @@ test("lines below the level are not written", () => {
   ]);
 });
 
-test("the first line may be that no more files can be opened", () => {
+test("the first line can be logged with no file descriptors left", () => {
   const source = `
     import { openSync } from "node:fs";
     import { nodeLogger } from "@varve/runtime/node";
@@ -80,7 +80,7 @@ test("the first line may be that no more files can be opened", () => {
   expect(lines(output)).toMatchObject([{ msg: "no more files", code: "EMFILE" }]);
 });
 
-test("a reader who goes away ends the log, not the process", () => {
+test("a closed pipe does not crash the process", () => {
   const source = `
     import { nodeLogger } from "@varve/runtime/node";
     const log = nodeLogger({ level: "info", descriptor: 1 });

@@ -50,13 +50,13 @@ test("a histogram counts for each combination of labels, and one that comes afte
   expect(text).toContain('varve_wait_seconds_count{of="b"} 1\n');
 });
 
-test("two instruments of one name are a mistake of ours", () => {
+test("a duplicate metric name is rejected", () => {
   const metrics = nodeMetrics();
   metrics.counter({ name: "varve_appends_total", help: "Appends." });
   expect(() => metrics.gauge({ name: "varve_appends_total", help: "Appends." }, () => 1)).toThrow("two instruments are called");
 });
 
-test("the process's own figures are there under the names that dashboards know", async () => {
+test("the standard process metrics are exposed", async () => {
   const { text } = await nodeMetrics().expose();
   expect(text).toMatch(/^process_resident_memory_bytes \d{7,}$/m);
   expect(text).toMatch(/^process_cpu_seconds_total \d/m);

@@ -1,4 +1,4 @@
-// The key-value store over LevelDB: what it keeps over a reopening, and what it refuses.
+// The LevelDB store: persistence, ordering and errors.
 
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, truncateSync, unlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -59,11 +59,11 @@ test("a key whose order LevelDB would see differently is refused", async () => {
   await store.close();
 });
 
-test("a folder that leaves the data directory is refused", async () => {
+test("a directory that leaves the data directory is refused", async () => {
   await expect(nodeStores(root)("../elsewhere")).rejects.toMatchObject({ name: "InvariantError" });
 });
 
-test("a store whose own files are damaged or missing is corrupt, and says so when it is opened", async () => {
+test("corrupt or missing files fail the open with CorruptionError", async () => {
   for (const damage of [unlinkSync, (path: string) => truncateSync(path, 5)]) {
     const open = nodeStores(root);
     const store = await open("raft");
@@ -76,7 +76,7 @@ test("a store whose own files are damaged or missing is corrupt, and says so whe
   }
 });
 
-test("a store that meets a full disk says no-space, and opens when there is room", async () => {
+test("a full disk fails with no-space until space is freed", async () => {
   mkdirSync(join(root, "raft"));
   // The file through which a new store names its manifest; /dev/full answers every write with ENOSPC.
   symlinkSync("/dev/full", join(root, "raft", "000001.dbtmp"));

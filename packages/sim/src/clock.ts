@@ -1,19 +1,18 @@
-// A node's clock: wrong by an offset and a rate, moved by jumps, and read by a process that itself takes time.
-// Correctness must not depend on any of it (correctness.md, promise E).
+// A node's simulated clock, with offset, drift and jumps. Correctness must not depend on clocks.
 
 import type { Clock, Timer } from "@varve/runtime";
-import type { Life } from "./life.ts";
-import { type Planned, quiet, type Scheduler } from "./scheduler.ts";
+import type { Incarnation } from "./incarnation.ts";
+import { quiet, type ScheduledEvent, type Scheduler } from "./scheduler.ts";
 
 /** 2026-01-01T00:00:00Z: when every simulation begins. */
 export const simulationStartMs = 1_767_225_600_000;
 
-/** A timer of 0 takes this long, as in Node. */
+/** The minimum timer delay, as in Node. */
 const timerDelayMsMin = 1;
-/** What a turn of the loop takes. */
+/** The duration of one event loop iteration. */
 const deferDelayMs = 0.002;
 
-/** The clock that is soldered to a machine: it runs on while processes come and go. */
+/** A machine's hardware clock. It keeps running across process restarts. */
 export class MachineClock {
   readonly #scheduler: Scheduler;
   #rate = 1;
@@ -25,24 +24,24 @@ export class MachineClock {
     this.#scheduler = scheduler;
   }
 
-  /** Local milliseconds per millisecond of the world. */
+  /** Local milliseconds per simulated millisecond. */
   get rate(): number {
     return this.#rate;
   }
 
-  /** How fast it runs from now on: 1.1 is ten per cent fast. */
+  /** Sets the drift from now on: 1.1 runs 10% fast. */
   setRate(rate: number): void {
     this.#anchorLocalMs = this.localMs;
     this.#anchorMs = this.#scheduler.nowMs;
     this.#rate = rate;
   }
 
-  /** Moves the wall clock by so much, either way. */
+  /** Steps the wall clock; a negative value steps it back. */
   jump(byMs: number): void {
     this.#wallOffsetMs += byMs;
   }
 
-  /** Never falls, never jumps. */
+  /** Monotonic and unaffected by `jump`. */
   get localMs(): number {
     return this.#anchorLocalMs + (this.#scheduler.nowMs - this.#anchorMs) * this.#rate;
   }
@@ -52,17 +51,17 @@ export class MachineClock {
   }
 }
 
-/** The clock port of one life. */
+/** The clock port of one process. */
 export class SimClock implements Clock {
-  readonly #life: Life;
+  readonly #incarnation: Incarnation;
   readonly #machine: MachineClock;
   readonly #readCostMs: number;
   readonly #startMs: number;
   #lastMs = 0;
 
-  /** @param readCostMs each reading of the monotonic clock takes this long, so that work that watches its budget sees it pass. */
-  constructor(life: Life, machine: MachineClock, readCostMs: number) {
-    this.#life = life;
+  /** @param readCostMs added by each monotonic read, so that time-sliced loops exhaust their budget. */
+  constructor(incarnation: Incarnation, machine: MachineClock, readCostMs: number) {
+    this.#incarnation = incarnation;
     this.#machine = machine;
     this.#readCostMs = readCostMs;
     this.#startMs = machine.localMs;
@@ -79,51 +78,51 @@ export class SimClock implements Clock {
 
   setTimer(delayMs: number, callback: () => void): Timer {
     const nowMs = Math.max(this.#lastMs, this.#machine.localMs - this.#startMs);
-    return new SimTimer(this.#life, this.#machine, this.#startMs + nowMs + Math.max(timerDelayMsMin, delayMs), callback);
+    return new SimTimer(this.#incarnation, this.#machine, this.#startMs + nowMs + Math.max(timerDelayMsMin, delayMs), callback);
   }
 
   defer(callback: () => void): void {
-    this.#life.scheduler.afterInOrder(deferDelayMs, () => this.#life.deliver(callback));
+    this.#incarnation.scheduler.afterInOrder(deferDelayMs, () => this.#incarnation.deliver(callback));
   }
 }
 
-/** Fires when the machine's clock, not the world's, has reached its deadline. */
+/** Fires when the machine's drifting clock reaches the deadline. */
 class SimTimer implements Timer {
-  readonly #life: Life;
+  readonly #incarnation: Incarnation;
   readonly #machine: MachineClock;
   readonly #deadlineLocalMs: number;
   readonly #callback: () => void;
-  #planned: Planned | undefined;
+  #event: ScheduledEvent | undefined;
 
-  constructor(life: Life, machine: MachineClock, deadlineLocalMs: number, callback: () => void) {
-    this.#life = life;
+  constructor(incarnation: Incarnation, machine: MachineClock, deadlineLocalMs: number, callback: () => void) {
+    this.#incarnation = incarnation;
     this.#machine = machine;
     this.#deadlineLocalMs = deadlineLocalMs;
     this.#callback = callback;
-    this.#planned = this.#plan();
+    this.#event = this.#schedule();
   }
 
   cancel(): void {
-    this.#planned?.cancel();
-    this.#planned = undefined;
+    this.#event?.cancel();
+    this.#event = undefined;
   }
 
-  #plan(): Planned {
+  #schedule(): ScheduledEvent {
     const delayMs = (this.#deadlineLocalMs - this.#machine.localMs) / this.#machine.rate;
-    return this.#life.scheduler.after(Math.max(deferDelayMs, delayMs), () => this.#due());
+    return this.#incarnation.scheduler.after(Math.max(deferDelayMs, delayMs), () => this.#due());
   }
 
   #due(): typeof quiet | undefined {
-    if (!this.#life.alive) return quiet;
+    if (!this.#incarnation.alive) return quiet;
     if (this.#deadlineLocalMs - this.#machine.localMs > deferDelayMs) {
       // The clock was slowed down while the timer ran.
-      this.#planned = this.#plan();
+      this.#event = this.#schedule();
       return quiet;
     }
-    // A stalled process may cancel it yet, before it is handed over.
-    return this.#life.deliver(() => {
-      if (this.#planned === undefined) return;
-      const { scheduler, node } = this.#life;
+    // A stalled process can still cancel the timer before delivery.
+    return this.#incarnation.deliver(() => {
+      if (this.#event === undefined) return;
+      const { scheduler, node } = this.#incarnation;
       scheduler.trace.event(scheduler.nowMs, "clock.timer", node);
       this.#callback();
     });

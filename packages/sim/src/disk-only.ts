@@ -1,16 +1,16 @@
-// A machine alone with its disk, for those who test what a disk may do to them: a script runs in a life until it is through
-// or the machine dies at the effect that was named, and the next script finds what survived.
+// A crash-test harness: one machine with a disk and no network. A script runs until it finishes or
+// hits an injected crash, and the next script sees what survived.
 
 import type { PowerCut } from "./disk/content.ts";
 import type { DiskFaults } from "./disk/faults.ts";
 import type { SimDisk } from "./disk/sim-disk.ts";
-import type { Death, Life } from "./life.ts";
+import type { Death, Incarnation } from "./incarnation.ts";
 import { Machine, type MachinePorts } from "./machine.ts";
 import { Random } from "./random.ts";
 import { Scheduler, type Turn } from "./scheduler.ts";
 import type { Trace } from "./trace.ts";
 
-/** How many events one script may take, unless `DiskOnlyOptions` says otherwise. */
+/** The default event limit per script. */
 const scriptEventsMax = 1_000_000;
 
 export interface DiskOnlyOptions {
@@ -22,7 +22,6 @@ export interface DiskOnlyOptions {
   readonly eventsMax?: number;
 }
 
-/** How a script ended. */
 export type Outcome<Value> = { readonly kind: "finished"; readonly value: Value } | { readonly kind: "died" };
 
 /** A machine and the loop that drives it. */
@@ -32,16 +31,15 @@ export interface DiskOnly {
   readonly machine: Machine;
   readonly trace: Trace;
   /**
-   * Starts a process and runs `script` in it. A process that a script before it left running is killed first.
-   *
-   * @throws what the script throws while it lives, and what its callbacks throw; an error that says so when it waits for what never comes.
+   * Runs `script` in a new process, first killing any previous one.
+   * @throws errors from the live script or its callbacks, or if it deadlocks.
    */
   run<Value>(script: (ports: MachinePorts) => Promise<Value>): Promise<Outcome<Value>>;
-  /** Ends the process that the last script left, or lets the power go when it has ended already. */
+  /** Kills the last script's process. A power loss applies even if the process is already dead. */
   kill(death: Death, cut?: PowerCut): void;
 }
 
-/** Makes one. Costs microseconds. */
+/** Cheap enough, at microseconds, to call once per crash point. */
 export function diskOnly(options: DiskOnlyOptions): DiskOnly {
   const random = new Random(options.seed);
   const scheduler = new Scheduler(random, options.turn);
@@ -52,7 +50,7 @@ export function diskOnly(options: DiskOnlyOptions): DiskOnly {
     scheduler,
     events: {
       entered: () => {},
-      failed: (_: Life, error: unknown) => {
+      failed: (_: Incarnation, error: unknown) => {
         failure ??= { error };
       },
     },
@@ -80,10 +78,10 @@ export function diskOnly(options: DiskOnlyOptions): DiskOnly {
       await scheduler.settle();
       const lastStep = scheduler.steps + eventsMax;
       while (machine.alive && settled === undefined && failure === undefined) {
-        if (scheduler.steps >= lastStep) throw new Error(`seed ${options.seed}: not through after ${eventsMax} events`);
+        if (scheduler.steps >= lastStep) throw new Error(`seed ${options.seed}: not finished after ${eventsMax} events`);
         if (!(await scheduler.step())) throw new Error(`seed ${options.seed}: the script waits, and nothing is left to happen`);
       }
-      // A dead process's script may have run on to its end, or to an error that only the dead meet: neither counts.
+      // Ignore any result or error that the script produced after the crash.
       if (!machine.alive) return { kind: "died" };
       const outcome = failure ?? settled;
       if (outcome !== undefined && "error" in outcome) throw outcome.error;

@@ -1,9 +1,8 @@
-// A process's chance, out of the seed. Each life has its own, so that a dead process that still draws shifts nothing.
+// Seeded entropy. Each process has its own stream, so draws after a crash affect no other process.
 
 import type { Entropy } from "@varve/runtime";
 import type { Random } from "./random.ts";
 
-/** The entropy port over a stream of the seed. */
 export class SimEntropy implements Entropy {
   readonly #random: Random;
 

@@ -1,23 +1,23 @@
-// The diagnostics of a node, kept in memory for the test that wants to read them.
+// A node's log lines, kept in memory for tests.
 
 import type { LogFields, Logger } from "@varve/runtime";
-import type { Life } from "./life.ts";
+import type { Incarnation } from "./incarnation.ts";
 
-/** The oldest lines go when there are more. */
+/** Older lines are dropped. */
 const linesMax = 1_000;
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
 export interface LogLine {
-  /** Time of the world. */
+  /** Simulated time. */
   readonly timeMs: number;
-  readonly life: number;
+  readonly incarnation: number;
   readonly level: LogLevel;
   readonly message: string;
   readonly fields: LogFields;
 }
 
-/** The lines of one node, all its lives. */
+/** One node's log lines across restarts. */
 export class LogBook {
   readonly #lines: LogLine[] = [];
 
@@ -30,25 +30,24 @@ export class LogBook {
     this.#lines.push(line);
   }
 
-  /** One line of text each: time, life, level, message, fields. */
   text(): string {
     return this.#lines
-      .map(({ timeMs, life, level, message, fields }) => {
+      .map(({ timeMs, incarnation, level, message, fields }) => {
         const pairs = Object.entries(fields).map(([name, value]) => ` ${name}=${value instanceof Error ? value.message : value}`);
-        return `${timeMs.toFixed(3)} ms  life ${life}  ${level}  ${message}${pairs.join("")}`;
+        return `${timeMs.toFixed(3)} ms  incarnation ${incarnation}  ${level}  ${message}${pairs.join("")}`;
       })
       .join("\n");
   }
 }
 
-/** The logger port of one life; a dead one writes nothing. */
+/** The logger port of one process. It drops lines after a crash. */
 export class SimLogger implements Logger {
-  readonly #life: Life;
+  readonly #incarnation: Incarnation;
   readonly #book: LogBook;
   readonly #fields: LogFields;
 
-  constructor(life: Life, book: LogBook, fields: LogFields = {}) {
-    this.#life = life;
+  constructor(incarnation: Incarnation, book: LogBook, fields: LogFields = {}) {
+    this.#incarnation = incarnation;
     this.#book = book;
     this.#fields = fields;
   }
@@ -70,12 +69,12 @@ export class SimLogger implements Logger {
   }
 
   with(fields: LogFields): Logger {
-    return new SimLogger(this.#life, this.#book, { ...this.#fields, ...fields });
+    return new SimLogger(this.#incarnation, this.#book, { ...this.#fields, ...fields });
   }
 
   #add(level: LogLevel, message: string, fields: LogFields = {}): void {
-    if (!this.#life.alive) return;
-    const { scheduler, number } = this.#life;
-    this.#book.add({ timeMs: scheduler.nowMs, life: number, level, message, fields: { ...this.#fields, ...fields } });
+    if (!this.#incarnation.alive) return;
+    const { scheduler, number } = this.#incarnation;
+    this.#book.add({ timeMs: scheduler.nowMs, incarnation: number, level, message, fields: { ...this.#fields, ...fields } });
   }
 }

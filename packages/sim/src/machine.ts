@@ -1,5 +1,4 @@
-// One machine: a disk, a clock, and the process that runs on it, life after life. It has no network: see world.ts for the
-// machines that do, and disk-only.ts for the harness of those who need nothing but a disk.
+// One machine: a disk, a clock and a restartable process. node.ts adds the network.
 
 import type { Clock, Disk, Entropy, Logger, OpenKeyValueStore } from "@varve/runtime";
 import { MachineClock, SimClock } from "./clock.ts";
@@ -8,29 +7,29 @@ import type { DiskFaults } from "./disk/faults.ts";
 import { DiskPort } from "./disk/port.ts";
 import { SimDisk } from "./disk/sim-disk.ts";
 import { SimEntropy } from "./entropy.ts";
-import { type Death, Life, type LifeEvents } from "./life.ts";
+import { type Death, Incarnation, type IncarnationEvents } from "./incarnation.ts";
 import { LogBook, SimLogger } from "./logger.ts";
 import { SimMetrics } from "./metrics.ts";
 import type { Random } from "./random.ts";
 import type { Scheduler } from "./scheduler.ts";
-import { StoreShelf } from "./store.ts";
+import { SimStores } from "./store.ts";
 
-/** How long one reading of the clock takes a process, in milliseconds: a hundred of them use up a step of long work. */
+/** The simulated cost of reading the clock: 100 reads use up `stepBudgetMs`. */
 const clockReadCostMs = 0.02;
 
 export interface MachineOptions {
   readonly name: string;
   readonly random: Random;
   readonly scheduler: Scheduler;
-  readonly events: LifeEvents;
+  readonly events: IncarnationEvents;
   readonly diskFaults?: DiskFaults;
   readonly capacityBytes?: number;
   readonly openFilesMax?: number;
-  /** Told when the process has died, before the next one can start. */
+  /** Called after a crash, before the next process can start. */
   readonly died?: (death: Death) => void;
 }
 
-/** The ports of one life that need no network. */
+/** The ports of one process that need no network. */
 export interface MachinePorts {
   readonly clock: Clock;
   readonly entropy: Entropy;
@@ -40,19 +39,18 @@ export interface MachinePorts {
   readonly metrics: SimMetrics;
 }
 
-/** One machine. */
 export class Machine {
   readonly name: string;
   readonly random: Random;
   readonly scheduler: Scheduler;
   readonly disk: SimDisk;
-  readonly stores: StoreShelf;
+  readonly stores: SimStores;
   readonly clock: MachineClock;
   readonly logBook: LogBook = new LogBook();
-  readonly #events: LifeEvents;
+  readonly #events: IncarnationEvents;
   readonly #died: (death: Death) => void;
-  #life: Life | undefined;
-  #lives = 0;
+  #incarnation: Incarnation | undefined;
+  #bootCount = 0;
 
   constructor(options: MachineOptions) {
     this.name = options.name;
@@ -70,54 +68,53 @@ export class Machine {
       ...(options.capacityBytes === undefined ? {} : { capacityBytes: options.capacityBytes }),
       ...(options.openFilesMax === undefined ? {} : { openFilesMax: options.openFilesMax }),
     });
-    this.stores = new StoreShelf(this.disk);
+    this.stores = new SimStores(this.disk);
   }
 
-  /** The process that runs or ran last. */
-  get life(): Life | undefined {
-    return this.#life;
+  /** The current or most recent process. */
+  get incarnation(): Incarnation | undefined {
+    return this.#incarnation;
   }
 
   get alive(): boolean {
-    return this.#life?.alive ?? false;
+    return this.#incarnation?.alive ?? false;
   }
 
-  /** Starts the next process over what the disk holds; one that still runs is killed first. */
+  /** Starts a new process on the existing disk, first killing any running one. */
   boot(): MachinePorts {
     if (this.alive) this.kill("process");
-    const life = new Life(this.name, ++this.#lives, this.scheduler, this.#events);
-    this.#life = life;
-    this.scheduler.trace.event(this.scheduler.nowMs, "machine.boot", this.name, "", life.number);
-    const clock = new SimClock(life, this.clock, clockReadCostMs);
+    const incarnation = new Incarnation(this.name, ++this.#bootCount, this.scheduler, this.#events);
+    this.#incarnation = incarnation;
+    this.scheduler.trace.event(this.scheduler.nowMs, "machine.boot", this.name, "", incarnation.number);
+    const clock = new SimClock(incarnation, this.clock, clockReadCostMs);
     return {
       clock,
-      entropy: new SimEntropy(this.random.stream(`entropy/${life.number}`)),
-      disk: new DiskPort(this.disk, life, () => clock.wallMs()),
-      openStore: (folder) => this.stores.open(life, folder),
-      logger: new SimLogger(life, this.logBook),
-      metrics: new SimMetrics(life),
+      entropy: new SimEntropy(this.random.stream(`entropy/${incarnation.number}`)),
+      disk: new DiskPort(this.disk, incarnation, () => clock.wallMs()),
+      openStore: (directory) => this.stores.open(incarnation, directory),
+      logger: new SimLogger(incarnation, this.logBook),
+      metrics: new SimMetrics(incarnation),
     };
   }
 
   /**
-   * Ends the process; with "power" also what it and those before it had not synced. A dead machine may lose its power too:
-   * a process that dies and a power cut after it, with nothing in between, are two calls.
-   *
-   * @param cut what becomes of each unsynced change when the power goes.
+   * Kills the process. A power loss applies even if it is already dead, and also affects the
+   * unsynced changes of earlier processes.
+   * @param cut what a power loss does to unsynced changes.
    */
   kill(death: Death, cut: PowerCut = "draw"): void {
     this.scheduler.trace.event(this.scheduler.nowMs, `machine.${death}-death`, this.name);
     if (this.alive) {
-      this.#life?.end();
+      this.#incarnation?.end();
       this.disk.processDied();
       this.#died(death);
     }
     if (death === "power") this.disk.cutPower(cut);
   }
 
-  /** The event loop of the running process stands still for so long. */
+  /** Stalls the process's event loop. */
   pause(durationMs: number): void {
     this.scheduler.trace.event(this.scheduler.nowMs, "machine.pause", this.name, "", durationMs);
-    this.#life?.stall(durationMs);
+    this.#incarnation?.stall(durationMs);
   }
 }

@@ -1,4 +1,4 @@
-// The metrics of one life, readable by a test: counters and histograms as numbers by name and labels, gauges on demand.
+// In-memory metrics of one process, which tests read by name and labels.
 
 import {
   type Counter,
@@ -9,28 +9,28 @@ import {
   type MetricOptions,
   type Metrics,
 } from "@varve/runtime";
-import type { Life } from "./life.ts";
+import type { Incarnation } from "./incarnation.ts";
 
 interface Observed {
   count: number;
   sum: number;
 }
 
-/** The metrics port; a dead process counts nothing. */
+/** Ignores updates after a crash. */
 export class SimMetrics implements Metrics {
-  readonly #life: Life;
+  readonly #incarnation: Incarnation;
   readonly #counters = new Map<string, number>();
   readonly #gauges = new Map<string, (series: string) => number | undefined>();
   readonly #histograms = new Map<string, Observed>();
 
-  constructor(life: Life) {
-    this.#life = life;
+  constructor(incarnation: Incarnation) {
+    this.#incarnation = incarnation;
   }
 
   counter<Label extends string = never>(options: MetricOptions<Label>): Counter<Label> {
     return {
       add: (value, labels) => {
-        if (!this.#life.alive) return;
+        if (!this.#incarnation.alive) return;
         const series = seriesName(options.name, labels);
         this.#counters.set(series, (this.#counters.get(series) ?? 0) + value);
       },
@@ -48,7 +48,7 @@ export class SimMetrics implements Metrics {
   histogram<Label extends string = never>(options: MetricOptions<Label> & { readonly buckets: readonly number[] }): Histogram<Label> {
     return {
       observe: (value, labels) => {
-        if (!this.#life.alive) return;
+        if (!this.#incarnation.alive) return;
         const series = seriesName(options.name, labels);
         const observed = this.#histograms.get(series) ?? { count: 0, sum: 0 };
         observed.count++;
@@ -58,7 +58,7 @@ export class SimMetrics implements Metrics {
     };
   }
 
-  /** Value of a counter or gauge; for a histogram how often it was observed. 0 when it never was. */
+  /** A counter's or gauge's value, or a histogram's count. 0 for an unknown series. */
   value(name: `varve_${string}`, labels?: Readonly<Record<string, string>>): number {
     const series = seriesName(name, labels);
     return this.#counters.get(series) ?? this.#gauges.get(name)?.(series) ?? this.#histograms.get(series)?.count ?? 0;

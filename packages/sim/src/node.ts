@@ -1,4 +1,4 @@
-// A node of a world: a machine with a network, and the process on it, life after life.
+// A simulated node: a machine attached to the network.
 
 import { type Compression, invariant } from "@varve/model";
 import type { Ports, TcpNetwork } from "@varve/runtime";
@@ -6,21 +6,21 @@ import type { MachineClock } from "./clock.ts";
 import type { PowerCut } from "./disk/content.ts";
 import type { DiskFaults } from "./disk/faults.ts";
 import type { SimDisk } from "./disk/sim-disk.ts";
-import type { Death, LifeEvents } from "./life.ts";
+import type { Death, IncarnationEvents } from "./incarnation.ts";
 import type { LogBook } from "./logger.ts";
 import { Machine } from "./machine.ts";
 import type { SimMetrics } from "./metrics.ts";
 import type { SimNetwork } from "./network/sim-network.ts";
 import type { Random } from "./random.ts";
 import type { Scheduler } from "./scheduler.ts";
-import type { StoreShelf } from "./store.ts";
+import type { SimStores } from "./store.ts";
 
 export interface NodeOptions {
   readonly capacityBytes?: number;
   readonly openFilesMax?: number;
 }
 
-/** What a node takes from its world. */
+/** The parts of the world that a node uses. */
 export interface NodeWorld {
   readonly random: Random;
   readonly scheduler: Scheduler;
@@ -29,7 +29,7 @@ export interface NodeWorld {
   readonly faults: { readonly disk: DiskFaults; readonly clockDriftMax: number; readonly clockOffsetMsMax: number };
 }
 
-/** The ports of one life; its metrics can be read. */
+/** The ports of one process, with TCP and readable metrics. */
 export type SimPorts = Ports & { readonly metrics: SimMetrics; readonly tcp: TcpNetwork };
 
 export class SimNode {
@@ -38,7 +38,7 @@ export class SimNode {
   readonly #machine: Machine;
   #ports: SimPorts | undefined;
 
-  constructor(name: string, world: NodeWorld, options: NodeOptions, events: LifeEvents) {
+  constructor(name: string, world: NodeWorld, options: NodeOptions, events: IncarnationEvents) {
     this.name = name;
     this.#world = world;
     const random = world.random.stream(`node/${name}`);
@@ -57,7 +57,10 @@ export class SimNode {
     if (clockOffsetMsMax > 0) this.clock.jump(drift.integer(-clockOffsetMsMax, clockOffsetMsMax));
   }
 
-  /** The ports of the present life; the first one begins when they are asked for. @throws {InvariantError} when the process is dead. */
+  /**
+   * The current process's ports. The first access boots the node.
+   * @throws {InvariantError} if the process is dead.
+   */
   get ports(): SimPorts {
     const ports = this.#ports ?? this.boot();
     invariant(this.alive, `node ${this.name} is dead: restart it`);
@@ -72,7 +75,7 @@ export class SimNode {
     return this.#machine.disk;
   }
 
-  get stores(): StoreShelf {
+  get stores(): SimStores {
     return this.#machine.stores;
   }
 
@@ -84,33 +87,33 @@ export class SimNode {
     return this.#machine.logBook;
   }
 
-  /** Starts the next process over what survived; one that still runs is killed first. */
+  /** Starts a new process on the existing disk, first killing any running one. */
   boot(): SimPorts {
     const ports = this.#machine.boot();
-    const life = this.#machine.life;
-    invariant(life !== undefined, `node ${this.name} has no life after its boot`);
+    const incarnation = this.#machine.incarnation;
+    invariant(incarnation !== undefined, `node ${this.name} has no process after its boot`);
     this.#ports = {
       ...ports,
-      network: this.#world.network.port(life),
-      tcp: this.#world.network.tcpPort(life),
+      network: this.#world.network.port(incarnation),
+      tcp: this.#world.network.tcpPort(incarnation),
       compression: this.#world.compression,
     };
     return this.#ports;
   }
 
-  /** Ends the process; with "power", what was not synced may go too, also when the process is dead already. */
+  /** Kills the process. A power loss can drop unsynced data even if the process is already dead. */
   kill(death: Death, cut: PowerCut = "draw"): void {
     this.#machine.kill(death, cut);
     if (death === "power") this.#world.network.lostPower(this.name);
   }
 
-  /** Kills the process, when it lives, and starts the next one. */
+  /** Kills the process if it is running, and starts a new one. */
   restart(death: Death = "process", cut: PowerCut = "draw"): SimPorts {
     if (this.alive || death === "power") this.kill(death, cut);
     return this.boot();
   }
 
-  /** The event loop stands still for so long; then everything that came meanwhile comes at once. */
+  /** Stalls the event loop, then delivers all queued events at once. */
   pause(durationMs: number): void {
     this.#machine.pause(durationMs);
   }

@@ -1,8 +1,9 @@
-// The seed's chance: sfc32, split into streams by name, so that one more draw in one place shifts nothing elsewhere.
+// A seeded PRNG (sfc32), split into named streams so that an extra draw in one does not affect
+// others.
 
 const warmUpRounds = 12;
 
-/** A stream of chance. Equal seed and name give equal draws. */
+/** The same seed and name give the same sequence. */
 export class Random {
   readonly #root: number;
   readonly #name: string;
@@ -21,7 +22,7 @@ export class Random {
     for (let round = 0; round < warmUpRounds; round++) this.u32();
   }
 
-  /** A stream of its own, which does not depend on what was drawn here before. */
+  /** Derives a stream that is independent of earlier draws from this one. */
   stream(name: string): Random {
     return new Random(this.#root, `${this.#name}/${name}`);
   }
@@ -46,18 +47,18 @@ export class Random {
     return Math.floor(this.fraction() * limit);
   }
 
-  /** Uniform over the integers of [least, most]. */
-  integer(least: number, most: number): number {
-    return least + this.below(most - least + 1);
+  /** Uniform over the integers of [min, max]. */
+  integer(min: number, max: number): number {
+    return min + this.below(max - min + 1);
   }
 
-  /** True with probability `probability`. Draws nothing at 0 and at 1, so that a fault that is off shifts no other. */
+  /** Consumes no randomness at 0 or 1, so a disabled fault does not affect other faults. */
   chance(probability: number): boolean {
     if (probability <= 0) return false;
     return probability >= 1 || this.fraction() < probability;
   }
 
-  /** Exponential with this mean, cut off at 20 times the mean. */
+  /** Exponentially distributed, capped at 20 times the mean. */
   exponential(mean: number): number {
     return mean <= 0 ? 0 : Math.min(20, -Math.log(1 - this.fraction())) * mean;
   }
@@ -79,7 +80,7 @@ export class Random {
   }
 }
 
-/** 32 bits of a text. Source: FNV-1a over UTF-16 code units. */
+/** 32-bit FNV-1a over UTF-16 code units. */
 export function hashText(text: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);

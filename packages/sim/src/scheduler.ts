@@ -1,26 +1,31 @@
-// Virtual time: a heap of events, run one after the other. Nothing in the simulation happens but as an event of it.
-// It knows neither nodes nor faults: see life.ts and world.ts.
+// The discrete-event scheduler. Everything in a simulation runs from its heap, in virtual time.
 
 import type { Random } from "./random.ts";
 import { Trace } from "./trace.ts";
 
-/** Gives the platform's microtasks their turn: resolves when none is left. With Node: `() => new Promise((done) => setImmediate(done))`. */
+/**
+ * Resolves once the microtask queue is empty. In Node: `() => new Promise((done) =>
+ * setImmediate(done))`.
+ */
 export type Turn = () => Promise<void>;
 
-/** What an event returns when it has run nobody's code but the simulator's and settled no promise: no microtask can be waiting. */
+/**
+ * Returned by an event that ran only simulator code and settled no promise, to skip the microtask
+ * drain.
+ */
 export const quiet = "quiet";
 
-/** What an event does. Whatever it returns but `quiet` means that microtasks get their turn. */
+/** An event's callback. Microtasks are drained afterwards unless it returns `quiet`. */
 export type Run = () => unknown;
 
 /** An event that has not run yet. */
-export interface Planned {
+export interface ScheduledEvent {
   readonly timeMs: number;
-  /** After it the event never runs. Idempotent. */
+  /** Prevents the event from running. Idempotent. */
   cancel(): void;
 }
 
-class Event implements Planned {
+class Event implements ScheduledEvent {
   readonly timeMs: number;
   readonly tie: number;
   readonly sequence: number;
@@ -38,25 +43,24 @@ class Event implements Planned {
   }
 }
 
-/** Virtual time and what is planned in it. */
 export class Scheduler {
   readonly trace: Trace = new Trace();
   readonly #turn: Turn;
   readonly #ties: Random;
   readonly #heap: Event[] = [];
-  readonly #planned: (() => void) | undefined;
+  readonly #onScheduled: (() => void) | undefined;
   #sequence = 0;
   #nowMs = 0;
   #stepped = 0;
 
-  /** @param planned called after each event that is planned. */
+  /** @param planned called whenever an event is scheduled. */
   constructor(random: Random, turn: Turn, planned?: () => void) {
     this.#ties = random.stream("ties");
     this.#turn = turn;
-    this.#planned = planned;
+    this.#onScheduled = planned;
   }
 
-  /** Milliseconds since the beginning, with fractions. */
+  /** Fractional milliseconds since the simulation started. */
   get nowMs(): number {
     return this.#nowMs;
   }
@@ -66,45 +70,48 @@ export class Scheduler {
     return this.#stepped;
   }
 
-  /** Events of one time run in an order that the seed draws. */
-  after(delayMs: number, run: Run): Planned {
-    return this.#plan(this.#nowMs + Math.max(0, delayMs), this.#ties.u32() + 1, run);
+  /** Schedules an event. Simultaneous events run in seeded random order. */
+  after(delayMs: number, run: Run): ScheduledEvent {
+    return this.#schedule(this.#nowMs + Math.max(0, delayMs), this.#ties.u32() + 1, run);
   }
 
-  /** As `after`; events that were planned by this call for one time run in the order of the calls, before others. */
-  afterInOrder(delayMs: number, run: Run): Planned {
-    return this.#plan(this.#nowMs + Math.max(0, delayMs), 0, run);
+  /** Like `after`, but simultaneous events run in FIFO order, ahead of those from `after`. */
+  afterInOrder(delayMs: number, run: Run): ScheduledEvent {
+    return this.#schedule(this.#nowMs + Math.max(0, delayMs), 0, run);
   }
 
   /**
-   * Runs the next event and lets everything that it set off come to rest.
-   * @returns whether there was one; as a promise only when there is something to wait for: most events set nothing off.
+   * Runs the next event and drains its microtasks.
+   * @returns whether there was an event; synchronously if it was `quiet`, as most are.
    */
   step(): boolean | Promise<boolean> {
     if (!this.runNext()) return false;
-    return this.#atRest ? true : this.#turn().then(isTrue);
+    return this.#wasQuiet ? true : this.#turn().then(isTrue);
   }
 
-  /** Lets what runs outside of events (a test's own calls) come to rest. */
+  /** Drains microtasks queued outside events, such as by the test itself. */
   async settle(): Promise<void> {
     await this.#turn();
   }
 
-  /** Time of the next event; undefined when nothing is planned. */
+  /** The time of the next event, if any. */
   get nextMs(): number | undefined {
     this.#dropCancelled();
     return this.#heap[0]?.timeMs;
   }
 
-  /** Moves the time on to `timeMs` when no event is planned before it. */
+  /** Advances to `timeMs` unless an event is due earlier. */
   idleUntil(timeMs: number): void {
     const next = this.nextMs;
     if (timeMs > this.#nowMs && (next === undefined || next >= timeMs)) this.#nowMs = timeMs;
   }
 
-  #atRest = false;
+  #wasQuiet = false;
 
-  /** Runs the next event without a turn for microtasks. @returns false when nothing is planned. */
+  /**
+   * Runs the next event without draining microtasks.
+   * @returns false if there is none.
+   */
   runNext(): boolean {
     this.#dropCancelled();
     const event = this.#heap[0];
@@ -114,12 +121,12 @@ export class Scheduler {
     this.#stepped++;
     const run = event.run as Run;
     event.run = undefined;
-    this.#atRest = false;
-    this.#atRest = run() === quiet;
+    this.#wasQuiet = false;
+    this.#wasQuiet = run() === quiet;
     return true;
   }
 
-  #plan(timeMs: number, tie: number, run: Run): Event {
+  #schedule(timeMs: number, tie: number, run: Run): Event {
     const event = new Event(timeMs, tie, this.#sequence++, run);
     const heap = this.#heap;
     let at = heap.length;
@@ -131,7 +138,7 @@ export class Scheduler {
       at = parent;
     }
     heap[at] = event;
-    this.#planned?.();
+    this.#onScheduled?.();
     return event;
   }
 

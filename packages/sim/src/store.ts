@@ -1,24 +1,23 @@
-// Ordered key-value stores on a simulated disk. A batch is atomic, and durable when its write resolves; one that was under way
-// when the process died is there or is not. On request a store forgets a batch in the middle, as LevelDB does with a damaged one, or cannot be
-// opened any more.
+// Simulated key-value stores. A batch is atomic, and durable once its write resolves. Tests can
+// drop a batch, as LevelDB does with a corrupt one, or make a store fail to open.
 
 import { CorruptionError, InvariantError } from "@varve/model";
 import { DiskError, type KeyValueStore, type StoreOperation } from "@varve/runtime";
-import { Folder } from "./disk/folder.ts";
+import { Directory } from "./disk/directory.ts";
 import type { SimDisk } from "./disk/sim-disk.ts";
-import { type Life, never } from "./life.ts";
+import { type Incarnation, never } from "./incarnation.ts";
 import { hashBytes } from "./trace.ts";
 
-/** How many of the last batches a store can still forget: those that LevelDB has in its write-ahead log only. */
+/** How many recent batches can be lost. They model LevelDB's write-ahead log. */
 const forgettableBatchesMax = 64;
 
 type Batch = readonly StoreOperation[];
 
-/** What one store holds, whoever has it open. */
+/** A store's data, which outlives processes. */
 class StoreContent {
   view: Map<string, Uint8Array> = new Map();
-  openedBy: Life | undefined;
-  isSpoilt = false;
+  openedBy: Incarnation | undefined;
+  isCorrupt = false;
   readonly #settled: Map<string, Uint8Array> = new Map();
   readonly #batches: Batch[] = [];
   #hasForgotten = false;
@@ -29,7 +28,7 @@ class StoreContent {
     if (this.#batches.length > forgettableBatchesMax) apply(this.#settled, this.#batches.shift() as Batch);
   }
 
-  /** @returns false when it never had, or no longer remembers, such a batch. */
+  /** @returns false if the batch does not exist or is too old to lose. */
   forget(fromLast: number): boolean {
     const at = this.#batches.length - 1 - fromLast;
     if (at < 0) return false;
@@ -38,7 +37,7 @@ class StoreContent {
     return true;
   }
 
-  /** What is read when the store is opened: a process that has it open still sees a batch that the log has lost. */
+  /** Rebuilds the view. A lost batch stays visible until the store is reopened. */
   reopen(): void {
     if (!this.#hasForgotten) return;
     this.view = new Map(this.#settled);
@@ -47,43 +46,44 @@ class StoreContent {
   }
 }
 
-/** The stores of one machine's disk. They go with their folders. */
-export class StoreShelf {
+/** The stores on one disk. Removing a store's directory deletes the store. */
+export class SimStores {
   readonly #disk: SimDisk;
-  readonly #stores = new Map<Folder, StoreContent>();
+  readonly #stores = new Map<Directory, StoreContent>();
 
   constructor(disk: SimDisk) {
     this.#disk = disk;
   }
 
-  /** The port `OpenKeyValueStore` of one life. */
-  async open(life: Life, path: string): Promise<KeyValueStore> {
-    if (!life.alive) return never();
+  /** Implements `OpenKeyValueStore` for one process. */
+  async open(incarnation: Incarnation, path: string): Promise<KeyValueStore> {
+    if (!incarnation.alive) return never();
     const disk = this.#disk;
-    return disk.plan(life, disk.faults.syncMs, {
+    return disk.schedule(incarnation, disk.faults.syncMs, {
       kind: "store.open",
       path,
       apply: () => {
-        const { folder, name } = disk.resolve(path);
-        const entry = folder.get(name) ?? new Folder();
-        if (!(entry instanceof Folder)) throw new DiskError("io", path, "is a file");
-        // A store that was opened is found again: its folder is on the disk before the first batch is.
-        if (folder.get(name) === undefined) folder.set(disk.nextSequence(), name, entry);
-        folder.sync(disk.nextSequence());
+        const { folder: directory, name } = disk.resolve(path);
+        const entry = directory.get(name) ?? new Directory();
+        if (!(entry instanceof Directory)) throw new DiskError("io", path, "is a file");
+        // The directory must be durable before the first batch is.
+        if (directory.get(name) === undefined) directory.set(disk.nextSequence(), name, entry);
+        directory.sync(disk.nextSequence());
         const content = this.#stores.get(entry) ?? new StoreContent();
         this.#stores.set(entry, content);
         if (content.openedBy?.alive) throw new DiskError("locked", path, "the store is open already");
-        if (content.isSpoilt) throw new CorruptionError(path, 0, "the store cannot be opened");
-        content.openedBy = life;
+        if (content.isCorrupt) throw new CorruptionError(path, 0, "the store cannot be opened");
+        content.openedBy = incarnation;
         content.reopen();
-        return new StorePort(disk, life, path, content);
+        return new StorePort(disk, incarnation, path, content);
       },
     });
   }
 
   /**
-   * Damages the store in `path` so that, when it is opened the next time, one of its last batches is missing and the later
-   * ones are there. @param fromLast 0 is the last batch. @returns false when the store has no such batch to lose.
+   * Drops one recent batch at the next open, keeping later ones.
+   * @param fromLast 0 is the last batch.
+   * @returns false if there is no such batch.
    */
   loseBatch(path: string, fromLast: number): boolean {
     const lost = this.#stores.get(this.#disk.folder(path))?.forget(fromLast) ?? false;
@@ -91,11 +91,14 @@ export class StoreShelf {
     return lost;
   }
 
-  /** Damages the store in `path` so that it cannot be opened before its folder was removed. @returns false when there is none. */
+  /**
+   * Makes the store fail to open until its directory is removed.
+   * @returns false if there is no store.
+   */
   spoil(path: string): boolean {
     const content = this.#stores.get(this.#disk.folder(path));
     if (content === undefined) return false;
-    content.isSpoilt = true;
+    content.isCorrupt = true;
     this.#disk.count("store.fault.spoilt");
     return true;
   }
@@ -103,27 +106,27 @@ export class StoreShelf {
 
 class StorePort implements KeyValueStore {
   readonly #disk: SimDisk;
-  readonly #life: Life;
+  readonly #incarnation: Incarnation;
   readonly #path: string;
   readonly #content: StoreContent;
-  /** Batches become durable one after the other, in the order of the calls. */
+  /** Serializes writes in call order. */
   #last: Promise<void> = Promise.resolve();
   #isOpen = true;
 
-  constructor(disk: SimDisk, life: Life, path: string, content: StoreContent) {
+  constructor(disk: SimDisk, incarnation: Incarnation, path: string, content: StoreContent) {
     this.#disk = disk;
-    this.#life = life;
+    this.#incarnation = incarnation;
     this.#path = path;
     this.#content = content;
   }
 
   async get(key: string): Promise<Uint8Array | undefined> {
-    return this.#look(() => this.#content.view.get(key)?.slice());
+    return this.#query(() => this.#content.view.get(key)?.slice());
   }
 
   async write(operations: readonly StoreOperation[]): Promise<void> {
-    this.#check();
-    if (!this.#life.alive) return never();
+    this.#assertOpen();
+    if (!this.#incarnation.alive) return never();
     const batch = operations.map((operation) => (operation.type === "put" ? { ...operation, value: operation.value.slice() } : operation));
     const written = this.#last.then(() => this.#commit(batch));
     this.#last = written.catch(() => {});
@@ -131,18 +134,18 @@ class StorePort implements KeyValueStore {
   }
 
   async *entries(from: string, to: string): AsyncIterable<readonly [key: string, value: Uint8Array]> {
-    const found = await this.#look(() =>
+    const found = await this.#query(() =>
       [...this.#content.view].filter(([key]) => key >= from && key < to).sort(([one], [other]) => (one < other ? -1 : 1)),
     );
     for (const [key, value] of found) yield [key, value.slice()];
   }
 
   async close(): Promise<void> {
-    this.#check();
+    this.#assertOpen();
     this.#isOpen = false;
-    if (!this.#life.alive) return never();
+    if (!this.#incarnation.alive) return never();
     await this.#last;
-    await this.#disk.look(this.#life, this.#disk.faults.nameMs, "", () => {
+    await this.#disk.query(this.#incarnation, this.#disk.faults.nameMs, "", () => {
       this.#content.openedBy = undefined;
     });
   }
@@ -150,12 +153,12 @@ class StorePort implements KeyValueStore {
   #commit(batch: Batch): Promise<void> {
     const bytes = batch.reduce((sum, operation) => sum + operation.key.length + (operation.type === "put" ? operation.value.length : 0), 0);
     const hash = batch.reduce((mixed, operation) => (mixed ^ (operation.type === "put" ? hashBytes(operation.value) : 1)) >>> 0, bytes);
-    return this.#disk.plan(this.#life, this.#disk.faults.syncMs, {
+    return this.#disk.schedule(this.#incarnation, this.#disk.faults.syncMs, {
       kind: "store.write",
       path: this.#path,
       value: hash,
       apply: () => {
-        this.#disk.claim(this.#path, bytes);
+        this.#disk.requireSpace(this.#path, bytes);
         if (this.#disk.syncFails(this.#path)) {
           if (this.#disk.random.chance(0.5)) this.#content.add(batch);
           throw new DiskError("io", this.#path, "the sync of a batch failed");
@@ -165,12 +168,12 @@ class StorePort implements KeyValueStore {
     });
   }
 
-  #look<Value>(look: () => Value): Promise<Value> {
-    this.#check();
-    return this.#life.alive ? this.#disk.look(this.#life, this.#disk.faults.readMs, "", look) : never();
+  #query<Value>(look: () => Value): Promise<Value> {
+    this.#assertOpen();
+    return this.#incarnation.alive ? this.#disk.query(this.#incarnation, this.#disk.faults.readMs, "", look) : never();
   }
 
-  #check(): void {
+  #assertOpen(): void {
     if (!this.#isOpen) throw new InvariantError(`${this.#path}: the store was used after it was closed`);
   }
 }

@@ -1,12 +1,11 @@
-// What happened, as one rolling hash, as counters, and as the last few events in words.
-// Two runs of one seed are equal when their hashes are; the hash covers the bytes that go to disks and networks too.
+// Records a run as a rolling hash, counters and the most recent events. The hash includes disk and
+// network payloads, so comparing hashes checks determinism.
 
 import { hashText } from "./random.ts";
 
-/** How many of the last events are kept in words. A power of two. */
+/** The size of the recent-event ring. Must be a power of two. */
 const tailEventsMax = 1_024;
 
-/** Rolling hash, counters and tail of one simulation. */
 export class Trace {
   readonly #counts = new Map<string, number>();
   readonly #kindHashes = new Map<string, number>();
@@ -19,12 +18,10 @@ export class Trace {
   #low = 0x85ebca6b;
 
   /**
-   * One event.
-   *
-   * @param kind a short name out of a fixed set, as `disk.sync`; counted.
-   * @param node whose event it is; "" for the world's.
-   * @param detail in words; hashed.
-   * @param value a number, of which 53 bits are hashed.
+   * Hashes and counts an event.
+   * @param kind a name from a fixed set, such as `disk.sync`.
+   * @param node "" for a global event.
+   * @param value 53 bits of it are hashed.
    */
   event(timeMs: number, kind: string, node: string, detail = "", value = 0): void {
     let kindHash = this.#kindHashes.get(kind);
@@ -45,7 +42,7 @@ export class Trace {
     this.#details[slot] = detail;
   }
 
-  /** Adds one to the counter of `kind`: a fault that fired, a path that was taken. Not hashed. */
+  /** Counts a fault or code path without affecting the hash. */
   count(kind: string): void {
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
   }
@@ -81,7 +78,7 @@ export class Trace {
   }
 }
 
-/** 32 bits of the bytes, a word at a time. For the trace; no checksum. */
+/** A fast 32-bit hash for the trace, unsuitable as a checksum. */
 export function hashBytes(bytes: Uint8Array): number {
   let hash = bytes.length ^ 0x9747b28c;
   let at = 0;

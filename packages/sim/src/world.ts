@@ -1,43 +1,44 @@
-// A whole cluster in one process: nodes with disks, clocks and a network between them, all of it out of one seed.
+// A deterministic simulation of a cluster: nodes, disks, clocks and a network, driven by one seed.
 //
-// What a single broker must survive, in any number and order, without losing or inventing an acknowledged record:
-//   the death of its process, a power cut, and both in a row, at any effect on the disk, in recovery too;
-//   unsynced writes, resizes, renames and entries that are kept, dropped, torn or reordered;
-//   a full disk; no file left to open; a disk that is slow, or stands still for a while; a read that fails, a sector that is gone;
-//   packets that are late, lost, repeated or out of order; wires that are cut, one way or both, or clogged; connections that
-//   break, in the middle of a message too, or are refused; peers that never read, stall, or vanish without a word;
-//   a clock that runs fast or slow, or jumps; an event loop that stands still.
-// What it must notice and stop at, rather than survive: a sync that failed, a file system that has stopped, a bit that turned, a store that
-// lost a batch.
+// A broker must survive any mix of these without losing or inventing an acknowledged record:
+// - process crashes and power losses at any disk effect, including during recovery
+// - unsynced writes, resizes and directory changes that are kept, dropped, torn or reordered
+// - a full, slow or stalled disk, descriptor exhaustion, read errors and bad sectors
+// - delayed, lost, duplicated or reordered packets, clogs, and one-way or two-way partitions
+// - connections that are refused or break mid-message; peers that never read, stall or vanish
+// - clock drift, clock jumps and event loop stalls
+//
+// It must detect these and stop: a failed fsync, an aborted file system, a flipped bit, a lost
+// store batch.
 
 import type { Compression } from "@varve/model";
 import type { Ports } from "@varve/runtime";
 import { type DiskFaults, drawDiskFaults, soundDisk } from "./disk/faults.ts";
-import type { Life } from "./life.ts";
+import type { Incarnation } from "./incarnation.ts";
 import { drawNetworkFaults, type NetworkFaults, soundNetwork } from "./network/faults.ts";
+import { Links } from "./network/links.ts";
 import { SimNetwork } from "./network/sim-network.ts";
-import { Wires } from "./network/wires.ts";
 import { type NodeOptions, SimNode } from "./node.ts";
 import { Random } from "./random.ts";
-import { type Planned, Scheduler, type Turn } from "./scheduler.ts";
+import { type ScheduledEvent, Scheduler, type Turn } from "./scheduler.ts";
 import type { Trace } from "./trace.ts";
 
-/** A run that takes more events than this has lost its way, unless `WorldOptions` says otherwise. */
+/** The default event limit, which catches livelocks. */
 const runEventsMax = 20_000_000;
 
-/** What goes wrong by itself. What is done to the world on purpose (deaths, cuts, full disks) is done by whoever drives it. */
+/** Background faults. The test itself injects crashes, partitions and full disks. */
 export interface WorldFaults {
   readonly disk: DiskFaults;
   readonly network: NetworkFaults;
-  /** Clocks run wrong by up to this share: 0.1 is ten per cent. */
+  /** A fraction: 0.1 is 10%. */
   readonly clockDriftMax: number;
-  /** Wall clocks begin wrong by up to so much, either way. */
+  /** The largest initial wall-clock error, in either direction. */
   readonly clockOffsetMsMax: number;
 }
 
 export const noFaults: WorldFaults = { disk: soundDisk, network: soundNetwork, clockDriftMax: 0, clockOffsetMsMax: 0 };
 
-/** The faults of a seed. */
+/** Derives background faults from a seed. */
 export function drawFaults(seed: number): WorldFaults {
   const random = new Random(seed, "faults");
   return {
@@ -54,23 +55,23 @@ export interface WorldOptions {
   readonly compression: Compression;
   readonly faults?: WorldFaults;
   /**
-   * Listens for promises that were rejected and handled by nobody, until what it returns is called. With Node:
-   * `(hear) => { process.on("unhandledRejection", hear); return () => process.off("unhandledRejection", hear); }`.
+   * Subscribes to the platform's `unhandledRejection` event.
+   * @returns a function that unsubscribes.
    */
-  readonly unhandledRejections?: (hear: (reason: unknown) => void) => () => void;
+  readonly unhandledRejections?: (listener: (reason: unknown) => void) => () => void;
   /**
-   * Looked at after every event; throws when one does not hold. `ran` is the node whose code has run since the last look, so that nobody has to
-   * look at the others; undefined when none has.
+   * Called after every event; throws on a violation. `ran` names the node that ran since the last
+   * call, if any, so the others need no check.
    */
   readonly invariants?: (ran: string | undefined) => void;
-  /** Told of what a node's code threw where nobody catches: with Node its process would end. Absent: the run fails. */
+  /** Handles a node's uncaught exception. By default the run fails. */
   readonly failed?: (node: string, error: unknown) => void;
-  /** Called whenever something is planned: whoever lets the world go on at the pace of a real clock may sleep until then. */
+  /** Called whenever an event is scheduled, to wake a driver that paces the simulation in real time. */
   readonly planned?: () => void;
   readonly eventsMax?: number;
 }
 
-/** A run that failed: the seed and the time that it takes to see it again. */
+/** A failed run, with the seed and time needed to reproduce it. */
 export class SimulationError extends Error {
   override readonly name = "SimulationError";
   readonly seed: number;
@@ -89,11 +90,11 @@ export class World {
   readonly scheduler: Scheduler;
   readonly network: SimNetwork;
   readonly #options: WorldOptions;
-  readonly #wires: Wires;
+  readonly #links: Links;
   readonly #nodes = new Map<string, SimNode>();
-  readonly #stopHearing: () => void;
+  readonly #unsubscribe: () => void;
   #faults: WorldFaults;
-  #running: Life | undefined;
+  #running: Incarnation | undefined;
   #ran: string | undefined;
   #failure: SimulationError | undefined;
 
@@ -103,14 +104,14 @@ export class World {
     this.#faults = options.faults ?? noFaults;
     this.random = new Random(options.seed);
     this.scheduler = new Scheduler(this.random, options.turn, options.planned);
-    this.#wires = new Wires(this.scheduler, this.random.stream("network"), this.#faults.network);
-    this.network = new SimNetwork(this.#wires);
-    this.#stopHearing = options.unhandledRejections?.((reason) => this.#heard(reason)) ?? (() => {});
+    this.#links = new Links(this.scheduler, this.random.stream("network"), this.#faults.network);
+    this.network = new SimNetwork(this.#links);
+    this.#unsubscribe = options.unhandledRejections?.((reason) => this.#onUnhandledRejection(reason)) ?? (() => {});
   }
 
   /** Stops listening for rejections. */
   [Symbol.dispose](): void {
-    this.#stopHearing();
+    this.#unsubscribe();
   }
 
   get nowMs(): number {
@@ -125,25 +126,25 @@ export class World {
     return this.#faults;
   }
 
-  /** Other faults from now on, on every disk and wire; clocks keep the rate that they have. */
+  /** Replaces the faults of every disk and link. Clocks keep their drift. */
   setFaults(faults: WorldFaults): void {
     this.#faults = faults;
-    this.#wires.faults = faults.network;
+    this.#links.faults = faults.network;
     for (const node of this.#nodes.values()) node.disk.faults = faults.disk;
   }
 
-  /** The node of this name; made, not booted, when it is asked for first. Its name is its host's name too. */
+  /** Gets or creates a node without booting it. `name` is also its host name. */
   node(name: string, options: NodeOptions = {}): SimNode {
     let node = this.#nodes.get(name);
     if (node === undefined) {
       node = new SimNode(name, this, options, {
-        entered: (life) => {
-          this.#running = life;
-          this.#ran = life.node;
+        entered: (incarnation) => {
+          this.#running = incarnation;
+          this.#ran = incarnation.node;
         },
-        failed: (life, error) => {
-          if (this.#options.failed !== undefined) this.#options.failed(life.node, error);
-          else this.#fail(`node ${life.node} threw: ${text(error)}`, error);
+        failed: (incarnation, error) => {
+          if (this.#options.failed !== undefined) this.#options.failed(incarnation.node, error);
+          else this.#fail(`node ${incarnation.node} threw: ${describeError(error)}`, error);
         },
       });
       this.#nodes.set(name, node);
@@ -155,28 +156,27 @@ export class World {
     return [...this.#nodes.values()];
   }
 
-  /** Compression as every node has it. */
+  /** Shared by all nodes. */
   get compression(): Ports["compression"] {
     return this.#options.compression;
   }
 
-  /** Does something to the world at a later time: a fault, a check. What it throws fails the run. */
-  after(delayMs: number, act: () => void): Planned {
+  /** Schedules a test action, such as a fault or check. An exception fails the run. */
+  after(delayMs: number, act: () => void): ScheduledEvent {
     return this.scheduler.after(delayMs, () => {
       this.#running = undefined;
       try {
         act();
       } catch (error) {
-        this.#fail(text(error), error);
+        this.#fail(describeError(error), error);
       }
     });
   }
 
   /**
-   * Lets the world go on until `condition` holds.
-   *
-   * @param withinMs of the world's time.
-   * @throws {SimulationError} when a node or an invariant fails, when nothing is left to happen, or when it takes too long.
+   * Runs until `condition` holds.
+   * @param withinMs simulated time.
+   * @throws {SimulationError} on a node or invariant failure, a deadlock or a timeout.
    */
   async runUntil(condition: () => boolean, withinMs: number = Number.POSITIVE_INFINITY): Promise<void> {
     const deadlineMs = this.nowMs + withinMs;
@@ -188,15 +188,15 @@ export class World {
       if (condition()) break;
       const nextMs = this.scheduler.nextMs;
       if (nextMs === undefined) throw this.#error("the run waits, and nothing is left to happen");
-      if (nextMs > deadlineMs) throw this.#error(`did not come about within ${withinMs} ms`);
-      if (this.scheduler.steps >= lastStep) throw this.#error(`did not come about within ${this.scheduler.steps} events`);
+      if (nextMs > deadlineMs) throw this.#error(`condition not met within ${withinMs} ms`);
+      if (this.scheduler.steps >= lastStep) throw this.#error(`condition not met within ${this.scheduler.steps} events`);
       const ran = this.scheduler.step();
       if (ran instanceof Promise) await ran;
     }
     this.#running = undefined;
   }
 
-  /** Lets the world go on for so long. */
+  /** Runs for `durationMs` of simulated time. */
   async runFor(durationMs: number): Promise<void> {
     let isOver = false;
     this.after(durationMs, () => {
@@ -205,7 +205,7 @@ export class World {
     await this.runUntil(() => isOver);
   }
 
-  /** Lets the world go on until `promise` is settled, and gives what it gives. */
+  /** Runs until `promise` settles, and returns its result. */
   async run<Value>(promise: Promise<Value>, withinMs?: number): Promise<Value> {
     let isSettled = false;
     const settle = () => {
@@ -222,15 +222,15 @@ export class World {
       this.#ran = undefined;
       this.#options.invariants?.(ran);
     } catch (error) {
-      this.#fail(text(error), error);
+      this.#fail(describeError(error), error);
     }
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  #heard(reason: unknown): void {
-    // What the rest of a dead process's code comes to is no one's business.
+  #onUnhandledRejection(reason: unknown): void {
+    // Ignore rejections from code that keeps running after its process crashed.
     if (this.#running === undefined || this.#running.alive) {
-      this.#fail(`node ${this.#running?.node ?? "none"} left a rejection unhandled: ${text(reason)}`, reason);
+      this.#fail(`node ${this.#running?.node ?? "none"} left a rejection unhandled: ${describeError(reason)}`, reason);
     } else this.trace.count("machine.rejected-after-death");
   }
 
@@ -243,11 +243,10 @@ export class World {
   }
 }
 
-/** Makes a world. */
 export function createWorld(options: WorldOptions): World {
   return new World(options);
 }
 
-function text(error: unknown): string {
+function describeError(error: unknown): string {
   return error instanceof Error ? `${error.name}: ${error.message}` : String(error);
 }

@@ -1,4 +1,4 @@
-// Shows that the simulated ports do what the real ones do: the contract suites, in virtual time.
+// Runs the port contract suites against the simulator, in virtual time.
 
 import type { Clock } from "@varve/runtime";
 import {

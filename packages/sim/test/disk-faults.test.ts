@@ -1,4 +1,4 @@
-// Shows each fault of the disk: that it happens when it is asked for, that it is counted, and what it leaves.
+// Injection, counting and effects of each disk fault.
 
 import type { Disk, DiskFile } from "@varve/runtime";
 import { diskOnly, drawDiskFaults, Random, sectorBytes, soundDisk, unsyncedChangesMax } from "@varve/sim";
@@ -19,7 +19,7 @@ async function durableFile(disk: Disk, path: string, content: string): Promise<D
 }
 
 describe("a failed sync", () => {
-  test("throws once, leaves the bytes where processes see them, and loses them with the power although later syncs succeed", async () => {
+  test("throws once and keeps the bytes cached, but a power loss drops them despite later syncs", async () => {
     let lost = 0;
     for (let seed = 0; seed < seeds; seed++) {
       const machine = diskOnly({ seed, turn });
@@ -55,7 +55,7 @@ describe("a failed sync", () => {
     expect(text(machine.disk.contents("a"))).toBe("new!");
   });
 
-  test("of a folder loses the names, and the file system changes nothing more until the power has gone", async () => {
+  test("of a directory loses its entries and makes the file system read-only until a power cycle", async () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk }) => {
       await disk.open("a", "create");
@@ -80,7 +80,7 @@ describe("a failed sync", () => {
     expect(machine.trace.counts.get("disk.fault.stopped")).toBe(1);
   });
 
-  test("comes by itself at the rate that is set", async () => {
+  test("occurs at the configured rate", async () => {
     const machine = diskOnly({ seed: 1, turn, faults: { ...soundDisk, syncFails: 0.5 } });
     let failed = 0;
     await machine.run(async ({ disk }) => {
@@ -94,7 +94,7 @@ describe("a failed sync", () => {
 });
 
 describe("a full disk", () => {
-  test("refuses what does not fit, with no-space, may have taken some of it, and takes more once there is room", async () => {
+  test("fails with no-space, possibly after a partial write, and recovers when space is freed", async () => {
     const taken = new Set<number>();
     for (let seed = 0; seed < seeds; seed++) {
       const machine = diskOnly({ seed, turn, capacityBytes: 1_000 });
@@ -120,7 +120,7 @@ describe("a full disk", () => {
     expect(taken.size).toBeGreaterThan(10);
   });
 
-  test("counts a replaced file no more, and a file without a name not at all", async () => {
+  test("does not count replaced or unlinked files", async () => {
     const machine = diskOnly({ seed: 1, turn, capacityBytes: 1_000 });
     await machine.run(async ({ disk }) => {
       const one = await disk.open("one", "create");
@@ -136,7 +136,7 @@ describe("a full disk", () => {
   });
 });
 
-test("of very many unsynced changes the oldest reach the disk by themselves", async () => {
+test("the oldest unsynced changes are eventually written back", async () => {
   const machine = diskOnly({ seed: 1, turn });
   await machine.run(async ({ disk }) => {
     const file = await durableFile(disk, "a", "");
@@ -146,8 +146,8 @@ test("of very many unsynced changes the oldest reach the disk by themselves", as
   expect(machine.disk.contents("a")).toEqual(new Uint8Array(100).fill(1));
 });
 
-describe("damage", () => {
-  test("turns one bit anywhere, in what processes see and in what is on the disk", async () => {
+describe("corruption", () => {
+  test("flips a bit in the cache and on disk", async () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk }) => {
       await durableFile(disk, "a", "abc");
@@ -157,10 +157,10 @@ describe("damage", () => {
     machine.kill("power", "drop");
     expect(text(machine.disk.contents("a"))).toBe("acc");
     expect(machine.trace.counts.get("disk.fault.bit-flip")).toBe(1);
-    expect(() => machine.disk.flipBit("a", 3)).toThrow("no byte 3 to damage");
+    expect(() => machine.disk.flipBit("a", 3)).toThrow("no byte 3 to corrupt");
   });
 
-  test("replaces bytes, and cuts or lengthens a file, behind everyone's back", async () => {
+  test("silently overwrites, truncates or extends a file", async () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk }) => {
       await durableFile(disk, "a", "abcdef");
@@ -174,7 +174,7 @@ describe("damage", () => {
   });
 });
 
-describe("slowness and refusals", () => {
+describe("stalls and errors", () => {
   test("a read that fails says so with its file and position, and the next one succeeds", async () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk }) => {
@@ -187,7 +187,7 @@ describe("slowness and refusals", () => {
     expect(machine.trace.counts.get("disk.fault.read-failed")).toBe(1);
   });
 
-  test("a sector that was spoiled cannot be read, its neighbours can, until it is written as a whole", async () => {
+  test("a bad sector is unreadable until fully overwritten", async () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk }) => {
       const file = await disk.open("a", "create");
@@ -205,7 +205,7 @@ describe("slowness and refusals", () => {
     expect(machine.trace.counts.get("disk.fault.bad-sector")).toBe(1);
   });
 
-  test("a disk that stands still completes nothing until it moves again", async () => {
+  test("a stalled disk completes no I/O", async () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk, clock }) => {
       const file = await disk.open("a", "create");
@@ -218,7 +218,7 @@ describe("slowness and refusals", () => {
     expect(machine.trace.counts.get("disk.fault.stall-all")).toBe(1);
   });
 
-  test("a folder that stands still completes no change, nor reads if so ordered, and all else goes on", async () => {
+  test("a stalled directory blocks only its own writes, and optionally reads", async () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk, clock }) => {
       await disk.makeFolder("a");
@@ -266,7 +266,7 @@ describe("slowness and refusals", () => {
     expect(machine.trace.counts.get("disk.fault.too-many-files")).toBe(2);
   });
 
-  test("what needs a file, or room, is refused at the rates that are set, and changes nothing; a write takes some of what it was given", async () => {
+  test("EMFILE and ENOSPC occur at the configured rates, with no effect except partial writes", async () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk }) => {
       const file = await durableFile(disk, "a", "old.");
@@ -303,7 +303,7 @@ describe("slowness and refusals", () => {
     ]);
   });
 
-  test("a disk that another one takes the place of leaves nothing: no file, no folder, no store, also after a power cut", async () => {
+  test("a replaced disk is empty, even after a power loss", async () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk, openStore }) => {
       await durableFile(disk, "a", "old.");

@@ -1,5 +1,4 @@
-// Shows that whatever a power cut leaves can be explained by what was done: a slow, obvious model of files and names watches
-// random histories and asks of each byte and each name found afterwards where it comes from. Synced ones have one answer only.
+// Checks random disk histories against a simple model, which must explain all surviving data.
 
 import type { Disk } from "@varve/runtime";
 import { type DiskOnly, diskOnly } from "@varve/sim";
@@ -154,7 +153,7 @@ async function compare(disk: Disk, model: Map<string, NameModel>): Promise<void>
   }
 }
 
-test("what a power cut leaves of files and names is what was synced, and of the rest only what was once written", () =>
+test("a power loss keeps all synced data and invents none", () =>
   fc.assert(
     fc.asyncProperty(fc.integer(), fc.array(step, { minLength: 5, maxLength: 40 }), async (seed, steps) => {
       const model = new Map(names.map((name) => [name, new NameModel()]));
@@ -182,7 +181,7 @@ test("a process that dies leaves exactly what it had written, as often as it die
     { numRuns: histories / 3 },
   ));
 
-test("the model is no pushover: it does not explain a lost synced byte, a stale length or a byte from nowhere", () => {
+test("the model rejects a lost synced byte, a stale length and an invented byte", () => {
   const file = new FileModel([1, 2, 3]);
   file.write(2, [9, 9]);
   expect(file.explains([1, 2, 3])).toBe(true);

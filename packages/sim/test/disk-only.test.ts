@@ -1,4 +1,4 @@
-// Shows the harness that the log is tested with: deaths at numbered effects, what survives them, and that a seed repeats itself.
+// The disk-only harness: crash points, surviving data and determinism.
 
 import type { Disk } from "@varve/runtime";
 import { diskOnly } from "@varve/sim";
@@ -16,7 +16,7 @@ async function readAll(disk: Disk, path: string): Promise<string> {
   return text(into);
 }
 
-test("what was synced, with the folder that names it, survives a power cut", async () => {
+test("what was synced, with the directory that names it, survives a power cut", async () => {
   const machine = diskOnly({ seed: 1, turn });
   await machine.run(async ({ disk }) => {
     const file = await disk.open("a", "create");

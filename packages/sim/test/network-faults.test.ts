@@ -1,5 +1,4 @@
-// Shows what peers hear when a process dies, a machine loses its power, wires are cut or connections break; and that a bad network
-// changes nothing about what streams promise: the contract suite again, over one.
+// Message streams under crashes, partitions and resets, and the contract suite on a faulty network.
 
 import type { OutgoingStream, Ports, StreamStatus } from "@varve/runtime";
 import { type NetworkStage, networkContract, type Rig } from "@varve/runtime/contract";
@@ -64,7 +63,7 @@ class Talk {
 }
 
 describe("a peer", () => {
-  test("whose process dies resets its connections: the other side hears of it within milliseconds", async () => {
+  test("resets its connections when its process crashes", async () => {
     const talk = await Talk.begin();
     const beforeMs = talk.world.nowMs;
     talk.world.node("server").kill("process");
@@ -74,16 +73,16 @@ describe("a peer", () => {
     expect(talk.serverStatus).toBeUndefined();
   });
 
-  test("whose machine loses its power is silent: the other side hears of it when pings stay unanswered", async () => {
+  test("that loses power is detected by ping timeout", async () => {
     const talk = await Talk.begin();
     talk.world.node("server").kill("power");
     await talk.world.runUntil(() => talk.clientStatus !== undefined, 60_000);
-    expect(talk.clientStatus?.message).toContain("does not answer pings");
+    expect(talk.clientStatus?.message).toContain("ping timed out");
     expect(talk.clientStatus?.atMs).toBeGreaterThan(5_000);
     expect(talk.clientStatus?.atMs).toBeLessThan(30_000);
   });
 
-  test("that comes back after a power cut resets what reaches it of its former life", async () => {
+  test("resets connections of its previous incarnation after a power loss", async () => {
     const talk = await Talk.begin();
     talk.world.node("server").restart("power");
     talk.stream.write(new Uint8Array(10));
@@ -91,7 +90,7 @@ describe("a peer", () => {
     expect(talk.clientStatus?.message).toContain("reset by the other side");
   });
 
-  test("that dies with its client's answer under way is told nothing more, and the server hears of it", async () => {
+  test("that crashes with a response in flight never receives it, and the server notices", async () => {
     const talk = await Talk.begin();
     talk.stream.write(new Uint8Array(100_000));
     talk.world.node("client").kill("process");
@@ -101,7 +100,7 @@ describe("a peer", () => {
     expect(talk.serverStatus?.status).toBe("CANCELLED");
   });
 
-  test("that is dead sends nothing and is told nothing, whatever its code still calls", async () => {
+  test("that has crashed neither sends nor receives", async () => {
     const talk = await Talk.begin();
     const { network } = talk.world.node("client").ports;
     talk.world.node("client").kill("process");
@@ -125,7 +124,7 @@ describe("a peer", () => {
     expect(talk.clientStatus).toBeUndefined();
   });
 
-  test("that stalls for less than the pings allow loses nothing; one that stalls for longer is taken for dead", async () => {
+  test("survives a stall only if it is shorter than the ping timeout", async () => {
     for (const [stallMs, status] of [
       [8_000, undefined],
       [40_000, "UNAVAILABLE"],
@@ -140,8 +139,8 @@ describe("a peer", () => {
   });
 });
 
-describe("a wire", () => {
-  test("that is cut and mended in time delays what was sent, and loses nothing", async () => {
+describe("a link", () => {
+  test("loses nothing in a short partition", async () => {
     const talk = await Talk.begin();
     talk.world.network.cut("client", "server");
     talk.stream.write(new Uint8Array(50_000));
@@ -154,7 +153,7 @@ describe("a wire", () => {
     expect(talk.world.trace.counts.get("network.resent")).toBeGreaterThan(0);
   });
 
-  test("that is cut one way lets requests through and no answers, until the pings give up", async () => {
+  test("partitioned one way passes only requests, until pings time out", async () => {
     const talk = await Talk.begin();
     talk.world.network.cut("server", "client", "one");
     talk.stream.write(new Uint8Array(5));
@@ -199,7 +198,7 @@ describe("a connection", () => {
     expect(talk.heardByServer).toEqual(["open"]);
   });
 
-  test("is not made to a wire that is cut, nor to a machine without power: the caller hears so after some seconds", async () => {
+  test("attempt times out across a partition or to a powered-off machine", async () => {
     for (const prepare of [(world: World) => world.network.cut("client", "server"), (world: World) => world.node("server").kill("power")]) {
       const talk = await Talk.begin();
       prepare(talk.world);

@@ -1,4 +1,4 @@
-// What a test gives the simulator of the platform: a turn for microtasks, rejections that nobody handled, and no codecs.
+// The platform hooks that the simulator needs in tests.
 
 import type { Compression } from "@varve/model";
 

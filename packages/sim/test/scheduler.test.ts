@@ -1,4 +1,4 @@
-// Shows the order of events, that each comes to rest before the next, and that chance is split by name.
+// Event ordering, microtask draining, random streams and the trace.
 
 import { hashBytes, quiet, Random, Scheduler } from "@varve/sim";
 import { describe, expect, test } from "vitest";
@@ -9,7 +9,7 @@ async function runAll(scheduler: Scheduler): Promise<void> {
 }
 
 describe("events", () => {
-  test("run by time, at one time in an order that the seed draws, and those that ask for it in their own order before them", async () => {
+  test("run in time order; on a tie, FIFO events precede seeded ones", async () => {
     const orders = new Set<string>();
     for (let seed = 0; seed < 50; seed++) {
       const scheduler = new Scheduler(new Random(seed), turn);
@@ -42,7 +42,7 @@ describe("events", () => {
     expect(times).toEqual([...times].sort((one, other) => one - other));
   });
 
-  test("let everything that they set off come to rest before the next one, however many promises long", async () => {
+  test("drain all their microtasks before the next event", async () => {
     const scheduler = new Scheduler(new Random(1), turn);
     const order: string[] = [];
     scheduler.after(1, async () => {
@@ -64,7 +64,7 @@ describe("events", () => {
   });
 });
 
-describe("chance", () => {
+describe("randomness", () => {
   test("of a stream depends on seed and name, not on what was drawn elsewhere", () => {
     const one = new Random(42);
     const other = new Random(42);
@@ -76,7 +76,7 @@ describe("chance", () => {
     expect(draws(new Random(42))).not.toEqual(draws(new Random(42 + 2 ** 40)));
   });
 
-  test("falls where it should", () => {
+  test("has the expected distribution", () => {
     const random = new Random(7);
     const counts = new Array<number>(6).fill(0);
     for (let draw = 0; draw < 6_000; draw++) {

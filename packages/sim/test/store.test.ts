@@ -1,4 +1,4 @@
-// Shows what deaths leave of a key-value store: whole batches, all that were promised, and no hole unless one was asked for.
+// The simulated key-value store under crashes and corruption.
 
 import { CorruptionError } from "@varve/model";
 import type { KeyValueStore } from "@varve/runtime";
@@ -15,7 +15,7 @@ async function found(store: KeyValueStore): Promise<string> {
   return pairs.join(" ");
 }
 
-test("a batch that was promised is whole after a death of either kind; one under way is whole or not there", async () => {
+test("an acknowledged batch survives any crash, and one in flight is atomic", async () => {
   for (const death of ["process", "power"] as const) {
     const outcomes = new Set<string>();
     for (let seed = 0; seed < 40; seed++) {
@@ -51,7 +51,7 @@ test("a machine may die at a batch like at any other effect", async () => {
   }
 });
 
-test("a batch that is lost in the middle is missing from the next opening on, with the later ones there", async () => {
+test("a lost batch is missing after reopening, while later ones remain", async () => {
   const machine = diskOnly({ seed: 1, turn });
   await machine.run(async ({ openStore }) => {
     const store = await openStore("s");
@@ -93,7 +93,7 @@ test("a full disk and a failed sync refuse a batch", async () => {
   });
 });
 
-test("a store that is spoilt cannot be opened before its folder was removed, and is empty then", async () => {
+test("a corrupt store fails to open until its directory is removed", async () => {
   const machine = diskOnly({ seed: 1, turn });
   await machine.run(async ({ openStore }) => (await openStore("s")).write([put("a", 1)]));
   machine.kill("process");

@@ -1,5 +1,4 @@
-// Shows that a world is one with its seed: the same events, bytes and faults each time; and that what goes wrong in a node's code
-// ends the run with the seed and the time, unless the node was dead.
+// Determinism, failure reporting and virtual time in a simulation.
 
 import { type Clock, type MessageNetwork, type StreamStatus, sleep } from "@varve/runtime";
 import { createWorld, drawFaults, noFaults, SimulationError, simulationStartMs, type World, type WorldFaults } from "@varve/sim";
@@ -98,7 +97,7 @@ describe("a seed", () => {
     }
   });
 
-  test("among forty lets every fault of network and machine happen", async () => {
+  test("range of 40 triggers every network and machine fault", async () => {
     const counts = new Map<string, number>();
     for (let seed = 0; seed < 40; seed++) {
       const played = await play(seed, drawFaults(seed));
@@ -131,7 +130,7 @@ describe("a seed", () => {
 });
 
 describe("a run", () => {
-  test("ends with seed, time and node when the node's code throws where nobody catches", async () => {
+  test("reports the seed, time and node of an uncaught exception", async () => {
     const failing = world(4711);
     failing.node("a").ports.clock.setTimer(250, () => {
       throw new TypeError("not so");
@@ -144,7 +143,7 @@ describe("a run", () => {
     });
   });
 
-  test("goes on when a node throws and whoever made the world wants to hear of it", async () => {
+  test("continues after an uncaught exception if a handler is set", async () => {
     const heard: unknown[] = [];
     const hearing = createWorld({ seed: 1, turn, compression: noCompression, failed: (node, error) => heard.push(node, error) });
     const error = new TypeError("not so");
@@ -179,7 +178,7 @@ describe("a run", () => {
     expect(heard).toEqual([]);
   });
 
-  test("hears of rejections from the platform", async () => {
+  test("detects the platform's unhandled rejections", async () => {
     const own = process.listeners("unhandledRejection");
     // The test runner takes them for its own.
     for (const listener of own) process.off("unhandledRejection", listener);
@@ -214,7 +213,7 @@ describe("a run", () => {
     await expect(checked.runFor(10)).rejects.toThrow("seed 3 at 5.000 ms: Error: too few replicas");
   });
 
-  test("tells who looks at the invariants whose code has run since the last look, and that nobody's has", async () => {
+  test("tells the invariant check which node ran, if any", async () => {
     const ran: (string | undefined)[] = [];
     const watched = createWorld({ seed: 1, turn, compression: noCompression, invariants: (node) => ran.push(node) });
     watched.node("a").ports.clock.setTimer(5, () => {});
@@ -223,11 +222,11 @@ describe("a run", () => {
     expect(ran).toEqual([undefined, "a", "b", undefined]);
   });
 
-  test("ends when nothing is left to happen, when the time is over, and when there are too many events", async () => {
+  test("fails on deadlock, timeout or too many events", async () => {
     await expect(world(1).run(new Promise(() => {}))).rejects.toThrow("nothing is left to happen");
     const slow = world(1);
     slow.node("a").ports.clock.setTimer(500, () => {});
-    await expect(slow.runUntil(() => false, 100)).rejects.toThrow("did not come about within 100 ms");
+    await expect(slow.runUntil(() => false, 100)).rejects.toThrow("condition not met within 100 ms");
     const busy = createWorld({ seed: 1, turn, compression: noCompression, eventsMax: 100 });
     const { clock } = busy.node("a").ports;
     const again = () => clock.defer(again);
@@ -237,7 +236,7 @@ describe("a run", () => {
 });
 
 describe("time", () => {
-  test("that stands still is heard of when something is planned", async () => {
+  test("drivers are notified when an event is scheduled", async () => {
     let planned = 0;
     const waking = createWorld({ seed: 1, turn, compression: noCompression, planned: () => planned++ });
     const { clock } = waking.node("a").ports;
@@ -247,7 +246,7 @@ describe("time", () => {
     expect(planned).toBe(before + 1);
   });
 
-  test("passes at once where nothing happens, and stands still while code runs but for what reading the clock takes", async () => {
+  test("skips idle periods, and advances within an event only by clock reads", async () => {
     const timed = world(1);
     const { clock } = timed.node("a").ports;
     await timed.run(sleep(clock, 3_600_000));
@@ -273,7 +272,7 @@ describe("time", () => {
     expect(fired).toEqual(["fast at 500", "slow at 1800"]);
   });
 
-  test("of the wall jumps either way, and the monotonic one does not", async () => {
+  test("jumps affect only the wall clock", async () => {
     const timed = world(1);
     const node = timed.node("a");
     const { clock } = node.ports;
@@ -284,7 +283,7 @@ describe("time", () => {
     expect(clock.monotonicMs() - beforeMs).toBeLessThan(1);
   });
 
-  test("begins anew for the monotonic clock of each life", async () => {
+  test("restarts from zero on each process's monotonic clock", async () => {
     const timed = world(1);
     const node = timed.node("a");
     await timed.run(sleep(node.ports.clock, 5_000));
@@ -292,7 +291,7 @@ describe("time", () => {
     expect(node.ports.clock.wallMs()).toBeGreaterThanOrEqual(simulationStartMs + 5_000);
   });
 
-  test("stands still for a process that stalls: then everything that came meanwhile comes at once, in its order", async () => {
+  test("passes during a stall, and queued events then run in order", async () => {
     const timed = world(1);
     const node = timed.node("a");
     const heard: string[] = [];

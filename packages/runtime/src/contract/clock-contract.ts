@@ -1,4 +1,4 @@
-// What a clock must do, whatever drives it.
+// Contract tests for the clock port.
 
 import { describe, expect, test } from "vitest";
 import { type Clock, sleep, turn } from "../clock.ts";
@@ -6,7 +6,7 @@ import { eventually, quietly, type Rig } from "./rig.ts";
 
 const year2020Ms = 1_577_836_800_000;
 
-/** @param run gives its script the clock under test, twice. */
+/** @param run passes the clock under test as both script arguments. */
 export function clockContract(name: string, run: Rig<Clock>): void {
   describe(`clock contract: ${name}`, () => {
     test("wall time is whole milliseconds since the Unix epoch", () =>
@@ -15,7 +15,7 @@ export function clockContract(name: string, run: Rig<Clock>): void {
         expect(clock.wallMs()).toBeGreaterThan(year2020Ms);
       }));
 
-    test("monotonic time never falls", () =>
+    test("monotonic time never decreases", () =>
       run(async (clock) => {
         let lastMs = clock.monotonicMs();
         for (let reading = 0; reading < 1_000; reading++) {
@@ -36,11 +36,11 @@ export function clockContract(name: string, run: Rig<Clock>): void {
         await eventually(clock, "both timers", () => firedMs.length === 2);
         await quietly(clock);
         expect(firedMs.length).toBe(2);
-        // A millisecond of grace: platforms round a timer's start down to their tick.
+        // Allow 1 ms, because platforms round a timer's start down.
         expect((firedMs[1] as number) - startMs).toBeGreaterThanOrEqual(19);
       }));
 
-    test("timers fire in the order of their deadlines, not in that of their making", () =>
+    test("timers fire in deadline order, not creation order", () =>
       run(async (clock) => {
         const order: string[] = [];
         clock.setTimer(60, () => order.push("late"));

@@ -1,13 +1,13 @@
-// What checksums and codecs must do with good bytes and with bad ones. Kafka's own bytes are another suite's: see `record`.
+// Contract tests for checksums and codecs. The `record` package tests Kafka compatibility.
 
 import { type Compression, codecs, DecompressionError } from "@varve/model";
 import { describe, expect, test } from "vitest";
 import { pattern, sameBytes } from "./rig.ts";
 
 const mebibyte = 1_048_576;
-const packing = codecs.filter((codec) => codec !== "none");
+const compressingCodecs = codecs.filter((codec) => codec !== "none");
 
-/** Texts and their CRC-32C. Source: RFC 3720, appendix B.4. */
+/** CRC-32C test vectors. Source: RFC 3720, appendix B.4. */
 const checksums: readonly (readonly [what: string, bytes: Uint8Array, crc: number])[] = [
   ["nothing", new Uint8Array(0), 0],
   ["the digits 1 to 9", new TextEncoder().encode("123456789"), 0xe3069283],
@@ -31,7 +31,7 @@ export function compressionContract(name: string, make: () => Compression): void
       expect(make().crc32c(bytes)).toBe(crc);
     });
 
-    test("the CRC-32C of any part of a buffer is what bit by bit gives", () => {
+    test("the CRC-32C of any part of a buffer matches a bitwise implementation", () => {
       const compression = make();
       const bytes = pattern(3_000);
       for (const length of [1, 2, 3, 7, 8, 9, 15, 16, 17, 63, 64, 65, 240, 249, 250, 251, 256, 300, 1_000, 2_990]) {
@@ -42,53 +42,53 @@ export function compressionContract(name: string, make: () => Compression): void
       }
     });
 
-    describe.each(packing)("%s", (codec) => {
-      test.each(payloads)("gives back %s", (_, bytes) => {
+    describe.each(compressingCodecs)("%s", (codec) => {
+      test.each(payloads)("round-trips %s", (_, bytes) => {
         const compression = make();
-        const packed = compression.compress(codec, bytes);
-        expect(sameBytes(compression.decompress(codec, packed, bytes.length), bytes)).toBe(true);
+        const compressed = compression.compress(codec, bytes);
+        expect(sameBytes(compression.decompress(codec, compressed, bytes.length), bytes)).toBe(true);
       });
 
       test("reads a part of a buffer, and leaves it as it was", () => {
         const compression = make();
-        const packed = compression.compress(codec, pattern(5_000));
-        const around = new Uint8Array(packed.length + 20).fill(7);
-        around.set(packed, 10);
+        const compressed = compression.compress(codec, pattern(5_000));
+        const around = new Uint8Array(compressed.length + 20).fill(7);
+        around.set(compressed, 10);
         const copy = around.slice();
-        expect(compression.decompress(codec, around.subarray(10, 10 + packed.length), mebibyte)).toEqual(pattern(5_000));
+        expect(compression.decompress(codec, around.subarray(10, 10 + compressed.length), mebibyte)).toEqual(pattern(5_000));
         expect(around).toEqual(copy);
       });
 
       test("stops at the bound of the output", () => {
         const compression = make();
-        const packed = compression.compress(codec, new Uint8Array(16 * mebibyte));
-        expect(kindOf(() => compression.decompress(codec, packed, mebibyte))).toBe("too-large");
-        expect(kindOf(() => compression.decompress(codec, packed, 16 * mebibyte - 1))).toBe("too-large");
-        expect(compression.decompress(codec, packed, 16 * mebibyte).length).toBe(16 * mebibyte);
+        const compressed = compression.compress(codec, new Uint8Array(16 * mebibyte));
+        expect(kindOf(() => compression.decompress(codec, compressed, mebibyte))).toBe("too-large");
+        expect(kindOf(() => compression.decompress(codec, compressed, 16 * mebibyte - 1))).toBe("too-large");
+        expect(compression.decompress(codec, compressed, 16 * mebibyte).length).toBe(16 * mebibyte);
       });
 
-      test("refuses bytes that are cut short, at every tenth of their length", () => {
+      test("rejects truncated input", () => {
         const compression = make();
-        const packed = compression.compress(codec, pattern(20_000));
+        const compressed = compression.compress(codec, pattern(20_000));
         for (let tenth = 0; tenth < 10; tenth++) {
-          const cut = packed.subarray(0, Math.floor((packed.length * tenth) / 10));
+          const cut = compressed.subarray(0, Math.floor((compressed.length * tenth) / 10));
           expect(kindOf(() => compression.decompress(codec, cut, mebibyte))).toBe("damaged");
         }
       });
 
-      test("refuses bytes after its end", () => {
+      test("rejects trailing bytes", () => {
         const compression = make();
-        const packed = compression.compress(codec, pattern(1_000));
-        const longer = new Uint8Array(packed.length + 3).fill(1);
-        longer.set(packed);
+        const compressed = compression.compress(codec, pattern(1_000));
+        const longer = new Uint8Array(compressed.length + 3).fill(1);
+        longer.set(compressed);
         expect(kindOf(() => compression.decompress(codec, longer, mebibyte))).toBe("damaged");
       });
 
-      test("answers damage with an answer or a named error, and nothing else", () => {
+      test("throws only DecompressionError on corrupt input", () => {
         const compression = make();
-        const packed = compression.compress(codec, payloads[2]?.[1] as Uint8Array);
+        const compressed = compression.compress(codec, payloads[2]?.[1] as Uint8Array);
         for (let round = 0; round < 300; round++) {
-          const damaged = packed.slice();
+          const damaged = compressed.slice();
           const places = pattern(6, round);
           for (let place = 0; place < 6; place += 2) {
             const at = ((places[place] as number) * 7919 + round) % damaged.length;
@@ -106,7 +106,7 @@ export function compressionContract(name: string, make: () => Compression): void
   });
 }
 
-/** The kind of error that `call` ends with; undefined when it ends well. Other errors pass through. */
+/** The kind of `DecompressionError` that `call` throws, if any. Rethrows other errors. */
 function kindOf(call: () => unknown): DecompressionError["kind"] | undefined {
   try {
     call();

@@ -1,4 +1,4 @@
-// What a disk must do while nothing fails: what it keeps through deaths and power cuts only a simulated one can show.
+// Contract tests for the disk port without faults. The simulator's tests cover crashes.
 
 import { describe, expect, test } from "vitest";
 import { type Disk, DiskError, syncWriteBytesMax } from "../disk.ts";
@@ -24,7 +24,7 @@ export function diskContract(name: string, run: Rig<Disk>): void {
           await file.close();
         }));
 
-      test("holds zeros where it was passed over", () =>
+      test("reads holes as zeros", () =>
         run(async (disk) => {
           const file = await disk.open("a", "create");
           file.writeSync(Uint8Array.of(7), 5);
@@ -32,7 +32,7 @@ export function diskContract(name: string, run: Rig<Disk>): void {
           await file.close();
         }));
 
-      test("leaves the bytes of a synchronous write to their owner as soon as it returns", () =>
+      test("lets the caller reuse the buffer after writeSync", () =>
         run(async (disk) => {
           const file = await disk.open("a", "create");
           const bytes = Uint8Array.of(1, 2, 3);
@@ -68,7 +68,7 @@ export function diskContract(name: string, run: Rig<Disk>): void {
           await file.close();
         }));
 
-      test("forgets what a truncation cut off, and is filled with zeros by one that lengthens it", () =>
+      test("drops truncated bytes and zero-fills when extended", () =>
         run(async (disk) => {
           const file = await disk.open("a", "create");
           file.writeSync(Uint8Array.of(1, 2, 3, 4), 0);
@@ -111,7 +111,7 @@ export function diskContract(name: string, run: Rig<Disk>): void {
           await writer.close();
         }));
 
-      test("is closed only after the calls that run on it, and refuses any after that", () =>
+      test("waits for running calls on close and rejects later ones", () =>
         run(async (disk) => {
           const file = await disk.open("a", "create");
           file.writeSync(pattern(10_000), 0);
@@ -124,7 +124,7 @@ export function diskContract(name: string, run: Rig<Disk>): void {
           await expect(file.sync()).rejects.toThrow();
         }));
 
-      test("tells when it was last written", () =>
+      test("reports its mtime", () =>
         run(async (disk, clock) => {
           const file = await disk.open("a", "create");
           file.writeSync(Uint8Array.of(1), 0);
@@ -134,7 +134,7 @@ export function diskContract(name: string, run: Rig<Disk>): void {
           await file.close();
         }));
 
-      test("must exist to be opened, must not to be created, and its folder must", () =>
+      test("must exist to be opened, must not to be created, and its directory must", () =>
         run(async (disk) => {
           await (await disk.open("a", "create")).close();
           await fails(disk.open("a", "create"), "exists", "a");
@@ -145,8 +145,8 @@ export function diskContract(name: string, run: Rig<Disk>): void {
         }));
     });
 
-    describe("a folder", () => {
-      test("lists its files and folders, sorted by code unit", () =>
+    describe("a directory", () => {
+      test("lists its files and directories, sorted by code unit", () =>
         run(async (disk) => {
           expect(await disk.list("")).toEqual([]);
           await disk.makeFolder("b");
@@ -218,7 +218,7 @@ export function diskContract(name: string, run: Rig<Disk>): void {
         }));
 
       test.each(["../a", "a/../../b", "/etc/passwd", "a//b", "a/.", "", "a\0b"])(
-        "%j is refused: it is no path below the data directory",
+        "%j is rejected as not a path under the data directory",
         (path) =>
           run(async (disk) => {
             await expect(disk.open(path, "create")).rejects.toMatchObject({ name: "InvariantError" });
@@ -235,7 +235,7 @@ export function diskContract(name: string, run: Rig<Disk>): void {
         expect(freeBytes).toBeLessThanOrEqual(totalBytes);
       }));
 
-    test("the directory is held by one at a time, and shows nothing of it", () =>
+    test("the directory lock is exclusive and hidden from listings", () =>
       run(async (disk) => {
         const lock = await disk.lock();
         await expect(disk.lock()).rejects.toMatchObject({ name: "DiskError", kind: "locked" });

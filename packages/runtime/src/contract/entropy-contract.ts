@@ -1,4 +1,4 @@
-// What an entropy must do: no statistics, only what a broken one would fail at once.
+// Contract tests for the entropy port. They catch gross errors, not statistical weakness.
 
 import { describe, expect, test } from "vitest";
 import type { Entropy } from "../entropy.ts";

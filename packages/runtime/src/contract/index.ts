@@ -1,4 +1,4 @@
-// What every implementation of a port must show: suites of tests, to be called from a test file of each implementation.
+// Contract test suites that every implementation of a port must pass.
 
 export * from "./clock-contract.ts";
 export * from "./compression-contract.ts";

@@ -1,4 +1,4 @@
-// What an ordered key-value store must do: atomic batches, order by key, and the same content when it is opened again.
+// Contract tests for the key-value store port: atomic batches, key order and persistence.
 
 import { describe, expect, test } from "vitest";
 import type { KeyValueStore, OpenKeyValueStore } from "../key-value-store.ts";
@@ -34,7 +34,7 @@ export function keyValueStoreContract(name: string, run: Rig<OpenKeyValueStore>)
         await store.close();
       }));
 
-    test("entries come by key, from the first bound on and up to the second", () =>
+    test("entries returns a half-open range in key order", () =>
       run(async (open) => {
         const store = await open("s");
         await store.write(["b", "a", "c/2", "c/10", "d", "Z"].map((key, at) => put(key, Uint8Array.of(at))));
@@ -57,7 +57,7 @@ export function keyValueStoreContract(name: string, run: Rig<OpenKeyValueStore>)
         await store.close();
       }));
 
-    test("what a caller does to its bytes after a write, or to a value it was given, does not reach the store", () =>
+    test("the store does not share buffers with the caller", () =>
       run(async (open) => {
         const store = await open("s");
         const bytes = Uint8Array.of(1, 2, 3);
@@ -68,7 +68,7 @@ export function keyValueStoreContract(name: string, run: Rig<OpenKeyValueStore>)
         await store.close();
       }));
 
-    test("a store that is opened again holds what it held; another folder is another store", () =>
+    test("a store that is opened again holds what it held; another directory is another store", () =>
       run(async (open) => {
         const first = await open("s");
         await first.write([put("a", Uint8Array.of(1)), put("b", Uint8Array.of(2))]);

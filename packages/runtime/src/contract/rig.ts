@@ -1,32 +1,34 @@
-// How a suite meets an implementation: a rig makes a fresh one, runs a script over it, whose awaits it drives (real time drives
-// itself, virtual time must be stepped), and cleans up, also when the script fails.
+// Shared support for contract tests. A rig creates a port, runs a script against it in real or
+// virtual time, and always cleans up.
 
 import { type Clock, sleep } from "../clock.ts";
 
-/** Runs `script` over a fresh port. @returns when the script is through; rejects with what it throws. */
+/** Runs `script` against a fresh port and settles with its outcome. */
 export type Rig<Port> = (script: (port: Port, clock: Clock) => Promise<void>) => Promise<void>;
 
-/** How long `eventually` waits. It ends a wait that nothing would end; no statement about speed. */
+/** Guards against hangs; it is not a performance assertion. */
 const eventuallyMsMax = 30_000;
 const pollMs = 2;
-/** How long `quietly` waits for what must not come. */
 const quietMs = 40;
 
-/** Resolves as soon as `holds` does. @throws when it does not within 30 s of the clock. */
+/**
+ * Polls until `holds` returns true.
+ * @throws after 30 s on `clock`.
+ */
 export async function eventually(clock: Clock, what: string, holds: () => boolean): Promise<void> {
   const deadlineMs = clock.monotonicMs() + eventuallyMsMax;
   while (!holds()) {
-    if (clock.monotonicMs() > deadlineMs) throw new Error(`did not come within ${eventuallyMsMax} ms: ${what}`);
+    if (clock.monotonicMs() > deadlineMs) throw new Error(`timed out after ${eventuallyMsMax} ms: ${what}`);
     await sleep(clock, pollMs);
   }
 }
 
-/** Gives what must not happen the time to happen. */
+/** Waits briefly before a test asserts that something did not happen. */
 export function quietly(clock: Clock): Promise<void> {
   return sleep(clock, quietMs);
 }
 
-/** Bytes that differ from position to position and from seed to seed. */
+/** Deterministic pseudo-random bytes. */
 export function pattern(length: number, seed = 0): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let at = 0, word = seed + 1; at < length; at++) {
@@ -36,7 +38,7 @@ export function pattern(length: number, seed = 0): Uint8Array {
   return bytes;
 }
 
-/** As `toEqual`, which takes seconds on a megabyte. */
+/** Replaces `toEqual`, which takes seconds per megabyte. */
 export function sameBytes(one: Uint8Array | undefined, other: Uint8Array): boolean {
   return one !== undefined && one.length === other.length && one.every((byte, at) => byte === other[at]);
 }

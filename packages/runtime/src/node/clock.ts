@@ -1,8 +1,8 @@
-// Time from the platform: Date for timestamps, the monotonic clock for durations, the event loop's timers.
+// The clock port over `Date`, `performance` and Node's timers.
 
 import type { Clock, Timer } from "../clock.ts";
 
-/** Longest delay that one platform timer takes (its milliseconds are an int32); a longer one is made of several. */
+/** `setTimeout` takes an int32. Longer delays chain several timers. */
 const timerMsMax = 2_147_483_647;
 
 class NodeTimer implements Timer {
@@ -26,7 +26,7 @@ class NodeTimer implements Timer {
   }
 
   #fire(): void {
-    // The loop counts in whole milliseconds and may come a fraction early; the contract says "at least".
+    // Node rounds to milliseconds and may fire slightly early, which the port forbids.
     const leftMs = this.#dueMs - performance.now();
     if (leftMs > 0) {
       this.#arm(leftMs);

@@ -1,5 +1,5 @@
-// Checksums and codecs as Node has them: CRC-32C from @node-rs/crc32, gzip and zstd from zlib, snappy and lz4 from their packages.
-// All but zlib are native code, and are loaded when they are first used. Why these libraries, and what bounds them: docs/decisions/0003-codecs.md.
+// CRC-32C and compression codecs for Node. Native packages load on first use. See
+// docs/decisions/0003-codecs.md for the choice of libraries.
 
 import { createRequire } from "node:module";
 import { constants, gunzipSync, gzipSync, type ZlibOptions, type ZstdOptions, zstdCompressSync, zstdDecompressSync } from "node:zlib";
@@ -7,7 +7,7 @@ import { ClusterError, type Compression, crc32cInScript, DecompressionError } fr
 import { decompressLz4Frame } from "./lz4-frame.ts";
 import { compressXerial, decompressSnappy } from "./snappy-blocks.ts";
 
-/** The widest window that zstd's own levels use (level 22): what Kafka's clients may have written can be read. */
+/** The window of zstd's highest level, 22, so that any Kafka client's output is readable. */
 const zstdWindowLogMax = 27;
 
 export const nodeCompression: Compression = {
@@ -19,14 +19,14 @@ export const nodeCompression: Compression = {
   compress(codec, bytes) {
     switch (codec) {
       case "gzip":
-        return plain(gzipSync(bytes));
+        return asUint8Array(gzipSync(bytes));
       case "snappy":
-        return compressXerial(bytes, (block) => snappy().compressSync(block, copied));
+        return compressXerial(bytes, (block) => snappy().compressSync(block, snappyOptions));
       case "lz4":
-        return plain(lz4().compressFrameSync(asBuffer(bytes)));
+        return asUint8Array(lz4().compressFrameSync(asBuffer(bytes)));
       case "zstd":
         assertZstd();
-        return plain(zstdCompressSync(bytes));
+        return asUint8Array(zstdCompressSync(bytes));
     }
   },
 
@@ -37,11 +37,11 @@ export const nodeCompression: Compression = {
       // The library is loaded outside the callback, whose errors count as corruption.
       case "snappy": {
         const { uncompressSync } = snappy();
-        return plain(decompressSnappy(bytes, outputBytesMax, (block) => uncompressSync(block, copied) as Buffer));
+        return asUint8Array(decompressSnappy(bytes, outputBytesMax, (block) => uncompressSync(block, snappyOptions) as Buffer));
       }
       case "lz4": {
         const { uncompressSync } = lz4();
-        return plain(decompressLz4Frame(bytes, outputBytesMax, (block) => uncompressSync(block)));
+        return asUint8Array(decompressLz4Frame(bytes, outputBytesMax, (block) => uncompressSync(block)));
       }
       case "zstd":
         assertZstd();
@@ -53,7 +53,7 @@ export const nodeCompression: Compression = {
   },
 };
 
-/** What zlib's synchronous functions return with `info`, which their types do not know. */
+/** The result of zlib's synchronous functions with `info: true`, which Node's types omit. */
 interface Inflated {
   readonly buffer: Buffer;
   readonly engine: { readonly bytesWritten: number };
@@ -67,7 +67,7 @@ function inflate<Options extends (ZlibOptions | ZstdOptions) & { readonly maxOut
 ): Uint8Array {
   let inflated: Inflated;
   try {
-    // zlib takes no limit of 0; the byte that it may then give is found below.
+    // zlib rejects a limit of 0. The length check below catches the extra byte.
     inflated = decompress(bytes, { ...options, maxOutputLength: Math.max(1, options.maxOutputLength), info: true }) as Inflated;
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
@@ -79,14 +79,14 @@ function inflate<Options extends (ZlibOptions | ZstdOptions) & { readonly maxOut
   if (inflated.buffer.length > options.maxOutputLength) {
     throw new DecompressionError("too-large", `${codec}: more than ${options.maxOutputLength} bytes`);
   }
-  // zlib stops at the end of the stream and says nothing of what follows.
+  // zlib silently ignores trailing bytes.
   const left = bytes.length - inflated.engine.bytesWritten;
-  if (left > 0) throw new DecompressionError("damaged", `${codec}: ${left} bytes are left behind its end`);
-  return plain(inflated.buffer);
+  if (left > 0) throw new DecompressionError("damaged", `${codec}: ${left} trailing bytes`);
+  return asUint8Array(inflated.buffer);
 }
 
-// Without it snappy hands out memory of its own, which costs several times more to release than the copy.
-const copied = { copyOutputData: true };
+// Otherwise snappy returns external memory, which costs several times more to free than a copy.
+const snappyOptions = { copyOutputData: true };
 
 type Snappy = typeof import("snappy");
 type Lz4 = typeof import("lz4-napi");
@@ -133,7 +133,7 @@ function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** The same bytes without Buffer's own ways: its `slice` is a view where a Uint8Array's is a copy. */
-function plain(bytes: Uint8Array): Uint8Array {
+/** Views a Buffer as a Uint8Array, whose `slice` copies. */
+function asUint8Array(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -1,4 +1,4 @@
-// Errors of the platform's file calls in the port's words.
+// Maps Node's file system errors to `DiskError`.
 
 import { DiskError, type DiskErrorKind } from "../disk.ts";
 
@@ -14,8 +14,8 @@ const kinds: Readonly<Record<string, DiskErrorKind>> = {
 };
 
 /**
- * A sync that failed, for whatever reason: also ENOSPC, which some file systems find out only when they write back. The kernel takes the
- * pages for clean afterwards, so nobody may try again and believe it.
+ * Every fsync failure is `io`, even ENOSPC, which some file systems detect only at writeback. The
+ * kernel then marks the pages clean, so a successful retry proves nothing.
  */
 export function syncError(error: unknown, path: string): DiskError {
   return new DiskError("io", path, `cannot sync: ${error instanceof Error ? error.message : String(error)}`, {
@@ -24,14 +24,17 @@ export function syncError(error: unknown, path: string): DiskError {
   });
 }
 
-/** A read that failed: a bad sector, as a rule. */
+/** A failed read, usually a bad sector. */
 export function readError(error: unknown, path: string, position: number): DiskError {
   return new DiskError("unreadable", path, `cannot read at byte ${position}: ${error instanceof Error ? error.message : String(error)}`, {
     cause: error,
   });
 }
 
-/** @param action what was tried, as in "cannot <action>". @param path as the caller named it. */
+/**
+ * @param action completes "cannot <action>".
+ * @param path as passed by the caller.
+ */
 export function diskError(error: unknown, path: string, action: string): DiskError {
   if (error instanceof DiskError) return error;
   const kind = kindOf(error);

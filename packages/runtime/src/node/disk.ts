@@ -1,5 +1,5 @@
-// One data directory of the platform's file system. Files are 0600, folders 0700; no path leaves the directory.
-// It opens and names files; what is in one is file.ts, who may use the directory is lock.ts.
+// The disk port over node:fs. Files are 0600, directories are 0700, and no path may escape the data
+// directory.
 
 import { closeSync, constants, fstat, fsyncSync, mkdirSync, open, openSync, statSync } from "node:fs";
 import { mkdir, readdir, rename, rmdir, stat, statfs, unlink } from "node:fs/promises";
@@ -17,7 +17,7 @@ const openDescriptor = promisify(open);
 const statDescriptor = promisify(fstat);
 
 const fileMode = 0o600;
-const folderMode = 0o700;
+const directoryMode = 0o700;
 
 const openFlags = {
   read: constants.O_RDONLY,
@@ -25,7 +25,10 @@ const openFlags = {
   create: constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
 } as const;
 
-/** @returns the name of `path` below `root`. @throws {InvariantError} when it is not a clean relative path: no part of it may be a client's text. */
+/**
+ * Resolves `path` under `root`. Paths must never contain client input.
+ * @throws {InvariantError} unless it is a normalized relative path.
+ */
 export function pathBelow(root: string, path: string): string {
   for (const name of path.split("/")) {
     if (name === "" || name === "." || name === ".." || name.includes("\0")) {
@@ -45,45 +48,45 @@ class NodeDisk implements Disk {
   }
 
   open(path: string, mode: "read" | "write" | "create"): Promise<DiskFile> {
-    return attempt(path, mode === "create" ? "create the file" : "open the file", async () => {
-      const descriptor = await openDescriptor(this.#below(path), openFlags[mode], fileMode);
+    return withDiskErrors(path, mode === "create" ? "create the file" : "open the file", async () => {
+      const descriptor = await openDescriptor(this.#resolve(path), openFlags[mode], fileMode);
       const { size } = await statDescriptor(descriptor);
       return new NodeFile(path, descriptor, size);
     });
   }
 
   rename(from: string, to: string): Promise<void> {
-    return attempt(from, `rename to ${to}`, () => rename(this.#below(from), this.#below(to)));
+    return withDiskErrors(from, `rename to ${to}`, () => rename(this.#resolve(from), this.#resolve(to)));
   }
 
   unlink(path: string): Promise<void> {
-    return attempt(path, "remove the file", () => unlink(this.#below(path)));
+    return withDiskErrors(path, "remove the file", () => unlink(this.#resolve(path)));
   }
 
-  async list(folder: string): Promise<readonly string[]> {
-    const names = await attempt(folder, "list the folder", () => readdir(this.#folder(folder)));
-    return (folder === "" ? names.filter((name) => name !== lockFileName) : names).sort();
+  async list(directory: string): Promise<readonly string[]> {
+    const names = await withDiskErrors(directory, "list the directory", () => readdir(this.#resolveDirectory(directory)));
+    return (directory === "" ? names.filter((name) => name !== lockFileName) : names).sort();
   }
 
   makeFolder(path: string): Promise<void> {
-    return attempt(path, "make the folder", () => mkdir(this.#below(path), { mode: folderMode }));
+    return withDiskErrors(path, "make the directory", () => mkdir(this.#resolve(path), { mode: directoryMode }));
   }
 
   removeFolder(path: string): Promise<void> {
-    return attempt(path, "remove the folder", () => rmdir(this.#below(path)));
+    return withDiskErrors(path, "remove the directory", () => rmdir(this.#resolve(path)));
   }
 
   syncFolder(path: string): Promise<void> {
-    return attempt(path, "sync the folder", () => syncDirectory(this.#folder(path), path));
+    return withDiskErrors(path, "sync the directory", () => syncDirectory(this.#resolveDirectory(path), path));
   }
 
   async modifiedMs(path: string): Promise<number> {
-    return Math.trunc((await attempt(path, "stat the file", () => stat(this.#below(path)))).mtimeMs);
+    return Math.trunc((await withDiskErrors(path, "stat the file", () => stat(this.#resolve(path)))).mtimeMs);
   }
 
   async space(): Promise<{ readonly totalBytes: number; readonly freeBytes: number }> {
     // Block counts are in units of frsize, which older Node versions omit. On virtiofs, bsize is far larger.
-    const { bsize, frsize, blocks, bavail } = await attempt("", "ask for free space", () => statfs(this.#root));
+    const { bsize, frsize, blocks, bavail } = await withDiskErrors("", "read free space", () => statfs(this.#root));
     const blockBytes = frsize || bsize;
     return { totalBytes: blockBytes * blocks, freeBytes: blockBytes * bavail };
   }
@@ -92,16 +95,16 @@ class NodeDisk implements Disk {
     return lockDirectory(this.#root);
   }
 
-  #below(path: string): string {
+  #resolve(path: string): string {
     return pathBelow(this.#root, path);
   }
 
-  #folder(path: string): string {
-    return path === "" ? this.#root : this.#below(path);
+  #resolveDirectory(path: string): string {
+    return path === "" ? this.#root : this.#resolve(path);
   }
 }
 
-async function attempt<Value>(path: string, action: string, call: () => Promise<Value>): Promise<Value> {
+async function withDiskErrors<Value>(path: string, action: string, call: () => Promise<Value>): Promise<Value> {
   try {
     return await call();
   } catch (error) {
@@ -110,24 +113,24 @@ async function attempt<Value>(path: string, action: string, call: () => Promise<
   }
 }
 
-/** Makes a folder and those above it that are missing, and their names durable: what is synced below them would be lost with them. */
-function makeDurableFolder(path: string): void {
-  if (!made(path)) {
+/** Like `mkdir -p`, but fsyncs each parent so that a power loss cannot drop the new directories. */
+function createDurableDirectory(path: string): void {
+  if (!tryCreateDirectory(path)) {
     const parent = dirname(path);
-    // Node's own recursive mkdir goes on for ever where a folder that is there says "not found" to new ones, as those of /proc do.
-    if (isFolder(parent)) throw new Error(`${parent} takes no new folders`);
-    makeDurableFolder(parent);
-    if (!made(path)) throw new Error(`${parent} takes no new folders`);
+    // Node's recursive mkdir loops forever if an existing parent returns ENOENT, as /proc does.
+    if (isDirectory(parent)) throw new Error(`${parent} does not allow new directories`);
+    createDurableDirectory(parent);
+    if (!tryCreateDirectory(path)) throw new Error(`${parent} does not allow new directories`);
   }
 }
 
-/** @returns false when there is nothing to make it in. */
-function made(path: string): boolean {
+/** @returns false on ENOENT. */
+function tryCreateDirectory(path: string): boolean {
   try {
-    mkdirSync(path, { mode: folderMode });
+    mkdirSync(path, { mode: directoryMode });
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    if (code === "EEXIST" && isFolder(path)) return true;
+    if (code === "EEXIST" && isDirectory(path)) return true;
     if (code === "ENOENT") return false;
     throw error;
   }
@@ -141,15 +144,18 @@ function made(path: string): boolean {
   return true;
 }
 
-function isFolder(path: string): boolean {
+function isDirectory(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }
 
-/** @param dataFolder the data directory, made when missing. @throws {DiskError} when it cannot be made. */
+/**
+ * Creates the data directory if it is missing.
+ * @throws {DiskError} if that fails.
+ */
 export function nodeDisk(dataFolder: string): Disk {
   const root = resolve(dataFolder);
   try {
-    makeDurableFolder(root);
+    createDurableDirectory(root);
   } catch (error) {
     throw diskError(error, root, "make the data directory");
   }

@@ -1,4 +1,4 @@
-// Chance from the operating system, drawn in blocks so that a u32 costs no system call.
+// Randomness from the operating system, buffered so that `u32` rarely needs a system call.
 
 import { randomFillSync } from "node:crypto";
 import type { Entropy } from "../entropy.ts";

@@ -1,5 +1,5 @@
-// One open file: positioned writes into the page cache, and everything that may wait as a promise over the thread pool.
-// libuv repeats a call that a signal interrupted; short reads and writes are repeated here.
+// `DiskFile` over a file descriptor. libuv retries on EINTR; this file retries short reads and
+// writes.
 
 import { close, fdatasync, ftruncate, read, write, writeSync } from "node:fs";
 import { promisify } from "node:util";
@@ -14,8 +14,9 @@ const readAt = promisify(read);
 const writeAt = promisify(write);
 
 /**
- * Of one system call. For longer ones ext4 takes the page cache in larger blocks, which the kernel must first clear room for. Measured on
- * Linux 6.18, a file that grows, CPU seconds per GB: 0.36 in calls of 16 KiB, 0.23 of 64 KiB, 1.4 to 2.5 of 128 KiB and of 1 MiB.
+ * Bytes per system call. Larger writes make ext4 allocate larger page cache blocks, which is slow.
+ * Appending on Linux 6.18, in CPU seconds per GB: 0.36 at 16 KiB, 0.23 at 64 KiB, and 1.4 to 2.5 at
+ * 128 KiB and 1 MiB.
  */
 const writePieceBytes = 65_536;
 
@@ -24,16 +25,17 @@ export class NodeFile implements DiskFile {
   readonly #descriptor: number;
   #size: number;
   #state: "open" | "closed" = "open";
-  // A descriptor's number is given out again at once: one closed under a running call would let that call reach another file.
+  // `close` waits for running calls, which could otherwise hit another file that reuses the
+  // descriptor.
   #running = 0;
   #whenIdle: (() => void) | undefined;
-  /** Settles with the newest sync that has begun, however it ends. */
+  /** Resolves when the latest started fsync succeeds or fails. */
   #synced: Promise<void> = Promise.resolve();
-  /** The sync that begins then, for all who have asked meanwhile. */
+  /** The queued fsync, shared by all callers since the running one started. */
   #nextSync: Promise<void> | undefined;
   #syncFailure: DiskError | undefined;
 
-  /** @param descriptor becomes this object's to close. @param size the file's length now. */
+  /** Takes ownership of `descriptor`. */
   constructor(path: string, descriptor: number, size: number) {
     this.path = path;
     this.#descriptor = descriptor;
@@ -90,8 +92,8 @@ export class NodeFile implements DiskFile {
   }
 
   /**
-   * One after the other: the kernel tells a failed write-back to one caller for each descriptor, and calls clean what it could not write. Of two
-   * syncs at once the one that knows nothing might be heard first.
+   * Fsyncs are serialized. The kernel reports a writeback error only once per descriptor, so a
+   * concurrent fsync could report success before the failing one returns.
    */
   sync(): Promise<void> {
     return this.#run("sync", () => {

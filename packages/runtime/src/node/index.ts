@@ -1,4 +1,4 @@
-// The ports as Node provides them. Libraries that a process may not need are loaded when they are first used.
+// The Node implementations of the ports. Optional libraries load on first use.
 
 export { nodeClock } from "./clock.ts";
 export { nodeCompression } from "./compression.ts";

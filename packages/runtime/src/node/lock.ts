@@ -1,5 +1,5 @@
-// The lock of a data directory: one process holds it, the kernel frees it at the process's end, however that comes.
-// It is SQLite's RESERVED lock on an empty file, a lock by fcntl: docs/decisions/0004-data-directory-lock.md says why.
+// The data directory lock: SQLite's RESERVED (fcntl) lock on an empty file, which the kernel
+// releases on any process exit. See docs/decisions/0004-data-directory-lock.md.
 
 import { access, constants, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import type { DatabaseSync } from "node:sqlite";
 import { DiskError, type DiskLock } from "../disk.ts";
 import { lockWithLevelDb } from "./leveldb-lock.ts";
 
-/** In the data directory; hidden from `list`. Nobody else may open it: closing any descriptor of it would free the lock. */
+/** Hidden from `list`. No other code may open it: closing any descriptor for it releases the lock. */
 export const lockFileName = ".lock";
 
 /** SQLITE_BUSY. Source: sqlite.org/rescode.html. */
@@ -15,7 +15,7 @@ const busy = 5;
 /** The byte that a RESERVED lock holds. Source: sqlite.org/fileformat2.html, 1.1 (the lock-byte page). */
 const reservedByte = 0x4000_0001;
 
-// A database object that nobody refers to is closed by the garbage collector, and its lock with it.
+// Prevents garbage collection, which would close the database and release its lock.
 const held = new Set<DatabaseSync>();
 
 /** @throws {DiskError} locked, when this process or another one holds it; io. */
@@ -43,9 +43,9 @@ async function lockWithSqlite(root: string): Promise<DiskLock | undefined> {
     throw new DiskError("io", lockFileName, `cannot open the data directory's lock: ${(error as Error).message}`, { cause: error });
   }
   try {
-    // SQLite also opens what this user may only read, and then begins without a lock.
+    // SQLite would open a read-only file and silently take no lock.
     await access(path, constants.W_OK);
-    // With its journal in memory there is no file that a later starter would first have to look into, under locks of its own.
+    // An in-memory journal leaves no file for the next process to recover under further locks.
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE");
   } catch (error) {
     database.close();
@@ -61,8 +61,8 @@ async function lockWithSqlite(root: string): Promise<DiskLock | undefined> {
 }
 
 /**
- * The process that holds the lock of a data directory. Undefined when none does that this process could see: one in another container is not seen.
- * "hidden" where the system tells nobody who holds what.
+ * @returns the lock holder's PID; undefined if none is visible (other containers are not); or
+ * "hidden" if the platform does not list locks.
  */
 export async function lockHolder(root: string): Promise<number | "hidden" | undefined> {
   let locks: string;

@@ -1,12 +1,12 @@
-// A line of the log as a person at a terminal wants it: time, level, message, then the fields that have something to say.
+// Formats a log line for a terminal: time, level, message and fields.
 
 const colours: Readonly<Record<string, string>> = { debug: "\x1b[2m", info: "\x1b[36m", warn: "\x1b[33m", error: "\x1b[31m" };
-/** pino's numbers of the levels. */
+/** Keyed by pino's level numbers. */
 const levelNames: Readonly<Record<number, string>> = { 20: "debug", 30: "info", 40: "warn", 50: "error" };
 const dim = "\x1b[2m";
 const plain = "\x1b[0m";
 
-/** @param json one line of pino's. @returns it for a terminal, with its line end; stacks on lines of their own. */
+/** Converts one line of pino JSON. The result ends in a newline; stacks get their own lines. */
 export function terminalLine(json: string): string {
   const { level, time, pid: _pid, msg, ...fields } = JSON.parse(json) as Record<string, unknown> & { level: number; time: string };
   const name = levelNames[level] ?? String(level);

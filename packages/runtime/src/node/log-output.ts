@@ -1,27 +1,27 @@
-// Where finished lines leave the process. Writing never holds the loop, for a reader who has stopped reading must not stop a broker;
-// at the process's end what is left goes out at once.
+// Writes log lines asynchronously, so that a stalled reader cannot block the broker. Only the flush
+// at exit is synchronous.
 
 import { write, writeSync } from "node:fs";
 
-/** What a slow reader may leave waiting here; lines past it are dropped. */
+/** The buffer limit for a slow reader. Further lines are dropped. */
 const waitingBytesMax = 1_048_576;
-/** After so long a pipe that was full is tried again. */
+/** The backoff when the pipe is full. */
 const retryMs = 20;
-/** How often the process's end tries a full pipe again; then the rest is dropped. */
+/** Retries of a full pipe in `flush` before the remaining lines are dropped. */
 const flushRetriesMax = 50;
 
 export class LogOutput {
   readonly #descriptor: number;
   #waiting = "";
-  /** What a full pipe did not take; it goes before what waits. */
-  #refused: Uint8Array | undefined;
+  /** Bytes that a full pipe rejected. They are written before `#waiting`. */
+  #unwritten: Uint8Array | undefined;
   #state: "idle" | "scheduled" | "writing" | "broken" = "idle";
 
   constructor(descriptor: number) {
     this.#descriptor = descriptor;
   }
 
-  /** @param line with its line end. */
+  /** @param line includes its newline. */
   write(line: string): void {
     if (this.#state === "broken" || this.#waiting.length + line.length > waitingBytesMax) return;
     this.#waiting += line;
@@ -30,10 +30,10 @@ export class LogOutput {
     setImmediate(() => this.#start()).unref();
   }
 
-  /** Writes what waits before it returns; a reader who has paused has a second to go on. */
+  /** Writes buffered lines synchronously, waiting up to a second for a stalled reader. */
   flush(): void {
-    const bytes = Buffer.concat([this.#refused ?? Buffer.of(), this.#take()]);
-    this.#refused = undefined;
+    const bytes = Buffer.concat([this.#unwritten ?? Buffer.of(), this.#take()]);
+    this.#unwritten = undefined;
     let retriesLeft = flushRetriesMax;
     for (let done = 0; done < bytes.length; ) {
       try {
@@ -47,8 +47,8 @@ export class LogOutput {
   }
 
   #start(): void {
-    const bytes = this.#refused ?? this.#take();
-    this.#refused = undefined;
+    const bytes = this.#unwritten ?? this.#take();
+    this.#unwritten = undefined;
     if (bytes.length === 0) this.#state = "idle";
     else this.#continue(bytes, 0);
   }
@@ -57,13 +57,13 @@ export class LogOutput {
     this.#state = "writing";
     write(this.#descriptor, bytes, done, (error, count) => {
       if (isFull(error)) {
-        this.#refused = bytes.subarray(done);
+        this.#unwritten = bytes.subarray(done);
         setTimeout(() => this.#start(), retryMs).unref();
         return;
       }
-      // A full disk costs these lines, not those that come when there is room again.
+      // On a full disk, drop these lines but keep trying later ones.
       if (error?.code === "ENOSPC" || error?.code === "EDQUOT") this.#start();
-      // Nobody reads the log any more, and there is nowhere to say so.
+      // The reader is gone, and there is nowhere to report that.
       else if (error) this.#state = "broken";
       else if (done + count < bytes.length) this.#continue(bytes, done + count);
       else this.#start();
@@ -77,7 +77,10 @@ export class LogOutput {
   }
 }
 
-/** Only of a pipe that does not block, and Node makes standard error one as soon as somebody touches `process.stderr`. */
+/**
+ * Only non-blocking pipes return EAGAIN. Node makes stderr one when `process.stderr` is first
+ * accessed.
+ */
 function isFull(error: unknown): boolean {
   return error instanceof Error && "code" in error && error.code === "EAGAIN";
 }

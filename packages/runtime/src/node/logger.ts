@@ -1,5 +1,5 @@
-// Diagnostics through pino: a line of JSON each, with ISO time. Loading pino takes longer than all lines of a start together, so
-// the first lines wait until the start is over, a warning comes, or the process ends. The terminal's form is log-line.ts.
+// JSON logging through pino. Loading pino is slow, so lines are buffered until startup is over, a
+// warning is logged, or the process exits.
 
 import { createRequire } from "node:module";
 import type { Logger as Pino, pino } from "pino";
@@ -14,21 +14,21 @@ export interface LogOptions {
   readonly level: LogLevel;
   /** 1 for stdout, 2 for stderr. */
   readonly descriptor: 1 | 2;
-  /** Lines for a person instead of JSON. For a terminal only. */
+  /** Human-readable lines instead of JSON. For terminals only. */
   readonly pretty?: boolean;
 }
 
 export interface NodeLogger extends Logger {
-  /** Hands everything that was logged to the operating system, before it returns. */
+  /** Writes all buffered lines synchronously. */
   flush(): void;
 }
 
 /**
- * When pino is loaded at the latest, also while nothing is logged: the first line may be that no more files can be opened, and then pino's own
- * cannot be either.
+ * pino is loaded by then even if nothing was logged: the first line might report descriptor
+ * exhaustion, when loading would fail.
  */
-const patienceMs = 500;
-/** Lines that may wait for pino; one more loads it. */
+const loadDelayMsMax = 500;
+/** Buffering more lines than this loads pino early. */
 const waitingLinesMax = 100;
 
 interface Line {
@@ -38,7 +38,7 @@ interface Line {
   readonly wallMs: number;
 }
 
-/** Where the lines of one process go: kept at first, then given to pino. */
+/** Buffers lines until pino is loaded, then forwards them. */
 class Sink {
   readonly #options: LogOptions;
   readonly #output: LogOutput;
@@ -50,7 +50,7 @@ class Sink {
   constructor(options: LogOptions) {
     this.#options = options;
     this.#output = new LogOutput(options.descriptor);
-    this.#timer = setTimeout(() => this.#load(), patienceMs).unref();
+    this.#timer = setTimeout(() => this.#load(), loadDelayMsMax).unref();
     process.once("exit", () => this.flush());
   }
 
@@ -111,19 +111,19 @@ class BoundLogger implements NodeLogger {
     this.#put("error", message, fields);
   }
   with(fields: LogFields): NodeLogger {
-    return new BoundLogger(this.#sink, { ...this.#bound, ...plain(fields) });
+    return new BoundLogger(this.#sink, { ...this.#bound, ...serializeErrors(fields) });
   }
   flush(): void {
     this.#sink.flush();
   }
 
   #put(level: LogLevel, message: string, fields: LogFields | undefined): void {
-    this.#sink.put({ level, message, fields: fields ? { ...this.#bound, ...plain(fields) } : this.#bound, wallMs: Date.now() });
+    this.#sink.put({ level, message, fields: fields ? { ...this.#bound, ...serializeErrors(fields) } : this.#bound, wallMs: Date.now() });
   }
 }
 
-/** Errors have no JSON of their own: the stack names the kind, the message and the place, the causes follow. */
-function plain(fields: LogFields): LogFields {
+/** Replaces each Error, which has no useful JSON form, with its stack and those of its causes. */
+function serializeErrors(fields: LogFields): LogFields {
   const result: Record<string, string | number | boolean | undefined> = {};
   for (const [name, value] of Object.entries(fields)) result[name] = value instanceof Error ? stacks(value) : value;
   return result;

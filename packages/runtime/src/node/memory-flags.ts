@@ -1,12 +1,12 @@
-// Flags of V8 for a process that moves bulk bytes: to be set by whoever owns the process, never by a library.
+// V8 flags for high-throughput processes. Only an entry point may set them, never a library.
 
 import process from "node:process";
 
 /**
- * When V8 marks all of its heap. Every message is a buffer, and at V8's own pace the whole heap would be marked for every 64 MB of them: a
- * quarter to a half of the broker's processor time. So buffers count in one limit with the heap (`external-memory-accounted-in-global-limit`),
- * and that limit lies well above what a marking left: the heap may grow fivefold, the buffers twofold. Measured with fetches of 1 MiB, CPU
- * seconds per GB: 1.4 to 1.6 before the first two flags, 0.8 to 1.0 after, with the same resident memory; none of it is used when idle.
+ * These make full GCs rarer. By default V8 marks the whole heap per 64 MB of message buffers, which
+ * takes 25-50% of broker CPU. The flags put buffers and heap under one limit, and let the heap grow
+ * fivefold and buffers twofold between GCs. With 1 MiB fetches, the first two cut CPU seconds per
+ * GB from 1.4-1.6 to 0.8-1.0 at the same RSS. An idle process uses no extra memory.
  */
 const flags: readonly string[] = [
   "--external-memory-accounted-in-global-limit",
@@ -14,9 +14,9 @@ const flags: readonly string[] = [
   "--heap-growing-percent=400",
 ];
 
-/** That of Node 26. An older one knows not all of the flags, says so on standard error, and the others were never measured alone. */
+/** Node 26's V8. Older versions warn about some of the flags, and the rest were not measured alone. */
 const v8Min = { major: 14, minor: 6 };
 
 const [major = 0, minor = 0] = process.versions.v8.split(".").map(Number);
-/** None where V8 does not know them. */
+/** Empty on older V8 versions. */
 export const memoryFlags: readonly string[] = major > v8Min.major || (major === v8Min.major && minor >= v8Min.minor) ? flags : [];

@@ -1,5 +1,5 @@
-// Metrics over prom-client. The instruments are plain numbers of our own, for prom-client hashes the labels at every increment; its registry
-// writes them out, and is loaded at the first scrape. Its index would also load clustering, a push gateway and TLS.
+// The metrics port. Instruments are plain numbers, and prom-client's registry, loaded at the first
+// scrape, formats them. See docs/decisions/0019-metric-instruments.md.
 
 import { createRequire } from "node:module";
 import { invariant } from "@varve/model";
@@ -16,13 +16,13 @@ import {
 import { descriptorLimit, openDescriptors } from "./descriptors.ts";
 
 export interface NodeMetrics extends Metrics {
-  /** What a scrape answers, in Prometheus' text format. */
+  /** The scrape response, in the Prometheus text format. */
   expose(): Promise<{ readonly contentType: string; readonly text: string }>;
 }
 
 type Labels = Readonly<Record<string, string>>;
 
-/** What an instrument is made with, whatever its kind. */
+/** Options common to all instruments. */
 interface Description {
   readonly name: string;
   readonly help: string;
@@ -30,35 +30,35 @@ interface Description {
 }
 
 /** One line of a scrape. */
-interface Reading {
+interface Sample {
   readonly labels: Labels;
   readonly value: number;
-  /** Of the line, where it is not the instrument's. */
+  /** Overrides the instrument's name, as for `_bucket` lines. */
   readonly metricName?: string;
 }
 
 /** An instrument as prom-client's registry reads it. */
-interface Readable {
+interface Collector {
   readonly name: string;
-  get(): Promise<{ readonly name: string; readonly help: string; readonly type: string; readonly values: readonly Reading[] }>;
+  get(): Promise<{ readonly name: string; readonly help: string; readonly type: string; readonly values: readonly Sample[] }>;
 }
 
-function readable({ name, help }: Description, type: "counter" | "gauge" | "histogram", read: () => readonly Reading[]): Readable {
+function collector({ name, help }: Description, type: "counter" | "gauge" | "histogram", read: () => readonly Sample[]): Collector {
   return { name, get: async () => ({ name, help, type, values: read() }) };
 }
 
-/** One value for each combination of label values that has come. */
+/** One value per combination of label values seen. */
 class Series<Value> {
   readonly #labelNames: readonly string[];
-  readonly #fresh: () => Value;
+  readonly #initial: () => Value;
   readonly #labelled = new Map<string, { readonly labels: Labels; value: Value }>();
-  /** Of an instrument without labels. */
+  /** Used when the instrument has no labels. */
   unlabelled: Value;
 
-  constructor({ labels = [] }: Description, fresh: () => Value) {
+  constructor({ labels = [] }: Description, initial: () => Value) {
     this.#labelNames = labels;
-    this.#fresh = fresh;
-    this.unlabelled = fresh();
+    this.#initial = initial;
+    this.unlabelled = initial();
   }
 
   at(labels: Labels): { value: Value } {
@@ -66,7 +66,7 @@ class Series<Value> {
     for (const name of this.#labelNames) key += `${labels[name]}\n`;
     let entry = this.#labelled.get(key);
     if (entry === undefined) {
-      entry = { labels: { ...labels }, value: this.#fresh() };
+      entry = { labels: { ...labels }, value: this.#initial() };
       this.#labelled.set(key, entry);
     }
     return entry;
@@ -77,7 +77,7 @@ class Series<Value> {
   }
 }
 
-class Sum implements Counter<string> {
+class NodeCounter implements Counter<string> {
   readonly #series: Series<number>;
 
   constructor(description: Description) {
@@ -89,18 +89,18 @@ class Sum implements Counter<string> {
     else this.#series.at(labels).value += value;
   }
 
-  read(): readonly Reading[] {
+  read(): readonly Sample[] {
     return this.#series.entries();
   }
 }
 
 interface Distribution {
-  /** For each bucket, the values in it and in none below. The last one has no upper bound. */
+  /** Per bucket, not cumulative. The last bucket is +Inf. */
   readonly counts: number[];
   sum: number;
 }
 
-class Buckets implements Histogram<string> {
+class NodeHistogram implements Histogram<string> {
   readonly #name: string;
   readonly #bounds: readonly number[];
   readonly #series: Series<Distribution>;
@@ -112,28 +112,28 @@ class Buckets implements Histogram<string> {
   }
 
   observe(value: number, labels?: Labels): void {
-    const of = labels === undefined ? this.#series.unlabelled : this.#series.at(labels).value;
+    const distribution = labels === undefined ? this.#series.unlabelled : this.#series.at(labels).value;
     let at = 0;
     while (at < this.#bounds.length && value > this.#bounds[at]!) at += 1;
-    of.counts[at]! += 1;
-    of.sum += value;
+    distribution.counts[at]! += 1;
+    distribution.sum += value;
   }
 
-  read(): readonly Reading[] {
+  read(): readonly Sample[] {
     return this.#series.entries().flatMap(({ labels, value: { counts, sum } }) => {
-      let below = 0;
-      const lines: Reading[] = counts.map((count, at) => {
-        below += count;
-        return { metricName: `${this.#name}_bucket`, labels: { le: String(this.#bounds[at] ?? "+Inf"), ...labels }, value: below };
+      let cumulative = 0;
+      const lines: Sample[] = counts.map((count, at) => {
+        cumulative += count;
+        return { metricName: `${this.#name}_bucket`, labels: { le: String(this.#bounds[at] ?? "+Inf"), ...labels }, value: cumulative };
       });
-      lines.push({ metricName: `${this.#name}_sum`, labels, value: sum }, { metricName: `${this.#name}_count`, labels, value: below });
+      lines.push({ metricName: `${this.#name}_sum`, labels, value: sum }, { metricName: `${this.#name}_count`, labels, value: cumulative });
       return lines;
     });
   }
 }
 
 class PromMetrics implements NodeMetrics {
-  readonly #instruments: Readable[] = [];
+  readonly #instruments: Collector[] = [];
   #registry: prom.Registry | undefined;
 
   constructor() {
@@ -141,8 +141,8 @@ class PromMetrics implements NodeMetrics {
   }
 
   counter<Label extends string = never>(options: MetricOptions<Label>): Counter<Label> {
-    const sum = new Sum(options);
-    this.#add(readable(options, "counter", () => sum.read()));
+    const sum = new NodeCounter(options);
+    this.#add(collector(options, "counter", () => sum.read()));
     return sum as Counter<Label>;
   }
 
@@ -151,8 +151,8 @@ class PromMetrics implements NodeMetrics {
   }
 
   histogram<Label extends string = never>(options: MetricOptions<Label> & { readonly buckets: readonly number[] }): Histogram<Label> {
-    const buckets = new Buckets(options, options.buckets);
-    this.#add(readable(options, "histogram", () => buckets.read()));
+    const buckets = new NodeHistogram(options, options.buckets);
+    this.#add(collector(options, "histogram", () => buckets.read()));
     return { observe: (value: number, of?: LabelValues<Label>) => buckets.observe(value, of) };
   }
 
@@ -168,21 +168,21 @@ class PromMetrics implements NodeMetrics {
     return registry;
   }
 
-  #add(instrument: Readable): void {
+  #add(instrument: Collector): void {
     invariant(!this.#instruments.some(({ name }) => name === instrument.name), `two instruments are called ${instrument.name}`);
     this.#instruments.push(instrument);
     if (this.#registry !== undefined) register(this.#registry, instrument);
   }
 
-  #gauge(description: Description, read: () => number | readonly Reading[]): void {
-    const readings = () => {
+  #gauge(description: Description, read: () => number | readonly Sample[]): void {
+    const samples = () => {
       const value = read();
       return typeof value === "number" ? [{ labels: {}, value }] : value.slice(0, gaugeSeriesMax);
     };
-    this.#add(readable(description, "gauge", readings));
+    this.#add(collector(description, "gauge", samples));
   }
 
-  /** The figures of a process that every dashboard asks for, under the names that all exporters use. */
+  /** The standard Prometheus process metrics. */
   #addProcess(): void {
     const startSeconds = performance.timeOrigin / 1_000;
     const start = { name: "process_start_time_seconds", help: "Start of the process, seconds since the Unix epoch." };
@@ -196,12 +196,12 @@ class PromMetrics implements NodeMetrics {
       const { user, system } = process.cpuUsage();
       return (user + system) / 1_000_000;
     };
-    this.#add(readable(cpu, "counter", () => [{ labels: {}, value: cpuSeconds() }]));
+    this.#add(collector(cpu, "counter", () => [{ labels: {}, value: cpuSeconds() }]));
   }
 }
 
-function register(registry: prom.Registry, instrument: Readable): void {
-  // The registry asks no more of a metric than its name and its values; the type names prom-client's own classes.
+function register(registry: prom.Registry, instrument: Collector): void {
+  // The registry uses only `name` and `get`, though its type demands prom-client's classes.
   registry.registerMetric(instrument as unknown as prom.Counter);
 }
 

@@ -1,4 +1,4 @@
-// The ports of one process, made of Node: all but the network, which lives above this package.
+// Assembles the Node ports, except the message network, which transport-grpc provides.
 
 import { resolve } from "node:path";
 import type { Compression } from "@varve/model";
@@ -11,7 +11,7 @@ import { nodeEntropy } from "./entropy.ts";
 import { nodeStores } from "./store.ts";
 
 export interface NodePortsOptions {
-  /** The data directory, made when missing. */
+  /** Created if missing. */
   readonly dataFolder: string;
   readonly compression: Compression;
   readonly logger: Logger;
@@ -20,7 +20,7 @@ export interface NodePortsOptions {
   readonly whileStoreOpens?: () => void;
 }
 
-/** @throws {DiskError} when the data directory cannot be made. */
+/** @throws {DiskError} if the data directory cannot be created. */
 export function nodePorts(options: NodePortsOptions): Omit<Ports, "network"> {
   const { dataFolder, compression, logger, metrics, whileStoreOpens } = options;
   return {

@@ -1,5 +1,5 @@
-// The key-value store over LevelDB (`level`): every write is one batch, synced. It is loaded when the first store is opened.
-// LevelDB orders keys by their UTF-8 bytes and the port by code unit, which is the same below U+D800: keys stay there.
+// The key-value store over LevelDB, loaded on first use. Every write is one synced batch. Keys must
+// stay below U+D800, where LevelDB's UTF-8 order matches the port's code unit order.
 
 import { mkdir } from "node:fs/promises";
 import { dirname } from "node:path";
@@ -11,26 +11,26 @@ import { pathBelow } from "./disk.ts";
 import { diskError } from "./disk-error.ts";
 import { syncDirectory } from "./sync-directory.ts";
 
-/** LevelDB keeps this much of what it read in memory, in bytes: our stores are read once, at the start. */
+/** LevelDB's read cache is small because stores are read once, at startup. */
 const cacheBytes = 1_048_576;
-/** An iterator fetches at most that many pairs at a time. */
+/** The iterator's batch size. */
 const pairsPerStepMax = 1_000;
-/** ENOSPC and EDQUOT: LevelDB hands on the C library's words, not the number. */
+/** ENOSPC and EDQUOT. LevelDB reports only the strerror text. */
 const noSpace = /(?:no space left on device|quota exceeded)$/i;
 
 class LevelStore implements KeyValueStore {
   readonly #level: Level<string, Uint8Array>;
-  readonly #folder: string;
-  /** Resolves when the newest write is over, however it ends: on the thread pool two of them would overtake each other. */
+  readonly #directory: string;
+  /** Serializes writes, which the thread pool could otherwise reorder. Never rejects. */
   #written: Promise<void> = Promise.resolve();
 
-  constructor(level: Level<string, Uint8Array>, folder: string) {
+  constructor(level: Level<string, Uint8Array>, directory: string) {
     this.#level = level;
-    this.#folder = folder;
+    this.#directory = directory;
   }
 
   async get(key: string): Promise<Uint8Array | undefined> {
-    const value = await this.#attempt(`read ${key}`, () => this.#level.get(requireOrdered(key)));
+    const value = await this.#withStoreErrors(`read ${key}`, () => this.#level.get(requireOrdered(key)));
     return value && bytesOf(value);
   }
 
@@ -46,14 +46,14 @@ class LevelStore implements KeyValueStore {
       if (process.platform === "darwin") await syncDirectory(this.#level.location);
     });
     this.#written = writing.catch(() => {});
-    await this.#attempt(`write ${operations.length} operations`, () => writing);
+    await this.#withStoreErrors(`write ${operations.length} operations`, () => writing);
   }
 
   async *entries(from: string, to: string): AsyncGenerator<readonly [key: string, value: Uint8Array]> {
     const iterator = this.#level.iterator({ gte: requireOrdered(from), lt: requireOrdered(to) });
     try {
       for (;;) {
-        const pairs = await this.#attempt("iterate", () => iterator.nextv(pairsPerStepMax));
+        const pairs = await this.#withStoreErrors("iterate", () => iterator.nextv(pairsPerStepMax));
         if (pairs.length === 0) return;
         for (const [key, value] of pairs) yield [key, bytesOf(value)];
       }
@@ -64,14 +64,14 @@ class LevelStore implements KeyValueStore {
 
   async close(): Promise<void> {
     await this.#written;
-    await this.#attempt("close", () => this.#level.close());
+    await this.#withStoreErrors("close", () => this.#level.close());
   }
 
-  async #attempt<Value>(action: string, call: () => Promise<Value>): Promise<Value> {
+  async #withStoreErrors<Value>(action: string, call: () => Promise<Value>): Promise<Value> {
     try {
       return await call();
     } catch (error) {
-      throw storeError(error, this.#folder, action);
+      throw storeError(error, this.#directory, action);
     }
   }
 }
@@ -88,55 +88,55 @@ function requireOrdered(key: string): string {
   return key;
 }
 
-function storeError(error: unknown, folder: string, action: string): DiskError | CorruptionError {
-  // abstract-level says that the store could not be opened, and its cause says why.
+function storeError(error: unknown, directory: string, action: string): DiskError | CorruptionError {
+  // abstract-level wraps the real error in a generic one.
   const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
   const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
-  if (code === "LEVEL_LOCKED") return new DiskError("locked", folder, "the store is open in this process or another one", { cause });
+  if (code === "LEVEL_LOCKED") return new DiskError("locked", directory, "the store is open in this process or another one", { cause });
   if (code === "LEVEL_CORRUPTION" || (code === "LEVEL_IO_ERROR" && String(cause).includes("No such file"))) {
-    return new CorruptionError(folder, 0, `cannot ${action}: ${(cause as Error).message}`, { cause });
+    return new CorruptionError(directory, 0, `cannot ${action}: ${(cause as Error).message}`, { cause });
   }
   if (code === "LEVEL_IO_ERROR" && noSpace.test(String(cause))) {
-    return new DiskError("no-space", folder, `cannot ${action}: ${(cause as Error).message}`, { cause });
+    return new DiskError("no-space", directory, `cannot ${action}: ${(cause as Error).message}`, { cause });
   }
-  return diskError(cause, folder, action);
+  return diskError(cause, directory, action);
 }
 
-/** LevelDB syncs its own folder; the names on the way to it, up to the data directory's, are ours to make durable. */
+/** Fsyncs the store's ancestors up to the data directory. LevelDB syncs only its own directory. */
 async function syncParents(dataFolder: string, path: string): Promise<void> {
   const parents: string[] = [];
-  for (let folder = path; folder !== dataFolder; folder = dirname(folder)) parents.push(dirname(folder));
-  // All have ended when it throws: none is at work on a directory that somebody else may have by then.
+  for (let directory = path; directory !== dataFolder; directory = dirname(directory)) parents.push(dirname(directory));
+  // Wait for all before throwing, so that no fsync outlives the data directory lock.
   for (const synced of await Promise.allSettled(parents.map((parent) => syncDirectory(parent))))
     if (synced.status === "rejected") throw synced.reason;
 }
 
 /**
- * @param dataFolder absolute path of the data directory, which exists.
- * @param whileOpening called while LevelDB opens: a time in which this thread has nothing to do.
+ * @param dataFolder the absolute path of an existing data directory.
+ * @param whileOpening work to run on this thread while LevelDB opens on another.
  */
 export function nodeStores(dataFolder: string, whileOpening: () => void = () => {}): OpenKeyValueStore {
-  return async (folder) => {
-    const path = pathBelow(dataFolder, folder);
+  return async (directory) => {
+    const path = pathBelow(dataFolder, directory);
     try {
       await mkdir(path, { recursive: true, mode: 0o700 });
       await syncParents(dataFolder, path);
     } catch (error) {
-      throw diskError(error, folder, "make the store's folder");
+      throw diskError(error, directory, "make the store's directory");
     }
     const { Level } = await import("level");
     const level = new Level<string, Uint8Array>(path, { keyEncoding: "utf8", valueEncoding: "view", cacheSize: cacheBytes });
     try {
       const opening = level.open();
-      // Heard of below.
+      // Awaited below.
       opening.catch(() => {});
-      // Its first step is to make the folder, as this does once more: behind that LevelDB is at work on another thread.
+      // `open` starts with a mkdir. Repeating it waits until LevelDB is running on its own thread.
       await mkdir(path, { recursive: true }).catch(() => {});
       whileOpening();
       await opening;
     } catch (error) {
-      throw storeError(error, folder, "open the store");
+      throw storeError(error, directory, "open the store");
     }
-    return new LevelStore(level, folder);
+    return new LevelStore(level, directory);
   };
 }

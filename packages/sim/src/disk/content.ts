@@ -1,25 +1,25 @@
-// The content of one file, twice: as processes see it (the cache) and as it would be found after a power cut (the disk),
-// with the ordered changes that lie between the two. It knows no time, no names and no errors: see sim-disk.ts.
+// One file's content: the page cache image, the durable image, and the unsynced changes between
+// them.
 
 import type { Random } from "../random.ts";
 
-/** What becomes of the changes that no sync has covered when the power goes. */
+/** What a power loss does to unsynced changes; "draw" decides at random. */
 export type PowerCut = "drop" | "keep" | "draw";
 
-/** What a power cut or a failed sync did, for the counters. */
-export type Tally = (fault: string) => void;
+/** Counts an injected fault. */
+export type CountFault = (fault: string) => void;
 
 const bytesMin = 512;
-/** What a disk loses at once when it cannot read a place any more. */
+/** The size of a bad sector. */
 export const sectorBytes = 4_096;
-/** Of more unsynced changes of a file or folder the oldest are written by the system, as real ones do after a while. */
+/** Per file or directory. Beyond it the oldest change becomes durable, like background writeback. */
 export const unsyncedChangesMax = 4_096;
 
 type Change =
   | { readonly kind: "write"; readonly sequence: number; readonly position: number; readonly bytes: Uint8Array }
   | { readonly kind: "resize"; readonly sequence: number; readonly length: number };
 
-/** A growable run of bytes; what lies past `size` is zero. */
+/** A growable buffer. Bytes past `size` are zero. */
 class Image {
   bytes: Uint8Array = new Uint8Array(0);
   size = 0;
@@ -50,18 +50,18 @@ class Image {
 }
 
 /** One file's content. Positions and lengths are bytes. */
-export class Content {
+export class FileContent {
   readonly #cached = new Image();
   readonly #durable = new Image();
   /** Oldest first. */
   #pending: Change[] = [];
-  /** The two images differ by more than `pending`: a sync has lost something. */
+  /** A failed fsync dropped changes, so the images differ by more than `#pending`. */
   #hasLost = false;
-  /** Milliseconds of the wall clock. */
+  /** Wall-clock time. */
   modifiedMs = 0;
-  /** Whether a folder names it: what has no name takes no space. */
-  isNamed = true;
-  /** Numbers of the sectors that cannot be read until they are written as a whole. */
+  /** False once unlinked. Unlinked files do not count as used space. */
+  isLinked = true;
+  /** Sectors that are unreadable until fully overwritten. */
   readonly #badSectors = new Set<number>();
 
   /** Length that processes see. */
@@ -69,17 +69,17 @@ export class Content {
     return this.#cached.size;
   }
 
-  /** Length that a power cut leaves at least when nothing unsynced survives it. */
+  /** The length after a power loss that drops all unsynced changes. */
   get durableSize(): number {
     return this.#durable.size;
   }
 
-  /** Whether there are changes that no sync has covered. */
+  /** Whether any change is unsynced. */
   get isDirty(): boolean {
     return this.#pending.length > 0;
   }
 
-  /** @param sequence numbers the change; rises from change to change. */
+  /** @param sequence increases with every change. */
   write(sequence: number, bytes: Uint8Array, position: number): void {
     for (const sector of this.#badSectors) {
       if (position <= sector * sectorBytes && position + bytes.length >= (sector + 1) * sectorBytes) this.#badSectors.delete(sector);
@@ -88,26 +88,26 @@ export class Content {
     this.#add({ kind: "write", sequence, position, bytes: bytes.slice() });
   }
 
-  /** Cuts the content, or lengthens it with zeros. */
+  /** Truncates the file, or extends it with zeros. */
   resize(sequence: number, length: number): void {
     for (const sector of this.#badSectors) if (sector * sectorBytes >= length) this.#badSectors.delete(sector);
     this.#cached.resize(length);
     this.#add({ kind: "resize", sequence, length });
   }
 
-  /** The sector that holds byte `position` cannot be read any more. */
-  spoil(position: number): void {
+  /** Makes the sector that holds byte `position` unreadable. */
+  markBadSector(position: number): void {
     this.#badSectors.add(Math.floor(position / sectorBytes));
   }
 
-  /** Whether a read of so many bytes touches no sector that cannot be read. */
+  /** Whether the range avoids all bad sectors. */
   canRead(bytes: number, position: number): boolean {
     const end = Math.min(position + bytes, this.#cached.size);
     for (const sector of this.#badSectors) if (sector * sectorBytes < end && (sector + 1) * sectorBytes > position) return false;
     return true;
   }
 
-  /** @returns how many bytes it read: fewer than asked for only at the end. */
+  /** @returns the bytes read, which is short only at the end of the file. */
   read(into: Uint8Array, position: number): number {
     const count = Math.max(0, Math.min(into.length, this.#cached.size - position));
     if (count > 0) into.set(this.#cached.bytes.subarray(position, position + count));
@@ -120,12 +120,12 @@ export class Content {
     return image.bytes.slice(0, image.size);
   }
 
-  /** The changes up to `sequence` are on the disk. */
+  /** Makes the changes up to `sequence` durable. */
   sync(sequence: number): void {
     for (const change of this.#take(sequence)) apply(this.#durable, change);
   }
 
-  /** A sync that dies half-way: any part of the changes up to `sequence` reaches the disk, the rest stays unsynced. */
+  /** An interrupted fsync: a random subset of the changes up to `sequence` becomes durable. */
   syncPartly(sequence: number, random: Random): void {
     const covered = this.#take(sequence);
     const rest = covered.filter((change) => {
@@ -137,8 +137,8 @@ export class Content {
   }
 
   /**
-   * A sync that fails: the changes up to `sequence` count as written from now on, and most of them are not. Processes still
-   * see them; a power cut loses them. Source: fsyncgate 2018; correctness.md 7.1.
+   * A failed fsync, as on Linux ("fsyncgate", 2018): changes up to `sequence` are marked clean,
+   * though most were not written. They stay readable until a power loss.
    */
   loseSync(sequence: number, random: Random): void {
     const allLost = random.chance(0.5);
@@ -148,12 +148,12 @@ export class Content {
     }
   }
 
-  /** The power goes: each unsynced change is on its own kept, dropped, torn or reordered, and the cache is gone. */
-  cutPower(cut: PowerCut, random: Random, tally: Tally): void {
+  /** Keeps, drops, tears or reorders each unsynced change, then discards the page cache. */
+  cutPower(cut: PowerCut, random: Random, countFault: CountFault): void {
     if (this.#pending.length === 0 && !this.#hasLost) return;
     if (this.#pending.length > 0) {
-      for (const change of survivors(this.#pending, cut, random, tally)) {
-        if (change.kind === "write" && change.torn) tear(this.#durable, change, random, tally);
+      for (const change of survivors(this.#pending, cut, random, countFault)) {
+        if (change.kind === "write" && change.torn) tear(this.#durable, change, random, countFault);
         else apply(this.#durable, change);
       }
       this.#pending = [];
@@ -162,7 +162,7 @@ export class Content {
     this.#hasLost = false;
   }
 
-  /** Changes bytes behind everyone's back, in the cache and on the disk. */
+  /** Silently corrupts both images. */
   overwrite(position: number, bytes: Uint8Array): void {
     for (const image of [this.#cached, this.#durable]) {
       const end = Math.min(image.size, position + bytes.length);
@@ -170,7 +170,7 @@ export class Content {
     }
   }
 
-  /** Cuts or lengthens behind everyone's back, in the cache and on the disk. */
+  /** Silently resizes both images. */
   overwriteLength(length: number): void {
     this.#cached.resize(length);
     this.#durable.resize(length);
@@ -195,15 +195,15 @@ function apply(image: Image, change: Change): void {
 
 type Survivor = Change & { readonly torn?: boolean };
 
-function survivors(pending: readonly Change[], cut: PowerCut, random: Random, tally: Tally): readonly Survivor[] {
+function survivors(pending: readonly Change[], cut: PowerCut, random: Random, countFault: CountFault): readonly Survivor[] {
   if (cut === "drop") return [];
   if (cut === "keep") return pending;
-  // How a disk that writes in order leaves it: a prefix, with a tear at its end.
+  // A disk that writes in order keeps a prefix, ending in a torn write.
   if (random.chance(0.3)) {
     const kept = random.below(pending.length + 1);
     const torn = pending[kept];
     if (torn === undefined) return pending;
-    tally("disk.fault.dropped");
+    countFault("disk.fault.dropped");
     return [...pending.slice(0, kept), { ...torn, torn: true }];
   }
   const keepRate = random.pick([0, 0.1, 0.5, 0.9]);
@@ -212,18 +212,18 @@ function survivors(pending: readonly Change[], cut: PowerCut, random: Random, ta
   for (const change of pending) {
     if (random.chance(tearRate)) kept.push({ ...change, torn: true });
     else if (random.chance(keepRate)) kept.push(change);
-    else tally("disk.fault.dropped");
+    else countFault("disk.fault.dropped");
   }
   if (kept.length > 1 && random.chance(0.3)) {
-    tally("disk.fault.reordered");
+    countFault("disk.fault.reordered");
     random.shuffle(kept);
   }
   return kept;
 }
 
-/** Writes some of the sectors of a write, with the file as long as the write made it or only as the sectors reach. */
-function tear(image: Image, change: Change & { kind: "write" }, random: Random, tally: Tally): void {
-  tally("disk.fault.torn");
+/** Applies some sectors of a write. The file's new length may or may not persist. */
+function tear(image: Image, change: Change & { kind: "write" }, random: Random, countFault: CountFault): void {
+  countFault("disk.fault.torn");
   const sectorBytes = random.pick([512, 4096]);
   const { position, bytes } = change;
   const end = position + bytes.length;

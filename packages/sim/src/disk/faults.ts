@@ -1,26 +1,29 @@
-// What a disk does wrong, and how long it takes: probabilities and means, drawn per seed or set by a test.
+// Disk fault rates and latencies, drawn from the seed or set by a test.
 
 import type { Random } from "../random.ts";
 
-/** Probabilities are per operation, times are milliseconds of the world. */
+/** Probabilities are per operation. Times are simulated milliseconds. */
 export interface DiskFaults {
-  /** A sync fails. What that of a file covered counts as written and is lost with the power; that of a folder stops the file system. */
+  /**
+   * An fsync fails. A file's unwritten pages are marked clean; for a directory, the file system
+   * becomes read-only.
+   */
   readonly syncFails: number;
-  /** A read fails with `io`. */
+  /** A read fails with `unreadable`. */
   readonly readFails: number;
-  /** Opening, listing or syncing a folder, or opening a file, is refused: the process has no file left to open. Nothing is changed. */
+  /** Opening a file, or listing or syncing a directory, fails with EMFILE and has no effect. */
   readonly tooManyFiles: number;
   /**
-   * Making, renaming, removing or cutting is refused for want of room, whatever `capacityBytes` says, and changes nothing; a write that
-   * lengthens its file takes some of what it was given.
+   * ENOSPC regardless of `capacityBytes`. A create, rename, remove or truncate has no effect; an
+   * extending write is partly applied.
    */
   readonly noSpace: number;
-  /** A file's sync finds no room for what was written: it fails as one that `syncFails`, and says so. */
+  /** A file's fsync fails with ENOSPC, with the same data loss as `syncFails`. */
   readonly syncWantsRoom: number;
   /** An operation takes `stallMs` on average instead of its usual time. */
   readonly stalls: number;
   readonly stallMs: number;
-  /** Means of the usual times. */
+  /** Mean latencies. */
   readonly readMs: number;
   readonly writeMs: number;
   readonly syncMs: number;
@@ -28,7 +31,7 @@ export interface DiskFaults {
   readonly nameMs: number;
 }
 
-/** A disk that does nothing wrong. */
+/** No faults. */
 export const soundDisk: DiskFaults = {
   syncFails: 0,
   readFails: 0,
@@ -43,10 +46,7 @@ export const soundDisk: DiskFaults = {
   nameMs: 0.1,
 };
 
-/**
- * A slow disk with stalls; its failures (sync, read) stay off, since a broker must not survive a failed sync and whoever wants
- * one says so. Source of the ranges: correctness.md 4.8.
- */
+/** Draws latencies and stalls. I/O errors are opt-in, because a failed fsync must stop the broker. */
 export function drawDiskFaults(random: Random): DiskFaults {
   return {
     ...soundDisk,

@@ -1,25 +1,24 @@
-// One open file as one process sees it: the port `DiskFile`. Of a dead process a synchronous call returns, an asynchronous one
-// waits for ever, and neither changes anything.
+// The simulated `DiskFile`. After a crash, calls have no effect and promises never settle.
 
 import { InvariantError, invariant } from "@varve/model";
 import { DiskError, type DiskFile, syncWriteBytesMax } from "@varve/runtime";
-import { type Life, never } from "../life.ts";
+import { type Incarnation, never } from "../incarnation.ts";
 import { hashBytes } from "../trace.ts";
-import type { Content } from "./content.ts";
+import type { FileContent } from "./content.ts";
 import type { Effect, SimDisk } from "./sim-disk.ts";
 
-/** What an open file belongs to. */
+/** The process and disk behind an open file. */
 export interface FileOwner {
   readonly disk: SimDisk;
-  readonly life: Life;
-  /** The machine's wall clock, for the time of modification. */
+  readonly incarnation: Incarnation;
+  /** The machine's wall clock, for mtime. */
   readonly wallMs: () => number;
   readonly closed: () => void;
 }
 
 export class FilePort implements DiskFile {
   readonly path: string;
-  readonly #content: Content;
+  readonly #content: FileContent;
   readonly #isWritable: boolean;
   readonly #owner: FileOwner;
   #size: number;
@@ -27,7 +26,7 @@ export class FilePort implements DiskFile {
   #running = 0;
   #idle: (() => void) | undefined;
 
-  constructor(path: string, content: Content, isWritable: boolean, owner: FileOwner) {
+  constructor(path: string, content: FileContent, isWritable: boolean, owner: FileOwner) {
     this.path = path;
     this.#content = content;
     this.#isWritable = isWritable;
@@ -40,27 +39,27 @@ export class FilePort implements DiskFile {
   }
 
   writeSync(bytes: Uint8Array, position: number): void {
-    this.#check(true);
+    this.#assertUsable(true);
     invariant(
       bytes.length <= syncWriteBytesMax,
-      `${this.path}: a write of ${bytes.length} bytes would hold the loop; at most ${syncWriteBytesMax}`,
+      `${this.path}: a write of ${bytes.length} bytes would block the event loop; at most ${syncWriteBytesMax}`,
     );
-    const { disk, life } = this.#owner;
-    if (life.alive) disk.perform(this.#writing("disk.write-sync", bytes, position));
+    const { disk, incarnation } = this.#owner;
+    if (incarnation.alive) disk.perform(this.#writeEffect("disk.write-sync", bytes, position));
     this.#size = Math.max(this.#size, position + bytes.length);
   }
 
   async write(bytes: Uint8Array, position: number): Promise<void> {
-    this.#check(true);
-    await this.#change(this.#owner.disk.faults.writeMs, this.#writing("disk.write", bytes, position));
+    this.#assertUsable(true);
+    await this.#change(this.#owner.disk.faults.writeMs, this.#writeEffect("disk.write", bytes, position));
     this.#size = Math.max(this.#size, position + bytes.length);
   }
 
   async read(into: Uint8Array, position: number): Promise<number> {
-    this.#check(false);
-    const { disk, life } = this.#owner;
+    this.#assertUsable(false);
+    const { disk, incarnation } = this.#owner;
     return this.#run(() =>
-      disk.look(life, disk.faults.readMs, this.path, () => {
+      disk.query(incarnation, disk.faults.readMs, this.path, () => {
         if (disk.readFails() || !this.#content.canRead(into.length, position))
           throw new DiskError("unreadable", this.path, `the read of ${into.length} bytes at ${position} failed`);
         return this.#content.read(into, position);
@@ -69,16 +68,16 @@ export class FilePort implements DiskFile {
   }
 
   async truncate(length: number): Promise<void> {
-    this.#check(true);
+    this.#assertUsable(true);
     const { disk } = this.#owner;
     await this.#change(disk.faults.nameMs, {
       kind: "disk.truncate",
       path: this.path,
       value: length,
       apply: () => {
-        disk.mayRefuse("no-space", this.path);
+        disk.maybeFail("no-space", this.path);
         const growth = length - this.#content.size;
-        if (growth > 0) disk.claim(this.path, growth);
+        if (growth > 0) disk.requireSpace(this.path, growth);
         this.#grow(growth);
         this.#content.resize(disk.nextSequence(), length);
         this.#content.modifiedMs = this.#owner.wallMs();
@@ -88,7 +87,7 @@ export class FilePort implements DiskFile {
   }
 
   async sync(): Promise<void> {
-    this.#check(true);
+    this.#assertUsable(true);
     const { disk } = this.#owner;
     const upTo = disk.nextSequence();
     await this.#change(disk.faults.syncMs, {
@@ -100,9 +99,9 @@ export class FilePort implements DiskFile {
           this.#content.loseSync(upTo, disk.random);
           throw new DiskError("io", this.path, "the sync failed");
         }
-        if (disk.syncWantsRoom()) {
+        if (disk.syncRunsOutOfSpace()) {
           this.#content.loseSync(upTo, disk.random);
-          throw new DiskError("io", this.path, "the sync found no room", { wantsRoom: true });
+          throw new DiskError("io", this.path, "the sync ran out of space", { wantsRoom: true });
         }
         this.#content.sync(upTo);
       },
@@ -111,26 +110,26 @@ export class FilePort implements DiskFile {
   }
 
   async close(): Promise<void> {
-    this.#check(false);
+    this.#assertUsable(false);
     this.#isOpen = false;
-    const { disk, life, closed } = this.#owner;
-    if (!life.alive) return never();
+    const { disk, incarnation, closed } = this.#owner;
+    if (!incarnation.alive) return never();
     if (this.#running > 0) {
       await new Promise<void>((idle) => {
         this.#idle = idle;
       });
     }
     closed();
-    await disk.look(life, 0, "", () => {});
+    await disk.query(incarnation, 0, "", () => {});
   }
 
   #change(meanMs: number, effect: Effect<void>): Promise<void> {
-    return this.#run(() => this.#owner.disk.plan(this.#owner.life, meanMs, effect));
+    return this.#run(() => this.#owner.disk.schedule(this.#owner.incarnation, meanMs, effect));
   }
 
-  /** Makes a call that `close` waits for. */
+  /** Tracks a call so that `close` waits for it. */
   async #run<Value>(call: () => Promise<Value>): Promise<Value> {
-    if (!this.#owner.life.alive) return never();
+    if (!this.#owner.incarnation.alive) return never();
     this.#running++;
     try {
       return await call();
@@ -139,7 +138,7 @@ export class FilePort implements DiskFile {
     }
   }
 
-  #writing(kind: string, bytes: Uint8Array, position: number): Effect<void> {
+  #writeEffect(kind: string, bytes: Uint8Array, position: number): Effect<void> {
     return {
       kind,
       path: this.path,
@@ -149,14 +148,14 @@ export class FilePort implements DiskFile {
         const growth = position + bytes.length - this.#content.size;
         const missing = growth - (disk.capacityBytes - disk.usedBytes);
         if (growth > 0 && missing > 0) {
-          // A full disk takes some of what fits, and says so after that.
+          // A full disk applies a partial write before failing.
           const fits = Math.max(0, bytes.length - missing);
           this.#put(bytes.subarray(0, disk.random.below(fits + 1)), position);
-          disk.claim(this.path, growth);
+          disk.requireSpace(this.path, growth);
         }
-        if (growth > 0 && disk.refuses("no-space")) {
+        if (growth > 0 && disk.injectsError("no-space")) {
           this.#put(bytes.subarray(0, disk.random.below(bytes.length)), position);
-          throw new DiskError("no-space", this.path, "refused, as drawn");
+          throw new DiskError("no-space", this.path, "injected fault");
         }
         this.#put(bytes, position);
       },
@@ -173,10 +172,10 @@ export class FilePort implements DiskFile {
   }
 
   #grow(bytes: number): void {
-    if (this.#content.isNamed) this.#owner.disk.usedBytes += bytes;
+    if (this.#content.isLinked) this.#owner.disk.usedBytes += bytes;
   }
 
-  #check(writes: boolean): void {
+  #assertUsable(writes: boolean): void {
     if (!this.#isOpen) throw new InvariantError(`${this.path}: used after it was closed`);
     if (writes && !this.#isWritable) throw new InvariantError(`${this.path}: opened for reading only`);
   }

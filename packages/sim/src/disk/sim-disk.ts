@@ -1,16 +1,16 @@
-// One machine's disk: the tree of files, the effects on it, numbered, and what goes wrong with them. It outlives the processes
-// that use it; what they see of it is port.ts. Two deaths: a process dies (the cache lives) and the power goes (content.ts, folder.ts).
+// One machine's disk: the file tree, a numbered sequence of effects (mutations), and fault
+// injection. A process crash keeps the page cache; a power loss discards it.
 
 import { InvariantError } from "@varve/model";
 import { DiskError, type DiskErrorKind } from "@varve/runtime";
-import type { Death, Life } from "../life.ts";
+import type { Death, Incarnation } from "../incarnation.ts";
 import type { Random } from "../random.ts";
 import { quiet, type Scheduler } from "../scheduler.ts";
-import type { Content, PowerCut } from "./content.ts";
+import type { FileContent, PowerCut } from "./content.ts";
+import { Directory } from "./directory.ts";
 import { type DiskFaults, soundDisk } from "./faults.ts";
-import { Folder } from "./folder.ts";
 
-/** Where in an effect the machine dies: it has not begun, it is half done, or it is done and nobody was told. */
+/** When a crash hits an effect: before it, halfway, or after it but before the caller is notified. */
 export type Moment = "before" | "torn" | "after";
 
 export interface SimDiskOptions {
@@ -18,54 +18,54 @@ export interface SimDiskOptions {
   readonly scheduler: Scheduler;
   /** The node's name in the trace. */
   readonly name?: string;
-  /** Kills the process (and, at a power cut, calls `cutPower`) when an effect that `dieAt` named is reached. */
+  /** Crashes the machine at the effect chosen by `dieAt`. For a power loss it must call `cutPower`. */
   readonly die?: (death: Death) => void;
   readonly faults?: DiskFaults;
-  /** A disk of 1 TiB when not given. */
+  /** Default: 1 TiB. */
   readonly capacityBytes?: number;
   readonly openFilesMax?: number;
 }
 
-/** A change of the disk: what it does when it happens, and when it happens half. */
+/** One mutation of the disk. */
 export interface Effect<Value> {
   readonly kind: string;
   readonly path: string;
   /** Goes into the trace: a position, a length, or a hash of the content. */
   readonly value?: number;
   apply(): Value;
-  /** Half of it, for the machine that dies in its middle. */
+  /** Applies part of the effect, for a crash in the middle of it. */
   tear?(random: Random): void;
 }
 
-/** What a folder that stands still keeps from completing: what changes it, or reads of its files, too. */
-export type Held = "changes" | "all";
+/** What a stalled directory blocks: only mutations, or file reads too. */
+export type StallScope = "changes" | "all";
 
-/** An asynchronous change that a process has asked for and that has not happened. */
+/** An asynchronous effect that was requested and is not yet applied. */
 interface InFlight {
   readonly effect: Effect<unknown>;
 }
 
 const tebibyte = 1_099_511_627_776;
-/** What a new file or folder takes. */
+/** The free space needed to create a file or directory. */
 export const entryBytes = 64;
 
-/** The disk itself. */
+/** Outlives the processes that use it through port.ts. */
 export class SimDisk {
   readonly random: Random;
   readonly scheduler: Scheduler;
   readonly name: string;
   faults: DiskFaults;
-  /** May be lowered below what is used: then nothing can be written until something is removed. */
+  /** May be set below `usedBytes`; files then cannot grow until space is freed. */
   capacityBytes: number;
   openFilesMax: number;
-  readonly root: Folder = new Folder();
-  /** Bytes of all files that have a name. */
+  readonly root: Directory = new Directory();
+  /** Excludes unlinked files. */
   usedBytes = 0;
   /** Files that the process holds open. */
   openFiles = 0;
-  /** How many effects there have been. The next one has this number plus one. */
+  /** The number of effects so far. Ordinals start at 1. */
   effects = 0;
-  /** Tests may watch what happens to the disk: called with each effect when it happens, just before. */
+  /** A test hook, called just before each effect. */
   onEffect: ((ordinal: number, kind: string, path: string) => void) | undefined;
   readonly #die: (death: Death) => void;
   readonly #inFlight = new Set<InFlight>();
@@ -74,11 +74,11 @@ export class SimDisk {
   #sequence = 0;
   #hasStopped = false;
   #stalledUntilMs = 0;
-  #stalledFolder: { readonly path: string; readonly untilMs: number; readonly holds: Held } | undefined;
-  #doom: { readonly ordinal: number; readonly moment: Moment; readonly death: Death } | undefined;
+  #stalledDirectory: { readonly path: string; readonly untilMs: number; readonly scope: StallScope } | undefined;
+  #crashPoint: { readonly ordinal: number; readonly moment: Moment; readonly death: Death } | undefined;
   #failSyncOf: string | undefined;
-  #refused: { readonly kind: string; readonly path: string; readonly error: DiskErrorKind } | undefined;
-  #lockedBy: Life | undefined;
+  #nextFailure: { readonly kind: string; readonly path: string; readonly error: DiskErrorKind } | undefined;
+  #lockedBy: Incarnation | undefined;
 
   constructor(options: SimDiskOptions) {
     this.random = options.random.stream("cut");
@@ -92,14 +92,13 @@ export class SimDisk {
     this.#die = options.die ?? (() => {});
   }
 
-  /** A number for the next change. */
   nextSequence(): number {
     return ++this.#sequence;
   }
 
-  /** The machine dies at the effect with this number, counted from the disk's first. Replaces an earlier order. */
+  /** Schedules a crash at the effect with this ordinal, replacing any earlier one. */
   dieAt(ordinal: number, moment: Moment, death: Death): void {
-    this.#doom = { ordinal, moment, death };
+    this.#crashPoint = { ordinal, moment, death };
   }
 
   /** The next sync (of `path`, when given) fails, once. */
@@ -108,38 +107,38 @@ export class SimDisk {
   }
 
   /**
-   * The file system could not write its own journal: it changes nothing more, and what is read is as it was, until the machine starts
-   * anew from what is on the disk. Source: "Can applications recover from fsync failures?", USENIX ATC 2020 (ext4 becomes read-only, XFS
-   * shuts down, btrfs aborts).
+   * Models an aborted file system journal: read-only until the next power cycle. See "Can
+   * applications recover from fsync failures?", USENIX ATC 2020 (ext4 becomes read-only, XFS shuts
+   * down, btrfs aborts).
    */
   stop(): void {
     this.count("disk.fault.stopped");
     this.#hasStopped = true;
   }
 
-  /** Whether every change is refused until the power has gone. */
+  /** Whether mutations fail until the next power cycle. */
   get hasStopped(): boolean {
     return this.#hasStopped;
   }
 
-  /** The next effect of this kind on `path` is refused, once, and changes nothing. */
+  /** Fails the next effect of this kind on `path` without applying it. */
   refuseNext(kind: string, path: string, error: DiskErrorKind): void {
-    this.#refused = { kind, path, error };
+    this.#nextFailure = { kind, path, error };
   }
 
-  /** Nothing completes for so long. */
+  /** Blocks all asynchronous I/O for `durationMs`. */
   stall(durationMs: number): void {
     this.count("disk.fault.stall-all");
     this.#stalledUntilMs = Math.max(this.#stalledUntilMs, this.scheduler.nowMs + durationMs);
   }
 
-  /** No change in the folder at `path`, or of itself, completes for so long, or no read either; all else does. Replaces an earlier order. */
-  stallFolder(path: string, durationMs: number, holds: Held = "changes"): void {
+  /** Blocks I/O at or under `path` for `durationMs`, replacing any earlier directory stall. */
+  stallFolder(path: string, durationMs: number, scope: StallScope = "changes"): void {
     this.count("disk.fault.stall-folder");
-    this.#stalledFolder = { path, untilMs: this.scheduler.nowMs + durationMs, holds };
+    this.#stalledDirectory = { path, untilMs: this.scheduler.nowMs + durationMs, scope };
   }
 
-  /** The process is gone: what it had asked for and was not done happens or does not; what it had written stays. Its lock is free. */
+  /** Releases the lock, and applies, tears or drops each in-flight effect. The page cache survives. */
   processDied(): void {
     this.#lockedBy = undefined;
     for (const { effect } of this.#inFlight) {
@@ -157,7 +156,7 @@ export class SimDisk {
     this.openFiles = 0;
   }
 
-  /** The power goes: only what was synced is sure to stay. The process must be dead. */
+  /** Simulates a power loss: only synced data is sure to survive. The process must be dead. */
   cutPower(cut: PowerCut = "draw"): void {
     this.count("disk.fault.power-cut");
     this.#hasStopped = false;
@@ -165,7 +164,7 @@ export class SimDisk {
     this.usedBytes = this.root.bytes();
   }
 
-  /** Another, empty disk takes its place. The process must be dead. */
+  /** Swaps in an empty disk. The process must be dead. */
   replace(): void {
     this.count("disk.fault.replaced");
     for (const name of this.root.names()) this.root.set(this.nextSequence(), name, undefined);
@@ -179,26 +178,29 @@ export class SimDisk {
     return this.file(path).image(image);
   }
 
-  /** Turns one bit of a file, in the cache and on the disk. @param bit 0 to 7, the lowest is 0. */
+  /**
+   * Flips one bit, in the cache and on disk.
+   * @param bit 0 (lowest) to 7.
+   */
   flipBit(path: string, position: number, bit = 0): void {
     const byte = this.file(path).image("cached")[position] ?? this.file(path).image("durable")[position];
-    if (byte === undefined) throw new DiskError("io", path, `no byte ${position} to damage`);
+    if (byte === undefined) throw new DiskError("io", path, `no byte ${position} to corrupt`);
     this.overwrite(path, position, Uint8Array.of(byte ^ (1 << bit)), "disk.fault.bit-flip");
   }
 
-  /** The sector that holds this byte of a file cannot be read any more, until it is written as a whole. */
+  /** Makes the sector that holds this byte unreadable until it is fully overwritten. */
   spoil(path: string, position: number): void {
     this.count("disk.fault.bad-sector");
-    this.file(path).spoil(position);
+    this.file(path).markBadSector(position);
   }
 
-  /** Puts other bytes into a file, in the cache and on the disk: a lost, a stale or a misdirected write. Does not lengthen it. */
+  /** Corrupts a file in the cache and on disk, like a lost or misdirected write. Keeps its length. */
   overwrite(path: string, position: number, bytes: Uint8Array, fault = "disk.fault.overwrite"): void {
     this.count(fault);
     this.file(path).overwrite(position, bytes);
   }
 
-  /** Cuts or lengthens a file, in the cache and on the disk. */
+  /** Truncates or extends a file, in the cache and on disk. */
   overwriteLength(path: string, length: number): void {
     this.count("disk.fault.length");
     const file = this.file(path);
@@ -207,27 +209,30 @@ export class SimDisk {
   }
 
   /** @throws {DiskError} not-found. */
-  file(path: string): Content {
+  file(path: string): FileContent {
     const { folder, name } = this.resolve(path);
     const entry = folder.get(name);
     if (entry === undefined) throw new DiskError("not-found", path, "no such file");
-    if (entry instanceof Folder) throw new DiskError("io", path, "is a folder");
+    if (entry instanceof Directory) throw new DiskError("io", path, "is a directory");
     return entry;
   }
 
   /** @param path "" is the root. @throws {DiskError} not-found. */
-  folder(path: string): Folder {
+  folder(path: string): Directory {
     return path === "" ? this.root : this.#descend(path, namesOf(path));
   }
 
-  /** Folder and last name of a path. @throws {DiskError} not-found, when the folder is missing. */
-  resolve(path: string): { readonly folder: Folder; readonly name: string } {
+  /**
+   * Splits a path into parent and base name.
+   * @throws {DiskError} not-found if the parent is missing.
+   */
+  resolve(path: string): { readonly folder: Directory; readonly name: string } {
     const names = namesOf(path);
     return { folder: this.#descend(path, names.slice(0, -1)), name: names.at(-1) as string };
   }
 
   /** @throws {DiskError} no-space when `bytes` more do not fit. */
-  claim(path: string, bytes: number): void {
+  requireSpace(path: string, bytes: number): void {
     if (bytes > this.capacityBytes - this.usedBytes) {
       this.count("disk.fault.full");
       throw new DiskError("no-space", path, `no space for ${bytes} more bytes, ${this.usedBytes} of ${this.capacityBytes} are used`);
@@ -235,82 +240,82 @@ export class SimDisk {
   }
 
   /** @throws {DiskError} locked. */
-  lock(life: Life): void {
+  lock(incarnation: Incarnation): void {
     if (this.#lockedBy?.alive) throw new DiskError("locked", "", "another process holds this data directory");
-    this.#lockedBy = life;
+    this.#lockedBy = incarnation;
   }
 
-  unlock(life: Life): void {
-    if (this.#lockedBy === life) this.#lockedBy = undefined;
+  unlock(incarnation: Incarnation): void {
+    if (this.#lockedBy === incarnation) this.#lockedBy = undefined;
   }
 
-  /** Does `effect` now, unless the machine dies at it. */
+  /** Applies `effect` now, unless a crash is scheduled at it. */
   perform<Value>(effect: Effect<Value>): Value | undefined {
     const ordinal = ++this.effects;
     this.onEffect?.(ordinal, effect.kind, effect.path);
     this.scheduler.trace.event(this.scheduler.nowMs, effect.kind, this.name, effect.path, effect.value);
-    const doom = this.#doom;
-    if (doom?.ordinal !== ordinal) return this.#apply(effect);
-    this.#doom = undefined;
+    const crashPoint = this.#crashPoint;
+    if (crashPoint?.ordinal !== ordinal) return this.#apply(effect);
+    this.#crashPoint = undefined;
     try {
-      if (doom.moment === "after") this.#apply(effect);
-      if (doom.moment === "torn") effect.tear?.(this.random);
+      if (crashPoint.moment === "after") this.#apply(effect);
+      if (crashPoint.moment === "torn") effect.tear?.(this.random);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
     }
-    this.count(`disk.death.${doom.death}`);
-    this.#die(doom.death);
+    this.count(`disk.death.${crashPoint.death}`);
+    this.#die(crashPoint.death);
     return undefined;
   }
 
-  /** Does `effect` when `meanMs` have passed, more or less, and gives its outcome to the process if that lives. */
-  plan<Value>(life: Life, meanMs: number, effect: Effect<Value>): Promise<Value> {
+  /** Applies `effect` after a random latency. Settles only if the process is still alive. */
+  schedule<Value>(incarnation: Incarnation, meanMs: number, effect: Effect<Value>): Promise<Value> {
     const inFlight: InFlight = { effect };
     this.#inFlight.add(inFlight);
     const act = () => {
       this.#inFlight.delete(inFlight);
       return this.perform(effect) as Value;
     };
-    return this.#later(life, meanMs, act, () => this.#stalledUntilOf(effect.path, "changes"));
+    return this.#afterLatency(incarnation, meanMs, act, () => this.#stalledUntilOf(effect.path, "changes"));
   }
 
   /**
-   * As `plan`, for what changes nothing on the disk: it has no number, and is forgotten when the process dies.
-   * @param path what must come from the disk itself; empty for what the kernel remembers.
+   * Like `schedule`, for a read-only operation, which has no ordinal and is dropped by a crash.
+   * @param path the file to read from the device; empty if the kernel has the result cached.
    */
-  look<Value>(life: Life, meanMs: number, path: string, look: () => Value): Promise<Value> {
-    return this.#later(life, meanMs, look, () => this.#stalledUntilOf(path, "all"));
+  query<Value>(incarnation: Incarnation, meanMs: number, path: string, query: () => Value): Promise<Value> {
+    return this.#afterLatency(incarnation, meanMs, query, () => this.#stalledUntilOf(path, "all"));
   }
 
-  /** Whether the sync of `path` that is about to happen fails. */
+  /** Decides whether this fsync fails. */
   syncFails(path: string): boolean {
-    const ordered = this.#failSyncOf !== undefined && (this.#failSyncOf === "" || this.#failSyncOf === path);
-    if (ordered) this.#failSyncOf = undefined;
-    if (!ordered && !this.#faultDraws.chance(this.faults.syncFails)) return false;
+    const isForced = this.#failSyncOf !== undefined && (this.#failSyncOf === "" || this.#failSyncOf === path);
+    if (isForced) this.#failSyncOf = undefined;
+    if (!isForced && !this.#faultDraws.chance(this.faults.syncFails)) return false;
     this.count("disk.fault.sync-failed");
     return true;
   }
 
-  /** Whether the read that is about to happen fails. */
+  /** Decides whether this read fails. */
   readFails(): boolean {
     if (!this.#faultDraws.chance(this.faults.readFails)) return false;
     this.count("disk.fault.read-failed");
     return true;
   }
 
-  /** Whether the sync of a file that is about to happen finds no room for what was written. */
-  syncWantsRoom(): boolean {
-    return this.#happens(this.faults.syncWantsRoom, "disk.fault.sync-wants-room");
+  /** Decides whether this fsync fails with ENOSPC. */
+  syncRunsOutOfSpace(): boolean {
+    return this.#drawFault(this.faults.syncWantsRoom, "disk.fault.sync-wants-room");
   }
 
-  /** Whether the operating system refuses what the disk could do. */
-  refuses(kind: "no-space" | "too-many-files"): boolean {
-    return this.#happens(kind === "no-space" ? this.faults.noSpace : this.faults.tooManyFiles, `disk.fault.refused-${kind}`);
+  /** Decides whether to inject ENOSPC or EMFILE. */
+  injectsError(kind: "no-space" | "too-many-files"): boolean {
+    return this.#drawFault(kind === "no-space" ? this.faults.noSpace : this.faults.tooManyFiles, `disk.fault.refused-${kind}`);
   }
 
-  /** @throws {DiskError} when it does. */
-  mayRefuse(kind: "no-space" | "too-many-files", path: string): void {
-    if (this.refuses(kind)) throw new DiskError(kind, path, "refused, as drawn");
+  /** @throws {DiskError} if the fault is injected. */
+  maybeFail(kind: "no-space" | "too-many-files", path: string): void {
+    if (this.injectsError(kind)) throw new DiskError(kind, path, "injected fault");
   }
 
   count(fault: string): void {
@@ -319,36 +324,36 @@ export class SimDisk {
 
   #apply<Value>(effect: Effect<Value>): Value {
     if (this.#hasStopped) throw new DiskError("io", effect.path, "the file system has stopped");
-    const refused = this.#refused;
+    const refused = this.#nextFailure;
     if (refused?.kind === effect.kind && refused.path === effect.path) {
-      this.#refused = undefined;
+      this.#nextFailure = undefined;
       this.count("disk.fault.refused");
       throw new DiskError(refused.error, effect.path, `${effect.kind} is refused`);
     }
     return effect.apply();
   }
 
-  #happens(probability: number, fault: string): boolean {
-    // Without a draw where there is nothing to draw: what a disk that refuses nothing does from its seed stays the same.
+  #drawFault(probability: number, fault: string): boolean {
+    // A disabled fault consumes no randomness, so it does not change a seed's run.
     if (probability === 0 || !this.#faultDraws.chance(probability)) return false;
     this.count(fault);
     return true;
   }
 
-  #descend(path: string, names: readonly string[]): Folder {
+  #descend(path: string, names: readonly string[]): Directory {
     let folder = this.root;
     for (const name of names) {
       const entry = folder.get(name);
-      if (!(entry instanceof Folder)) throw new DiskError("not-found", path, "no such folder");
+      if (!(entry instanceof Directory)) throw new DiskError("not-found", path, "no such directory");
       folder = entry;
     }
     return folder;
   }
 
-  #later<Value>(life: Life, meanMs: number, act: () => Value, stalledUntilMs: () => number): Promise<Value> {
+  #afterLatency<Value>(incarnation: Incarnation, meanMs: number, act: () => Value, stalledUntilMs: () => number): Promise<Value> {
     return new Promise((resolve, reject) => {
       const attempt = (): unknown => {
-        if (!life.alive) return quiet;
+        if (!incarnation.alive) return quiet;
         const stuckMs = stalledUntilMs() - this.scheduler.nowMs;
         if (stuckMs > 0) {
           this.scheduler.after(stuckMs + this.#latencyMs(meanMs), attempt);
@@ -360,16 +365,16 @@ export class SimDisk {
         } catch (error) {
           outcome = { error };
         }
-        return life.deliver(() => ("error" in outcome ? reject(outcome.error) : resolve(outcome.value)));
+        return incarnation.deliver(() => ("error" in outcome ? reject(outcome.error) : resolve(outcome.value)));
       };
       this.scheduler.after(this.#latencyMs(meanMs), attempt);
     });
   }
 
-  /** @param heldBy what must be held for `path` to wait. */
-  #stalledUntilOf(path: string, heldBy: Held): number {
-    const folder = this.#stalledFolder;
-    const isHeld = folder !== undefined && (heldBy === "changes" || folder.holds === "all");
+  /** @param heldBy the narrowest stall scope that blocks this operation. */
+  #stalledUntilOf(path: string, heldBy: StallScope): number {
+    const folder = this.#stalledDirectory;
+    const isHeld = folder !== undefined && (heldBy === "changes" || folder.scope === "all");
     const isInside = isHeld && (path === folder.path || path.startsWith(`${folder.path}/`));
     return isInside ? Math.max(this.#stalledUntilMs, folder.untilMs) : this.#stalledUntilMs;
   }

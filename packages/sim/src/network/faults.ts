@@ -1,33 +1,33 @@
-// What a network does wrong, how long it takes and how much it holds: rates, means and sizes, drawn per seed or set by a test.
+// Network fault rates, latencies and buffer sizes, drawn from the seed or set by a test.
 
 import type { Random } from "../random.ts";
 
-/** Rates are probabilities per packet unless they say otherwise; times are milliseconds of the world. */
+/** Rates are probabilities per packet unless noted. Times are simulated milliseconds. */
 export interface NetworkFaults {
   readonly lossRate: number;
   readonly duplicateRate: number;
-  /** One way, between two nodes: at least `delayMsMin`, and exponential above it. */
+  /** One-way latency is `delayMsMin` plus an exponential delay with mean `delayMsMean`. */
   readonly delayMsMin: number;
   readonly delayMsMean: number;
   /** The connection that carries the packet breaks. */
   readonly breakRate: number;
-  /** The wire holds everything back for `clogMs` on average. */
+  /** The link delays all packets for `clogMs` on average. */
   readonly clogRate: number;
   readonly clogMs: number;
   /** Per attempt: a connection is refused. */
   readonly refuseRate: number;
-  /** Of a wire, one way. */
+  /** Link bandwidth in each direction. */
   readonly bytesPerMs: number;
   readonly packetBytesMax: number;
-  /** What a connection holds that the other side has not acknowledged. */
+  /** The limit on a connection's unacknowledged bytes. */
   readonly windowBytes: number;
-  /** What a stream's receiver takes before its owner has. */
+  /** The receive window of a message stream or TCP socket. */
   readonly streamWindowBytes: number;
-  /** From here on a `write` says that there is no room. */
+  /** The buffered bytes at which a stream's `write` returns false. */
   readonly streamBufferBytes: number;
 }
 
-/** A fast network that does nothing wrong. */
+/** A fast network without faults. */
 export const soundNetwork: NetworkFaults = {
   lossRate: 0,
   duplicateRate: 0,
@@ -44,7 +44,7 @@ export const soundNetwork: NetworkFaults = {
   streamBufferBytes: 262_144,
 };
 
-/** Any network that a cluster must live with. Source of the ranges: correctness.md 4.8. */
+/** Draws network conditions that a cluster must tolerate. */
 export function drawNetworkFaults(random: Random): NetworkFaults {
   return {
     lossRate: random.pick([0, 0, 0.001, 0.01, 0.1]),

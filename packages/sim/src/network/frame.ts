@@ -1,11 +1,11 @@
-// What the two sides of a connection say to each other, in the manner of HTTP/2. A frame's `bytes` are what it takes on the wire.
+// The frames of a simulated connection, modelled on HTTP/2. `bytes` is a frame's size on the wire.
 
 import type { StreamStatus } from "@varve/runtime";
 
-/** `stream` numbers a stream within its connection. */
+/** `stream` is the stream's ID within its connection. */
 export type Frame = { readonly bytes: number } & (
   | { readonly kind: "open"; readonly stream: number; readonly method: string }
-  /** `length` more bytes of `message`. The bytes travel with the last part; the sender keeps no reference to them. */
+  /** The next `length` bytes of `message`, which the receiver owns after the last part. */
   | {
       readonly kind: "data";
       readonly stream: number;
@@ -17,18 +17,18 @@ export type Frame = { readonly bytes: number } & (
   | { readonly kind: "end"; readonly stream: number }
   | { readonly kind: "status"; readonly stream: number; readonly status: StreamStatus }
   | { readonly kind: "cancel"; readonly stream: number }
-  /** The receiver takes so many bytes more. */
+  /** A window update: the receiver accepts `credit` more bytes. */
   | { readonly kind: "credit"; readonly stream: number; readonly credit: number }
   | { readonly kind: "ping" }
   | { readonly kind: "pong" }
-  /** The listener takes no new streams on this connection. */
+  /** The listener accepts no new streams on this connection. */
   | { readonly kind: "go-away" }
   | { readonly kind: "close" }
 );
 
 /** A frame without content. Source: RFC 9113, 4.1. */
 export const frameHeaderBytes = 9;
-/** Of a message's first frame. Source: gRPC over HTTP/2, length-prefixed message. */
+/** The gRPC length prefix, counted in a message's first frame. */
 export const messageHeaderBytes = 5;
-/** The most bytes of a message in one frame. Source: RFC 9113, SETTINGS_MAX_FRAME_SIZE. */
+/** The largest frame payload. Source: RFC 9113, SETTINGS_MAX_FRAME_SIZE. */
 export const dataBytesMax = 16_384;

@@ -1,8 +1,8 @@
-// One listening address: the connections that came to it, and the streams that it shows to its owner.
+// The simulated `MessageListener`: accepts streams, and drains its connections on close.
 
 import type { IncomingStream, ListenOptions, MessageListener, StreamEvents, StreamStatus } from "@varve/runtime";
-import { type Life, never } from "../life.ts";
-import type { Planned } from "../scheduler.ts";
+import { type Incarnation, never } from "../incarnation.ts";
+import type { ScheduledEvent } from "../scheduler.ts";
 import type { Side, SideOwner } from "./side.ts";
 
 const shutDown: StreamStatus = { status: "UNAVAILABLE", message: "the server is shutting down" };
@@ -11,19 +11,19 @@ export type Accept = (stream: IncomingStream) => StreamEvents | StreamStatus;
 
 export class Listener implements MessageListener, SideOwner {
   readonly address: string;
-  readonly life: Life;
+  readonly incarnation: Incarnation;
   readonly options: ListenOptions;
   readonly #accept: Accept;
-  /** Gives the address back. */
+  /** Unbinds the address. */
   readonly #release: () => void;
   readonly #sides = new Set<Side>();
-  #isTaking = true;
-  #closed: (() => void)[] = [];
-  #grace: Planned | undefined;
+  #isAccepting = true;
+  #closeWaiters: (() => void)[] = [];
+  #graceTimer: ScheduledEvent | undefined;
 
-  constructor(address: string, life: Life, options: ListenOptions, accept: Accept, release: () => void) {
+  constructor(address: string, incarnation: Incarnation, options: ListenOptions, accept: Accept, release: () => void) {
     this.address = address;
-    this.life = life;
+    this.incarnation = incarnation;
     this.options = options;
     this.#accept = accept;
     this.#release = release;
@@ -33,22 +33,22 @@ export class Listener implements MessageListener, SideOwner {
     return this.options.messageBytesMax;
   }
 
-  /** A connection has come. */
+  /** Registers an accepted connection. */
   add(side: Side): void {
     this.#sides.add(side);
   }
 
   accept(stream: IncomingStream): StreamEvents | StreamStatus {
-    if (!this.#isTaking) return shutDown;
+    if (!this.#isAccepting) return shutDown;
     if (!this.options.methods.includes(stream.method)) return { status: "UNIMPLEMENTED", message: `${stream.method}: no such method here` };
     return this.#accept(stream);
   }
 
-  wentAway(): void {}
+  receivedGoAway(): void {}
 
   streamEnded(): void {
-    // Its last frame is on its way to the pipe yet.
-    if (!this.#isTaking) this.#closeSoon();
+    // Deferred, because the stream's last frame has not reached the pipe yet.
+    if (!this.#isAccepting) this.#closeSoon();
   }
 
   lost(side: Side): void {
@@ -57,32 +57,32 @@ export class Listener implements MessageListener, SideOwner {
   }
 
   close(graceMs: number): Promise<void> {
-    if (!this.life.alive) return never();
-    if (this.#isTaking) {
-      this.#isTaking = false;
+    if (!this.incarnation.alive) return never();
+    if (this.#isAccepting) {
+      this.#isAccepting = false;
       this.#release();
       for (const side of this.#sides) side.goAway();
-      this.#grace = this.life.scheduler.after(graceMs, () =>
-        this.life.deliver(() => {
+      this.#graceTimer = this.incarnation.scheduler.after(graceMs, () =>
+        this.incarnation.deliver(() => {
           for (const side of [...this.#sides]) side.close(shutDown);
           this.#closeWhenDone();
         }),
       );
     }
     return new Promise((resolve) => {
-      this.#closed.push(resolve);
+      this.#closeWaiters.push(resolve);
       this.#closeSoon();
     });
   }
 
   #closeSoon(): void {
-    this.life.scheduler.after(0, () => this.life.deliver(() => this.#closeWhenDone()));
+    this.incarnation.scheduler.after(0, () => this.incarnation.deliver(() => this.#closeWhenDone()));
   }
 
   #closeWhenDone(): void {
-    if (this.#isTaking || [...this.#sides].some((side) => side.streams > 0)) return;
-    this.#grace?.cancel();
+    if (this.#isAccepting || [...this.#sides].some((side) => side.streams > 0)) return;
+    this.#graceTimer?.cancel();
     for (const side of [...this.#sides]) side.close(shutDown);
-    for (const resolve of this.#closed.splice(0)) resolve();
+    for (const resolve of this.#closeWaiters.splice(0)) resolve();
   }
 }

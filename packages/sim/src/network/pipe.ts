@@ -1,61 +1,67 @@
-// One direction of a connection: a small TCP. Frames go in whole, leave cut into packets, and come out whole and in order,
-// whatever the wires do to the packets. It knows no streams: see side.ts, which also notices when nothing comes any more.
+// One direction of a connection: a minimal TCP. It splits frames into packets, retransmits lost
+// ones, and delivers whole frames in order. Keepalive is left to the endpoints.
 
-import { type Planned, quiet } from "../scheduler.ts";
-import type { Wires } from "./wires.ts";
+import { quiet, type ScheduledEvent } from "../scheduler.ts";
+import type { Links } from "./links.ts";
 
 const ackBytes = 40;
-/** Until a packet that was not acknowledged is sent again; doubles up to the second. Source: Linux, TCP_RTO_MIN. */
+/** The retransmission timeout doubles between these bounds. Source: Linux, TCP_RTO_MIN. */
 const resendMsMin = 200;
 const resendMsMax = 3_000;
-/** So often a packet is sent again before the sender gives up in silence. Source: Linux, tcp_retries2. */
+/** Retransmissions before the sender silently gives up. Source: Linux, tcp_retries2. */
 const resendsMax = 15;
-/** So many acknowledgements that acknowledge nothing new mean a loss. Source: RFC 5681. */
-const repeatedAcksMax = 3;
+/** Duplicate acks that trigger a fast retransmit. Source: RFC 5681. */
+const duplicateAcksMax = 3;
 
 /** The two ends of a pipe. */
 export interface PipeEnds<Frame> {
   readonly from: string;
   readonly to: string;
-  /** The next frame to send, asked for when there is room. */
+  /** Supplies the next frame when the send window has space. */
   next(): Frame | undefined;
-  /** Frames that have come, in order. @returns what an event returns. */
+  /**
+   * Receives complete frames in order.
+   * @returns the scheduler event's result; see `quiet`.
+   */
   received(frames: readonly Frame[]): unknown;
-  /** A packet has come, in whatever order: the receiver may be gone. @returns whether it is still there to take it. */
+  /**
+   * Called for every arriving packet.
+   * @returns false to drop it because the receiver is gone.
+   */
   arrived(): boolean;
 }
 
-interface Sent {
+interface Packet {
   readonly start: number;
   readonly end: number;
 }
 
 export class Pipe<Frame extends { readonly bytes: number }> {
-  readonly #wires: Wires;
+  readonly #links: Links;
   readonly #ends: PipeEnds<Frame>;
-  /** Frames that have not wholly arrived, with the position after their last byte. */
+  /** Undelivered frames, each with its exclusive end position. */
   readonly #frames: { readonly end: number; readonly frame: Frame }[] = [];
   #framesEnd = 0;
   #sentEnd = 0;
   #ackedEnd = 0;
-  readonly #unacked: Sent[] = [];
-  #repeatedAcks = 0;
+  readonly #unacked: Packet[] = [];
+  #duplicateAcks = 0;
   #resendMs = resendMsMin;
   #resends = 0;
-  #resend: Planned | undefined;
+  #resend: ScheduledEvent | undefined;
   #receivedEnd = 0;
-  readonly #early: Sent[] = [];
+  readonly #outOfOrder: Packet[] = [];
   #isOpen = true;
   #isSending = true;
   #breakAt = Number.POSITIVE_INFINITY;
-  #broke: () => void = () => {};
+  #onBreak: () => void = () => {};
 
-  constructor(wires: Wires, ends: PipeEnds<Frame>) {
-    this.#wires = wires;
+  constructor(links: Links, ends: PipeEnds<Frame>) {
+    this.#links = links;
     this.#ends = ends;
   }
 
-  /** Nothing goes in or comes out any more. */
+  /** Stops sending and drops packets in flight. */
   close(): void {
     this.#isOpen = false;
     this.#resend?.cancel();
@@ -63,22 +69,22 @@ export class Pipe<Frame extends { readonly bytes: number }> {
     this.#unacked.length = 0;
   }
 
-  /** The sender is gone: nothing more goes in, and nothing is sent again; what is on its way arrives. */
+  /** Stops sending and retransmitting. Packets in flight still arrive. */
   abandon(): void {
     this.#isSending = false;
     this.#resend?.cancel();
   }
 
-  /** Calls `broke` as soon as so many more bytes have arrived, and lets none after them through. */
-  breakAfter(bytes: number, broke: () => void): void {
+  /** Calls `onBreak` once `bytes` more have arrived, and delivers nothing further. */
+  breakAfter(bytes: number, onBreak: () => void): void {
     this.#breakAt = this.#receivedEnd + bytes;
-    this.#broke = broke;
+    this.#onBreak = onBreak;
   }
 
-  /** Takes frames while there is room, and sends what can be sent. */
+  /** Pulls and sends frames until the send window is full. */
   pump(): void {
     if (!this.#isOpen || !this.#isSending) return;
-    const { windowBytes } = this.#wires.faults;
+    const { windowBytes } = this.#links.faults;
     while (this.#framesEnd - this.#ackedEnd < windowBytes) {
       const frame = this.#ends.next();
       if (frame === undefined) break;
@@ -92,21 +98,21 @@ export class Pipe<Frame extends { readonly bytes: number }> {
       this.#unacked.push(sent);
       this.#send(sent);
     }
-    if (this.#unacked.length > 0 && this.#resend === undefined) this.#planResend();
+    if (this.#unacked.length > 0 && this.#resend === undefined) this.#scheduleResend();
   }
 
   #drawPacketBytes(): number {
-    const { packetBytesMax } = this.#wires.faults;
-    const random = this.#wires.randomOf(this.#ends.from, this.#ends.to);
+    const { packetBytesMax } = this.#links.faults;
+    const random = this.#links.randomOf(this.#ends.from, this.#ends.to);
     return random.chance(0.5) ? packetBytesMax : random.integer(1, packetBytesMax);
   }
 
-  #send({ start, end }: Sent): void {
-    this.#wires.send(this.#ends.from, this.#ends.to, ackBytes + end - start, () => this.#arrive(start, end));
+  #send({ start, end }: Packet): void {
+    this.#links.send(this.#ends.from, this.#ends.to, ackBytes + end - start, () => this.#arrive(start, end));
   }
 
-  #planResend(): void {
-    this.#resend = this.#wires.scheduler.after(this.#resendMs, () => {
+  #scheduleResend(): void {
+    this.#resend = this.#links.scheduler.after(this.#resendMs, () => {
       this.#resend = undefined;
       const first = this.#unacked[0];
       if (first === undefined) return quiet;
@@ -114,43 +120,43 @@ export class Pipe<Frame extends { readonly bytes: number }> {
         this.abandon();
         return quiet;
       }
-      this.#wires.scheduler.trace.count("network.resent");
+      this.#links.scheduler.trace.count("network.resent");
       this.#resendMs = Math.min(resendMsMax, 2 * this.#resendMs);
       this.#send(first);
-      this.#planResend();
+      this.#scheduleResend();
       return quiet;
     });
   }
 
   #arrive(start: number, end: number): unknown {
-    const { scheduler } = this.#wires;
+    const { scheduler } = this.#links;
     if (!this.#isOpen) return quiet;
     scheduler.trace.event(scheduler.nowMs, "network.packet", this.#ends.to, this.#ends.from, end);
     if (!this.#ends.arrived()) return quiet;
     if (end <= this.#receivedEnd) scheduler.trace.count("network.fault.repeat-discarded");
     else if (start > this.#receivedEnd) {
       scheduler.trace.count("network.fault.reordered");
-      this.#early.push({ start, end });
+      this.#outOfOrder.push({ start, end });
     } else this.#advance(end);
     if (this.#receivedEnd >= this.#breakAt) {
-      this.#broke();
+      this.#onBreak();
       return quiet;
     }
     const acked = this.#receivedEnd;
-    this.#wires.send(this.#ends.to, this.#ends.from, ackBytes, () => this.#acknowledge(acked));
+    this.#links.send(this.#ends.to, this.#ends.from, ackBytes, () => this.#acknowledge(acked));
     return this.#deliver();
   }
 
   #advance(end: number): void {
     this.#receivedEnd = Math.min(end, this.#breakAt);
-    for (let at = 0; at < this.#early.length; ) {
-      const early = this.#early[at] as Sent;
-      if (early.start > this.#receivedEnd) {
+    for (let at = 0; at < this.#outOfOrder.length; ) {
+      const packet = this.#outOfOrder[at] as Packet;
+      if (packet.start > this.#receivedEnd) {
         at++;
         continue;
       }
-      this.#receivedEnd = Math.min(this.#breakAt, Math.max(this.#receivedEnd, early.end));
-      this.#early.splice(at, 1);
+      this.#receivedEnd = Math.min(this.#breakAt, Math.max(this.#receivedEnd, packet.end));
+      this.#outOfOrder.splice(at, 1);
       at = 0;
     }
   }
@@ -166,16 +172,16 @@ export class Pipe<Frame extends { readonly bytes: number }> {
     if (!this.#isOpen || !this.#isSending) return quiet;
     if (end > this.#ackedEnd) {
       this.#ackedEnd = end;
-      this.#repeatedAcks = 0;
+      this.#duplicateAcks = 0;
       this.#resends = 0;
       this.#resendMs = resendMsMin;
-      while (this.#unacked.length > 0 && (this.#unacked[0] as Sent).end <= end) this.#unacked.shift();
+      while (this.#unacked.length > 0 && (this.#unacked[0] as Packet).end <= end) this.#unacked.shift();
       this.#resend?.cancel();
       this.#resend = undefined;
       this.pump();
-    } else if (this.#unacked.length > 0 && ++this.#repeatedAcks === repeatedAcksMax) {
-      this.#wires.scheduler.trace.count("network.resent");
-      this.#send(this.#unacked[0] as Sent);
+    } else if (this.#unacked.length > 0 && ++this.#duplicateAcks === duplicateAcksMax) {
+      this.#links.scheduler.trace.count("network.resent");
+      this.#send(this.#unacked[0] as Packet);
     }
     return quiet;
   }

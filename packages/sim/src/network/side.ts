@@ -1,35 +1,37 @@
-// One side of a connection: its streams, in turn, over one pipe each way, and the pings that notice when the other side is gone.
-// How a connection comes about is sim-network.ts; who takes its streams is listener.ts, who opens them caller.ts.
+// One side of a message connection. It multiplexes streams round-robin over a pipe in each
+// direction, and pings to detect a dead peer.
 
 import type { StreamEvents, StreamStatus } from "@varve/runtime";
-import type { Life } from "../life.ts";
+import type { Incarnation } from "../incarnation.ts";
 import type { Random } from "../random.ts";
-import { type Planned, quiet } from "../scheduler.ts";
+import { quiet, type ScheduledEvent } from "../scheduler.ts";
 import { type Frame, frameHeaderBytes } from "./frame.ts";
+import type { Links } from "./links.ts";
 import { Pipe } from "./pipe.ts";
 import { type Carrier, SimStream } from "./stream.ts";
-import type { Wires } from "./wires.ts";
 
-/** A ping goes out after half of it; when it is unanswered and no frame has come for all of it, the connection is lost. */
+/** A ping is sent after half this time. The connection fails if no frame arrives for all of it. */
 const silenceMsMaxDefault = 20_000;
 export const resetBytes = 40;
-/** How often a message that is on its way comes through a pause. */
+/** The probability that one in-flight message is delivered despite a pause. */
 const slipRate = 0.25;
-/** How long it takes, on average, until a side hears that its connection broke. */
+/** The mean delay before an endpoint notices a broken connection. */
 export const breakNoticeMsMean = 5;
 
-/** Who answers a side's streams, and hears of its end. */
+/** The listener or client connection that owns a side. */
 export interface SideOwner {
   readonly messageBytesMax: number;
   /** See `ConnectOptions`. */
   readonly silenceMsMax?: number | undefined;
-  /** A stream that the other side has opened. @returns who is told of it, or the status that refuses it. */
+  /**
+   * The peer opened a stream.
+   * @returns its event handlers, or a status to reject it.
+   */
   accept(stream: SimStream): StreamEvents | StreamStatus;
-  /** The other side takes no new streams. */
-  wentAway(): void;
-  /** One stream less. */
+  /** The peer sent GOAWAY. */
+  receivedGoAway(): void;
   streamEnded(): void;
-  /** The side is down, with all of its streams. */
+  /** The connection and all its streams have closed. */
   lost(side: Side): void;
 }
 
@@ -37,35 +39,34 @@ export interface SideOwner {
 export interface Host {
   readonly name: string;
   readonly isPowered: boolean;
-  /** Its ends of connections. */
   readonly sides: Set<Side>;
 }
 
 export interface SideOptions {
-  readonly role: "caller" | "answerer";
-  readonly life: Life;
+  readonly role: "client" | "server";
+  readonly incarnation: Incarnation;
   readonly host: Host;
   readonly owner: SideOwner;
   readonly peer: string;
-  /** How many streams the other side takes at once. */
+  /** The peer's limit on concurrent streams. */
   readonly streamsMax: number;
 }
 
 export class Side implements Carrier {
-  readonly life: Life;
-  readonly role: "caller" | "answerer";
-  /** Names the connection to the owner of the side. */
+  readonly incarnation: Incarnation;
+  readonly role: "client" | "server";
+  /** The remote address. */
   readonly peer: string;
-  readonly #wires: Wires;
+  readonly #links: Links;
   readonly #host: Host;
   readonly #owner: SideOwner;
   readonly #streamsMax: number;
-  /** Agreed when the connection begins: two ends that count by different windows would wait for each other. */
+  /** Fixed at connect time, because sides with different windows could deadlock. */
   readonly streamWindowBytes: number;
   readonly #streams = new Map<number, SimStream>();
-  /** Streams that wait for another one to end. */
+  /** Streams waiting because of `#streamsMax`. */
   readonly #queued: SimStream[] = [];
-  readonly #urgent: Frame[] = [];
+  readonly #controlFrames: Frame[] = [];
   readonly #ready: SimStream[] = [];
   #lastNumber = 0;
   #isUp = true;
@@ -73,20 +74,20 @@ export class Side implements Carrier {
   #out: Pipe<Frame> | undefined;
   #in: Pipe<Frame> | undefined;
   #other: Side | undefined;
-  #keepalive: Planned | undefined;
+  #keepalive: ScheduledEvent | undefined;
   #awaitsPong = false;
-  #heardMs = Number.NEGATIVE_INFINITY;
+  #lastReceivedMs = Number.NEGATIVE_INFINITY;
   receivedBytes = 0;
 
-  constructor(wires: Wires, options: SideOptions) {
-    this.#wires = wires;
-    this.life = options.life;
+  constructor(links: Links, options: SideOptions) {
+    this.#links = links;
+    this.incarnation = options.incarnation;
     this.#host = options.host;
     this.peer = options.peer;
     this.#owner = options.owner;
     this.role = options.role;
     this.#streamsMax = options.streamsMax;
-    this.streamWindowBytes = wires.faults.streamWindowBytes;
+    this.streamWindowBytes = links.faults.streamWindowBytes;
   }
 
   get isUp(): boolean {
@@ -102,35 +103,35 @@ export class Side implements Carrier {
   }
 
   get streamBufferBytes(): number {
-    return this.#wires.faults.streamBufferBytes;
+    return this.#links.faults.streamBufferBytes;
   }
 
-  /** Makes two sides one connection. */
-  static join(wires: Wires, caller: Side, answerer: Side): void {
+  /** Connects two sides. */
+  static join(links: Links, client: Side, server: Side): void {
     const pipe = (from: Side, to: Side) =>
-      new Pipe<Frame>(wires, {
+      new Pipe<Frame>(links, {
         from: from.#host.name,
         to: to.#host.name,
         next: () => from.#next(),
         arrived: () => to.#arrived(),
         received: (frames) => to.#received(frames),
       });
-    const up = pipe(caller, answerer);
-    const down = pipe(answerer, caller);
+    const up = pipe(client, server);
+    const down = pipe(server, client);
     for (const [side, other, out, incoming] of [
-      [caller, answerer, up, down],
-      [answerer, caller, down, up],
+      [client, server, up, down],
+      [server, client, down, up],
     ] as const) {
       side.#other = other;
       side.#out = out;
       side.#in = incoming;
       side.#host.sides.add(side);
-      side.#planKeepalive();
+      side.#scheduleKeepalive();
       out.pump();
     }
   }
 
-  /** Opens a stream to the other side, at once or when an earlier one has ended. */
+  /** Opens a stream, or queues it if the connection is at its stream limit. */
   open(stream: SimStream): void {
     if (this.#streams.size >= this.#streamsMax) {
       this.#queued.push(stream);
@@ -139,7 +140,7 @@ export class Side implements Carrier {
     stream.number = ++this.#lastNumber;
     this.#streams.set(stream.number, stream);
     this.send({ kind: "open", stream: stream.number, method: stream.method, bytes: frameHeaderBytes + stream.method.length });
-    stream.carry(this);
+    stream.attach(this);
   }
 
   wake(stream: SimStream): void {
@@ -151,11 +152,11 @@ export class Side implements Carrier {
   }
 
   send(frame: Frame): void {
-    this.#urgent.push(frame);
+    this.#controlFrames.push(frame);
     this.#out?.pump();
   }
 
-  gone(stream: SimStream): void {
+  removeStream(stream: SimStream): void {
     this.#streams.delete(stream.number);
     while (this.#isUp && this.#streams.size < this.#streamsMax) {
       const next = this.#queued.shift();
@@ -165,7 +166,7 @@ export class Side implements Carrier {
     this.#owner.streamEnded();
   }
 
-  slipsThrough(): boolean {
+  deliversDespitePause(): boolean {
     return this.#random.chance(slipRate);
   }
 
@@ -173,43 +174,43 @@ export class Side implements Carrier {
     this.send({ kind: "go-away", bytes: frameHeaderBytes });
   }
 
-  /** Ends the connection in good order: what was sent arrives before the other side hears of it. */
+  /** Closes gracefully: frames already sent arrive first. */
   close(status: StreamStatus): void {
     if (!this.#isUp) return;
     for (const stream of [...this.#streams.values()]) {
       const number = stream.number;
       this.send(
-        this.role === "caller"
+        this.role === "client"
           ? { kind: "cancel", stream: number, bytes: frameHeaderBytes }
           : { kind: "status", stream: number, status, bytes: frameHeaderBytes },
       );
     }
     this.send({ kind: "close", bytes: frameHeaderBytes });
-    this.#down(status);
+    this.#tearDown(status);
   }
 
-  /** The way breaks. Each side hears of it after a while, or, when the break is silent, from the pings that are not answered. */
+  /** Breaks the connection. Both sides notice shortly or, if it is silent, by ping timeout. */
   break(how: "heard" | "silent"): void {
     const other = this.#other;
     if (other === undefined || this.#isBroken) return;
     this.#isBroken = true;
     other.#isBroken = true;
-    this.#wires.scheduler.trace.count(`network.fault.break-${how}`);
+    this.#links.scheduler.trace.count(`network.fault.break-${how}`);
     this.#out?.close();
     this.#in?.close();
     if (how === "silent") return;
     for (const side of [this, other]) {
       const delayMs = side.#random.exponential(breakNoticeMsMean);
-      this.#wires.scheduler.after(delayMs, () => side.life.deliver(() => side.#lose("the connection broke")));
+      this.#links.scheduler.after(delayMs, () => side.incarnation.deliver(() => side.#fail("the connection broke")));
     }
   }
 
-  /** Breaks after so many more bytes have come to this side. */
+  /** Breaks the connection once `bytes` more have arrived at this side. */
   breakAfter(bytes: number): void {
     this.#in?.breakAfter(bytes, () => this.break("heard"));
   }
 
-  /** Its process has died; with the machine still up, the kernel closes the connection. */
+  /** The process died. If the machine is still up, its kernel resets the connection. */
   died(death: "process" | "power"): void {
     this.#isUp = false;
     this.#keepalive?.cancel();
@@ -218,7 +219,7 @@ export class Side implements Carrier {
   }
 
   get #random(): Random {
-    return this.#wires.randomOf(this.#host.name, this.#otherHost?.name ?? "");
+    return this.#links.randomOf(this.#host.name, this.#otherHost?.name ?? "");
   }
 
   get #otherHost(): Host | undefined {
@@ -226,7 +227,7 @@ export class Side implements Carrier {
   }
 
   #next(): Frame | undefined {
-    const urgent = this.#urgent.shift();
+    const urgent = this.#controlFrames.shift();
     if (urgent !== undefined) return urgent;
     for (let stream = this.#ready.shift(); stream !== undefined; stream = this.#ready.shift()) {
       const frame = stream.next();
@@ -241,24 +242,24 @@ export class Side implements Carrier {
   }
 
   #arrived(): boolean {
-    if (this.#otherHost !== this.#host && this.#random.chance(this.#wires.faults.breakRate)) {
+    if (this.#otherHost !== this.#host && this.#random.chance(this.#links.faults.breakRate)) {
       this.break(this.#random.chance(0.7) ? "heard" : "silent");
       return false;
     }
-    // The kernel of a machine that is up answers for a process that is not.
-    if (!this.life.alive && this.#host.isPowered) this.#reset();
-    return this.life.alive;
+    // The kernel responds with a reset on behalf of a dead process.
+    if (!this.incarnation.alive && this.#host.isPowered) this.#reset();
+    return this.incarnation.alive;
   }
 
   #received(frames: readonly Frame[]): unknown {
-    return this.life.deliver(() => {
-      for (const frame of frames) if (this.life.alive && this.#isUp) this.#take(frame);
+    return this.incarnation.deliver(() => {
+      for (const frame of frames) if (this.incarnation.alive && this.#isUp) this.#handleFrame(frame);
     });
   }
 
-  #take(frame: Frame): void {
+  #handleFrame(frame: Frame): void {
     this.receivedBytes += frame.bytes;
-    this.#heardMs = this.#wires.scheduler.nowMs;
+    this.#lastReceivedMs = this.#links.scheduler.nowMs;
     switch (frame.kind) {
       case "open":
         return this.#accept(frame.stream, frame.method);
@@ -268,70 +269,72 @@ export class Side implements Carrier {
         this.#awaitsPong = false;
         return;
       case "go-away":
-        return this.#owner.wentAway();
+        return this.#owner.receivedGoAway();
       case "close":
-        return this.#lose("closed by the other side");
+        return this.#fail("closed by the other side");
       default:
         this.#streams.get(frame.stream)?.receive(frame);
     }
   }
 
   #accept(number: number, method: string): void {
-    const stream = new SimStream(this.life, method, this.peer, false);
+    const stream = new SimStream(this.incarnation, method, this.peer, false);
     stream.number = number;
     this.#streams.set(number, stream);
-    const answer = this.#owner.accept(stream);
-    if (!("closed" in answer)) {
+    const result = this.#owner.accept(stream);
+    if (!("closed" in result)) {
       this.#streams.delete(number);
-      this.send({ kind: "status", stream: number, status: answer, bytes: frameHeaderBytes + answer.message.length });
+      this.send({ kind: "status", stream: number, status: result, bytes: frameHeaderBytes + result.message.length });
       return;
     }
-    stream.own(answer);
-    stream.carry(this);
+    stream.setEvents(result);
+    stream.attach(this);
   }
 
   get #silenceMsMax(): number {
     return this.#owner.silenceMsMax ?? silenceMsMaxDefault;
   }
 
-  #planKeepalive(delayMs = this.#silenceMsMax / 2): void {
-    this.#keepalive = this.#wires.scheduler.after(delayMs, () => {
-      if (!this.#isUp || !this.life.alive) return quiet;
-      return this.life.deliver(() => {
+  #scheduleKeepalive(delayMs = this.#silenceMsMax / 2): void {
+    this.#keepalive = this.#links.scheduler.after(delayMs, () => {
+      if (!this.#isUp || !this.incarnation.alive) return quiet;
+      return this.incarnation.deliver(() => {
         if (!this.#isUp) return;
         if (this.#awaitsPong) {
-          const leftMs = this.#heardMs + this.#silenceMsMax - this.#wires.scheduler.nowMs;
-          if (leftMs >= 1) return this.#planKeepalive(Math.min(leftMs, this.#silenceMsMax / 2));
-          this.#wires.scheduler.trace.count("network.keepalive-lost");
+          const leftMs = this.#lastReceivedMs + this.#silenceMsMax - this.#links.scheduler.nowMs;
+          if (leftMs >= 1) return this.#scheduleKeepalive(Math.min(leftMs, this.#silenceMsMax / 2));
+          this.#links.scheduler.trace.count("network.keepalive-lost");
           this.#reset();
-          return this.#lose("the other side does not answer pings");
+          return this.#fail("keepalive ping timed out");
         }
         this.#awaitsPong = true;
         this.send({ kind: "ping", bytes: frameHeaderBytes });
-        this.#planKeepalive();
-        for (const stream of [...this.#streams.values()]) stream.resetWhenUntaken();
+        this.#scheduleKeepalive();
+        for (const stream of [...this.#streams.values()]) stream.resetIfUnread();
       });
     });
   }
 
-  /** Tells the other side, if the wire carries it, that there is nobody here. */
+  /** Sends a reset, which may be lost. */
   #reset(): void {
     const other = this.#other;
     if (other === undefined) return;
-    this.#wires.send(this.#host.name, other.#host.name, resetBytes, () => other.life.deliver(() => other.#lose("reset by the other side")));
+    this.#links.send(this.#host.name, other.#host.name, resetBytes, () =>
+      other.incarnation.deliver(() => other.#fail("reset by the other side")),
+    );
   }
 
-  #lose(reason: string): void {
+  #fail(reason: string): void {
     if (!this.#isUp) return;
     this.#out?.close();
     this.#in?.close();
-    this.#down({
-      status: this.role === "caller" ? "UNAVAILABLE" : "CANCELLED",
+    this.#tearDown({
+      status: this.role === "client" ? "UNAVAILABLE" : "CANCELLED",
       message: `connection with ${this.#otherHost?.name} lost: ${reason}`,
     });
   }
 
-  #down(status: StreamStatus): void {
+  #tearDown(status: StreamStatus): void {
     this.#isUp = false;
     this.#host.sides.delete(this);
     this.#keepalive?.cancel();

@@ -1,17 +1,16 @@
-// The network of a world: hosts, what listens on them, how a connection comes about, and the hands that break things.
-// What a process sees of it is `port`; the wires are wires.ts.
+// The simulated network: hosts, listeners, connection handshakes and fault injection.
 
 import type { ConnectOptions, MessageConnection, MessageNetwork, TcpEvents, TcpNetwork, TcpSocket } from "@varve/runtime";
-import { type Death, type Life, never } from "../life.ts";
+import { type Death, type Incarnation, never } from "../incarnation.ts";
 import { quiet } from "../scheduler.ts";
-import { Caller } from "./caller.ts";
+import { ClientConnection } from "./client-connection.ts";
+import type { Links } from "./links.ts";
 import { Listener } from "./listener.ts";
 import { type Host, Side, type SideOwner } from "./side.ts";
 import { SimSocket } from "./tcp-socket.ts";
-import type { Wires } from "./wires.ts";
 
 const firstPort = 40_000;
-/** An attempt to connect is repeated this often, and given up after that. */
+/** The SYN retry interval and the connect timeout. */
 const dialRepeatMs = 1_000;
 const dialMsMax = 5_000;
 const handshakeBytes = 60;
@@ -19,7 +18,7 @@ const loopbacks: readonly string[] = ["localhost", "127.0.0.1", "::1"];
 
 interface TcpBinding {
   readonly address: string;
-  readonly life: Life;
+  readonly incarnation: Incarnation;
   readonly accept: (socket: TcpSocket) => TcpEvents;
 }
 
@@ -39,35 +38,36 @@ class SimHost implements Host {
 }
 
 export class SimNetwork {
-  readonly wires: Wires;
+  readonly wires: Links;
   readonly #hosts = new Map<string, SimHost>();
   #lastPort = firstPort;
   #connections = 0;
 
-  constructor(wires: Wires) {
+  constructor(wires: Links) {
     this.wires = wires;
   }
 
   /**
-   * The network port of one life. Its node's name is its host's name; "127.0.0.1" and "localhost" mean the own host, and what
-   * listens there is reached from there only.
+   * The message network of one process. Its host name is the node's name. A loopback listener is
+   * reachable only from the same host.
    */
-  port(life: Life): MessageNetwork {
-    const host = this.#host(life.node);
+  port(incarnation: Incarnation): MessageNetwork {
+    const host = this.#host(incarnation.node);
     host.isPowered = true;
     return {
       listen: (options, accept) =>
-        this.#bind(host, life, options.address, (address, release) => new Listener(address, life, options, accept, release)),
-      connect: (address, options) => this.#connect(host, life, address, options),
+        this.#bind(host, incarnation, options.address, (address, release) => new Listener(address, incarnation, options, accept, release)),
+      connect: (address, options) => this.#connect(host, incarnation, address, options),
     };
   }
 
   /** The TCP port of one process. It shares addresses and faults with `port`. */
-  tcpPort(life: Life): TcpNetwork {
-    const host = this.#host(life.node);
+  tcpPort(incarnation: Incarnation): TcpNetwork {
+    const host = this.#host(incarnation.node);
     return {
-      listen: (requested, accept) => this.#bind(host, life, requested, (address, close) => ({ address, life, accept, close })),
-      connect: (address, events, signal) => this.#connectTcp(host, life, address, events, signal),
+      listen: (requested, accept) =>
+        this.#bind(host, incarnation, requested, (address, close) => ({ address, incarnation, accept, close })),
+      connect: (address, events, signal) => this.#connectTcp(host, incarnation, address, events, signal),
     };
   }
 
@@ -80,36 +80,39 @@ export class SimNetwork {
     host.sides.clear();
   }
 
-  /** The machine of `node`, whose process had died before, loses its power. */
+  /** Marks `node` as powered off after its process has died. */
   lostPower(node: string): void {
     this.#host(node).isPowered = false;
   }
 
-  /** Cuts the wires between two nodes, or only the one from the first to the second. */
+  /** Partitions two nodes in both directions, or only from the first to the second. */
   cut(one: string, other: string, ways: "both" | "one" = "both"): void {
     this.wires.cut(one, other);
     if (ways === "both") this.wires.cut(other, one);
   }
 
-  /** Mends the wires between two nodes. */
+  /** Heals the partition between two nodes. */
   mend(one: string, other: string): void {
-    this.wires.mend(one, other);
-    this.wires.mend(other, one);
+    this.wires.heal(one, other);
+    this.wires.heal(other, one);
   }
 
-  /** Mends and clears every wire. */
+  /** Heals all partitions and clogs. */
   mendAll(): void {
-    this.wires.mendAll();
+    this.wires.healAll();
   }
 
-  /** Cuts every wire between the groups. */
+  /** Partitions the groups from each other. */
   partition(...groups: readonly (readonly string[])[]): void {
     for (const [at, group] of groups.entries()) {
       for (const other of groups.slice(at + 1).flat()) for (const node of group) this.cut(node, other);
     }
   }
 
-  /** Breaks every connection, or those of one node. @param how whether both sides hear of it soon, or only from unanswered pings. */
+  /**
+   * Breaks all connections, or those of one node.
+   * @param how "heard" notifies both sides shortly; "silent" leaves detection to keepalive.
+   */
   breakConnections(how: "heard" | "silent" = "heard", node?: string): void {
     for (const host of this.#hosts.values()) {
       if (node !== undefined && host.name !== node) continue;
@@ -117,9 +120,9 @@ export class SimNetwork {
     }
   }
 
-  /** Breaks the connections that `node` has listened for, as soon as so many more bytes have come to it over one. */
+  /** Breaks each connection that `node` accepted, once `bytes` more have arrived on it. */
   breakAfter(node: string, bytes: number): void {
-    for (const side of this.#host(node).sides) if (side.role === "answerer") side.breakAfter(bytes);
+    for (const side of this.#host(node).sides) if (side.role === "server") side.breakAfter(bytes);
     for (const socket of this.#host(node).sockets) if (socket.isServer) socket.breakAfter(bytes);
   }
 
@@ -134,18 +137,18 @@ export class SimNetwork {
 
   async #bind<Bound extends Listener | TcpBinding>(
     host: SimHost,
-    life: Life,
+    incarnation: Incarnation,
     requested: string,
     create: (address: string, release: () => void) => Bound,
   ): Promise<Bound> {
-    if (!life.alive) return never();
-    const asked = parse(requested);
-    const port = asked.port === 0 ? ++this.#lastPort : asked.port;
-    const address = `${asked.host}:${port}`;
+    if (!incarnation.alive) return never();
+    const parsed = parse(requested);
+    const port = parsed.port === 0 ? ++this.#lastPort : parsed.port;
+    const address = `${parsed.host}:${port}`;
     await new Promise<void>((resolve) => {
-      life.scheduler.after(0, () => life.deliver(resolve));
+      incarnation.scheduler.after(0, () => incarnation.deliver(resolve));
     });
-    if (!isOf(host, asked.host)) throw new Error(`${address}: ${host.name} has no such address`);
+    if (!canBind(host, parsed.host)) throw new Error(`${address}: ${host.name} has no such address`);
     if (host.listeners.has(port)) throw new Error(`cannot listen on ${address}: EADDRINUSE: address already in use`);
     const listener: Bound = create(address, () => {
       if (host.listeners.get(port) === listener) host.listeners.delete(port);
@@ -154,43 +157,63 @@ export class SimNetwork {
     return listener;
   }
 
-  #connect(host: SimHost, life: Life, address: string, options: ConnectOptions): MessageConnection {
-    return new Caller(address, options, life, (to, owner, up, failed) => this.#dial(host, life, to, owner, up, failed));
+  #connect(host: SimHost, incarnation: Incarnation, address: string, options: ConnectOptions): MessageConnection {
+    return new ClientConnection(address, options, incarnation, (to, owner, up, failed) =>
+      this.#dial(host, incarnation, to, owner, up, failed),
+    );
   }
 
-  #dial(host: SimHost, life: Life, address: string, owner: SideOwner, up: (side: Side) => void, failed: (reason: string) => void): void {
-    this.#handshake(host, life, address, failed, (target, listener, peer) => {
+  #dial(
+    host: SimHost,
+    incarnation: Incarnation,
+    address: string,
+    owner: SideOwner,
+    up: (side: Side) => void,
+    failed: (reason: string) => void,
+  ): void {
+    this.#handshake(host, incarnation, address, failed, (target, listener, peer) => {
       if (!(listener instanceof Listener)) return undefined;
       const { streamsPerConnectionMax } = listener.options;
-      const caller = new Side(this.wires, { role: "caller", life, host, owner, peer: address, streamsMax: streamsPerConnectionMax });
-      const answerer = new Side(this.wires, { role: "answerer", life: listener.life, host: target, owner: listener, peer, streamsMax: 0 });
-      listener.add(answerer);
+      const client = new Side(this.wires, { role: "client", incarnation, host, owner, peer: address, streamsMax: streamsPerConnectionMax });
+      const server = new Side(this.wires, {
+        role: "server",
+        incarnation: listener.incarnation,
+        host: target,
+        owner: listener,
+        peer,
+        streamsMax: 0,
+      });
+      listener.add(server);
       return () => {
-        if (!answerer.isUp) return failed("connection refused");
-        Side.join(this.wires, caller, answerer);
-        up(caller);
+        if (!server.isUp) return failed("connection refused");
+        Side.join(this.wires, client, server);
+        up(client);
       };
     });
   }
 
-  #connectTcp(host: SimHost, life: Life, address: string, events: TcpEvents, signal: AbortSignal): Promise<TcpSocket> {
-    if (!life.alive) return never();
+  #connectTcp(host: SimHost, incarnation: Incarnation, address: string, events: TcpEvents, signal: AbortSignal): Promise<TcpSocket> {
+    if (!incarnation.alive) return never();
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
-      const abort = () => life.alive && reject(signal.reason);
+      const abort = () => incarnation.alive && reject(signal.reason);
       signal.addEventListener("abort", abort, { once: true });
       const failed = (reason: string) => {
         signal.removeEventListener("abort", abort);
         reject(new Error(`cannot connect to ${address}: ${reason}`));
       };
-      this.#handshake(host, life, address, failed, (target, listener, clientAddress) => {
+      this.#handshake(host, incarnation, address, failed, (target, listener, clientAddress) => {
         if (listener instanceof Listener) return undefined;
         return () => {
           if (signal.aborted) return;
           const isListening = () => target.listeners.get(parse(address).port) === listener;
           if (!isListening()) return failed("connection refused");
           signal.removeEventListener("abort", abort);
-          const socket = new SimSocket(this.wires, { host, life, address: clientAddress }, { host: target, life: listener.life, address });
+          const socket = new SimSocket(
+            this.wires,
+            { host, incarnation, address: clientAddress },
+            { host: target, incarnation: listener.incarnation, address },
+          );
           socket.start(() => events);
           socket.peer.start((accepted) => (isListening() ? listener.accept(accepted) : void accepted.destroy()));
           resolve(socket);
@@ -199,30 +222,30 @@ export class SimNetwork {
     });
   }
 
-  #handshake(host: SimHost, life: Life, address: string, failed: (reason: string) => void, onSyn: OnSyn): void {
+  #handshake(host: SimHost, incarnation: Incarnation, address: string, failed: (reason: string) => void, onSyn: OnSyn): void {
     const { scheduler } = this.wires;
-    const asked = parse(address);
-    const isLocal = loopbacks.includes(asked.host);
-    const target = isLocal ? host : this.#hosts.get(asked.host);
+    const parsed = parse(address);
+    const isLocal = loopbacks.includes(parsed.host);
+    const target = isLocal ? host : this.#hosts.get(parsed.host);
     const startMs = scheduler.nowMs;
     const peer = `${host.name}:${firstPort + ++this.#connections}`;
-    let isOver = false;
+    let isSettled = false;
     let onSynAck: (() => void) | undefined;
     const fail = (reason: string) =>
-      life.deliver(() => {
-        if (isOver) return;
-        isOver = true;
+      incarnation.deliver(() => {
+        if (isSettled) return;
+        isSettled = true;
         failed(reason);
       });
     const connected = () =>
-      life.deliver(() => {
-        if (isOver) return;
-        isOver = true;
+      incarnation.deliver(() => {
+        if (isSettled) return;
+        isSettled = true;
         onSynAck?.();
       });
-    const asks = (): unknown => {
+    const receiveSyn = (): unknown => {
       if (target === undefined || !target.isPowered) return quiet;
-      const listener = target.listeners.get(asked.port);
+      const listener = target.listeners.get(parsed.port);
       const isReachable = listener !== undefined && (isLocal || !loopbacks.includes(parse(listener.address).host));
       const isRefused = target !== host && this.wires.refuses(host.name, target.name);
       const isAccepted = isReachable && !isRefused;
@@ -231,9 +254,9 @@ export class SimNetwork {
       return quiet;
     };
     const attempt = (): unknown => {
-      if (isOver || !life.alive) return quiet;
+      if (isSettled || !incarnation.alive) return quiet;
       if (scheduler.nowMs - startMs >= dialMsMax) return fail("no answer");
-      this.wires.send(host.name, target?.name ?? asked.host, handshakeBytes, asks);
+      this.wires.send(host.name, target?.name ?? parsed.host, handshakeBytes, receiveSyn);
       scheduler.after(dialRepeatMs, attempt);
       return quiet;
     };
@@ -241,12 +264,12 @@ export class SimNetwork {
   }
 }
 
-/** @param host the part before the last colon, without brackets. */
+/** Splits `host:port`, removing IPv6 brackets. */
 function parse(address: string): { readonly host: string; readonly port: number } {
   const colon = address.lastIndexOf(":");
   return { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
 }
 
-function isOf(host: SimHost, name: string): boolean {
+function canBind(host: SimHost, name: string): boolean {
   return name === host.name || name === "0.0.0.0" || name === "::" || loopbacks.includes(name);
 }

@@ -2,14 +2,14 @@
 // Like a kernel, it keeps working while its process is paused. Retransmission is in pipe.ts.
 
 import type { TcpEvents, TcpSocket } from "@varve/runtime";
-import type { Death, Life } from "../life.ts";
+import type { Death, Incarnation } from "../incarnation.ts";
 import type { Random } from "../random.ts";
-import { type Planned, quiet } from "../scheduler.ts";
+import { quiet, type ScheduledEvent } from "../scheduler.ts";
 import { hashBytes } from "../trace.ts";
+import type { Links } from "./links.ts";
 import { Pipe } from "./pipe.ts";
 import { breakNoticeMsMean, resetBytes } from "./side.ts";
-import { joined } from "./stream.ts";
-import type { Wires } from "./wires.ts";
+import { concatBytes } from "./stream.ts";
 
 const keepaliveIntervalMs = 30_000;
 const keepaliveTimeoutMs = 60_000;
@@ -28,7 +28,7 @@ interface SocketHost {
 
 interface Endpoint {
   readonly host: SocketHost;
-  readonly life: Life;
+  readonly incarnation: Incarnation;
   readonly address: string;
 }
 
@@ -37,9 +37,9 @@ export class SimSocket implements TcpSocket {
   readonly remoteAddress: string;
   readonly isServer: boolean;
   readonly peer: SimSocket;
-  readonly #wires: Wires;
+  readonly #links: Links;
   readonly #host: SocketHost;
-  readonly #life: Life;
+  readonly #incarnation: Incarnation;
   readonly #random: Random;
   readonly #out: Pipe<Segment>;
   readonly #control: Segment[] = [];
@@ -54,21 +54,21 @@ export class SimSocket implements TcpSocket {
   #hasReceivedFin = false;
   #isBroken = false;
   #lastReceivedMs: number;
-  #keepalive: Planned | undefined;
+  #keepalive: ScheduledEvent | undefined;
 
   /** Without `client`, creates the client's socket and, as its `peer`, the server's. */
-  constructor(wires: Wires, local: Endpoint, remote: Endpoint, client?: SimSocket) {
+  constructor(links: Links, local: Endpoint, remote: Endpoint, client?: SimSocket) {
     this.localAddress = local.address;
     this.remoteAddress = remote.address;
     this.isServer = client !== undefined;
-    this.#wires = wires;
+    this.#links = links;
     this.#host = local.host;
-    this.#life = local.life;
-    this.#random = wires.randomOf(local.host.name, remote.host.name);
-    this.#credit = wires.faults.streamWindowBytes;
-    this.#lastReceivedMs = wires.scheduler.nowMs;
-    this.peer = client ?? new SimSocket(wires, remote, local, this);
-    this.#out = new Pipe<Segment>(wires, {
+    this.#incarnation = local.incarnation;
+    this.#random = links.randomOf(local.host.name, remote.host.name);
+    this.#credit = links.faults.streamWindowBytes;
+    this.#lastReceivedMs = links.scheduler.nowMs;
+    this.peer = client ?? new SimSocket(links, remote, local, this);
+    this.#out = new Pipe<Segment>(links, {
       from: local.host.name,
       to: remote.host.name,
       next: () => this.#nextSegment(),
@@ -87,9 +87,9 @@ export class SimSocket implements TcpSocket {
   }
 
   write(chunks: readonly Uint8Array[], done: () => void): void {
-    const unsent = joined(chunks);
+    const unsent = concatBytes(chunks);
     if (this.#state !== "open" || unsent.length === 0) return this.#notify(done);
-    const { scheduler, node } = this.#life;
+    const { scheduler, node } = this.#incarnation;
     scheduler.trace.event(scheduler.nowMs, "network.tcp-write", node, this.remoteAddress, hashBytes(unsent));
     this.#writes.push({ unsent, done });
     this.#out.pump();
@@ -126,7 +126,7 @@ export class SimSocket implements TcpSocket {
   /** Breaks the connection. Only keepalive detects a silent break. */
   break(how: "heard" | "silent"): void {
     if (this.#isBroken) return;
-    const { scheduler } = this.#wires;
+    const { scheduler } = this.#links;
     scheduler.trace.count(`network.fault.break-${how}`);
     for (const socket of [this, this.peer]) {
       socket.#isBroken = true;
@@ -154,7 +154,7 @@ export class SimSocket implements TcpSocket {
       return { kind: "fin", bytes: 1 };
     }
     if (this.#credit === 0) return undefined;
-    const data = write.unsent.subarray(0, Math.min(this.#credit, this.#wires.faults.packetBytesMax));
+    const data = write.unsent.subarray(0, Math.min(this.#credit, this.#links.faults.packetBytesMax));
     this.#credit -= data.length;
     write.unsent = write.unsent.subarray(data.length);
     if (write.unsent.length === 0) {
@@ -165,12 +165,12 @@ export class SimSocket implements TcpSocket {
   }
 
   #acceptsPacket(): boolean {
-    if (this.peer.#host !== this.#host && this.#random.chance(this.#wires.faults.breakRate)) {
+    if (this.peer.#host !== this.#host && this.#random.chance(this.#links.faults.breakRate)) {
       this.break(this.#random.chance(0.7) ? "heard" : "silent");
       return false;
     }
     if (this.#state === "aborted" && this.#host.isPowered) this.#sendReset();
-    this.#lastReceivedMs = this.#wires.scheduler.nowMs;
+    this.#lastReceivedMs = this.#links.scheduler.nowMs;
     return this.#state !== "aborted";
   }
 
@@ -200,7 +200,7 @@ export class SimSocket implements TcpSocket {
   /** Merges and splits segments at random. Tiny chunks are common, to split length prefixes. */
   #read(): void {
     const random = this.#random;
-    const buffered = joined(this.#unread.splice(0, random.integer(1, 4)));
+    const buffered = concatBytes(this.#unread.splice(0, random.integer(1, 4)));
     const chunk = random.chance(0.6) ? buffered : buffered.slice(0, random.integer(1, random.pick([4, buffered.length])));
     if (chunk.length < buffered.length) this.#unread.unshift(buffered.subarray(chunk.length));
     this.#sendControl({ kind: "window-update", credit: chunk.length, bytes: 1 });
@@ -209,7 +209,7 @@ export class SimSocket implements TcpSocket {
   }
 
   #scheduleKeepalive(): void {
-    const { scheduler } = this.#wires;
+    const { scheduler } = this.#links;
     this.#keepalive = scheduler.after(keepaliveIntervalMs, () => {
       if (this.#hasReceivedFin) return quiet;
       this.#scheduleKeepalive();
@@ -225,7 +225,7 @@ export class SimSocket implements TcpSocket {
   }
 
   #sendReset(): void {
-    this.#wires.send(this.#host.name, this.peer.#host.name, resetBytes, () => this.peer.#close("aborted"));
+    this.#links.send(this.#host.name, this.peer.#host.name, resetBytes, () => this.peer.#close("aborted"));
   }
 
   /** After "ended", the pipe still retransmits the segments it holds. */
@@ -241,6 +241,6 @@ export class SimSocket implements TcpSocket {
   }
 
   #notify(callback: () => void): void {
-    this.#life.scheduler.afterInOrder(0, () => this.#life.deliver(callback));
+    this.#incarnation.scheduler.afterInOrder(0, () => this.#incarnation.deliver(callback));
   }
 }

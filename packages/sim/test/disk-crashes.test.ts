@@ -1,4 +1,4 @@
-// Shows what dies with a process and what with the power, at each numbered effect of a small history, and that the dead do nothing.
+// What survives a process crash or power loss at each disk effect.
 
 import type { Disk } from "@varve/runtime";
 import { type DiskOnly, diskOnly } from "@varve/sim";
@@ -11,7 +11,7 @@ const moments = ["before", "torn", "after"] as const;
 const deaths = ["process", "power"] as const;
 const seeds = 60;
 
-/** Replaces the file `a`, as everyone should: a new file, synced, renamed, and the folder synced. @returns what it has done. */
+/** Replaces the file `a`, as everyone should: a new file, synced, renamed, and the directory synced. @returns what it has done. */
 async function replace(disk: Disk, content: string, done: string[]): Promise<void> {
   const file = await disk.open("a.tmp", "create");
   file.writeSync(bytes(content), 0);
@@ -58,7 +58,7 @@ describe("a file that is replaced by a rename", () => {
     },
   );
 
-  test("may be empty or torn when it was not synced before the rename, or stay the old one when the folder was not synced", async () => {
+  test("may be empty or torn when it was not synced before the rename, or stay the old one when the directory was not synced", async () => {
     const found = new Set<string>();
     for (let seed = 0; seed < 200; seed++) {
       const machine = await withFirst(seed);
@@ -74,8 +74,8 @@ describe("a file that is replaced by a rename", () => {
   });
 });
 
-describe("names", () => {
-  test("of a synced file may be missing when the folder was not synced, and its content with it", async () => {
+describe("directory entries", () => {
+  test("of a synced file may be missing when the directory was not synced, and its content with it", async () => {
     const found = new Set<string>();
     for (let seed = 0; seed < seeds; seed++) {
       const machine = diskOnly({ seed, turn });
@@ -93,7 +93,7 @@ describe("names", () => {
     expect([...found].sort()).toEqual(["", "a"]);
   });
 
-  test("that were removed may be back with all that was synced under them", async () => {
+  test("can reappear after an unsynced unlink, with their synced content", async () => {
     const found = new Set<string>();
     for (let seed = 0; seed < seeds; seed++) {
       const machine = await withFirst(seed);
@@ -105,7 +105,7 @@ describe("names", () => {
     expect([...found].sort()).toEqual(["", "a"]);
   });
 
-  test("that move between folders are found in the one, in the other or in both, and never in neither", async () => {
+  test("survive a cross-directory rename under at least one name", async () => {
     const found = new Set<string>();
     for (let seed = 0; seed < 200; seed++) {
       const machine = await withFirst(seed);
@@ -128,7 +128,7 @@ describe("names", () => {
     expect([...found].sort()).toEqual(["a", "a and f/a", "f/a"]);
   });
 
-  test("of a folder that was never synced take everything below them along", async () => {
+  test("are lost recursively with an unsynced directory", async () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk }) => {
       await disk.makeFolder("f");
@@ -167,7 +167,7 @@ describe("unsynced writes", () => {
     for (const kind of ["dropped", "torn", "reordered", "power-cut"]) expect(counts.get(`disk.fault.${kind}`)).toBeGreaterThan(0);
   });
 
-  test("survive a death of the process and go with a power cut right after it", async () => {
+  test("survive a process crash but not a subsequent power loss", async () => {
     const machine = await withFirst(1);
     await machine.run(async ({ disk }) => {
       (await disk.open("a", "write")).writeSync(bytes("FIRST"), 0);
@@ -192,8 +192,8 @@ describe("unsynced writes", () => {
   });
 });
 
-describe("what was under way when the process died", () => {
-  test("happened or did not", async () => {
+describe("a crash with I/O in flight", () => {
+  test("may or may not apply it", async () => {
     const synced = new Set<string>();
     const renamed = new Set<string>();
     for (let seed = 0; seed < seeds; seed++) {
@@ -225,7 +225,7 @@ describe("what was under way when the process died", () => {
 });
 
 describe("a dead process", () => {
-  test("hears nothing: no promise settles, no timer fires, and what it calls changes nothing and returns", async () => {
+  test("receives no events, and its calls have no effect", async () => {
     const machine = diskOnly({ seed: 1, turn });
     const heard: string[] = [];
     const hear = (what: string) => () => heard.push(what);

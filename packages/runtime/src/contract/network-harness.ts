@@ -1,5 +1,5 @@
-// The two ends that the network suites play with: who records what each end of a stream is told, and holds the rules that are
-// true of every stream (no event inside a call, none after `closed`, no message after `ended`).
+// The fixture of the network contract tests. It records stream events and checks that none fires
+// inside a call or after `closed`, and that no message follows `ended`.
 
 import { expect } from "vitest";
 import type { Clock } from "../clock.ts";
@@ -15,19 +15,17 @@ import type {
 } from "../network.ts";
 import { eventually } from "./rig.ts";
 
-/** Two processes and the way between them. */
+/** Two processes and the network between them. */
 export interface NetworkStage {
-  /** The network of the process that listens. */
   readonly server: MessageNetwork;
-  /** The network of the process that calls. */
   readonly client: MessageNetwork;
   /** Where `server` may listen: `host:0`. */
   readonly listenAddress: string;
-  /** @returns the address under which `client` reaches the listener at `address` by a way that `cut` breaks. */
+  /** @returns an address for the listener whose connections `cut` can break. */
   route(address: string): Promise<string>;
-  /** Breaks every connection that runs by such a way. */
+  /** Breaks every routed connection. */
   cut(): void;
-  /** Breaks them once so many more bytes have gone to the server: in the middle of a longer message. */
+  /** Breaks routed connections once `bytes` more have reached the server. */
   cutAfter(bytes: number): void;
 }
 
@@ -35,8 +33,8 @@ export const messageBytesMax = 4_194_304;
 export const methods = { call: "/varve.contract.Contract/Call", bulk: "/varve.contract.Contract/Bulk" } as const;
 export const ok: StreamStatus = { status: "OK", message: "" };
 
-/** One end of a stream, and what it was told. */
-export class End<Stream extends IncomingStream | OutgoingStream> implements StreamEvents {
+/** Records the events of one end of a stream. */
+export class StreamRecorder<Stream extends IncomingStream | OutgoingStream> implements StreamEvents {
   readonly messages: Uint8Array[] = [];
   status: StreamStatus | undefined;
   hasEnded = false;
@@ -44,17 +42,17 @@ export class End<Stream extends IncomingStream | OutgoingStream> implements Stre
   onMessage: ((bytes: Uint8Array) => void) | undefined;
   onRoom: (() => void) | undefined;
   onEnded: (() => void) | undefined;
-  readonly broken: string[] = [];
+  readonly violations: string[] = [];
   #stream: Stream | undefined;
   #inCall = false;
 
-  /** Makes the call that gives the stream. */
+  /** Obtains the stream from `call`, checking for reentrant events. */
   attach(call: () => Stream): this {
     this.#stream = this.#guard(call);
     return this;
   }
 
-  /** Every call on the stream is made here. */
+  /** Wraps every call to the stream, to detect reentrant events. */
   do<Value>(call: (stream: Stream) => Value): Value {
     return this.#guard(() => call(this.#stream as Stream));
   }
@@ -68,33 +66,33 @@ export class End<Stream extends IncomingStream | OutgoingStream> implements Stre
   }
 
   message(bytes: Uint8Array): void {
-    this.#told("message");
-    if (this.hasEnded) this.broken.push("a message came after `ended`");
+    this.#checkEvent("message");
+    if (this.hasEnded) this.violations.push("a message came after `ended`");
     this.messages.push(bytes);
     this.onMessage?.(bytes);
   }
 
   room(): void {
-    this.#told("room");
+    this.#checkEvent("room");
     this.rooms++;
     this.onRoom?.();
   }
 
   ended(): void {
-    this.#told("ended");
-    if (this.hasEnded) this.broken.push("`ended` came twice");
+    this.#checkEvent("ended");
+    if (this.hasEnded) this.violations.push("`ended` came twice");
     this.hasEnded = true;
     this.onEnded?.();
   }
 
   closed(status: StreamStatus): void {
-    this.#told("closed");
+    this.#checkEvent("closed");
     this.status = status;
   }
 
-  #told(event: string): void {
-    if (this.#inCall) this.broken.push(`\`${event}\` came inside a call`);
-    if (this.status !== undefined) this.broken.push(`\`${event}\` came after \`closed\``);
+  #checkEvent(event: string): void {
+    if (this.#inCall) this.violations.push(`\`${event}\` came inside a call`);
+    if (this.status !== undefined) this.violations.push(`\`${event}\` came after \`closed\``);
   }
 
   #guard<Value>(call: () => Value): Value {
@@ -108,14 +106,14 @@ export class End<Stream extends IncomingStream | OutgoingStream> implements Stre
   }
 }
 
-export type ServerEnd = End<IncomingStream>;
-export type ClientEnd = End<OutgoingStream>;
+export type ServerEnd = StreamRecorder<IncomingStream>;
+export type ClientEnd = StreamRecorder<OutgoingStream>;
 
-/** The play of one test: its listeners and connections, closed at its end, and its ends of streams, checked there. */
-export class Play {
+/** Owns one test's listeners, connections and streams. */
+export class NetworkHarness {
   readonly stage: NetworkStage;
   readonly clock: Clock;
-  /** Streams that a listener of this play was shown, in their order. */
+  /** In order of acceptance. */
   readonly accepted: ServerEnd[] = [];
   readonly #ends: (ServerEnd | ClientEnd)[] = [];
   readonly #listeners: MessageListener[] = [];
@@ -126,9 +124,9 @@ export class Play {
     this.clock = clock;
   }
 
-  /** @param meet is called for each stream that comes, and returns the status that refuses it, if any. */
+  /** @param onStream called for each new stream; returns a status to reject it. */
   async listen(
-    meet: (end: ServerEnd) => StreamStatus | undefined = () => undefined,
+    onStream: (end: ServerEnd) => StreamStatus | undefined = () => undefined,
     options: Partial<ListenOptions> = {},
   ): Promise<MessageListener> {
     const listener = await this.stage.server.listen(
@@ -141,9 +139,9 @@ export class Play {
         ...options,
       },
       (stream) => {
-        const end: ServerEnd = new End<IncomingStream>().attach(() => stream);
-        const refusal = meet(end);
-        if (refusal !== undefined) return refusal;
+        const end: ServerEnd = new StreamRecorder<IncomingStream>().attach(() => stream);
+        const rejection = onStream(end);
+        if (rejection !== undefined) return rejection;
         this.accepted.push(end);
         this.#ends.push(end);
         return end;
@@ -160,12 +158,12 @@ export class Play {
   }
 
   open(connection: MessageConnection, method: string = methods.call): ClientEnd {
-    const end: ClientEnd = new End<OutgoingStream>();
+    const end: ClientEnd = new StreamRecorder<OutgoingStream>();
     this.#ends.push(end);
     return end.attach(() => connection.open(method, end));
   }
 
-  /** A stream that both ends know. */
+  /** Opens a stream and waits until the server accepts it. */
   async pair(connection: MessageConnection, method: string = methods.call): Promise<readonly [client: ClientEnd, server: ServerEnd]> {
     const before = this.accepted.length;
     const client = this.open(connection, method);
@@ -177,16 +175,16 @@ export class Play {
     return eventually(this.clock, what, holds);
   }
 
-  /** Closes everything, and checks that no end was told what it must not be. */
+  /** Closes everything and asserts that no event rule was violated. */
   async finish(): Promise<void> {
     await Promise.all(this.#connections.map((connection) => connection.close()));
     await Promise.all(this.#listeners.map((listener) => listener.close(0)));
     await this.until("every stream is closed", () => this.#ends.every((end) => end.status !== undefined));
-    expect(this.#ends.flatMap((end) => end.broken)).toEqual([]);
+    expect(this.#ends.flatMap((end) => end.violations)).toEqual([]);
   }
 }
 
-/** Answers with every message that comes, and with OK when the caller is through. */
+/** Echoes every message, and finishes with OK when the client half-closes. */
 export function echo(end: ServerEnd): undefined {
   end.onMessage = (bytes) => end.write(bytes);
   end.onEnded = () => end.do((stream) => stream.finish(ok));

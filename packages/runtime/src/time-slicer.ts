@@ -1,0 +1,30 @@
+// Time slicing for long tasks, such as a loop over thousands of partitions, so requests are not
+// starved.
+
+import { type Clock, stepBudgetMs, turn } from "./clock.ts";
+
+/** Tasks that share an instance share its time budget and yield together. */
+export class Steps {
+  readonly #clock: Clock;
+  #endMs: number;
+  #yielding: Promise<void> | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#endMs = clock.monotonicMs() + stepBudgetMs;
+  }
+
+  /** Whether the budget is spent and the caller should yield. */
+  get isOver(): boolean {
+    return this.#clock.monotonicMs() >= this.#endMs;
+  }
+
+  /** Yields to the event loop, then starts a new budget. */
+  rest(): Promise<void> {
+    this.#yielding ??= turn(this.#clock).then(() => {
+      this.#yielding = undefined;
+      this.#endMs = this.#clock.monotonicMs() + stepBudgetMs;
+    });
+    return this.#yielding;
+  }
+}

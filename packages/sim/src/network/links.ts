@@ -1,0 +1,116 @@
+// One-way links between hosts, which delay, drop and duplicate packets and can be partitioned. A
+// packet is just a size and an arrival callback; pipe.ts restores order.
+
+import type { Random } from "../random.ts";
+import { quiet, type Scheduler } from "../scheduler.ts";
+import type { NetworkFaults } from "./faults.ts";
+
+/** Loopback latency. */
+const localDelayMs = 0.02;
+
+interface Link {
+  isCut: boolean;
+  clearFromMs: number;
+  freeFromMs: number;
+  readonly random: Random;
+}
+
+/** All links of a simulation, keyed by host names. */
+export class Links {
+  readonly scheduler: Scheduler;
+  faults: NetworkFaults;
+  readonly #random: Random;
+  readonly #links = new Map<string, Link>();
+
+  constructor(scheduler: Scheduler, random: Random, faults: NetworkFaults) {
+    this.scheduler = scheduler;
+    this.#random = random;
+    this.faults = faults;
+  }
+
+  /** Drops all packets in one direction, including those in flight, until healed. */
+  cut(from: string, to: string): void {
+    this.#event("network.cut", from, to);
+    this.#link(from, to).isCut = true;
+  }
+
+  heal(from: string, to: string): void {
+    this.#event("network.mend", from, to);
+    this.#link(from, to).isCut = false;
+  }
+
+  healAll(): void {
+    this.#event("network.mend", "*", "*");
+    for (const link of this.#links.values()) {
+      link.isCut = false;
+      link.clearFromMs = 0;
+    }
+  }
+
+  isCut(from: string, to: string): boolean {
+    return this.#link(from, to).isCut;
+  }
+
+  /** Holds new packets until `durationMs` from now, without dropping any. */
+  clog(from: string, to: string, durationMs: number): void {
+    this.#event("network.clog", from, to);
+    const link = this.#link(from, to);
+    link.clearFromMs = Math.max(link.clearFromMs, this.scheduler.nowMs + durationMs);
+  }
+
+  /** Sends a packet. `arrive` runs later: once, twice or never. */
+  send(from: string, to: string, bytes: number, arrive: () => unknown): void {
+    const { faults, scheduler } = this;
+    if (from === to) {
+      scheduler.after(localDelayMs, arrive);
+      return;
+    }
+    const link = this.#link(from, to);
+    const { random } = link;
+    if (random.chance(faults.clogRate)) this.clog(from, to, random.exponential(faults.clogMs));
+    if (link.isCut) return this.#lose("network.fault.cut-off");
+    if (random.chance(faults.lossRate)) return this.#lose("network.fault.lost");
+    const startMs = Math.max(scheduler.nowMs, link.freeFromMs);
+    link.freeFromMs = startMs + bytes / faults.bytesPerMs;
+    const attempts = random.chance(faults.duplicateRate) ? 2 : 1;
+    if (attempts === 2) scheduler.trace.count("network.fault.duplicated");
+    for (let attempt = 0; attempt < attempts; attempt++) {
+      const arrivalMs = link.freeFromMs + faults.delayMsMin + random.exponential(faults.delayMsMean);
+      scheduler.after(Math.max(arrivalMs, link.clearFromMs) - scheduler.nowMs, () => {
+        if (!link.isCut) return arrive();
+        this.#lose("network.fault.cut-off");
+        return quiet;
+      });
+    }
+  }
+
+  /** Decides whether to inject a refused connection. */
+  refuses(from: string, to: string): boolean {
+    if (from === to || !this.#link(from, to).random.chance(this.faults.refuseRate)) return false;
+    this.scheduler.trace.count("network.fault.refused");
+    return true;
+  }
+
+  /** The random stream of one link. */
+  randomOf(from: string, to: string): Random {
+    return this.#link(from, to).random;
+  }
+
+  #link(from: string, to: string): Link {
+    const key = `${from} ${to}`;
+    let link = this.#links.get(key);
+    if (link === undefined) {
+      link = { isCut: false, clearFromMs: 0, freeFromMs: 0, random: this.#random.stream(key) };
+      this.#links.set(key, link);
+    }
+    return link;
+  }
+
+  #lose(fault: string): void {
+    this.scheduler.trace.count(fault);
+  }
+
+  #event(kind: string, from: string, to: string): void {
+    this.scheduler.trace.event(this.scheduler.nowMs, kind, from, to);
+  }
+}
