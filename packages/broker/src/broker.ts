@@ -2,8 +2,8 @@
 
 import type {
   ClusterApi,
+  CoordinatorApi,
   FollowerMessage,
-  GroupApi,
   LeaderMessage,
   LogBounds,
   LogPosition,
@@ -72,7 +72,7 @@ export interface BrokerOptions {
 export interface Broker {
   /** The API for one client listener. Responses use that index into `BrokerImage.addresses`. */
   api(listener: number): ClusterApi;
-  groupApi(listener: number): GroupApi;
+  groupApi(listener: number): CoordinatorApi;
   /**
    * Registers and follows the metadata. Resolves once the registration is applied locally.
    * @param addresses the advertised address of each client listener.
