@@ -627,10 +627,6 @@ importers:
       '@varve/runtime':
         specifier: workspace:*
         version: link:../runtime
-    devDependencies:
-      '@varve/sim':
-        specifier: workspace:*
-        version: link:../sim
 
   test:
     dependencies:

@@ -1,7 +1,7 @@
 // Wires a broker's components together and manages their start and shutdown.
 
 import type {
-  ClusterApi,
+  BrokerApi,
   CoordinatorApi,
   FollowerMessage,
   LeaderMessage,
@@ -71,7 +71,7 @@ export interface BrokerOptions {
 
 export interface Broker {
   /** The API for one client listener. Responses use that index into `BrokerImage.addresses`. */
-  api(listener: number): ClusterApi;
+  api(listener: number): BrokerApi;
   groupApi(listener: number): CoordinatorApi;
   /**
    * Registers and follows the metadata. Resolves once the registration is applied locally.

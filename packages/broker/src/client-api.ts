@@ -1,21 +1,22 @@
-// Implements `ClusterApi` for one listener by routing each call to a handler or the controller.
+// Implements `BrokerApi` for one listener by routing each call to a handler or the controller.
 
-import type { ClusterApi, NewTopic } from "@varve/api";
+import type { BrokerApi, NewTopic } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { BrokerContext } from "./context.ts";
 import { checkInternalConfig, internalTopicFailure, isInternal, rejectInternal } from "./groups/internal-topic.ts";
 import { checksumRecords } from "./handlers/checksum-records.ts";
 import { deleteRecords } from "./handlers/delete-records.ts";
 import { setDraining } from "./handlers/draining.ts";
+import { endOfEpoch } from "./handlers/end-of-epoch.ts";
 import { fetch } from "./handlers/fetch.ts";
 import { describeHealth } from "./handlers/health.ts";
 import { listOffsets } from "./handlers/list-offsets.ts";
 import { produce } from "./handlers/produce.ts";
 import { removeBroker } from "./handlers/remove-broker.ts";
-import { describeCluster, describeConfigs, describeTopics, listTopics } from "./handlers/topics.ts";
+import { describeCluster, describeConfigs, describeTopics, findTopic, listTopics } from "./handlers/topics.ts";
 
 /** @param listener the index of the broker address to advertise to these clients. */
-export function clientApi(context: BrokerContext, listener: number): ClusterApi {
+export function clientApi(context: BrokerContext, listener: number): BrokerApi {
   const { link, metadata, producerIds } = context;
   return {
     produce: (request) => produce(context, request),
@@ -23,6 +24,7 @@ export function clientApi(context: BrokerContext, listener: number): ClusterApi 
     describeCluster: async () => describeCluster(context, listener),
     listTopics: async (after, limit) => listTopics(context, after, limit),
     describeTopics: async (topics) => describeTopics(context, topics),
+    findTopic: (topic) => findTopic(context, topic),
     describeConfigs: async (topicName) => describeConfigs(context, topicName),
     createTopics: async (topics, validateOnly, signal) => {
       rejectIfDiskFull(context);
@@ -49,6 +51,7 @@ export function clientApi(context: BrokerContext, listener: number): ClusterApi 
     },
     deleteRecords: (entries, signal) => deleteRecords(context, entries, signal),
     listOffsets: (entries, signal) => listOffsets(context, entries, signal),
+    endOfEpoch: (lookup) => endOfEpoch(context, lookup),
     initProducerId: async () => ({ producerId: await producerIds.next(), producerEpoch: 0 }),
     describeHealth: (signal) => describeHealth(context, listener, signal),
     electLeaders: (partitions, kind, signal) => link.electLeaders(partitions, kind, signal),

@@ -1,7 +1,7 @@
 // Handles ListOffsets. Unlike in Kafka, end offsets pass a metadata read barrier first, so that a
 // deposed leader never reports an end below an acknowledged write.
 
-import type { ListedOffset, ListOffsetsEntry, Outcome } from "@varve/api";
+import type { ListedOffset, OffsetLookup, Outcome } from "@varve/api";
 import { type Compression, type Failure, failureOf, type Offset } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { baseOffsetOf, RecordReader } from "@varve/record";
@@ -12,7 +12,7 @@ import { corruptionFailure, unreadable } from "./unreadable.ts";
 
 export async function listOffsets(
   context: BrokerContext,
-  entries: readonly ListOffsetsEntry[],
+  entries: readonly OffsetLookup[],
   signal: AbortSignal,
 ): Promise<readonly Outcome<ListedOffset>[]> {
   const barrierFailure = entries.some(dependsOnEnd) ? await awaitCurrentMetadata(context, signal) : undefined;
@@ -25,11 +25,11 @@ export async function listOffsets(
 }
 
 /** Includes timestamp lookups, since finding no match also depends on the end offset. */
-function dependsOnEnd({ position }: ListOffsetsEntry): boolean {
+function dependsOnEnd({ position }: OffsetLookup): boolean {
   return position.kind !== "earliest";
 }
 
-async function listOne(context: BrokerContext, entry: ListOffsetsEntry, signal: AbortSignal): Promise<Outcome<ListedOffset>> {
+async function listOne(context: BrokerContext, entry: OffsetLookup, signal: AbortSignal): Promise<Outcome<ListedOffset>> {
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
   if (led.kind === "failed") return led;
   const { leadership, partition } = led;
@@ -41,7 +41,22 @@ async function listOne(context: BrokerContext, entry: ListOffsetsEntry, signal: 
       return latest(leadership);
     case "timestamp":
       return byTime(context, leadership, partition, entry.position.timestampMs, signal);
+case "max-timestamp":
+return byMaxTimestamp((timestampMs) => byTime(context, leadership, partition, timestampMs, signal));
   }
+}
+
+/** Binary search for the highest timestamp that a lookup finds. */
+async function byMaxTimestamp(lookUp: (timestampMs: number) => Promise<Outcome<ListedOffset>>): Promise<Outcome<ListedOffset>> {
+  let best = await lookUp(0);
+  let highMs = Number.MAX_SAFE_INTEGER;
+  while (best.kind === "ok" && best.value.timestampMs !== undefined && best.value.timestampMs < highMs) {
+    const middleMs = highMs - Math.floor((highMs - best.value.timestampMs) / 2);
+    const found = await lookUp(middleMs);
+    if (found.kind === "ok" && found.value.offset === undefined) highMs = middleMs - 1;
+    else best = found;
+  }
+  return best;
 }
 
 function latest(leadership: Leadership): Outcome<ListedOffset> {

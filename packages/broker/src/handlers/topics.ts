@@ -1,6 +1,6 @@
 // Read-only requests served from the metadata image: cluster, topics and topic configs.
 
-import type { ClusterDescription, ConfigEntry, Outcome, TopicDescription, TopicPage, TopicReference } from "@varve/api";
+import type { ClusterLayout, ConfigEntry, Outcome, TopicDescription, TopicPage, TopicReference, TopicSummary } from "@varve/api";
 import { type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
 import { ClusterError, type Failure, printValue, type TopicConfigKey, topicConfigTable } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
@@ -10,15 +10,15 @@ import { isInternal } from "../groups/internal-topic.ts";
 export const topicsPerPageMax = 1000;
 
 /** As in Kafka, omits brokers that are fenced or lack this listener. */
-export function describeCluster({ metadata, link }: BrokerContext, listener: number): ClusterDescription {
+export function describeCluster({ metadata, link }: BrokerContext, listener: number): ClusterLayout {
   const { clusterId, brokers } = metadata.image;
   if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "cluster metadata has not loaded yet");
   return {
     clusterId,
     controllerId: link.likelyId,
-    brokers: [...brokers.values()].flatMap(({ id, addresses, epoch, isFenced }) => {
+    brokers: [...brokers.values()].flatMap(({ id, addresses, epoch, rack, isFenced }) => {
       const address = addresses[listener];
-      return isFenced || address === undefined ? [] : [{ id, address, epoch }];
+      return isFenced || address === undefined ? [] : [{ id, address, epoch, rack }];
     }),
   };
 }
@@ -26,14 +26,18 @@ export function describeCluster({ metadata, link }: BrokerContext, listener: num
 export function listTopics({ metadata }: BrokerContext, after: string, limit: number | undefined): TopicPage {
   const pageLength = Math.min(limit ?? topicsPerPageMax, topicsPerPageMax);
   const { topicIds, topics } = metadata.image;
-  const page: TopicPage["topics"][number][] = [];
+  const page: TopicSummary[] = [];
   for (const [name, topicId] of topicIds.entriesAbove(after)) {
     if (isInternal(metadata.image, name)) continue;
     if (page.length === pageLength) return { topics: page, more: true };
-    const { partitions } = topics.get(topicId)!;
-    page.push({ name, topicId, partitionCount: partitions.size, replicationFactor: partitions.get(0)?.replicas.length ?? 0 });
+page.push(summarize(topics.get(topicId)!));
   }
   return { topics: page, more: false };
+}
+
+export function findTopic({ metadata }: BrokerContext, reference: TopicReference): TopicSummary | undefined {
+const found = find(metadata.image, reference);
+return "code" in found ? undefined : summarize(found);
 }
 
 export function describeTopics({ metadata }: BrokerContext, references: readonly TopicReference[]): readonly Outcome<TopicDescription>[] {
@@ -61,6 +65,10 @@ function find(image: MetadataImage, reference: TopicReference): TopicImage | Fai
     return topic ?? { code: "UNKNOWN_TOPIC_OR_PARTITION", message: `there is no topic ${JSON.stringify(reference.name.slice(0, 260))}` };
   }
   return image.topics.get(reference.topicId) ?? { code: "UNKNOWN_TOPIC_ID", message: `no topic has the id ${reference.topicId}` };
+}
+
+function summarize({ name, topicId, partitions }: TopicImage): TopicSummary {
+return { name, topicId, partitionCount: partitions.size, replicationFactor: partitions.get(0)?.replicas.length ?? 0 };
 }
 
 function describe({ name, topicId, partitions }: TopicImage): TopicDescription {
