@@ -82,7 +82,7 @@ async function run(job: Job, dataFolder: string): Promise<number> {
       for (const log of logs) {
         // The log stamps the batch in place and keeps it.
         const own = batch.slice();
-        for (let room = log.room(own.length); room !== true; room = log.room(own.length)) await room;
+        for (let room = log.checkCapacity(own.length); room !== true; room = log.checkCapacity(own.length)) await room;
         const result = log.appendAsLeader(own, leaderEpoch, Date.now());
         if (result.kind !== "appended") throw new Error(`an append was ${result.kind}`);
       }

@@ -63,7 +63,7 @@ const produced = (id: number, baseSequence: number) =>
 
 /** Appends when there is room, as the broker does. */
 async function append(log: PartitionLog, batch: Uint8Array, leaderEpoch = 0) {
-  for (let room = log.room(batch.length); room !== true; room = log.room(batch.length)) await room;
+  for (let room = log.checkCapacity(batch.length); room !== true; room = log.checkCapacity(batch.length)) await room;
   return log.appendAsLeader(batch, leaderEpoch, nowMs);
 }
 
@@ -103,7 +103,7 @@ test("a producer that has not written for its time is forgotten, one that has is
     async (logs, { clock }) => {
       const log = await make(logs);
       const again = async () => {
-        for (let room = log.room(100); room !== true; room = log.room(100)) await room;
+        for (let room = log.checkCapacity(100); room !== true; room = log.checkCapacity(100)) await room;
         return log.appendAsLeader(produced(7, 0), 0, nowMs).kind;
       };
       await append(log, produced(7, 0));
@@ -122,14 +122,14 @@ test("with as many bytes waiting for their sync as may wait, an append is to wai
       const log = await make(logs);
       const batch = plain("x".repeat(20_000));
       let taken = 0;
-      while (log.room(batch.length) === true) {
+      while (log.checkCapacity(batch.length) === true) {
         log.appendAsLeader(batch.slice(), 0, nowMs);
         taken += 1;
         expect(taken).toBeLessThan(10);
       }
       expect(taken).toBe(3);
-      await log.room(batch.length);
-      expect(log.room(batch.length)).toBe(true);
+      await log.checkCapacity(batch.length);
+      expect(log.checkCapacity(batch.length)).toBe(true);
       await until(ports, () => log.durableEnd === 3);
     },
     { journalWaitingBytesMax: 65_536 },
@@ -205,17 +205,17 @@ test("writes are refused before the disk is full, reads go on, and writes resume
     async (logs, ports) => {
       const log = await make(logs, 0, { durability: "replicated" });
       let appended = 0;
-      while (logs.writeRefusal === undefined) {
+      while (logs.writeRejection === undefined) {
         await append(log, plain("x".repeat(20_000)));
         appended += 1;
         await new Promise<void>((resolve) => ports.clock.setTimer(1, resolve));
         expect(appended).toBeLessThan(400);
       }
-      expect(logs.writeRefusal.code).toBe("KAFKA_STORAGE_ERROR");
+      expect(logs.writeRejection.code).toBe("KAFKA_STORAGE_ERROR");
       expect((await ports.disk.space()).freeBytes).toBeGreaterThan(0);
       expect(await read(log, 0)).toMatchObject({ kind: "batches", nextOffset: 1 });
       await log.resetTo(log.logEnd);
-      await until(ports, () => logs.writeRefusal === undefined);
+      await until(ports, () => logs.writeRejection === undefined);
       expect(await append(log, plain("y"))).toMatchObject({ kind: "appended", baseOffset: appended });
     },
     { diskFreeBytesMin: 2_097_152 },

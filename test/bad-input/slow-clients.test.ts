@@ -208,7 +208,7 @@ async function run(slowness: Slowness | undefined): Promise<Times & { readonly h
   const clients = [2, 3].map((partition) => follow(world, world.node(`good-${partition}`), topicId, partition, times));
   await world.runUntil(() => clients.every((isDone) => isDone()), runMsMax);
   check?.();
-  world.network.mendAll();
+  world.network.healAll();
   await world.run(running.stop(), runMsMax);
   return { ...times, hash: world.trace.hash };
 }

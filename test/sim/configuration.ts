@@ -3,7 +3,7 @@
 // other kind.
 
 import { defaults, type ServerConfig, serverConfigTable } from "@varve/model";
-import { drawDiskFaults, drawNetworkFaults, type Random, soundDisk, soundNetwork, type WorldFaults } from "@varve/sim";
+import { drawDiskFaults, drawNetworkFaults, healthyDisk, healthyNetwork, type Random, type WorldFaults } from "@varve/sim";
 import type { Value } from "../workload/history.ts";
 import { type ConsumerPlan, draw, drawConsumer, drawProducers, type ProducerPlan } from "./client-plans.ts";
 import { type FaultKind, serverFaultKinds } from "./faults/kinds.ts";
@@ -160,8 +160,8 @@ export function drawFaultPlan(random: Random, possible: readonly FaultKind[]): F
   const kindCount = random.integer(1, possible.length);
   return {
     world: {
-      disk: random.chance(0.5) ? drawDiskFaults(random.stream("disk")) : soundDisk,
-      network: random.chance(0.5) ? drawNetworkFaults(random.stream("network")) : soundNetwork,
+      disk: random.chance(0.5) ? drawDiskFaults(random.stream("disk")) : healthyDisk,
+      network: random.chance(0.5) ? drawNetworkFaults(random.stream("network")) : healthyNetwork,
       clockDriftMax: random.pick([0, 0.01, 0.1]),
       clockOffsetMsMax: random.pick([0, 1_000, 600_000]),
     },

@@ -42,12 +42,12 @@ export class Excuses {
   /** Whether a server has a reason for such an error line. */
   mayComplain({ message, fields }: LogLine): boolean {
     const { counts } = this.#world.trace;
-    if (message.startsWith("records that were committed are cut")) return !this.#isPromised(String(fields.partition));
+    if (message.startsWith("truncating committed records")) return !this.#isPromised(String(fields.partition));
     if (message.startsWith("the disk failed")) return counts.has("disk.fault.sync-failed");
     // On a disk that is nearly full the server refuses it before the disk does.
-    if (message.startsWith("a topic is not as the metadata says"))
+    if (message.startsWith("failed to update a topic's logs"))
       return counts.has("fault.disk-full") || counts.has("disk.fault.too-many-files");
-    if (message.startsWith("the metadata log on this disk is damaged")) return counts.has("store.fault.spoilt");
+    if (message.startsWith("the local metadata log is corrupt")) return counts.has("store.fault.spoilt");
     return this.#rot.any;
   }
 }

@@ -25,7 +25,7 @@ export async function standStill(stage: Stage): Promise<void> {
   if (place === undefined) return;
   const { server, key } = place;
   world.trace.count(`still-folder.${isLost ? "lost" : held}`);
-  server.node.disk.stallFolder(key, stillMs, held);
+  server.node.disk.stallDirectory(key, stillMs, held);
   const endMs = world.nowMs + stillMs;
   const isHeld = (id: PartitionId) => partitionKey(id) === key;
   const missing = () => missingFrom(sight, (id) => stage.isDamaged(id), isHeld);

@@ -9,5 +9,5 @@ import { runDemo } from "../cli/demo.ts";
 test("a second run resumes the group and replays only its own records", { timeout: 300_000 }, async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), "varve-start-"));
   await runDemo({ VARVE_DATA_DIR: directory.path });
-  expect(await runDemo({ VARVE_DATA_DIR: directory.path })).toContain("records of earlier starts");
+  expect(await runDemo({ VARVE_DATA_DIR: directory.path })).toContain("records from earlier runs");
 });

@@ -38,7 +38,7 @@ export interface BrokerHeartbeat {
   readonly problem: string | undefined;
 }
 
-export interface HeartbeatAnswer {
+export interface BrokerHeartbeatResult {
   /** A fenced broker leads nothing until its heartbeats arrive on time again. */
   readonly isFenced: boolean;
   /** The number of partitions the broker still leads. */
@@ -46,7 +46,7 @@ export interface HeartbeatAnswer {
 }
 
 /** A replica with missing or corrupt records. */
-export interface DamagedReplica {
+export interface CorruptReplica {
   readonly id: PartitionId;
   /** Must match the current leader epoch. */
   readonly leaderEpoch: number;
@@ -96,7 +96,7 @@ export interface ControllerApi {
    */
   registerBroker(registration: BrokerRegistration, signal: AbortSignal): Promise<{ readonly epoch: number }>;
   /** @throws {ClusterError} STALE_BROKER_EPOCH, BROKER_ID_NOT_REGISTERED: it has to register again. */
-  heartbeat(heartbeat: BrokerHeartbeat, signal: AbortSignal): Promise<HeartbeatAnswer>;
+  heartbeat(heartbeat: BrokerHeartbeat, signal: AbortSignal): Promise<BrokerHeartbeatResult>;
   /**
    * Unregisters a broker.
    * @throws {ClusterError} INVALID_REQUEST while it is alive or has replicas.
@@ -150,7 +150,7 @@ export interface ControllerApi {
   reportDamage(
     brokerId: NodeId,
     brokerEpoch: number,
-    replicas: readonly DamagedReplica[],
+    replicas: readonly CorruptReplica[],
     signal: AbortSignal,
   ): Promise<readonly Outcome<{ readonly leaderEpoch: number }>[]>;
   /**

@@ -19,7 +19,7 @@ export interface PeerIdentity {
 export interface PeerStream<Sent> {
   /**
    * Queues the message, or ignores it once closed.
-   * @returns false if the buffer is full; the caller should then wait for `room`.
+   * @returns false if the buffer is full; the caller should then wait for `drained`.
    */
   send(message: Sent): boolean;
   /**
@@ -33,7 +33,7 @@ export interface PeerStream<Sent> {
 export interface PeerStreamEvents<Received> {
   message(message: Received): void;
   /** The buffer has drained after `send` returned false. */
-  room(): void;
+  drained(): void;
   /** The final callback, fired exactly once. `error` is undefined after a clean close. */
   closed(error: ClusterError | undefined): void;
 }

@@ -262,7 +262,7 @@ export function createBroker(
         { clusterId, brokerId: nodeId, incarnation, featureLevels: supportedFeatureLevels, ...place, ...known },
         signal,
       );
-      logs.noteLossTold();
+      logs.markLossReported();
       await metadata.waitImage(1, signal);
       // A single node has no broker to hand leadership to.
       if (cluster.connect !== undefined) stallMonitor.start();

@@ -68,6 +68,6 @@ export function clientApi(context: BrokerContext, listener: number): BrokerApi {
  * @throws {ClusterError} KAFKA_STORAGE_ERROR
  */
 function rejectIfDiskFull({ logs, metadata }: BrokerContext): void {
-  const { writeRefusal } = logs;
-  if (writeRefusal !== undefined && metadata.image.brokers.size <= 1) throw new ClusterError(writeRefusal.code, writeRefusal.message);
+  const { writeRejection } = logs;
+  if (writeRejection !== undefined && metadata.image.brokers.size <= 1) throw new ClusterError(writeRejection.code, writeRejection.message);
 }

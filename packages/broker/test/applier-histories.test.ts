@@ -137,7 +137,7 @@ async function history(seed: number): Promise<{ readonly dropped: number; readon
       applied.commit(metadata.image, ++index);
       await sleep(clock, random.exponential(20));
       if (random.chance(0.05)) host.disk.stall(random.exponential(2_000));
-      if (random.chance(0.05)) host.disk.stallFolder(partitionKey({ topicId: topicId(random.integer(1, 20)), partition: 0 }), 3_000);
+      if (random.chance(0.05)) host.disk.stallDirectory(partitionKey({ topicId: topicId(random.integer(1, 20)), partition: 0 }), 3_000);
       if (random.chance(0.05)) host.disk.capacityBytes = host.disk.usedBytes;
       if (random.chance(0.2)) host.disk.capacityBytes = capacityBytes;
     }

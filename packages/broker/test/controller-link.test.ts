@@ -1,6 +1,6 @@
 // Finding the active controller, retries, and at-most-once changes.
 
-import type { ControllerApi, HeartbeatAnswer } from "@varve/api";
+import type { BrokerHeartbeatResult, ControllerApi } from "@varve/api";
 import type { KnownController } from "@varve/broker";
 import { emptyImage } from "@varve/metadata";
 import { ClusterError, type ErrorCode, type TopicId } from "@varve/model";
@@ -14,7 +14,7 @@ import { machine, signal } from "./broker-rig.ts";
 
 const failing = (code: ErrorCode) => () => Promise.reject(new ClusterError(code, "as the test says"));
 const never = () => new Promise<never>(() => {});
-const alive: HeartbeatAnswer = { isFenced: false, leaderCount: 0 };
+const alive: BrokerHeartbeatResult = { isFenced: false, leaderCount: 0 };
 const heartbeat = { brokerId: 9, brokerEpoch: 1, isDraining: false, problem: undefined };
 
 /** It is not active but for what is played. */

@@ -49,8 +49,8 @@ test("heartbeats report disk problems", () =>
     new FakeController(),
     async ({ controller, logs, sleep }) => {
       await sleep(1_500);
-      expect(logs.writeRefusal).toBeDefined();
-      expect(controller.heartbeats).toMatchObject([{ problem: logs.writeRefusal!.message }]);
+      expect(logs.writeRejection).toBeDefined();
+      expect(controller.heartbeats).toMatchObject([{ problem: logs.writeRejection!.message }]);
     },
     { diskFreeBytesMin: Number.MAX_SAFE_INTEGER },
   ));

@@ -1,6 +1,6 @@
 // Reporting and recreating corrupt replicas.
 
-import type { DamagedReplica, Outcome } from "@varve/api";
+import type { CorruptReplica, Outcome } from "@varve/api";
 import type { PartitionImage } from "@varve/metadata";
 import { ClusterError, type PartitionId, partitionKey, toTopicId } from "@varve/model";
 import { createWorld } from "@varve/sim";
@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { corruptReplicasMax, Repairs, repairBackoffMsMax } from "../src/appliers/repairs.ts";
 
 type Answer = readonly Outcome<{ readonly leaderEpoch: number }>[];
-type Reply = (replicas: readonly DamagedReplica[]) => Promise<Answer>;
+type Reply = (replicas: readonly CorruptReplica[]) => Promise<Answer>;
 
 const idOf = (partition: number): PartitionId => ({ topicId: toTopicId("AAAAAAAAAAAAAAAAAAAAAQ"), partition });
 const id = idOf(0);
@@ -33,7 +33,7 @@ function damaged(reply: Reply, count = 1) {
   const turn = () => new Promise<void>((done) => setImmediate(done));
   const world = createWorld({ seed: 1, turn, compression: {} as never });
   const { clock, logger } = world.node("broker").ports;
-  const asked: { readonly atMs: number; readonly replicas: readonly DamagedReplica[] }[] = [];
+  const asked: { readonly atMs: number; readonly replicas: readonly CorruptReplica[] }[] = [];
   const whole = new Set<string>();
   const changed: PartitionId[] = [];
   const life = new AbortController();
@@ -43,8 +43,8 @@ function damaged(reply: Reply, count = 1) {
     clock,
     logger,
     logs: {
-      isDamaged: (one) => !whole.has(partitionKey(one)),
-      onDamaged: (listener) => {
+      isCorrupt: (one) => !whole.has(partitionKey(one)),
+      onCorruption: (listener) => {
         for (let partition = 0; partition < count; partition += 1) listener(idOf(partition));
       },
     },

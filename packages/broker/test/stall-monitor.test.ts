@@ -12,7 +12,7 @@ import { brokerId, machine, ordersPartition, partitionRecord } from "./broker-ri
 
 interface Stage {
   /** The only partition, as it checks; change it at will. */
-  readonly orders: { isHeldUp: boolean; readonly log: { logEnd: number } };
+  readonly orders: { isBlocked: boolean; readonly log: { logEnd: number } };
   readonly partitions: Partitions;
   /** What the metadata says of every partition. */
   state: PartitionImage;
@@ -26,7 +26,7 @@ const led: PartitionImage = partitionRecord({ replicas: [brokerId, 2] });
 
 async function watched(script: (stage: Stage) => Promise<void>): Promise<void> {
   const outcome = await machine().run(async ({ clock, logger }) => {
-    const orders = { id: ordersPartition, topicName: "orders", isHeldUp: false, log: { logEnd: 0 } };
+    const orders = { id: ordersPartition, topicName: "orders", isBlocked: false, log: { logEnd: 0 } };
     const partitions = new Partitions();
     partitions.add(orders as unknown as Partition);
     const pending: PartitionId[] = [];
@@ -59,12 +59,12 @@ async function watched(script: (stage: Stage) => Promise<void>): Promise<void> {
 test("a five-second stall is reported until 30 healthy seconds pass, even if leadership moves", () =>
   watched(async (stage) => {
     const { orders, checks } = stage;
-    orders.isHeldUp = true;
+    orders.isBlocked = true;
     expect(await checks(blockedChecksMax - 1)).toBe(0);
     expect(await checks(1)).toBe(1);
     stage.state = { ...led, leader: 2 };
     expect(await checks(100)).toBe(100);
-    orders.isHeldUp = false;
+    orders.isBlocked = false;
     orders.log.logEnd = toOffset(1);
     expect(await checks(100)).toBe(healthyChecksMin - 1);
   }));
@@ -72,9 +72,9 @@ test("a five-second stall is reported until 30 healthy seconds pass, even if lea
 test("a recurring stall doubles the recovery time, up to ten minutes", () =>
   watched(async ({ orders, checks }) => {
     for (const calmLooks of [30, 60, 120, 240, 480, 600, 600]) {
-      orders.isHeldUp = true;
+      orders.isBlocked = true;
       await checks(blockedChecksMax);
-      orders.isHeldUp = false;
+      orders.isBlocked = false;
       orders.log.logEnd += 1;
       expect(await checks(calmLooks + 10)).toBe(calmLooks - 1);
     }
@@ -82,7 +82,7 @@ test("a recurring stall doubles the recovery time, up to ten minutes", () =>
 
 test("a busy log that keeps growing is not stalled", () =>
   watched(async ({ orders, checks }) => {
-    orders.isHeldUp = true;
+    orders.isBlocked = true;
     const grow = (look: number) => {
       if (look % (blockedChecksMax - 1) === 0) orders.log.logEnd += 1;
     };
@@ -92,7 +92,7 @@ test("a busy log that keeps growing is not stalled", () =>
 test("repeated disk failures are a stall, despite the gaps between retries", () =>
   watched(async ({ orders, checks }) => {
     const retry = (look: number) => {
-      orders.isHeldUp = look % unblockedChecksMax === 0;
+      orders.isBlocked = look % unblockedChecksMax === 0;
     };
     expect(await checks(60, retry)).toBeGreaterThan(0);
   }));
@@ -104,7 +104,7 @@ test("a stall is ignored on a follower, or if no other replica could lead", asyn
   ]) {
     await watched(async (stage) => {
       stage.state = state;
-      stage.orders.isHeldUp = true;
+      stage.orders.isBlocked = true;
       expect(await stage.checks(100)).toBe(0);
     });
   }

@@ -182,7 +182,7 @@ test("a reassigned partition starts empty, even if removing its old log failed a
 test("a stalled log creation blocks no other, and is undone if its topic is deleted", async () => {
   const host = machine();
   await withBroker(host, new FakeController(), async ({ broker, controller, commit, logs, sleep }) => {
-    host.disk.stallFolder(`${orders}-0`, 60_000);
+    host.disk.stallDirectory(`${orders}-0`, 60_000);
     const other = topicId(8);
     controller.commit(...topicRecords());
     controller.commit(...topicRecords(other, "other"));
@@ -198,7 +198,7 @@ test("a stalled log creation blocks no other, and is undone if its topic is dele
 
 test("a stalled log creation delays startup only briefly", async () => {
   const host = machine();
-  host.disk.stallFolder(`${orders}-0`, 60_000);
+  host.disk.stallDirectory(`${orders}-0`, 60_000);
   await withBroker(host, new FakeController([...topicRecords(), ...topicRecords(topicId(8), "other")]), async ({ broker, sleep }) => {
     const id = { topicId: topicId(8), partition: 0 };
     const [other, missing] = await broker.api(0).produce(

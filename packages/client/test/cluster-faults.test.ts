@@ -46,7 +46,7 @@ class Trouble {
     } else if (kind === "break") {
       this.#fixture.world.network.breakConnections(this.#random.pick(["heard", "silent"]), "client");
     } else if (kind === "clog") {
-      this.#fixture.world.network.wires.clog(`b${id}`, "client", this.#random.integer(10, 3_000));
+      this.#fixture.world.network.links.clog(`b${id}`, "client", this.#random.integer(10, 3_000));
     } else if (this.#away === undefined) {
       await this.#goAway(kind, id);
     }
@@ -128,7 +128,7 @@ async function play(fixture: ClusterFixture, seed: number): Promise<Played> {
     await world.runFor(random.integer(0, 1_000));
   }
   world.setFaults(noFaults);
-  world.network.mendAll();
+  world.network.healAll();
   cluster.onProduce = (_entry, store) => store();
   await world.runUntil(() => trouble.isOver, 60_000);
   await fixture.run(Promise.all(settled));

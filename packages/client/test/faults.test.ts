@@ -82,7 +82,7 @@ async function play(
     await world.runFor(random.integer(0, 1_000));
   }
   world.setFaults(noFaults);
-  world.network.mendAll();
+  world.network.healAll();
   cluster.onProduce = (_entry, store) => store();
   cluster.onFetch = (_entry, fetch) => fetch();
   await run(Promise.all(settled));

@@ -66,7 +66,7 @@ test("onUnreachable names a broker once per outage", () => {
         world.network.cut("client", "broker");
         await world.runFor(40_000);
         expect(addresses).toEqual(Array(outages).fill("broker:7070"));
-        world.network.mendAll();
+        world.network.healAll();
       }
     },
     { connect: { onUnreachable: (address) => addresses.push(address) } },

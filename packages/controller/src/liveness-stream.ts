@@ -65,7 +65,7 @@ export class LivenessStream {
     this.openedMs = this.clock.monotonicMs();
     this.stream = this.connection.openPresence({
       message: () => {},
-      room: () => {},
+      drained: () => {},
       closed: (error) => this.onClosed(error === undefined),
     });
   }

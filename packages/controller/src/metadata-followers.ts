@@ -41,7 +41,7 @@ export class MetadataFollowers {
     void follower.run(this.state, this.clock);
     return {
       message: () => {},
-      room: () => follower.onWritable(),
+      drained: () => follower.onWritable(),
       closed: () => {
         follower.end();
         this.followers.delete(follower);

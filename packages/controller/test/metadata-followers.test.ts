@@ -55,7 +55,7 @@ class Node implements PeerStream<MetadataUpdate> {
 
   take(): void {
     for (const update of this.untaken.splice(0)) this.apply(update);
-    this.events.room();
+    this.events.drained();
   }
 
   private apply(update: MetadataUpdate): void {

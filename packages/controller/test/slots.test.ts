@@ -60,7 +60,7 @@ test("a slot of an unknown version is not treated as corrupt", async () => {
   new DataView(other.buffer).setUint32(4, compression.crc32c(other.subarray(8)));
   await inProcess(async (ports) => {
     const voters = [1, 2, 3].map((nodeId) => ({ nodeId, address: "" }));
-    await ports.disk.makeFolder("controller");
+    await ports.disk.makeDirectory("controller");
     const file = await ports.disk.open("controller/slot-1", "create");
     file.writeSync(other, 0);
     await file.close();
@@ -76,7 +76,7 @@ test("slots alternate, and the newest valid one wins", () =>
   inProcess(async (ports) => {
     const { disk } = ports;
     const open = () => SlotPair.open(ports, "c");
-    await disk.makeFolder("c");
+    await disk.makeDirectory("c");
     const pair = await open();
     expect([pair.newest, pair.isComplete]).toEqual([undefined, false]);
     await pair.create({ ...slot, batch: 0 });
@@ -104,10 +104,10 @@ test("slots alternate, and the newest valid one wins", () =>
 test("a slot that was only in the page cache is on the disk once it was read", async () => {
   const machine = machineOf(1);
   await machine.run(async (ports) => {
-    await ports.disk.makeFolder("c");
+    await ports.disk.makeDirectory("c");
     const pair = await SlotPair.open(portsOf(ports), "c");
     await pair.create({ ...slot, batch: 0 });
-    await Promise.all([ports.disk.syncFolder("c"), ports.disk.syncFolder("")]);
+    await Promise.all([ports.disk.syncDirectory("c"), ports.disk.syncDirectory("")]);
     const file = await ports.disk.open("c/slot-1", "write");
     file.writeSync(encodeSlot({ ...slot, batch: 1 }, compression), 0);
   });

@@ -6,7 +6,7 @@
 
 import { ClusterError, type Failure } from "@varve/model";
 import { BatchBuilder, batchHeaderBytes, batchSize, RecordReader, recordBytesBound } from "@varve/record";
-import { type Ports, Steps, type Timer } from "@varve/runtime";
+import { type Ports, type Timer, TimeSlicer } from "@varve/runtime";
 import type { CoordinatorLog, Decision, StateMachine, StoredRecord } from "./state-machine.ts";
 
 export type CoordinatorPorts = Pick<Ports, "clock" | "compression">;
@@ -54,7 +54,7 @@ export class ReplicatedState<State, Record> {
     const { clock, compression } = ports;
     const state = machine.initial();
     const reader = new RecordReader(compression);
-    const steps = new Steps(clock);
+    const steps = new TimeSlicer(clock);
     for await (const chunk of log.readAll()) {
       for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
         reader.open(chunk, at);
@@ -63,7 +63,7 @@ export class ReplicatedState<State, Record> {
           if (key === null) throw new ClusterError("INVALID_RECORD", `the record at offset ${reader.offset} has no key`);
           machine.replay(state, machine.decode({ key, value }));
         }
-        if (steps.isOver) await steps.rest();
+        if (steps.shouldYield) await steps.yieldNow();
       }
     }
     return new ReplicatedState(ports, log, machine, state);

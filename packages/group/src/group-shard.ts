@@ -25,7 +25,7 @@ import type {
 } from "@varve/api";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "@varve/coordinator";
 import { ClusterError, failureOf } from "@varve/model";
-import { Steps, sleep } from "@varve/runtime";
+import { sleep, TimeSlicer } from "@varve/runtime";
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
 import { describeAsClassic, describeAsConsumer, listingOf, summaryOf } from "./classic/views.ts";
 import { commitNamedOffsets } from "./decide/commit-named-offsets.ts";
@@ -199,7 +199,7 @@ export class GroupShard {
   async #forEachGroup(update: (group: Group) => void): Promise<boolean> {
     const { clock } = this.#options;
     let isComplete = true;
-    const steps = new Steps(clock);
+    const steps = new TimeSlicer(clock);
     for (const group of this.#store.state.values()) {
       this.signal.throwIfAborted();
       try {
@@ -208,7 +208,7 @@ export class GroupShard {
         failureOf(error);
         isComplete = false;
       }
-      if (steps.isOver) await steps.rest();
+      if (steps.shouldYield) await steps.yieldNow();
     }
     return isComplete;
   }

@@ -60,7 +60,7 @@ export interface PartitionLog {
    * promise and check again: a segment must be rolled or reopened, a truncation is running, or the
    * journal is full.
    */
-  room(batchBytes: number): true | Promise<void>;
+  checkCapacity(batchBytes: number): true | Promise<void>;
 
   /**
    * Checks the producer's sequence, stamps base offset, leader epoch and any LogAppendTime into
@@ -133,7 +133,7 @@ export interface PartitionLog {
    * Whether appends are blocked by a running change or a disk error, or reads are hanging. It is
    * normal for this to be true briefly.
    */
-  readonly isHeldUp: boolean;
+  readonly isStalled: boolean;
 
   /** Why the log rejects appends and reads, if it is offline. */
   readonly offline: Failure | undefined;
@@ -156,11 +156,11 @@ export interface LogStore {
   /** Logs that have gone missing and are not reported yet. Always empty without `hasPeers`. */
   readonly lostLogs: readonly PartitionId[];
   /** Clears `mayLackUnsynced` and `lostLogs` once the controller knows of them. */
-  noteLossTold(): void;
+  markLossReported(): void;
   /** Whether the log is known to have missing or corrupt records. */
-  isDamaged(id: PartitionId): boolean;
+  isCorrupt(id: PartitionId): boolean;
   /** Sets the one listener, called at least once per corrupt log, and immediately for known ones. */
-  onDamaged(listener: (id: PartitionId) => void): void;
+  onCorruption(listener: (id: PartitionId) => void): void;
   logs(): Iterable<PartitionLog>;
   get(id: PartitionId): PartitionLog | undefined;
   /**
@@ -171,9 +171,9 @@ export interface LogStore {
   /** Deletes the log permanently. Its appends, reads and waiters fail with UNKNOWN_TOPIC_ID. */
   drop(id: PartitionId): Promise<void>;
   /** Like `drop`, but moves the files to the quarantine directory for inspection. */
-  setAside(id: PartitionId): Promise<void>;
+  quarantine(id: PartitionId): Promise<void>;
   /** Set while all appends are rejected because the disk is nearly full. Clears automatically. */
-  readonly writeRefusal: Failure | undefined;
+  readonly writeRejection: Failure | undefined;
   /** The error message, if a write failed for lack of file descriptors in the last few seconds. */
   readonly descriptorShortage?: string | undefined;
   /** Set while fsyncs are abnormally slow. Clears automatically. */

@@ -1,6 +1,6 @@
 // Deleting old segments does not block appends, however slow the disk is.
 
-import { soundDisk } from "@varve/sim";
+import { healthyDisk } from "@varve/sim";
 import { expect, test } from "vitest";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
 import { append, appendDurably, at, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
@@ -11,7 +11,7 @@ const valueBytes = 500;
 
 /** The checks shared by retention and deleteRecords. */
 async function goesBesideAppends(remove: (log: JournaledLog) => Promise<unknown>): Promise<void> {
-  const under = machine(1, { faults: { ...soundDisk, syncMs: 5, nameMs: 5 } });
+  const under = machine(1, { faults: { ...healthyDisk, syncMs: 5, nameMs: 5 } });
   let stored = 0;
   await under.run(async (ports) => {
     const log = (await (await open(ports)).create(partition(0), "orders", config)) as JournaledLog;
@@ -51,14 +51,14 @@ test("appends and rolls continue during deleteRecords, and survive power loss", 
   goesBesideAppends((log) => log.raiseLogStart(at(batchesBefore - 2))));
 
 test("a truncation waits for a running deletion, and appends wait for both", async () => {
-  const under = machine(1, { faults: { ...soundDisk, syncMs: 5, nameMs: 20 } });
+  const under = machine(1, { faults: { ...healthyDisk, syncMs: 5, nameMs: 20 } });
   await under.run(async (ports) => {
     const log = (await (await open(ports)).create(partition(0), "orders", config)) as JournaledLog;
     for (let number = 0; number < batchesBefore; number++) await appendDurably(ports, log, batch(1, valueBytes));
     const ended: string[] = [];
     const raised = log.raiseLogStart(at(10)).then(() => ended.push("raised"));
     const truncated = log.truncateTo(at(20), 0).then(() => ended.push("truncated"));
-    expect(log.room(100)).not.toBe(true);
+    expect(log.checkCapacity(100)).not.toBe(true);
     const appended = append(log, batch(1, 10)).then(() => ended.push("appended"));
     await Promise.all([raised, truncated, appended]);
     expect(ended).toEqual(["raised", "truncated", "appended"]);
@@ -77,14 +77,14 @@ test("a failed deletion does not block appends, and the next retention check ret
       const log = (await store.create(partition(0), "orders", config)) as JournaledLog;
       for (let number = 0; number < batchesBefore; number++) await appendDurably(ports, log, batch(1, valueBytes));
       log.noteHighWatermark(log.durableEnd);
-      under.disk.refuseNext(
+      under.disk.failNext(
         kind,
         kind === "disk.unlink" ? `${log.segments.directory}/00000000000000000000.log` : log.segments.directory,
         refusal,
       );
       const bytes = log.byteLength;
       await expect(log.retain(0)).rejects.toThrowError("refuse");
-      expect(store.writeRefusal).toBeUndefined();
+      expect(store.writeRejection).toBeUndefined();
       await appendDurably(ports, log, batch(1, 10));
       expect(log.byteLength).toBeGreaterThan(bytes);
       expect(await log.retain(0)).toBeGreaterThan(1);

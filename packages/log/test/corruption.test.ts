@@ -60,11 +60,11 @@ test("an unreadable journal sector is corruption only where a live frame could b
   const unused = written.at(-1)!.at + 3 * commitAlignmentBytes;
   for (const { at } of written) {
     const under = await fourRounds();
-    under.disk.spoil(journal, at);
+    under.disk.markBadSector(journal, at);
     await expect(under.run((ports) => open(ports))).rejects.toMatchObject({ file: journal, position: at });
   }
   const under = await fourRounds();
-  under.disk.spoil(journal, unused);
+  under.disk.markBadSector(journal, unused);
   expect(await under.run(async (ports) => (await open(ports)).get(partition(0))!.logEnd)).toEqual({ kind: "finished", value: 8 });
 });
 
@@ -179,7 +179,7 @@ test("a missing partition directory is reported, not recreated", async () => {
   const under = await fourRounds();
   await under.run(async ({ disk, clock }) => {
     for (const name of await disk.list("AAAAAAAAAAAAAAAAAAAAAA-0")) await disk.unlink(`AAAAAAAAAAAAAAAAAAAAAA-0/${name}`);
-    await disk.removeFolder("AAAAAAAAAAAAAAAAAAAAAA-0");
+    await disk.removeDirectory("AAAAAAAAAAAAAAAAAAAAAA-0");
     await sleep(clock, 1);
   });
   await expect(under.run((ports) => open(ports))).rejects.toMatchObject({ name: "CorruptionError", file: "AAAAAAAAAAAAAAAAAAAAAA-0" });

@@ -131,13 +131,13 @@ test("appends wait when too many bytes are queued for the next commit", async ()
     const log = await store.create(partition(0), "orders", topicConfig);
     const bytes = batch(1, 1_000);
     for (let number = 0; number < 3; number++) {
-      expect(log.room(bytes.length)).toBe(true);
+      expect(log.checkCapacity(bytes.length)).toBe(true);
       log.appendAsLeader(bytes.slice(), 0, 0);
     }
-    const room = log.room(bytes.length);
+    const room = log.checkCapacity(bytes.length);
     expect(room).toBeInstanceOf(Promise);
     await room;
-    expect(log.room(bytes.length)).toBe(true);
+    expect(log.checkCapacity(bytes.length)).toBe(true);
     expect(ports.metrics.value("varve_journal_waits_total")).toBe(1);
   });
 });
@@ -168,7 +168,7 @@ test("a failed fsync takes the store offline and is reported once", async () => 
     expect(log.durableEnd).toBe(1);
     expect(failures).toEqual([expect.any(DiskError)]);
     expect(log.offline?.code).toBe("KAFKA_STORAGE_ERROR");
-    expect(log.room(100)).toBe(true);
+    expect(log.checkCapacity(100)).toBe(true);
     expect(log.appendAsLeader(batch(), 0, 0)).toMatchObject({ kind: "refused", failure: { code: "KAFKA_STORAGE_ERROR" } });
     expect(() => log.read(0 as never, 100, 1 as never)).toThrowError(expect.objectContaining({ code: "KAFKA_STORAGE_ERROR" }));
     await expect(store.create(partition(1), "orders", topicConfig)).rejects.toMatchObject({ code: "BROKER_NOT_AVAILABLE" });
@@ -191,7 +191,7 @@ test("a nearly full disk rejects appends until space is freed, but allows reads 
     under.disk.capacityBytes = under.disk.usedBytes + 150_000;
     let appended = 1;
     for (; ; appended++) {
-      for (let room = log.room(5_000); room !== true; room = log.room(5_000)) await room;
+      for (let room = log.checkCapacity(5_000); room !== true; room = log.checkCapacity(5_000)) await room;
       const result = log.appendAsLeader(batch(1, 4_000), 0, 0);
       if (result.kind === "refused") {
         expect(result.failure).toMatchObject({ code: "KAFKA_STORAGE_ERROR", message: expect.stringContaining("bytes free") });
@@ -200,12 +200,12 @@ test("a nearly full disk rejects appends until space is freed, but allows reads 
       await durable(ports, log);
     }
     expect(under.disk.capacityBytes - under.disk.usedBytes).toBeGreaterThan(50_000);
-    expect(store.writeRefusal?.code).toBe("KAFKA_STORAGE_ERROR");
+    expect(store.writeRejection?.code).toBe("KAFKA_STORAGE_ERROR");
     expect((await log.read(0 as never, 100, log.logEnd)).kind).toBe("batches");
     await log.raiseLogStart(log.logEnd);
     under.disk.capacityBytes += 1_000_000;
     await sleep(ports.clock, 2_000);
-    expect(store.writeRefusal).toBeUndefined();
+    expect(store.writeRejection).toBeUndefined();
     expect(await appendDurably(ports, log)).toBeDefined();
     expect(log.logEnd).toBe(appended + 1);
   });

@@ -17,12 +17,12 @@ test.each<[string, (log: PartitionLog) => Promise<void>]>([
     const store = await open(ports, { retentionCheckMs: 1000 });
     const log = await store.create(partition(0), "t", topicConfig);
     await sleep(ports.clock, 2000);
-    while (store.writeRefusal === undefined) await appendDurably(ports, log, batch(1, 8000));
+    while (store.writeRejection === undefined) await appendDurably(ports, log, batch(1, 8000));
     end = log.logEnd;
     log.noteHighWatermark(log.logEnd);
     await free(log);
     await sleep(ports.clock, 4000);
-    expect([log.byteLength, store.writeRefusal]).toEqual([0, undefined]);
+    expect([log.byteLength, store.writeRejection]).toEqual([0, undefined]);
     await store.close();
   });
   await world.run(async (ports) => {
@@ -42,12 +42,12 @@ test("a log that loses power at any step of being emptied keeps its next offset 
       world.disk.dieAt(world.disk.effects + operation, "after", "power");
       await log.raiseLogStart(log.logEnd);
       isFinished = true;
-      await ports.disk.syncFolder("");
+      await ports.disk.syncDirectory("");
     });
     const recovery = await world.run(async (ports) => {
       const store = await open(ports);
       const log = store.get(partition(0))!;
-      expect([log.logEnd, store.isDamaged(log.id)]).toEqual([3, false]);
+      expect([log.logEnd, store.isCorrupt(log.id)]).toEqual([3, false]);
       expect(await contents(log)).toHaveLength(log.logStart === 0 ? 1 : 0);
       expect(log.appendAsLeader(produced(), 1, 0).kind).toBe("duplicate");
       await log.raiseLogStart(log.logEnd);

@@ -61,7 +61,7 @@ export function batch(records = 1, valueBytes = 100, timestampMs = 1_767_225_600
  * @returns the stamped bytes.
  */
 export async function append(log: PartitionLog, bytes: Uint8Array = batch(), leaderEpoch = 0): Promise<Uint8Array> {
-  for (let room = log.room(bytes.length); room !== true; room = log.room(bytes.length)) await room;
+  for (let room = log.checkCapacity(bytes.length); room !== true; room = log.checkCapacity(bytes.length)) await room;
   const result = log.appendAsLeader(bytes, leaderEpoch, 1_767_225_600_000);
   if (result.kind !== "appended") throw new Error(`not appended: ${JSON.stringify(result)}`);
   return bytes;

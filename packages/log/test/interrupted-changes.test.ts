@@ -27,7 +27,7 @@ test.each(refusals)("a %s whose %s of %s fails is retried, and blocks appends un
     const other = await store.create(partition(1), "orders", topicConfig);
     for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
     await durable(ports, log);
-    under.disk.refuseNext(effect, `${folder}/${file}`, "no-space");
+    under.disk.failNext(effect, `${folder}/${file}`, "no-space");
     const change = kind === "reset" ? log.resetTo(at(40)) : log.truncateTo(at(2), 0);
     await expect(change).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
     expect(log.appendAsLeader(batch(), 0, 0)).toMatchObject({ kind: "refused" });
@@ -52,7 +52,7 @@ test("recovery completes a reset that failed before a crash", async () => {
     const log = await (await open(ports)).create(partition(0), "orders", config);
     for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
     await durable(ports, log);
-    under.disk.refuseNext("disk.unlink", `${folder}/00000000000000000008.log`, "no-space");
+    under.disk.failNext("disk.unlink", `${folder}/00000000000000000008.log`, "no-space");
     await expect(log.resetTo(at(40))).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
   });
   under.machine.kill("power", "drop");
@@ -77,7 +77,7 @@ test.each(removals)("a drop whose %s of %s fails is retried and leaves no files"
     const store = await open(ports);
     const log = await store.create(partition(0), "orders", config);
     for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
-    under.disk.refuseNext(effect, path, "too-many-files");
+    under.disk.failNext(effect, path, "too-many-files");
     await store.drop(partition(0));
     expect(await ports.disk.list("")).not.toContain(folder);
     await sleep(ports.clock, 3_000);
@@ -94,8 +94,7 @@ test("shutdown does not wait for a drop that keeps failing", async () => {
     await append(await store.create(partition(0), "orders", config));
     let isClosed = false;
     const refuse = async () => {
-      for (; !isClosed; await sleep(ports.clock, 200))
-        under.disk.refuseNext("disk.unlink", `${folder}/partition.metadata`, "too-many-files");
+      for (; !isClosed; await sleep(ports.clock, 200)) under.disk.failNext("disk.unlink", `${folder}/partition.metadata`, "too-many-files");
     };
     const refusing = refuse();
     const dropping = store.drop(partition(0)).catch((error: unknown) => error);
@@ -114,7 +113,7 @@ test("a failed directory sync after a roll is retried before the new segment cou
     const log = await (await open(ports, options)).create(partition(0), "orders", config);
     await appendDurably(ports, log, batch(1, 1_000));
     await sleep(ports.clock, 7_000);
-    under.disk.refuseNext("disk.sync-folder", folder, "too-many-files");
+    under.disk.failNext("disk.sync-folder", folder, "too-many-files");
     // This rolls, and commits directly.
     await appendDurably(ports, log, batch(1, 1_800));
     expect(under.trace.counts.get("disk.fault.refused")).toBe(1);

@@ -43,7 +43,7 @@ test.each(ends)("after a %s stop, a missing partition is listed as lost until re
     expect([lost, ends]).toEqual([[first], [undefined, 3]]);
   }
   await opened(under, async (store) => {
-    store.noteLossTold();
+    store.markLossReported();
     await store.close();
   });
   expect(await opened(under, (store) => store.lostLogs)).toEqual([]);
@@ -61,7 +61,7 @@ test.each(ends)("after a %s stop, a directory without valid metadata is lost and
   under.disk.flipBit(`${folder}/partition.metadata`, 15);
   expect(await opened(under, (store) => store.lostLogs)).toEqual([first]);
   expect(under.disk.root.names()).not.toContain(folder);
-  expect(under.disk.folder(`quarantine/kept-1/${folder}`).names()).toContain("00000000000000000000.log");
+  expect(under.disk.directory(`quarantine/kept-1/${folder}`).names()).toContain("00000000000000000000.log");
 });
 
 test("corrupt shared state resets the data directory and changes its id", async () => {
@@ -70,7 +70,7 @@ test("corrupt shared state resets the data directory and changes its id", async 
   under.disk.flipBit("recovery-point-offset-checkpoint", 5);
   const after = await opened(under, (store) => [store.identity, [...store.logs()].length] as const);
   expect(after).toEqual([{ ...before, directoryId: expect.not.stringMatching(before.directoryId) }, 0]);
-  expect(under.disk.folder("quarantine/kept-1").names()).toContain(folder);
+  expect(under.disk.directory("quarantine/kept-1").names()).toContain(folder);
 });
 
 test("a possible only copy stays in quarantine, even on a full disk", async () => {
@@ -82,7 +82,7 @@ test("a possible only copy stays in quarantine, even on a full disk", async () =
   under.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
   await opened(under, async (store) => {
     for (let time = 0; time < 5; time += 1) {
-      await store.setAside(second);
+      await store.quarantine(second);
       await store.create(second, "orders", topicConfig);
     }
   });
@@ -97,7 +97,7 @@ test.each(["flipBit", "spoil"] as const)("a corrupt clean-shutdown marker (%s) o
 
 test.each(ends)("after a %s stop, an unreadable metadata file loses only its partition", async (end) => {
   const under = await twoLogs(end);
-  under.disk.spoil(`${folder}/partition.metadata`, 15);
+  under.disk.markBadSector(`${folder}/partition.metadata`, 15);
   expect(await opened(under, (store) => [store.lostLogs, store.get(second)?.logEnd])).toEqual([[first], 3]);
 });
 
@@ -111,7 +111,7 @@ test("an unreadable tail loses only its partition", async () => {
     await sleep(ports.clock, 1);
     under.machine.kill("process");
   });
-  under.disk.spoil(`${folder}/00000000000000000000.log`, 100);
+  under.disk.markBadSector(`${folder}/00000000000000000000.log`, 100);
   await opened(under, async (store, ports) => {
     expect([store.lostLogs, store.get(second)?.logEnd]).toEqual([[first], 3]);
     // Nothing of the old one is read under its name.
@@ -125,7 +125,7 @@ test("a quarantined log can be recreated, and its records do not return", async 
   const under = await twoLogs("process");
   const file = `${folder}/00000000000000000000.log`;
   await opened(under, async (store, ports) => {
-    await store.setAside(first);
+    await store.quarantine(first);
     expect(store.get(first)).toBeUndefined();
     expect(under.disk.contents(`quarantine/1/${file}`).length).toBeGreaterThan(300);
     await appendDurably(ports, await store.create(first, "orders", topicConfig), batch(1));
@@ -137,11 +137,11 @@ test("only the newest quarantine directories are kept", async () => {
   const under = await twoLogs("process");
   await opened(under, async (store) => {
     for (let time = 0; time < 5; time += 1) {
-      await Promise.all([store.setAside(first), ...(time === 0 ? [store.setAside(second)] : [])]);
+      await Promise.all([store.quarantine(first), ...(time === 0 ? [store.quarantine(second)] : [])]);
       await store.create(first, "orders", topicConfig);
     }
   });
-  expect(under.disk.folder("quarantine").names()).toEqual(["4", "5", "6"]);
+  expect(under.disk.directory("quarantine").names()).toEqual(["4", "5", "6"]);
 });
 
 test("corruption is reported when found, and to listeners set later", async () => {
@@ -149,20 +149,20 @@ test("corruption is reported when found, and to listeners set later", async () =
   under.disk.flipBit(`${folder}/00000000000000000000.log`, 100);
   await opened(under, async (store) => {
     const heard: unknown[] = [];
-    store.onDamaged((id) => heard.push(id));
-    expect([heard, store.isDamaged(first)]).toEqual([[], false]);
+    store.onCorruption((id) => heard.push(id));
+    expect([heard, store.isCorrupt(first)]).toEqual([[], false]);
     await store.get(first)!.read(0 as Offset, 1_000, 3 as Offset);
-    expect([heard, store.isDamaged(first), store.isDamaged(second)]).toEqual([[first], true, false]);
+    expect([heard, store.isCorrupt(first), store.isCorrupt(second)]).toEqual([[first], true, false]);
     const later: unknown[] = [];
-    store.onDamaged((id) => later.push(id));
+    store.onCorruption((id) => later.push(id));
     expect(later).toEqual([first]);
   });
 });
 
 test("a log without its last segment opens as corrupt", async () => {
   const under = await twoLogs("clean");
-  under.disk.folder(folder).set(under.disk.nextSequence(), "00000000000000000000.log", undefined);
-  expect(await opened(under, (store) => [store.isDamaged(first), store.get(first)?.logEnd])).toEqual([true, 3]);
+  under.disk.directory(folder).set(under.disk.nextSequence(), "00000000000000000000.log", undefined);
+  expect(await opened(under, (store) => [store.isCorrupt(first), store.get(first)?.logEnd])).toEqual([true, 3]);
 });
 
 test("a segment deleted under a running store is non-fatal corruption", async () => {
@@ -172,13 +172,13 @@ test("a segment deleted under a running store is non-fatal corruption", async ()
     const log = await store.create(first, "orders", { ...topicConfig, "segment.bytes": 4_096 });
     for (let count = 0; count < 12; count += 1) await appendDurably(ports, log, batch(1, 1_000));
     const names = under.disk
-      .folder(folder)
+      .directory(folder)
       .names()
       .filter((name) => name.endsWith(".log"));
-    under.disk.folder(folder).set(under.disk.nextSequence(), names[0]!, undefined);
+    under.disk.directory(folder).set(under.disk.nextSequence(), names[0]!, undefined);
     const resumeAt = Number(names[1]!.slice(0, 20)) as Offset;
     expect(await log.read(0 as Offset, 1_000, log.logEnd)).toMatchObject({ kind: "damaged", from: 0, resumeAt });
-    expect([store.isDamaged(first), (await log.read(resumeAt, 1_000, log.logEnd)).kind]).toEqual([true, "batches"]);
+    expect([store.isCorrupt(first), (await log.read(resumeAt, 1_000, log.logEnd)).kind]).toEqual([true, "batches"]);
   });
   expect(outcome.kind).toBe("finished");
 });
@@ -187,7 +187,7 @@ test("a log is deleted instead of quarantined when space is short", async () => 
   const under = await twoLogs("process");
   await opened(under, async (store) => {
     under.disk.capacityBytes = under.disk.usedBytes + 100;
-    await store.setAside(first);
+    await store.quarantine(first);
     under.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
   });
   expect(under.disk.root.names()).not.toContain("quarantine");

@@ -1,7 +1,7 @@
 // Races with background syncs and reads neither hide failures nor record false corruption.
 
 import { sleep } from "@varve/runtime";
-import { soundDisk } from "@varve/sim";
+import { healthyDisk } from "@varve/sim";
 import { expect, test } from "vitest";
 import type { PartitionLog } from "../src/log.ts";
 import { append, appendDurably, at, batch, durable, machine, open, partition, topicConfig } from "./harness.ts";
@@ -9,7 +9,7 @@ import { append, appendDurably, at, batch, durable, machine, open, partition, to
 test("a fatal background sync error is reported even after a concurrent transient one", async () => {
   let failures = 0;
   for (let seed = 1; seed <= 40; seed++) {
-    const under = machine(seed, { faults: { ...soundDisk, syncMs: 3 } });
+    const under = machine(seed, { faults: { ...healthyDisk, syncMs: 3 } });
     await under.run(async (ports) => {
       let hasFailed = false;
       const onDiskFailure = () => {
@@ -20,7 +20,7 @@ test("a fatal background sync error is reported even after a concurrent transien
       const refused = await store.create(partition(0), "orders", topicConfig);
       const failing = await store.create(partition(1), "orders", topicConfig);
       await sleep(ports.clock, 500);
-      under.disk.refuseNext("disk.create", "AAAAAAAAAAAAAAAAAAAAAA-0/leader-epoch-checkpoint.tmp", "too-many-files");
+      under.disk.failNext("disk.create", "AAAAAAAAAAAAAAAAAAAAAA-0/leader-epoch-checkpoint.tmp", "too-many-files");
       under.disk.failNextSync("AAAAAAAAAAAAAAAAAAAAAA-1/00000000000000000000.log");
       await appendDurably(ports, refused, batch(1, 10));
       // Until the ring must be freed, and both are synced for it.
@@ -40,12 +40,12 @@ test("a fatal background sync error is reported even after a concurrent transien
 test("a read that races with a truncation does not break later reads", async () => {
   let overtaken = 0;
   for (let seed = 1; seed <= 60; seed++) {
-    const under = machine(seed, { faults: soundDisk });
+    const under = machine(seed, { faults: healthyDisk });
     await under.run(async (ports) => {
       const config = { ...topicConfig, "index.interval.bytes": 100_000 };
       const log = await (await open(ports, { tailBytesMax: 0 })).create(partition(0), "orders", config);
       for (let number = 0; number < 40; number++) await appendDurably(ports, log, batch(1, 300));
-      under.disk.faults = { ...soundDisk, readMs: 3, writeMs: 3 };
+      under.disk.faults = { ...healthyDisk, readMs: 3, writeMs: 3 };
       const reads = [4, 10, 20, 30, 5, 6, 7, 8, 35].map(async (offset, number) => {
         await sleep(ports.clock, seed / 2 + number * 2);
         const end = log.logEnd;
@@ -55,7 +55,7 @@ test("a read that races with a truncation does not break later reads", async () 
         if (log.logEnd < end || log.latestEpoch?.epoch !== epoch) overtaken += 1;
       });
       await log.truncateTo(at(3), 0);
-      under.disk.faults = soundDisk;
+      under.disk.faults = healthyDisk;
       for (let number = 0; number < 37; number++) await append(log, batch(1, 137), 1);
       await durable(ports, log);
       await Promise.all(reads);
@@ -74,7 +74,7 @@ test.each([
   const config = { ...topicConfig, "segment.bytes": 1_000 };
   let overtaken = 0;
   for (let seed = 1; seed <= 40; seed++) {
-    const under = machine(seed, { faults: soundDisk });
+    const under = machine(seed, { faults: healthyDisk });
     await under.run(async (ports) => {
       const before = await open(ports);
       const written = await before.create(partition(0), "orders", config);
@@ -83,7 +83,7 @@ test.each([
       // What was just opened knows no segment's times: the search asks the indexes.
       const store = await open(ports, { configOf: () => config });
       const log = store.get(partition(0))!;
-      under.disk.faults = { ...soundDisk, readMs: 20 };
+      under.disk.faults = { ...healthyDisk, readMs: 20 };
       let isFound = false;
       const search = log.findByTime(1_017, log.logEnd).then(() => {
         isFound = true;
@@ -92,7 +92,7 @@ test.each([
       await change(log);
       if (!isFound) overtaken += 1;
       await search;
-      expect(store.isDamaged(partition(0)), `seed ${seed}`).toBe(false);
+      expect(store.isCorrupt(partition(0)), `seed ${seed}`).toBe(false);
     });
   }
   expect(overtaken).toBeGreaterThan(10);

@@ -1,7 +1,7 @@
 // A recovery point is durable by the time its waiter resumes.
 
 import { sleep } from "@varve/runtime";
-import { soundDisk } from "@varve/sim";
+import { healthyDisk } from "@varve/sim";
 import { expect, test } from "vitest";
 import { isNewer } from "../src/journal/journal-partition.ts";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
@@ -34,7 +34,7 @@ test("a durability change waits for its recovery point, even across a direct com
 
 test("recovery points that do not fit in a commit go into the next", async () => {
   const fileBytes = 65_536;
-  const under = machine(1, { faults: { ...soundDisk, syncMs: 30 }, eventsMax: 2_000_000 });
+  const under = machine(1, { faults: { ...healthyDisk, syncMs: 30 }, eventsMax: 2_000_000 });
   await under.run(async (ports) => {
     const store = await open(ports, { journalFileBytes: fileBytes, journalWaitingBytesMax: fileBytes, journalFiles: 8 });
     const logs = await Promise.all(Array.from({ length: 40 }, (_, number) => store.create(partition(number), "orders", topicConfig)));
@@ -43,7 +43,7 @@ test("recovery points that do not fit in a commit go into the next", async () =>
       for (let number = first; !isOver; number += 1) {
         const log = logs[number % logs.length]!;
         const bytes = batch(1, 50 + ((number * 37) % 400));
-        for (let room = log.room(bytes.length); room !== true; room = log.room(bytes.length)) await room;
+        for (let room = log.checkCapacity(bytes.length); room !== true; room = log.checkCapacity(bytes.length)) await room;
         log.appendAsLeader(bytes, 0, 0);
         if (number % 50 === 0) await sleep(ports.clock, 1);
       }

@@ -1,7 +1,7 @@
 // Shutdown under disk errors waits for in-flight I/O, but never for the error to clear.
 
 import { sleep } from "@varve/runtime";
-import { type DiskOnly, type MachinePorts, soundDisk } from "@varve/sim";
+import { type DiskOnly, healthyDisk, type MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
 import type { LogStore, LogStoreOptions } from "../src/log.ts";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
@@ -17,7 +17,7 @@ const stopMsMax = 120_000;
 /** Fails a disk operation until the returned function is called. */
 function refuseAlways({ disk }: DiskOnly, effect: string, path: string): () => void {
   disk.onEffect = (_, kind, where) => {
-    if (kind === effect && where === path) disk.refuseNext(effect, path, "too-many-files");
+    if (kind === effect && where === path) disk.failNext(effect, path, "too-many-files");
   };
   return () => {
     disk.onEffect = undefined;
@@ -48,7 +48,7 @@ test("an aborted shutdown waits for a running truncation before releasing the di
     const allow = refuseAlways(under, "disk.unlink", `${folders[0]}/partition.metadata`);
     const dropping = store.drop(partition(0)).catch((error: unknown) => error);
     await sleep(ports.clock, 2_200);
-    under.disk.faults = { ...soundDisk, nameMs: 20_000 };
+    under.disk.faults = { ...healthyDisk, nameMs: 20_000 };
     let isTruncated = false;
     const truncating = log.truncateTo(at(2), 0).then(() => {
       isTruncated = true;
@@ -59,7 +59,7 @@ test("an aborted shutdown waits for a running truncation before releasing the di
     await truncating;
     expect(await dropping).toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
     allow();
-    under.disk.faults = soundDisk;
+    under.disk.faults = healthyDisk;
     const next = (await open(ports, options)).get(partition(1))!;
     for (let number = 0; number < 6; number++) await appendDurably(ports, next, batch(2, 300));
     await sleep(ports.clock, stopMsMax);
@@ -84,10 +84,10 @@ test.each([
     refuseAlways(under, "disk.unlink", `${folders[0]}/partition.metadata`);
     const dropping = store.drop(partition(0)).catch((error: unknown) => error);
     await sleep(ports.clock, 2_200);
-    under.disk.faults = { ...soundDisk, syncMs: 20_000 };
+    under.disk.faults = { ...healthyDisk, syncMs: 20_000 };
     await append(log);
     await sleep(ports.clock, 1);
-    under.disk.faults = soundDisk;
+    under.disk.faults = healthyDisk;
     await store.close();
     expect(await dropping).toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
     const late: string[] = [];
@@ -136,7 +136,7 @@ test.each(waits)("shutdown with %s does not wait for a journal that cannot be fr
   const under = machine();
   await under.run(async (ports) => {
     const { store, log } = await openTwo(ports, { retentionCheckMs: 30_000 });
-    under.disk.faults = { ...soundDisk, tooManyFiles: 1 };
+    under.disk.faults = { ...healthyDisk, tooManyFiles: 1 };
     await fillRing(ports, log);
     await stopsBeside(kind, wait, { ports, store, log });
   });
@@ -148,7 +148,7 @@ test.each(waits)("shutdown with %s does not wait for a journal pinned by another
     const { store, log, other } = await openTwo(ports, { retentionCheckMs: 30_000 });
     for (let number = 0; number < 2; number++) await appendDurably(ports, other, batch(2, 300));
     under.disk.onEffect = (_, what, path) => {
-      if (what === "disk.write-sync" && path.startsWith("journal/")) under.disk.faults = { ...soundDisk, readFails: 1 };
+      if (what === "disk.write-sync" && path.startsWith("journal/")) under.disk.faults = { ...healthyDisk, readFails: 1 };
     };
     await expect(other.truncateTo(at(3), 0)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR", cause: { kind: "unreadable" } });
     under.disk.onEffect = undefined;
@@ -166,7 +166,7 @@ test("a fatal error closing one log is reported despite a transient error in ano
     await under.run(async (ports) => {
       const store = await open(ports, { onDiskFailure: (error) => failures.push(error) });
       for (const number of [0, 1]) await appendDurably(ports, await store.create(partition(number), "orders", config));
-      under.disk.refuseNext("disk.create", `${folders[0]}/00000000000000000001.snapshot.tmp`, "too-many-files");
+      under.disk.failNext("disk.create", `${folders[0]}/00000000000000000001.snapshot.tmp`, "too-many-files");
       under.disk.failNextSync(`${folders[1]}/00000000000000000000.log`);
       const failure = { kind: "io", path: `${folders[1]}/00000000000000000000.log` };
       await expect(store.close()).rejects.toMatchObject(failure);
@@ -183,10 +183,10 @@ test("a fatal background error during shutdown is reported and ends the shutdown
   await under.run(async (ports) => {
     const store = await open(ports, { tuning: { unsyncedMsMax: 1_000 }, onDiskFailure: (error) => failures.push(error) });
     await appendDurably(ports, await store.create(partition(0), "orders", config));
-    under.disk.faults = { ...soundDisk, syncMs: 5_000 };
+    under.disk.faults = { ...healthyDisk, syncMs: 5_000 };
     under.disk.failNextSync(`${folders[0]}/00000000000000000000.log`);
     await sleep(ports.clock, 1_100);
-    under.disk.faults = soundDisk;
+    under.disk.faults = healthyDisk;
     await expect(closesInTime(ports, store)).rejects.toMatchObject({ kind: "io" });
     expect(failures).toMatchObject([{ kind: "io" }]);
   });

@@ -147,7 +147,7 @@ test("a directory with records but no metadata is neither opened nor deleted", a
   await under.run(async (ports) => {
     const store = await open(ports);
     await store.create(partition(5), "orders", topicConfig);
-    await ports.disk.makeFolder("AAAAAAAAAAAAAAAAAAAAAA-6");
+    await ports.disk.makeDirectory("AAAAAAAAAAAAAAAAAAAAAA-6");
     const file = await ports.disk.open("AAAAAAAAAAAAAAAAAAAAAA-6/00000000000000000000.log", "create");
     file.writeSync(batch(), 0);
     await file.close();
@@ -186,7 +186,7 @@ test("startup removes a directory whose creation was interrupted", async () => {
     const under = machine();
     await under.run(async (ports) => {
       const store = await open(ports);
-      await ports.disk.makeFolder(partitionKey(partition(0)));
+      await ports.disk.makeDirectory(partitionKey(partition(0)));
       await (await ports.disk.open(`${partitionKey(partition(0))}/00000000000000000000.log`, "create")).close();
       if (isClean) await store.close();
     });

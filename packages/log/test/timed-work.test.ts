@@ -28,7 +28,7 @@ test("segment.jitter.ms spreads the rolls of partitions over the time before seg
     for (let number = 0; number < 20; number++) await append(await store.create(partition(number), "orders", config));
     const rollsAfter = async (ms: number) => {
       await sleep(ports.clock, ms);
-      return [...store.logs()].filter((log) => log.room(100) !== true).length;
+      return [...store.logs()].filter((log) => log.checkCapacity(100) !== true).length;
     };
     expect(await rollsAfter(55_000)).toBe(0);
     const [early, late] = [await rollsAfter(25_000), await rollsAfter(21_000)];
@@ -44,6 +44,6 @@ test("an idle store notices that another program has filled the disk", async () 
     await sleep(ports.clock, 5_000);
     host.disk.capacityBytes = host.disk.usedBytes;
     await sleep(ports.clock, 6_000);
-    expect(store.writeRefusal?.code).toBe("KAFKA_STORAGE_ERROR");
+    expect(store.writeRejection?.code).toBe("KAFKA_STORAGE_ERROR");
   });
 });

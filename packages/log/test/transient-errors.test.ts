@@ -3,7 +3,7 @@
 
 import { ClusterError } from "@varve/model";
 import { DiskError, sleep } from "@varve/runtime";
-import { type DiskOnly, soundDisk } from "@varve/sim";
+import { type DiskOnly, healthyDisk } from "@varve/sim";
 import { expect, test } from "vitest";
 import { settleUnlessFatal } from "../src/io/disk-errors.ts";
 import type { JournaledLog } from "../src/partition-log/journaled-log.ts";
@@ -13,10 +13,10 @@ import { append, appendDurably, at, batch, contents, durable, machine, open, par
 
 const folder = "AAAAAAAAAAAAAAAAAAAAAA-0";
 const config = { ...topicConfig, "segment.bytes": 2_000 };
-const noFiles = { ...soundDisk, tooManyFiles: 1 };
+const noFiles = { ...healthyDisk, tooManyFiles: 1 };
 
 /** Starts failing at the first operation with this kind and path prefix. */
-function refuseFrom({ disk }: DiskOnly, kind: string, path: string, faults: typeof soundDisk): void {
+function refuseFrom({ disk }: DiskOnly, kind: string, path: string, faults: typeof healthyDisk): void {
   disk.onEffect = (_, what, where) => {
     if (what === kind && where.startsWith(path)) disk.faults = faults;
   };
@@ -24,7 +24,7 @@ function refuseFrom({ disk }: DiskOnly, kind: string, path: string, faults: type
 
 function calm({ disk }: DiskOnly): void {
   disk.onEffect = undefined;
-  disk.faults = soundDisk;
+  disk.faults = healthyDisk;
 }
 
 test("a roll without a file descriptor blocks only its own log, and is retried", async () => {
@@ -34,16 +34,16 @@ test("a roll without a file descriptor blocks only its own log, and is retried",
     const log = await store.create(partition(0), "orders", config);
     const other = await store.create(partition(1), "orders", topicConfig);
     for (let number = 0; number < 3; number++) await appendDurably(ports, log, batch(1, 500));
-    under.disk.refuseNext("disk.create", `${folder}/00000000000000000003.log`, "too-many-files");
-    await log.room(900);
+    under.disk.failNext("disk.create", `${folder}/00000000000000000003.log`, "too-many-files");
+    await log.checkCapacity(900);
     const refused = log.appendAsLeader(batch(1, 900), 0, 0);
     expect(refused).toMatchObject({ kind: "refused", failure: { code: "KAFKA_STORAGE_ERROR" } });
     expect(JSON.stringify(refused)).not.toContain("bytes free");
-    expect(store.writeRefusal).toBeUndefined();
-    expect([log.isHeldUp, other.isHeldUp]).toEqual([true, false]);
+    expect(store.writeRejection).toBeUndefined();
+    expect([log.isStalled, other.isStalled]).toEqual([true, false]);
     await appendDurably(ports, other);
     await sleep(ports.clock, 2_000);
-    expect(log.isHeldUp).toBe(false);
+    expect(log.isStalled).toBe(false);
     await appendDurably(ports, log, batch(1, 900));
     expect(log.logEnd).toBe(4);
     await store.close();
@@ -88,7 +88,7 @@ test("power loss while retrying a creation does not restore the older directory"
     const under = machine(seed);
     await under.run(async (ports) => {
       const store = await open(ports);
-      under.disk.refuseNext("disk.sync-folder", "", "too-many-files");
+      under.disk.failNext("disk.sync-folder", "", "too-many-files");
       // What the other one syncs is the directory, with the folder that is about to go.
       const made = [0, 1].map((number) => store.create(partition(number), "orders", config));
       expect((await Promise.allSettled(made)).map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
@@ -112,7 +112,7 @@ test("a truncation just after an unreadable batch succeeds", async () => {
   await under.run(async (ports) => {
     const store = await open(ports, { tailBytesMax: 0 });
     const log = store.get(partition(0))!;
-    under.disk.spoil(`${folder}/00000000000000000000.log`, 9_000 + 5_000);
+    under.disk.markBadSector(`${folder}/00000000000000000000.log`, 9_000 + 5_000);
     await log.truncateTo(at(2), 0);
     await appendDurably(ports, log);
     expect(log.logEnd).toBe(3);
@@ -147,7 +147,7 @@ test("a segment that could not be deleted stays readable until the next retentio
     const log = (await store.create(partition(0), "orders", config)) as JournaledLog;
     for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
     await durable(ports, log);
-    under.disk.refuseNext("disk.unlink", `${folder}/00000000000000000000.index`, "no-space");
+    under.disk.failNext("disk.unlink", `${folder}/00000000000000000000.index`, "no-space");
     await expect(log.raiseLogStart(at(9))).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
     expect(log.logStart).toBe(9);
     await sleep(ports.clock, 2_000);
@@ -165,7 +165,7 @@ test("a truncation is retried after a transient read error", async () => {
     const log = await (await open(ports)).create(partition(0), "orders", { ...topicConfig, "index.interval.bytes": 1_000_000 });
     for (let number = 0; number < 8; number++) await append(log, batch(2, 300));
     await durable(ports, log);
-    refuseFrom(under, "disk.write-sync", "journal/", { ...soundDisk, readFails: 1 });
+    refuseFrom(under, "disk.write-sync", "journal/", { ...healthyDisk, readFails: 1 });
     await expect(log.truncateTo(at(6), 0)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR", cause: { kind: "unreadable" } });
     expect(log.appendAsLeader(batch(), 0, 0)).toMatchObject({ kind: "refused" });
     calm(under);
@@ -201,7 +201,7 @@ test("a failed fsync is reported without waiting for side files", async () => {
     const log = await (await open(ports, options)).create(partition(0), "orders", topicConfig);
     await appendDurably(ports, log, batch(1, 800));
     under.disk.failNextSync(`${folder}/00000000000000000000.log`);
-    under.disk.faults = { ...soundDisk, nameMs: 1_000 };
+    under.disk.faults = { ...healthyDisk, nameMs: 1_000 };
     // A direct commit, which also writes the epoch checkpoint.
     await append(log, batch(1, 800), 1);
     const startedMs = ports.clock.monotonicMs();
@@ -221,16 +221,16 @@ test("a stalled log does not block retention of other logs", async () => {
       for (let number = 0; number < 4; number++) await appendDurably(ports, log, batch(1, 900));
       log.noteHighWatermark(log.logEnd);
     }
-    under.disk.stallFolder(folder, 60_000);
+    under.disk.stallDirectory(folder, 60_000);
     await sleep(ports.clock, 10_000 + stepMsMax + 1_000);
     expect(logs[1].logStart).toBeGreaterThan(0);
     expect(await ports.disk.list(folder)).toContain("00000000000000000000.log");
     // Appends go on beside retention until the segment ends.
-    expect(logs[0].isHeldUp).toBe(false);
-    const room = logs[0].room(1_900);
-    expect([logs[0].isHeldUp, logs[1].isHeldUp]).toEqual([true, false]);
+    expect(logs[0].isStalled).toBe(false);
+    const room = logs[0].checkCapacity(1_900);
+    expect([logs[0].isStalled, logs[1].isStalled]).toEqual([true, false]);
     await room;
-    expect(logs[0].isHeldUp).toBe(false);
+    expect(logs[0].isStalled).toBe(false);
     await store.close();
   });
 });
@@ -242,9 +242,9 @@ test("a stalled log does not block the scrub of other logs", async () => {
     const logs = [await store.create(partition(0), "orders", config), await store.create(partition(1), "orders", config)] as const;
     for (const log of logs) for (let number = 0; number < 4; number++) await appendDurably(ports, log, batch(1, 900));
     under.disk.overwrite(`${folder.slice(0, -1)}1/00000000000000000000.log`, 200, new Uint8Array(8));
-    under.disk.stallFolder(folder, 60_000, "all");
+    under.disk.stallDirectory(folder, 60_000, "all");
     await sleep(ports.clock, scrubFirstMs + stepMsMax + 2 * scrubStepMs);
-    expect(logs.map(({ id }) => store.isDamaged(id))).toEqual([false, true]);
+    expect(logs.map(({ id }) => store.isCorrupt(id))).toEqual([false, true]);
     await store.close();
   });
 });
@@ -255,13 +255,13 @@ test("a log with hanging reads starts no new ones", async () => {
     const log = await (await open(ports, { tailBytesMax: 0 })).create(partition(0), "orders", config);
     await appendDurably(ports, log);
     const read = async () => log.read(at(0), 4_096, log.logEnd);
-    under.disk.stallFolder(folder, 60_000, "all");
+    under.disk.stallDirectory(folder, 60_000, "all");
     const first = read();
     await sleep(ports.clock, readMsMax);
-    expect(log.isHeldUp).toBe(true);
+    expect(log.isStalled).toBe(true);
     await expect(read()).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
     expect(await first).toMatchObject({ kind: "batches" });
-    expect(log.isHeldUp).toBe(false);
+    expect(log.isStalled).toBe(false);
     expect(await read()).toMatchObject({ kind: "batches" });
   });
 });

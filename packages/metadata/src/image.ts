@@ -3,7 +3,7 @@
 
 import type { NodeId, TopicConfig, TopicConfigKey, TopicId } from "@varve/model";
 import { defaults, featureLevels, topicConfigTable } from "@varve/model";
-import type { ControllerPlace, PartitionState } from "./record.ts";
+import type { ControllerEndpoint, PartitionState } from "./record.ts";
 import { SortedMap } from "./sorted-map.ts";
 
 export interface BrokerImage {
@@ -56,7 +56,7 @@ export interface MetadataImage {
   /** A UUID that tells apart two metadata logs with the same cluster id. Absent at level 1. */
   readonly quorumId?: string | undefined;
   /** The quorum's voters; empty until the first active controller records them. */
-  readonly controllers: readonly ControllerPlace[];
+  readonly controllers: readonly ControllerEndpoint[];
   readonly brokers: SortedMap<NodeId, BrokerImage>;
   readonly topics: SortedMap<TopicId, TopicImage>;
   /** Keyed by name, in code unit order, which listings use. */

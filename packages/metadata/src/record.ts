@@ -55,7 +55,7 @@ export interface BrokerEpochsRecord {
 }
 
 /** A voter and its inter-node address. */
-export interface ControllerPlace {
+export interface ControllerEndpoint {
   readonly nodeId: NodeId;
   /** `host:port`. */
   readonly address: string;
@@ -65,7 +65,7 @@ export interface ControllerPlace {
 export interface ControllersRecord {
   readonly kind: "controllers";
   /** No duplicates. */
-  readonly controllers: readonly ControllerPlace[];
+  readonly controllers: readonly ControllerEndpoint[];
 }
 
 export interface TopicRecord {

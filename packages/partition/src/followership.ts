@@ -67,7 +67,7 @@ export class Followership {
 
   /** Backpressure: true if an append may proceed now, otherwise a promise to await before retrying. */
   capacity(bytes: number): true | Promise<void> {
-    return this.#replica.pendingTruncation ?? this.#replica.log.room(bytes);
+    return this.#replica.pendingTruncation ?? this.#replica.log.checkCapacity(bytes);
   }
 
   /**

@@ -91,8 +91,8 @@ export class Partition {
   }
 
   /** Whether disk I/O blocks becoming leader or appending. Brief blocking is normal. */
-  get isHeldUp(): boolean {
-    return this.#replica.pendingTruncation !== undefined || this.log.isHeldUp;
+  get isBlocked(): boolean {
+    return this.#replica.pendingTruncation !== undefined || this.log.isStalled;
   }
 
   /** The highest leader epoch seen; undefined before the first role. */
@@ -159,8 +159,8 @@ export class Partition {
    * Runs `append` synchronously if the log has capacity, otherwise queues it in order. Leadership
    * may end while it is queued, so `append` must check again.
    */
-  whenRoom(batchBytes: number, append: () => void): AppendAdmission {
-    if (!this.#isDrainingQueue && this.log.room(batchBytes) === true) {
+  whenWritable(batchBytes: number, append: () => void): AppendAdmission {
+    if (!this.#isDrainingQueue && this.log.checkCapacity(batchBytes) === true) {
       append();
       return ran;
     }
@@ -255,7 +255,7 @@ export class Partition {
     for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
       // On a closed or offline partition the append runs at once and reports the error itself.
       const skipWait = next.append === undefined || this.#closed !== undefined || this.log.offline !== undefined;
-      const capacity = skipWait || this.log.room(next.batchBytes);
+      const capacity = skipWait || this.log.checkCapacity(next.batchBytes);
       if (capacity === true) {
         this.#queue.shift();
         next.append?.();

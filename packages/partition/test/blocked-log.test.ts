@@ -14,7 +14,7 @@ test("queued appends run as soon as the epoch ends", () => {
   orders.lead(alone);
   const found: string[] = [];
   log.full = new Promise(() => {});
-  const next = () => orders.whenRoom(100, () => found.push(orders.led(undefined).kind));
+  const next = () => orders.whenWritable(100, () => found.push(orders.led(undefined).kind));
   next();
   orders.lead({ ...alone, leaderEpoch: 6, partitionEpoch: 1 });
   next();
@@ -27,18 +27,18 @@ test("a partition is blocked by its log or by a pending truncation", async () =>
   const log = new LogInMemory();
   const orders = new Partition("orders", log, topicConfig);
   log.fill(4, 4);
-  log.isHeldUp = true;
-  expect(orders.isHeldUp).toBe(true);
-  log.isHeldUp = false;
+  log.isStalled = true;
+  expect(orders.isBlocked).toBe(true);
+  log.isStalled = false;
   const { truncateTo } = log;
   let isRefused = true;
   log.truncateTo = async (end) =>
     isRefused ? Promise.reject(new ClusterError("KAFKA_STORAGE_ERROR", "not now")) : truncateTo.call(log, end);
   const cut = orders.follow({ leader: 2, leaderEpoch: 5 })!.truncate({ kind: "truncate", end: toOffset(1) }, () => Promise.resolve());
   orders.lead({ ...alone, leaderEpoch: 6 });
-  expect([orders.role, orders.isHeldUp]).toEqual(["idle", true]);
+  expect([orders.role, orders.isBlocked]).toEqual(["idle", true]);
   isRefused = false;
   await cut;
   await Promise.resolve();
-  expect([orders.role, orders.isHeldUp]).toEqual(["leader", false]);
+  expect([orders.role, orders.isBlocked]).toEqual(["leader", false]);
 });

@@ -98,7 +98,7 @@ describe("batches", () => {
     append(0);
     await pass(1_000);
     expect(sent.take()).toEqual([]);
-    stream.room();
+    stream.drained();
     expect(bytesOf(sent.take())).toEqual([[`0: ${batchBytes}`]]);
   });
 

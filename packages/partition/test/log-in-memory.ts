@@ -18,7 +18,7 @@ export class LogInMemory implements PartitionLog {
   logStart: Offset = toOffset(0);
   durableEnd: Offset = toOffset(0);
   offline: Failure | undefined = undefined;
-  isHeldUp = false;
+  isStalled = false;
   full: Promise<void> | undefined = undefined;
   /** What the next read of the disk waits for; every read is one while it is set. */
   disk: Promise<void> | undefined = undefined;
@@ -51,7 +51,7 @@ export class LogInMemory implements PartitionLog {
     return epoch === undefined ? undefined : { epoch, startOffset: toOffset(this.logStart + epochs.indexOf(epoch)) };
   }
 
-  room(): true | Promise<void> {
+  checkCapacity(): true | Promise<void> {
     return this.full ?? true;
   }
 

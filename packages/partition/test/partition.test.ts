@@ -84,18 +84,18 @@ describe("a partition", () => {
     const order: string[] = [];
     let relieve = () => {};
     log.full = new Promise((resolve) => (relieve = resolve));
-    orders.whenRoom(100, () => order.push("first"));
-    orders.whenRoom(100, () => order.push("second"));
+    orders.whenWritable(100, () => order.push("first"));
+    orders.whenWritable(100, () => order.push("second"));
     log.full = undefined;
     // There is room now, but the two before it have not had their turn.
-    orders.whenRoom(100, () => order.push("third"));
+    orders.whenWritable(100, () => order.push("third"));
     expect(order).toEqual([]);
     relieve();
     await Promise.resolve();
     await Promise.resolve();
     await Promise.resolve();
     expect(order).toEqual(["first", "second", "third"]);
-    orders.whenRoom(100, () => order.push("fourth"));
+    orders.whenWritable(100, () => order.push("fourth"));
     expect(order).toEqual(["first", "second", "third", "fourth"]);
   });
 
@@ -106,8 +106,8 @@ describe("a partition", () => {
     log.full = new Promise((resolve) => {
       relieve = resolve;
     });
-    const first = orders.whenRoom(100, () => order.push("first"));
-    orders.whenRoom(100, () => order.push("second"));
+    const first = orders.whenWritable(100, () => order.push("first"));
+    orders.whenWritable(100, () => order.push("second"));
     if (first.kind === "waits") first.cancel();
     log.full = undefined;
     relieve();
@@ -118,8 +118,8 @@ describe("a partition", () => {
   test("rejects appends when the queue is full", () => {
     const { log, partition: orders } = partition();
     log.full = new Promise(() => {});
-    for (let count = 0; count < waitingAppendsMax; count += 1) expect(orders.whenRoom(1, () => {}).kind).toBe("waits");
-    expect(orders.whenRoom(1, () => {}).kind).toBe("refused");
+    for (let count = 0; count < waitingAppendsMax; count += 1) expect(orders.whenWritable(1, () => {}).kind).toBe("waits");
+    expect(orders.whenWritable(1, () => {}).kind).toBe("refused");
   });
 
   test("closing it tells those who wait for commits and those who wait for records", () => {

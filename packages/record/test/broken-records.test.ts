@@ -23,7 +23,7 @@ const stricter: ReadonlyMap<string, readonly [message: RegExp, why: string]> = n
   ["record/value-minus-two-*", [/its value has length -2/, "-1 is the only length that means null"]],
   ["time/delta-overflow-*", [/its timestamp is outside ±\(2\^53 - 1\) ms/, "Kafka lets the sum wrap around"]],
   ["payload/garbage-behind-gzip", [/do not decompress: gzip/, "the payload is one stream and nothing else"]],
-  ["payload/garbage-behind-lz4", [/do not decompress: lz4 frame: 5 bytes are left behind it/, "the payload is one frame and nothing else"]],
+  ["payload/garbage-behind-lz4", [/do not decompress: lz4 frame: 5 trailing bytes/, "the payload is one frame and nothing else"]],
   ["bomb/zstd", [/2080 bytes of zstd hold more than 1081856/, "memory is bounded"]],
   ["bomb/gzip", [/65261 bytes of gzip hold more than 2092752/, "memory is bounded"]],
 ]);

@@ -62,7 +62,7 @@ export async function stageCheckpoint(varve: Varve, directory: Directory, { step
 /** Durably replaces the current checkpoint with the staged one. */
 export async function commitCheckpoint(directory: Directory): Promise<void> {
   await directory.rename(temporaryName, fileName);
-  await directory.syncFolder("");
+  await directory.syncDirectory("");
 }
 
 /** @param path names the directory in errors. @throws {ReplayError} "stale" if it is unusable. */

@@ -3,7 +3,7 @@
 import type { Varve } from "@varve/client";
 import { type Disk, DiskError, type DiskFile, syncWriteBytesMax } from "@varve/runtime";
 
-export type Directory = Pick<Disk, "open" | "rename" | "syncFolder" | "lock">;
+export type Directory = Pick<Disk, "open" | "rename" | "syncDirectory" | "lock">;
 
 export interface ReplayPorts {
   /** @returns undefined if the directory does not exist. */

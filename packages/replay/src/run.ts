@@ -45,7 +45,7 @@ export async function runReplay(varve: Varve, spec: ReplaySpec, options: RunOpti
     directory = ports.makeDirectory(statePath);
     held = await lock(directory, statePath);
     // A killed run may have renamed its checkpoint without syncing the directory.
-    await directory.syncFolder("");
+    await directory.syncDirectory("");
   }
   const { plan, range, saved } = await prepare(replay);
   options.onPlan?.(plan);

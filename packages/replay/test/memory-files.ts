@@ -40,7 +40,7 @@ export class MemoryFiles implements ReplayPorts {
       },
       rename: (from, to) =>
         this.#change(() => this.files.set(`${root}/${to}`, this.files.get(`${root}/${from}`)!).delete(`${root}/${from}`)),
-      syncFolder: () =>
+      syncDirectory: () =>
         this.#change(() => {
           for (const path of this.#syncedNames.keys()) if (path.startsWith(root)) this.#syncedNames.delete(path);
           for (const [path, inode] of this.files) if (path.startsWith(root)) this.#syncedNames.set(path, inode);

@@ -71,11 +71,11 @@ export interface Disk {
    * Not recursive.
    * @throws {DiskError} exists, not-found (the parent).
    */
-  makeFolder(path: string): Promise<void>;
+  makeDirectory(path: string): Promise<void>;
   /** @throws {DiskError} not-empty, not-found. */
-  removeFolder(path: string): Promise<void>;
+  removeDirectory(path: string): Promise<void>;
   /** Makes the creations, renames and removals in this directory durable. */
-  syncFolder(path: string): Promise<void>;
+  syncDirectory(path: string): Promise<void>;
   /** When the file was last written, as wall-clock milliseconds. */
   modifiedMs(path: string): Promise<number>;
   space(): Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;

@@ -4,7 +4,7 @@
 import { type Clock, stepBudgetMs, turn } from "./clock.ts";
 
 /** Tasks that share an instance share its time budget and yield together. */
-export class Steps {
+export class TimeSlicer {
   readonly #clock: Clock;
   #endMs: number;
   #yielding: Promise<void> | undefined;
@@ -15,12 +15,12 @@ export class Steps {
   }
 
   /** Whether the budget is spent and the caller should yield. */
-  get isOver(): boolean {
+  get shouldYield(): boolean {
     return this.#clock.monotonicMs() >= this.#endMs;
   }
 
   /** Yields to the event loop, then starts a new budget. */
-  rest(): Promise<void> {
+  yieldNow(): Promise<void> {
     this.#yielding ??= turn(this.#clock).then(() => {
       this.#yielding = undefined;
       this.#endMs = this.#clock.monotonicMs() + stepBudgetMs;

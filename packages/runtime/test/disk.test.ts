@@ -27,7 +27,7 @@ describe("a file", () => {
 
   test("is private to its owner, as is a directory", async () => {
     const disk = nodeDisk(join(root, "deep", "data"));
-    await disk.makeFolder("f");
+    await disk.makeDirectory("f");
     await (await disk.open("f/a", "create")).close();
     expect(statSync(join(root, "deep/data")).mode & 0o777).toBe(0o700);
     expect(statSync(join(root, "deep/data/f")).mode & 0o777).toBe(0o700);
@@ -67,14 +67,14 @@ describe("paths", () => {
 describe("errors", () => {
   test("map to DiskError kinds and name the path", async () => {
     const disk = nodeDisk(root);
-    await disk.makeFolder("f");
+    await disk.makeDirectory("f");
     await (await disk.open("f/a", "create")).close();
     await expect(disk.open("none", "read")).rejects.toMatchObject({ name: "DiskError", kind: "not-found", path: "none" });
     await expect(disk.open("f/a", "create")).rejects.toMatchObject({ kind: "exists" });
     await expect(disk.open("f/a/b", "write")).rejects.toMatchObject({ kind: "not-found" });
-    await expect(disk.removeFolder("f")).rejects.toMatchObject({ kind: "not-empty" });
+    await expect(disk.removeDirectory("f")).rejects.toMatchObject({ kind: "not-empty" });
     await expect(disk.list("none")).rejects.toMatchObject({ kind: "not-found" });
-    await expect(disk.makeFolder("f")).rejects.toMatchObject({ kind: "exists" });
+    await expect(disk.makeDirectory("f")).rejects.toMatchObject({ kind: "exists" });
     await expect(disk.unlink("none")).rejects.toMatchObject({ kind: "not-found" });
   });
 

@@ -21,7 +21,7 @@ const temporary = () => mkdtempDisposableSync(join(tmpdir(), "varve-platform-"))
 test("on Windows no directory is opened for an fsync", async () => {
   using directory = temporary();
   imitate("win32");
-  await nodeDisk(directory.path).syncFolder("");
+  await nodeDisk(directory.path).syncDirectory("");
   expect(open).not.toHaveBeenCalled();
 });
 

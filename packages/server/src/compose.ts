@@ -257,9 +257,13 @@ async function listenForClients(
   broker: Broker,
   health: Health,
 ): Promise<GrpcListener> {
-  const [door, ...furtherDoors] = config.listener.map((address, at) => ({ address, api: broker.api(at), groups: broker.groupApi(at) }));
+  const [endpoint, ...additionalEndpoints] = config.listener.map((address, at) => ({
+    address,
+    api: broker.api(at),
+    groups: broker.groupApi(at),
+  }));
   const limits = transportLimits(config);
-  return serveGrpc({ ...door!, furtherDoors, network: await loadNetwork(), limits, health, clock, logger, metrics });
+  return serveGrpc({ ...endpoint!, additionalEndpoints, network: await loadNetwork(), limits, health, clock, logger, metrics });
 }
 
 async function serveHttp(

@@ -8,7 +8,7 @@ export const loopDelayMsMax = 1000;
 
 export interface ReadinessOptions {
   readonly isServing: boolean;
-  readonly logs: Pick<LogStore, "writeRefusal" | "syncStall" | "descriptorShortage" | "logs">;
+  readonly logs: Pick<LogStore, "writeRejection" | "syncStall" | "descriptorShortage" | "logs">;
   /** Undefined where it is not measured. */
   readonly loopDelayMs: number | undefined;
 }
@@ -18,7 +18,7 @@ export function readinessChecks({ isServing, logs, loopDelayMs }: ReadinessOptio
   const slow = loopDelayMs !== undefined && loopDelayMs > loopDelayMsMax;
   return [
     { name: "listener", problem: isServing ? undefined : "not accepting requests" },
-    { name: "disk space", problem: logs.writeRefusal?.message },
+    { name: "disk space", problem: logs.writeRejection?.message },
     { name: "disk", problem: logs.syncStall?.message ?? logs.descriptorShortage },
     {
       name: "logs",

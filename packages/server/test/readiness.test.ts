@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { loopDelayMsMax, readinessChecks } from "../src/readiness.ts";
 
-const idle = { isServing: true, logs: { writeRefusal: undefined, syncStall: undefined, logs: () => [] } };
+const idle = { isServing: true, logs: { writeRejection: undefined, syncStall: undefined, logs: () => [] } };
 
 function problems(parts: Partial<Parameters<typeof readinessChecks>[0]>): readonly string[] {
   const checks = readinessChecks({ ...idle, loopDelayMs: undefined, ...parts });
@@ -16,9 +16,9 @@ test("an event loop that is held up for a second is ready, for longer it is not"
 });
 
 test("a server that takes no requests, or refuses writes, says so", () => {
-  const writeRefusal = { code: "KAFKA_STORAGE_ERROR", message: "3 MiB are free" } as const;
+  const writeRejection = { code: "KAFKA_STORAGE_ERROR", message: "3 MiB are free" } as const;
   expect(problems({ isServing: false })).toEqual(["listener: not accepting requests"]);
-  expect(problems({ logs: { ...idle.logs, writeRefusal } })).toEqual(["disk space: 3 MiB are free"]);
+  expect(problems({ logs: { ...idle.logs, writeRejection } })).toEqual(["disk space: 3 MiB are free"]);
   const syncStall = { code: "KAFKA_STORAGE_ERROR", message: "a sync takes long" } as const;
   expect(problems({ logs: { ...idle.logs, syncStall } })).toEqual(["disk: a sync takes long"]);
 });

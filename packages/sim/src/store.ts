@@ -63,7 +63,7 @@ export class SimStores {
       kind: "store.open",
       path,
       apply: () => {
-        const { folder: directory, name } = disk.resolve(path);
+        const { directory, name } = disk.resolve(path);
         const entry = directory.get(name) ?? new Directory();
         if (!(entry instanceof Directory)) throw new DiskError("io", path, "is a file");
         // The directory must be durable before the first batch is.
@@ -86,7 +86,7 @@ export class SimStores {
    * @returns false if there is no such batch.
    */
   loseBatch(path: string, fromLast: number): boolean {
-    const lost = this.#stores.get(this.#disk.folder(path))?.forget(fromLast) ?? false;
+    const lost = this.#stores.get(this.#disk.directory(path))?.forget(fromLast) ?? false;
     if (lost) this.#disk.count("store.fault.batch-lost");
     return lost;
   }
@@ -95,8 +95,8 @@ export class SimStores {
    * Makes the store fail to open until its directory is removed.
    * @returns false if there is no store.
    */
-  spoil(path: string): boolean {
-    const content = this.#stores.get(this.#disk.folder(path));
+  corrupt(path: string): boolean {
+    const content = this.#stores.get(this.#disk.directory(path));
     if (content === undefined) return false;
     content.isCorrupt = true;
     this.#disk.count("store.fault.spoilt");

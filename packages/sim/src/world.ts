@@ -13,9 +13,9 @@
 
 import type { Compression } from "@varve/model";
 import type { Ports } from "@varve/runtime";
-import { type DiskFaults, drawDiskFaults, soundDisk } from "./disk/faults.ts";
+import { type DiskFaults, drawDiskFaults, healthyDisk } from "./disk/faults.ts";
 import type { Incarnation } from "./incarnation.ts";
-import { drawNetworkFaults, type NetworkFaults, soundNetwork } from "./network/faults.ts";
+import { drawNetworkFaults, healthyNetwork, type NetworkFaults } from "./network/faults.ts";
 import { Links } from "./network/links.ts";
 import { SimNetwork } from "./network/sim-network.ts";
 import { type NodeOptions, SimNode } from "./node.ts";
@@ -36,7 +36,7 @@ export interface WorldFaults {
   readonly clockOffsetMsMax: number;
 }
 
-export const noFaults: WorldFaults = { disk: soundDisk, network: soundNetwork, clockDriftMax: 0, clockOffsetMsMax: 0 };
+export const noFaults: WorldFaults = { disk: healthyDisk, network: healthyNetwork, clockDriftMax: 0, clockOffsetMsMax: 0 };
 
 /** Derives background faults from a seed. */
 export function drawFaults(seed: number): WorldFaults {

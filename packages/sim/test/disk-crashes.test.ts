@@ -18,7 +18,7 @@ async function replace(disk: Disk, content: string, done: string[]): Promise<voi
   await file.sync();
   await file.close();
   await disk.rename("a.tmp", "a");
-  await disk.syncFolder("");
+  await disk.syncDirectory("");
   done.push(content);
 }
 
@@ -110,11 +110,11 @@ describe("directory entries", () => {
     for (let seed = 0; seed < 200; seed++) {
       const machine = await withFirst(seed);
       await machine.run(async ({ disk }) => {
-        await disk.makeFolder("f");
-        await disk.syncFolder("");
+        await disk.makeDirectory("f");
+        await disk.syncDirectory("");
         await disk.rename("a", "f/a");
-        if (seed % 4 === 0) await disk.syncFolder("");
-        if (seed % 4 === 1) await disk.syncFolder("f");
+        if (seed % 4 === 0) await disk.syncDirectory("");
+        if (seed % 4 === 1) await disk.syncDirectory("f");
       });
       machine.kill("power");
       await machine.run(async ({ disk }) => {
@@ -131,11 +131,11 @@ describe("directory entries", () => {
   test("are lost recursively with an unsynced directory", async () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk }) => {
-      await disk.makeFolder("f");
+      await disk.makeDirectory("f");
       const file = await disk.open("f/a", "create");
       file.writeSync(bytes("synced"), 0);
       await file.sync();
-      await disk.syncFolder("f");
+      await disk.syncDirectory("f");
     });
     machine.kill("power", "drop");
     await machine.run(async ({ disk }) => expect(await disk.list("")).toEqual([]));
@@ -152,7 +152,7 @@ describe("unsynced writes", () => {
         const file = await disk.open("a", "create");
         file.writeSync(new Uint8Array(512).fill(1), 0);
         await file.sync();
-        await disk.syncFolder("");
+        await disk.syncDirectory("");
         file.writeSync(new Uint8Array(1_024).fill(2), 0);
         file.writeSync(new Uint8Array(512).fill(3), 0);
       });
@@ -256,9 +256,9 @@ describe("a dead process", () => {
         () => ports.disk.rename("a", "c"),
         () => ports.disk.unlink("a"),
         () => ports.disk.list(""),
-        () => ports.disk.makeFolder("f"),
-        () => ports.disk.removeFolder("f"),
-        () => ports.disk.syncFolder(""),
+        () => ports.disk.makeDirectory("f"),
+        () => ports.disk.removeDirectory("f"),
+        () => ports.disk.syncDirectory(""),
         () => ports.disk.modifiedMs("a"),
         () => ports.disk.space(),
         () => ports.disk.lock(),

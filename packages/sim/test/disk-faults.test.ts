@@ -1,7 +1,7 @@
 // Injection, counting and effects of each disk fault.
 
 import type { Disk, DiskFile } from "@varve/runtime";
-import { diskOnly, drawDiskFaults, Random, sectorBytes, soundDisk, unsyncedChangesMax } from "@varve/sim";
+import { diskOnly, drawDiskFaults, healthyDisk, Random, sectorBytes, unsyncedChangesMax } from "@varve/sim";
 import { describe, expect, test } from "vitest";
 import { turn } from "./platform.ts";
 
@@ -14,7 +14,7 @@ async function durableFile(disk: Disk, path: string, content: string): Promise<D
   const file = await disk.open(path, "create");
   file.writeSync(bytes(content), 0);
   await file.sync();
-  await disk.syncFolder("");
+  await disk.syncDirectory("");
   return file;
 }
 
@@ -60,8 +60,8 @@ describe("a failed sync", () => {
     await machine.run(async ({ disk }) => {
       await disk.open("a", "create");
       machine.disk.failNextSync("");
-      await expect(disk.syncFolder("")).rejects.toMatchObject({ kind: "io" });
-      await expect(disk.syncFolder("")).rejects.toMatchObject({ kind: "io" });
+      await expect(disk.syncDirectory("")).rejects.toMatchObject({ kind: "io" });
+      await expect(disk.syncDirectory("")).rejects.toMatchObject({ kind: "io" });
     });
     machine.kill("process");
     await machine.run(async ({ disk }) => {
@@ -75,13 +75,13 @@ describe("a failed sync", () => {
     await machine.run(async ({ disk }) => {
       expect(await disk.list("")).toEqual([]);
       await disk.open("a", "create");
-      await disk.syncFolder("");
+      await disk.syncDirectory("");
     });
     expect(machine.trace.counts.get("disk.fault.stopped")).toBe(1);
   });
 
   test("occurs at the configured rate", async () => {
-    const machine = diskOnly({ seed: 1, turn, faults: { ...soundDisk, syncFails: 0.5 } });
+    const machine = diskOnly({ seed: 1, turn, faults: { ...healthyDisk, syncFails: 0.5 } });
     let failed = 0;
     await machine.run(async ({ disk }) => {
       const file = await disk.open("a", "create");
@@ -106,7 +106,7 @@ describe("a full disk", () => {
         taken.add(machine.disk.contents("a").length - 900);
         await file.truncate(1_000);
         await expect(disk.open("b", "create")).rejects.toMatchObject({ kind: "no-space" });
-        await expect(disk.makeFolder("f")).rejects.toMatchObject({ kind: "no-space" });
+        await expect(disk.makeDirectory("f")).rejects.toMatchObject({ kind: "no-space" });
         await expect(file.write(new Uint8Array(1), 1_000)).rejects.toMatchObject({ kind: "no-space" });
         file.writeSync(new Uint8Array(1_000).fill(1), 0);
         await file.truncate(10);
@@ -179,9 +179,9 @@ describe("stalls and errors", () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk }) => {
       const file = await durableFile(disk, "a", "abc");
-      machine.disk.faults = { ...soundDisk, readFails: 1 };
+      machine.disk.faults = { ...healthyDisk, readFails: 1 };
       await expect(file.read(new Uint8Array(2), 1)).rejects.toThrow("a: the read of 2 bytes at 1 failed");
-      machine.disk.faults = soundDisk;
+      machine.disk.faults = healthyDisk;
       expect(await file.read(new Uint8Array(2), 1)).toBe(2);
     });
     expect(machine.trace.counts.get("disk.fault.read-failed")).toBe(1);
@@ -193,7 +193,7 @@ describe("stalls and errors", () => {
       const file = await disk.open("a", "create");
       file.writeSync(new Uint8Array(3 * sectorBytes).fill(1), 0);
       await file.sync();
-      machine.disk.spoil("a", sectorBytes + 7);
+      machine.disk.markBadSector("a", sectorBytes + 7);
       await expect(file.read(new Uint8Array(2), sectorBytes - 1)).rejects.toMatchObject({ kind: "unreadable", path: "a" });
       expect(await file.read(new Uint8Array(sectorBytes), 0)).toBe(sectorBytes);
       expect(await file.read(new Uint8Array(sectorBytes), 2 * sectorBytes)).toBe(sectorBytes);
@@ -221,19 +221,19 @@ describe("stalls and errors", () => {
   test("a stalled directory blocks only its own writes, and optionally reads", async () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk, clock }) => {
-      await disk.makeFolder("a");
-      await disk.makeFolder("ab");
-      machine.disk.stallFolder("a", 5_000);
+      await disk.makeDirectory("a");
+      await disk.makeDirectory("ab");
+      machine.disk.stallDirectory("a", 5_000);
       const startMs = clock.monotonicMs();
       await disk.open("ab/file", "create");
       expect(clock.monotonicMs() - startMs).toBeLessThan(1_000);
       const file = await disk.open("a/file", "create");
       const madeMs = clock.monotonicMs() - startMs;
       expect(madeMs).toBeGreaterThanOrEqual(5_000);
-      machine.disk.stallFolder("a", 5_000);
+      machine.disk.stallDirectory("a", 5_000);
       await file.read(new Uint8Array(1), 0);
       expect(clock.monotonicMs() - startMs - madeMs).toBeLessThan(1_000);
-      machine.disk.stallFolder("a", 5_000, "all");
+      machine.disk.stallDirectory("a", 5_000, "all");
       await file.read(new Uint8Array(1), 0);
       expect(clock.monotonicMs() - startMs - madeMs).toBeGreaterThanOrEqual(5_000);
     });
@@ -241,7 +241,7 @@ describe("stalls and errors", () => {
   });
 
   test("single operations take long at the rate that is set, and syncs of one file overtake each other", async () => {
-    const machine = diskOnly({ seed: 1, turn, faults: { ...soundDisk, stalls: 0.2, stallMs: 1_000 } });
+    const machine = diskOnly({ seed: 1, turn, faults: { ...healthyDisk, stalls: 0.2, stallMs: 1_000 } });
     const order: number[] = [];
     await machine.run(async ({ disk }) => {
       const file = await disk.open("a", "create");
@@ -270,28 +270,28 @@ describe("stalls and errors", () => {
     const machine = diskOnly({ seed: 1, turn });
     await machine.run(async ({ disk }) => {
       const file = await durableFile(disk, "a", "old.");
-      machine.disk.faults = { ...soundDisk, tooManyFiles: 1 };
+      machine.disk.faults = { ...healthyDisk, tooManyFiles: 1 };
       const noFile = { kind: "too-many-files" };
       await expect(disk.open("a", "read")).rejects.toMatchObject(noFile);
       await expect(disk.open("b", "create")).rejects.toMatchObject(noFile);
       await expect(disk.open("missing", "read")).rejects.toMatchObject(noFile);
       await expect(disk.list("")).rejects.toMatchObject(noFile);
-      await expect(disk.syncFolder("")).rejects.toMatchObject(noFile);
+      await expect(disk.syncDirectory("")).rejects.toMatchObject(noFile);
       file.writeSync(bytes("new!new!"), 0);
       await file.sync();
-      machine.disk.faults = { ...soundDisk, noSpace: 1 };
+      machine.disk.faults = { ...healthyDisk, noSpace: 1 };
       const noRoom = { kind: "no-space" };
       await expect(disk.open("b", "create")).rejects.toMatchObject(noRoom);
-      await expect(disk.makeFolder("b")).rejects.toMatchObject(noRoom);
+      await expect(disk.makeDirectory("b")).rejects.toMatchObject(noRoom);
       await expect(disk.rename("a", "b")).rejects.toMatchObject(noRoom);
       await expect(disk.unlink("a")).rejects.toMatchObject(noRoom);
       await expect(file.truncate(2)).rejects.toMatchObject(noRoom);
       expect(() => file.writeSync(bytes("longer"), 8)).toThrow(expect.objectContaining(noRoom));
       expect("new!new!longe").toContain(text(machine.disk.contents("a")));
       file.writeSync(bytes("over"), 0);
-      machine.disk.faults = { ...soundDisk, syncWantsRoom: 1 };
+      machine.disk.faults = { ...healthyDisk, syncWantsRoom: 1 };
       await expect(file.sync()).rejects.toMatchObject({ kind: "io", wantsRoom: true });
-      machine.disk.faults = soundDisk;
+      machine.disk.faults = healthyDisk;
       expect(await disk.list("")).toEqual(["a"]);
       expect(machine.disk.openFiles).toBe(1);
       await file.close();

@@ -9,7 +9,7 @@ import { turn } from "./platform.ts";
 const names = ["a", "b", "c"];
 const histories = 300;
 
-const kinds = ["create", "unlink", "sync", "sync", "die", "write", "write", "truncate", "rename", "syncFolder", "cut"] as const;
+const kinds = ["create", "unlink", "sync", "sync", "die", "write", "write", "truncate", "rename", "syncDirectory", "cut"] as const;
 const name = fc.constantFrom(...names);
 /** Each kind looks at the fields that it needs. */
 const step = fc.record({
@@ -94,8 +94,8 @@ async function play(machine: DiskOnly, model: Map<string, NameModel>, steps: rea
 }
 
 async function act(disk: Disk, model: Map<string, NameModel>, step: Step): Promise<void> {
-  if (step.do === "syncFolder") {
-    await disk.syncFolder("");
+  if (step.do === "syncDirectory") {
+    await disk.syncDirectory("");
     for (const entry of model.values()) entry.candidates = [entry.current];
     return;
   }

@@ -22,7 +22,7 @@ test("what was synced, with the directory that names it, survives a power cut", 
     const file = await disk.open("a", "create");
     file.writeSync(bytes("kept"), 0);
     await file.sync();
-    await disk.syncFolder("");
+    await disk.syncDirectory("");
     file.writeSync(bytes("lost"), 4);
   });
   machine.kill("power", "drop");

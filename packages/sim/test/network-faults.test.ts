@@ -2,7 +2,7 @@
 
 import type { OutgoingStream, Ports, StreamStatus } from "@varve/runtime";
 import { type NetworkStage, networkContract, type Rig } from "@varve/runtime/contract";
-import { createWorld, drawNetworkFaults, noFaults, Random, soundNetwork, type World } from "@varve/sim";
+import { createWorld, drawNetworkFaults, healthyNetwork, noFaults, Random, type World } from "@varve/sim";
 import { describe, expect, test } from "vitest";
 import { noCompression, turn } from "./platform.ts";
 
@@ -146,7 +146,7 @@ describe("a link", () => {
     talk.stream.write(new Uint8Array(50_000));
     await talk.world.runFor(2_000);
     expect(talk.heardByServer).toEqual(["open"]);
-    talk.world.network.mend("client", "server");
+    talk.world.network.heal("client", "server");
     await talk.world.runUntil(() => talk.heardByClient.length > 0, 10_000);
     expect(talk.heardByClient).toEqual(["50000 bytes"]);
     expect(talk.world.trace.counts.get("network.fault.cut-off")).toBeGreaterThan(0);
@@ -167,7 +167,7 @@ describe("a link", () => {
   test("that is clogged holds everything back for a while", async () => {
     const talk = await Talk.begin();
     const beforeMs = talk.world.nowMs;
-    talk.world.network.wires.clog("client", "server", 3_000);
+    talk.world.network.links.clog("client", "server", 3_000);
     talk.stream.write(new Uint8Array(5));
     await talk.world.runUntil(() => talk.heardByClient.length > 0);
     expect(talk.world.nowMs - beforeMs).toBeGreaterThan(3_000);
@@ -178,12 +178,12 @@ describe("a link", () => {
     const { network } = talk.world;
     network.partition(["client"], ["server", "other"]);
     expect([
-      network.wires.isCut("client", "server"),
-      network.wires.isCut("other", "client"),
-      network.wires.isCut("server", "other"),
+      network.links.isCut("client", "server"),
+      network.links.isCut("other", "client"),
+      network.links.isCut("server", "other"),
     ]).toEqual([true, true, false]);
-    network.mendAll();
-    expect(network.wires.isCut("client", "server")).toBe(false);
+    network.healAll();
+    expect(network.links.isCut("client", "server")).toBe(false);
   });
 });
 
@@ -245,7 +245,7 @@ describe("a connection", () => {
 
 /** Late, lossy, repeating, with small windows: everything but breaks, which would end streams. */
 const badNetwork = {
-  ...soundNetwork,
+  ...healthyNetwork,
   lossRate: 0.002,
   duplicateRate: 0.1,
   delayMsMin: 0.1,

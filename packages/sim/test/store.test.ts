@@ -97,10 +97,10 @@ test("a corrupt store fails to open until its directory is removed", async () =>
   const machine = diskOnly({ seed: 1, turn });
   await machine.run(async ({ openStore }) => (await openStore("s")).write([put("a", 1)]));
   machine.kill("process");
-  expect(machine.machine.stores.spoil("s")).toBe(true);
+  expect(machine.machine.stores.corrupt("s")).toBe(true);
   await expect(machine.run(({ openStore }) => openStore("s"))).rejects.toThrow(CorruptionError);
   const outcome = await machine.run(async ({ disk, openStore }) => {
-    await disk.removeFolder("s");
+    await disk.removeDirectory("s");
     return found(await openStore("s"));
   });
   expect(outcome).toMatchObject({ value: "" });

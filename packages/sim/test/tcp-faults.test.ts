@@ -38,7 +38,7 @@ test.each<[string, (world: World) => void]>([
   socket.write([Uint8Array.of(7)], () => {});
   await world.runFor(5_000);
   expect(seen.chunks).toEqual([]);
-  world.network.mendAll();
+  world.network.healAll();
   await world.runFor(300_000);
   expect(seen).toEqual({ chunks: [[7]], clientCloses: 0 });
 });

@@ -16,7 +16,7 @@ async function serve(world: World, name: string): Promise<void> {
   const { network, disk } = world.node(name).ports;
   const present = (await disk.list("")).includes("log");
   const file = await disk.open("log", present ? "write" : "create");
-  await disk.syncFolder("");
+  await disk.syncDirectory("");
   await network.listen(
     { address: `${name}:9000`, messageBytesMax: 1_000_000, streamsPerConnectionMax: 10, methods: [method], bulkMethods: [] },
     (stream) => ({
@@ -68,10 +68,10 @@ async function play(seed: number, faults: WorldFaults): Promise<{ readonly world
     }
     if (random.chance(0.2)) node.pause(random.integer(1, 2_000));
     if (random.chance(0.2)) played.network.cut("client", node.name, random.pick(["both", "one"]));
-    else played.network.mend("client", node.name);
+    else played.network.heal("client", node.name);
   }
   played.setFaults(noFaults);
-  played.network.mendAll();
+  played.network.healAll();
   until.isOver = true;
   const answers = (await played.run(calls)).reduce((sum, count) => sum + count, 0);
   return { world: played, answers };

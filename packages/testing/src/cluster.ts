@@ -7,7 +7,16 @@ import { type ConnectOptions, connect, type Varve } from "@varve/client";
 import { uuidToText } from "@varve/model";
 import type { MessageNetwork } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
-import { createWorld, noFaults, type SimNode, simulationStartMs, soundDisk, soundNetwork, type World, type WorldFaults } from "@varve/sim";
+import {
+  createWorld,
+  healthyDisk,
+  healthyNetwork,
+  noFaults,
+  type SimNode,
+  simulationStartMs,
+  type World,
+  type WorldFaults,
+} from "@varve/sim";
 import { loadGrpcNetwork } from "@varve/transport-grpc";
 import { Gateway } from "./gateway.ts";
 import { TestNode } from "./node.ts";
@@ -23,8 +32,8 @@ const clientHost = "client";
 /** Near-zero disk and network latency, so that tests wait only for CPU work. */
 const lowLatency: WorldFaults = {
   ...noFaults,
-  disk: { ...soundDisk, readMs: 0.01, writeMs: 0.01, syncMs: 0.01, nameMs: 0.01 },
-  network: { ...soundNetwork, delayMsMin: 0.01, delayMsMean: 0.01 },
+  disk: { ...healthyDisk, readMs: 0.01, writeMs: 0.01, syncMs: 0.01, nameMs: 0.01 },
+  network: { ...healthyNetwork, delayMsMin: 0.01, delayMsMean: 0.01 },
 };
 
 /**
@@ -165,7 +174,7 @@ class ClusterInProcess implements TestCluster {
   }
 
   heal(): void {
-    this.#world.network.mendAll();
+    this.#world.network.healAll();
   }
 
   async run<Value>(promise: Promise<Value>): Promise<Value> {

@@ -50,7 +50,7 @@ export interface ClientEndpoint {
 export interface GrpcListenerOptions extends ClientEndpoint {
   readonly network: MessageNetwork;
   /** Endpoints for other client networks. All share limits, memory and metrics. */
-  readonly furtherDoors?: readonly ClientEndpoint[];
+  readonly additionalEndpoints?: readonly ClientEndpoint[];
   /** Overrides of `defaultGrpcLimits`. */
   readonly limits?: Partial<GrpcLimits>;
   /** While not serving, only health calls are accepted. `drain` sets it to not serving. */
@@ -112,7 +112,7 @@ class GrpcServer implements GrpcListener {
   #onEnded: () => void = () => {};
 
   constructor(options: GrpcListenerOptions) {
-    const { clock, health, furtherDoors = [] } = options;
+    const { clock, health, additionalEndpoints = [] } = options;
     const limits = { ...defaultGrpcLimits, ...options.limits };
     const { producePoolBytesMax } = limits;
     const poolLimits = { poolBytesMax: producePoolBytesMax, windowBytesMax: produceWindowBytesMax, windowBytesMin: initialCreditBytes };
@@ -138,7 +138,7 @@ class GrpcServer implements GrpcListener {
     };
     this.#limits = limits;
     this.#metrics = metrics;
-    this.#endpoints = [options, ...furtherDoors].map((endpoint) => ({
+    this.#endpoints = [options, ...additionalEndpoints].map((endpoint) => ({
       address: endpoint.address,
       context: { ...shared, api: endpoint.api },
       groups: endpoint.groups,

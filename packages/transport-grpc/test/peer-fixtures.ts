@@ -50,7 +50,7 @@ export class PeerEnd<Sent, Received> implements PeerStreamEvents<Received> {
     this.onMessage(message);
   }
 
-  room(): void {
+  drained(): void {
     this.#told("room");
     if (!this.#awaitsWritable) this.broken.push("`room` came to an end that was not told to wait");
     this.#awaitsWritable = false;

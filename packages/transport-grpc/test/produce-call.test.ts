@@ -1,7 +1,7 @@
 // The produce stream end to end: results, readiness, failures and network faults.
 
 import { ClusterError, type Offset } from "@varve/model";
-import { drawFaults, noFaults, soundNetwork } from "@varve/sim";
+import { drawFaults, healthyNetwork, noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { callerProduceInFlightMax, initialCreditBytes, messageBytesMax } from "../src/limits.ts";
 import { callerOf, produceWith, requestOf } from "./callers.ts";
@@ -101,7 +101,7 @@ test("a sender that keeps to isReady never breaks a rule, at full speed, with ba
       });
       expect(producing.closed).toBeUndefined();
     },
-    { faults: { ...noFaults, network: { ...soundNetwork, streamBufferBytes: 16_384, streamWindowBytes: 65_536 } } },
+    { faults: { ...noFaults, network: { ...healthyNetwork, streamBufferBytes: 16_384, streamWindowBytes: 65_536 } } },
   ));
 
 test("an oversized request is rejected locally, and the stream continues", () =>

@@ -3,7 +3,7 @@
 import type { ClusterApi, FetchRequest, FetchResult, GroupApi, ProduceRequest, ProduceResult } from "@varve/api";
 import { type Compression, type Offset, type TopicId, uuidToText } from "@varve/model";
 import type { MessageConnection, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
-import { createWorld, noFaults, type SimNode, soundNetwork, type World, type WorldFaults } from "@varve/sim";
+import { createWorld, healthyNetwork, noFaults, type SimNode, type World, type WorldFaults } from "@varve/sim";
 import { type GrpcLimits, type GrpcListener, Health, messageBytesMax, serveGrpc } from "../src/index.ts";
 
 const missing = (): never => {
@@ -133,7 +133,7 @@ export async function onStage(play: (stage: Stage) => Promise<void>, options: St
     seed: options.seed ?? 1,
     turn,
     compression: noCompression,
-    faults: options.faults ?? { ...noFaults, network: { ...soundNetwork, streamWindowBytes: 262_144 } },
+    faults: options.faults ?? { ...noFaults, network: { ...healthyNetwork, streamWindowBytes: 262_144 } },
     unhandledRejections: (hear) => {
       process.on("unhandledRejection", hear);
       return () => process.off("unhandledRejection", hear);

@@ -17,7 +17,7 @@ function divide(context: FaultContext, groups: readonly (readonly string[])[]): 
   world.network.partition(...divided);
   later(context, () => {
     for (const [at, group] of divided.entries()) {
-      for (const other of divided.slice(at + 1).flat()) for (const name of group) world.network.mend(name, other);
+      for (const other of divided.slice(at + 1).flat()) for (const name of group) world.network.heal(name, other);
     }
   });
 }
@@ -45,7 +45,7 @@ function ring(context: FaultContext): void {
   if (pairs.length === 0) pairs.push([names[0]!, names[1]!]);
   for (const [name, other] of pairs) world.network.cut(name, other);
   later(context, () => {
-    for (const [name, other] of pairs) world.network.mend(name, other);
+    for (const [name, other] of pairs) world.network.heal(name, other);
   });
 }
 
@@ -56,7 +56,7 @@ function deafen(context: Aimed): void {
   const isDeaf = random.chance(0.5);
   for (const { name } of others) world.network.cut(isDeaf ? name : server.name, isDeaf ? server.name : name, "one");
   later(context, () => {
-    for (const { name } of others) world.network.mend(server.name, name);
+    for (const { name } of others) world.network.heal(server.name, name);
   });
 }
 
@@ -74,7 +74,7 @@ function swizzle({ world, servers, random, next }: Aimed): void {
   atMs += random.exponential(2 * swizzleStepMs);
   for (const { name } of random.shuffle([...victims])) {
     world.after(atMs, () => {
-      for (const other of others(name)) world.network.mend(name, other.name);
+      for (const other of others(name)) world.network.heal(name, other.name);
     });
     atMs += random.exponential(swizzleStepMs);
   }

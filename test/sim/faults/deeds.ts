@@ -81,19 +81,19 @@ export const serverDeeds: Readonly<Record<ServerFaultKind, Deed>> = {
     const { world, server, random } = context;
     const client = random.pick(context.clients).name;
     world.network.cut(server.name, client);
-    later(context, () => world.network.mend(server.name, client));
+    later(context, () => world.network.heal(server.name, client));
   },
   "cut-one-way": (context) => {
     const { world, server, random } = context;
     const client = random.pick(context.clients).name;
     if (random.chance(0.5)) world.network.cut(server.name, client, "one");
     else world.network.cut(client, server.name, "one");
-    later(context, () => world.network.mend(server.name, client));
+    later(context, () => world.network.heal(server.name, client));
   },
   clog: ({ world, server, clients, random }) => {
     const client = random.pick(clients).name;
     const [from, to] = random.chance(0.5) ? [server.name, client] : [client, server.name];
-    world.network.wires.clog(from, to, random.exponential(3_000));
+    world.network.links.clog(from, to, random.exponential(3_000));
   },
   "break-connections": ({ world, server, random }) => {
     world.network.breakConnections(random.chance(0.5) ? "heard" : "silent", server.name);
@@ -103,7 +103,7 @@ export const serverDeeds: Readonly<Record<ServerFaultKind, Deed>> = {
   "folder-stall": ({ server, random }) => {
     const { disk } = server.node;
     const folders = disk.root.names().filter((name) => partitionFolder.test(name));
-    if (folders.length > 0) disk.stallFolder(random.pick(folders), random.integer(1_000, 20_000), random.pick(["changes", "all"]));
+    if (folders.length > 0) disk.stallDirectory(random.pick(folders), random.integer(1_000, 20_000), random.pick(["changes", "all"]));
   },
   "slow-disk": (context) => {
     const { world, server, random } = context;

@@ -53,7 +53,7 @@ function loseController({ world, servers, sight, losses, random }: Aimed): void 
   if (losses.mayLoseDisk(nodeId, sight.committed?.image) && random.chance(0.5)) return victim.loseDisk();
   victim.kill("process");
   if (random.chance(0.5)) {
-    node.stores.spoil("controller/store");
+    node.stores.corrupt("controller/store");
     return;
   }
   node.disk.root.set(node.disk.nextSequence(), "controller", undefined);

@@ -79,7 +79,7 @@ export class Rot {
       const { folder, path } = this.#random.pick(segments);
       const { disk } = server.node;
       this.#note(server, folder);
-      remove(disk, disk.folder(folder), path.slice(folder.length + 1));
+      remove(disk, disk.directory(folder), path.slice(folder.length + 1));
       return true;
     });
   }
@@ -118,7 +118,7 @@ export class Rot {
     const bytes = disk.contents(path).length;
     this.#note(server, folder);
     const draw = this.#random.fraction();
-    if (draw < sectorShare) disk.spoil(path, this.#random.below(bytes));
+    if (draw < sectorShare) disk.markBadSector(path, this.#random.below(bytes));
     else if (draw < sectorShare + blockShare && bytes > blockBytes) {
       // Of the same file: a batch says at which offset it stands, not in which partition.
       const from = this.#random.below(Math.ceil(bytes / blockBytes) - 1) * blockBytes;
@@ -132,7 +132,7 @@ export class Rot {
     const { disk } = server.node;
     const files = this.#closedSegments(server).flatMap(({ folder, path }) => {
       const base = path.slice(folder.length + 1, -".log".length);
-      const names = disk.folder(folder).names();
+      const names = disk.directory(folder).names();
       return derivedSuffixes.map((suffix) => `${base}.${suffix}`).flatMap((name) => (names.includes(name) ? [`${folder}/${name}`] : []));
     });
     const filled = files.filter((path) => disk.contents(path).length > 0);
@@ -154,7 +154,7 @@ export class Rot {
     for (const folder of disk.root.names()) {
       if (!/^.{22}-\d+$/.test(folder)) continue;
       const logs = disk
-        .folder(folder)
+        .directory(folder)
         .names()
         .filter((name) => name.endsWith(".log"));
       for (const name of logs.slice(0, -1)) {

@@ -46,7 +46,7 @@ export function scheduleFaults(context: FaultContext, { faults, span }: Configur
 /** Disks and a network that do nothing wrong; clocks that show the right time and run at the right rate. */
 function heal({ world, servers, sight, clients, capacityBytes, openFilesMax, atTopicChange }: FaultContext): void {
   world.setFaults(noFaults);
-  world.network.mendAll();
+  world.network.healAll();
   atTopicChange(() => {});
   sight.atNextElection(undefined);
   for (const server of servers) {

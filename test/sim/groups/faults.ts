@@ -17,7 +17,7 @@ export const groupFaults = {
     const unreachable = random.chance(0.5) ? servers : [someCoordinator(context)];
     for (const { name } of unreachable) world.network.cut(member.name, name);
     later(context, () => {
-      for (const { name } of unreachable) world.network.mend(member.name, name);
+      for (const { name } of unreachable) world.network.heal(member.name, name);
     });
   },
   "coordinator-crash": (context) => someCoordinator(context).doom(context.random.integer(1, 60), context.random.pick(["process", "power"])),

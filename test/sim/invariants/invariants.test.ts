@@ -176,7 +176,7 @@ describe("logs", () => {
     const machine = diskOnly({ seed: 1, turn });
     const segment = (...baseOffsets: readonly number[]) => Buffer.concat(baseOffsets.map(storedBatch));
     await machine.run(async ({ disk }) => {
-      await disk.makeFolder("p-0");
+      await disk.makeDirectory("p-0");
       for (const [name, bytes] of [
         ["00000000000000000000.log", segment(0, 2)],
         ["00000000000000000004.log", segment(4)],

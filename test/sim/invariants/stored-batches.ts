@@ -31,7 +31,7 @@ export class StoredBatches {
 
   /** Moves to the batch that holds `offset`. Needed after compaction, which replaces files. */
   seek(offset: number): void {
-    const names = this.#look(() => this.#disk.folder(this.#folder).names()) ?? [];
+    const names = this.#look(() => this.#disk.directory(this.#folder).names()) ?? [];
     this.#segment = names.findLast((name) => name.endsWith(".log") && Number.parseInt(name, 10) <= offset) ?? "";
     this.#position = 0;
     while (this.next(offset) !== undefined);
@@ -66,7 +66,7 @@ export class StoredBatches {
 
   /** Old segments go from the front while they are read; then the oldest that is left is next. */
   #enterNextSegment(): boolean {
-    const names = this.#look(() => this.#disk.folder(this.#folder).names()) ?? [];
+    const names = this.#look(() => this.#disk.directory(this.#folder).names()) ?? [];
     const next = names.find((name) => name.endsWith(".log") && name > this.#segment);
     if (next === undefined) return false;
     this.#segment = next;

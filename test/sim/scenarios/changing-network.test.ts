@@ -1,12 +1,12 @@
 // A network that changes under streams which are open: what was agreed when they began still holds.
 
-import { noFaults, soundNetwork } from "@varve/sim";
+import { healthyNetwork, noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { inSmallWorld } from "./small-world.ts";
 
 // Seed 3090: a producer that nobody answers (acks=none) filled its stream, and never got room again once the faults were over.
 test("a stream that began with a small window goes on when the network's windows grow", async () => {
-  const narrow = { ...noFaults, network: { ...soundNetwork, streamWindowBytes: 16_384, streamBufferBytes: 16_384 } };
+  const narrow = { ...noFaults, network: { ...healthyNetwork, streamWindowBytes: 16_384, streamBufferBytes: 16_384 } };
   await inSmallWorld(
     1,
     async ({ world, varve }) => {

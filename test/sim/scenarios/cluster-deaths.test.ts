@@ -78,7 +78,7 @@ test("a leader that is cut off from the others acknowledges nothing; they go on,
       const others = servers.filter((server) => server !== leader).map(({ name }) => name);
       world.network.partition([leader.name], others);
       await world.run(varve.send("t", { value: "fourth" }), 60_000);
-      world.network.mendAll();
+      world.network.healAll();
       await small.rest();
       expect(await valuesOf(small)).toEqual([...records, "fourth"]);
     });

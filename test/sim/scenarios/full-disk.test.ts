@@ -4,7 +4,7 @@ import { startServer } from "@varve/server";
 import { expect, test } from "vitest";
 import { inSmallCluster, inSmallWorld, settings } from "./small-world.ts";
 
-const waits = "the disk is full: the start waits for room";
+const waits = "the disk is full; waiting for free space before starting";
 
 test("controllers that a full disk has ended wait for room, and come back with everything that was acknowledged", async () => {
   await inSmallCluster(1, 3, async ({ world, servers, varve, complaints, rest }) => {

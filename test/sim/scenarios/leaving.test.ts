@@ -1,12 +1,12 @@
 // What clients see of a server that is stopped in order: as little as can be.
 
-import { noFaults, soundNetwork, type World, type WorldFaults } from "@varve/sim";
+import { healthyNetwork, noFaults, type World, type WorldFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import { inSmallCluster, type SmallCluster } from "./small-world.ts";
 
 const partitions = 3;
 /** So far apart that nobody overlooks a round trip: a write of `acks=all` takes four ways, an election or a change of metadata as many more. */
-const farApart: WorldFaults = { ...noFaults, network: { ...soundNetwork, delayMsMin: 10, delayMsMean: 2 } };
+const farApart: WorldFaults = { ...noFaults, network: { ...healthyNetwork, delayMsMin: 10, delayMsMean: 2 } };
 const sendIntervalMs = 5;
 
 /** Writes to each partition all the time. @returns for how long each was without an acknowledgement at most, since the last call. */

@@ -52,7 +52,7 @@ test.each([
     const { admin } = await world.run(connect("n5:7070", { ports }));
     for (const name of numbered("new", newTopics)) await world.run(admin.createTopic({ name }));
   }
-  world.network.mendAll();
+  world.network.healAll();
   await world.runUntil(() => problems().length > 0, 20_000);
 
   const error = { code: "INCONSISTENT_CLUSTER_ID", message: expect.stringContaining("controllers have lost the cluster metadata") };

@@ -51,7 +51,7 @@ async function read({ world, varve }: SmallCluster): Promise<readonly string[]> 
 /** The names of its segments, the oldest first. */
 function segmentsOf({ node }: SupervisedServer, folder: string): readonly string[] {
   const names = node.disk
-    .folder(folder)
+    .directory(folder)
     .names()
     .filter((name) => name.endsWith(".log"));
   expect(names.length).toBeGreaterThan(3);
@@ -75,7 +75,7 @@ for (const who of ["follower", "leader"] as const) {
       const [, second] = segmentsOf(server, told.folder);
       server.kill("process");
       const { disk } = server.node;
-      disk.folder(told.folder).set(disk.nextSequence(), second!.slice(told.folder.length + 1), undefined);
+      disk.directory(told.folder).set(disk.nextSequence(), second!.slice(told.folder.length + 1), undefined);
       await restart(told, server);
     }));
 
@@ -90,7 +90,7 @@ for (const who of ["follower", "leader"] as const) {
       const server = servers.find((one) => (one === leader) === (who === "leader"))!;
       const path = segmentsOf(server, folder).at(-1)!;
       const { disk } = server.node;
-      disk.spoil(path, disk.file(path).size - 1);
+      disk.markBadSector(path, disk.file(path).size - 1);
       if (who === "leader") expect(await read(told)).toEqual(values);
       await world.runUntil(() => disk.root.names().includes("quarantine"), repairMsMax);
     }));
@@ -134,6 +134,6 @@ test("the metadata of a controller, and what it knew of its promises", () =>
   repaired(7, async (told) => {
     const server = told.sight.activeController as SupervisedServer;
     server.kill("process");
-    server.node.stores.spoil("controller/store");
+    server.node.stores.corrupt("controller/store");
     await restart(told, server);
   }));

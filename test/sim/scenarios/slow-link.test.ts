@@ -9,7 +9,7 @@ const megabit = 125;
 const topic = { name: "t", partitions: 4, config: { "max.message.bytes": "8MiB" } };
 
 /** Each wire queues up to a megabyte per connection, in front of all other traffic. */
-function throttle({ network: { wires } }: World, bytesPerMs: number): void {
+function throttle({ network: { links: wires } }: World, bytesPerMs: number): void {
   wires.faults = { ...wires.faults, bytesPerMs, delayMsMin: 20, packetBytesMax: bytesPerMs * 128 };
 }
 

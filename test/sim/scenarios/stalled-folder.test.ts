@@ -13,7 +13,7 @@ const value = "x".repeat(2_000);
 const foreverMs = 3_600_000;
 
 function stallFolder({ node }: SupervisedServer, id: PartitionId): void {
-  node.disk.stallFolder(partitionKey(id), foreverMs);
+  node.disk.stallDirectory(partitionKey(id), foreverMs);
 }
 
 test("while one broker cannot remove an old log, the partitions of a new topic are made and led there at once", async () => {

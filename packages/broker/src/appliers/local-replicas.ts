@@ -7,7 +7,7 @@ import type { MetadataImage } from "@varve/metadata";
 import { type Failure, failureOf, type NodeId, type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import { Partition } from "@varve/partition";
 import type { Clock, Logger, Timer } from "@varve/runtime";
-import { Steps } from "@varve/runtime";
+import { TimeSlicer } from "@varve/runtime";
 import type { Partitions } from "../partitions.ts";
 import { stateOf } from "./affected-partitions.ts";
 import { PartitionTaskQueue } from "./partition-task-queue.ts";
@@ -114,7 +114,7 @@ export class LocalReplicas {
   }
 
   async #schedule(dirty: PartitionSet): Promise<void> {
-    const steps = new Steps(this.#options.clock);
+    const steps = new TimeSlicer(this.#options.clock);
     this.#removeTopics([...dirty.keys()]);
     let left = 1;
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -125,7 +125,7 @@ export class LocalReplicas {
     for (const id of idsOf(dirty)) {
       left += 1;
       this.#creations.add(id, onFinished);
-      if (steps.isOver) await steps.rest();
+      if (steps.shouldYield) await steps.yieldNow();
     }
     onFinished();
     return promise;
@@ -206,7 +206,7 @@ export class LocalReplicas {
     const exists = logs.get(id) !== undefined;
     const isUnassigned = image().removedTopics.has(id.topicId) || (stateOf(image(), id) !== undefined && !this.#isAssigned(id));
     if (exists && isUnassigned) await logs.drop(id);
-    else if (exists && this.#obsolete.has(partitionKey(id))) await logs.setAside(id);
+    else if (exists && this.#obsolete.has(partitionKey(id))) await logs.quarantine(id);
     this.#obsolete.delete(partitionKey(id));
   }
 

@@ -3,7 +3,7 @@
 
 import { type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import { Steps } from "@varve/runtime";
+import { TimeSlicer } from "@varve/runtime";
 
 export interface PartitionTaskQueueOptions {
   readonly clock: Clock;
@@ -24,7 +24,7 @@ interface Task {
 
 export class PartitionTaskQueue {
   readonly #options: PartitionTaskQueueOptions;
-  readonly #steps: Steps;
+  readonly #steps: TimeSlicer;
   /** In FIFO order, at most one per partition key. */
   readonly #waiting = new Map<string, Task>();
   readonly #running = new Map<string, Task>();
@@ -33,7 +33,7 @@ export class PartitionTaskQueue {
 
   constructor(options: PartitionTaskQueueOptions) {
     this.#options = options;
-    this.#steps = new Steps(options.clock);
+    this.#steps = new TimeSlicer(options.clock);
   }
 
   hasTasks(topicId: TopicId): boolean {
@@ -86,7 +86,7 @@ export class PartitionTaskQueue {
 
   async #run(key: string, task: Task): Promise<void> {
     const isDone = await this.#options.task(task.id);
-    if (this.#steps.isOver) await this.#steps.rest();
+    if (this.#steps.shouldYield) await this.#steps.yieldNow();
     this.#running.delete(key);
     this.#end(task, isDone);
     this.#startTasks();

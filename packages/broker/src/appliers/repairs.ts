@@ -2,7 +2,7 @@
 // all committed records. While a request is pending the replica does not follow in later leader
 // epochs, so that no leader counts on records about to be discarded.
 
-import type { DamagedReplica, Outcome } from "@varve/api";
+import type { CorruptReplica, Outcome } from "@varve/api";
 import type { LogStore } from "@varve/log";
 import type { PartitionImage } from "@varve/metadata";
 import { failureOf, type NodeId, type PartitionId, partitionKey } from "@varve/model";
@@ -18,10 +18,10 @@ export interface RepairsOptions {
   readonly nodeId: NodeId;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly logs: Pick<LogStore, "isDamaged" | "onDamaged">;
+  readonly logs: Pick<LogStore, "isCorrupt" | "onCorruption">;
   /** The controller call, bound to this broker. */
   readonly reportDamage: (
-    replicas: readonly DamagedReplica[],
+    replicas: readonly CorruptReplica[],
     signal: AbortSignal,
   ) => Promise<readonly Outcome<{ readonly leaderEpoch: number }>[]>;
   /** Looks up a partition in the latest image. */
@@ -58,7 +58,7 @@ export class Repairs {
 
   /** Starts repairing logs that are corrupt now or become so. */
   start(): void {
-    this.#options.logs.onDamaged((id) => {
+    this.#options.logs.onCorruption((id) => {
       const key = partitionKey(id);
       if (this.#corrupt.has(key)) return;
       this.#corrupt.set(key, { id, repair: found });
@@ -102,20 +102,20 @@ export class Repairs {
     this.#isSending = false;
   }
 
-  #nextBatch(): readonly DamagedReplica[] {
+  #nextBatch(): readonly CorruptReplica[] {
     const { logs, stateOf, nodeId } = this.#options;
-    const batch: DamagedReplica[] = [];
+    const batch: CorruptReplica[] = [];
     for (const { id, repair } of this.#corrupt.values()) {
       if (batch.length === corruptReplicasMax) break;
       if (repair !== found) continue;
       const state = stateOf(id);
-      if (!logs.isDamaged(id)) this.forget(id);
+      if (!logs.isCorrupt(id)) this.forget(id);
       else if (state?.replicas.includes(nodeId) === true && state.replicas.length > 1) batch.push({ id, leaderEpoch: state.leaderEpoch });
     }
     return batch;
   }
 
-  async #send(batch: readonly DamagedReplica[]): Promise<void> {
+  async #send(batch: readonly CorruptReplica[]): Promise<void> {
     const { logger, closeSignal, reportDamage, changed } = this.#options;
     for (const { id, leaderEpoch } of batch) this.#corrupt.get(partitionKey(id))!.repair = { kind: "requested", leaderEpoch };
     let outcomes: readonly Outcome<{ readonly leaderEpoch: number }>[] = [];

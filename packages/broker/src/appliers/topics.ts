@@ -4,7 +4,7 @@
 import { deltaBetween, emptyImage, type MetadataDelta, type MetadataImage, type TopicImage } from "@varve/metadata";
 import type { PartitionId } from "@varve/model";
 import type { Partition } from "@varve/partition";
-import { Steps } from "@varve/runtime";
+import { TimeSlicer } from "@varve/runtime";
 import type { Replication } from "../replication/replication.ts";
 import { applyTopicConfig } from "../replication/topic-config.ts";
 import { affectedPartitions, stateOf } from "./affected-partitions.ts";
@@ -41,7 +41,7 @@ export class TopicsApplier {
    */
   async apply(image: MetadataImage): Promise<{ readonly settled: Promise<void> }> {
     const { nodeId, incarnation, partitions, replication, logger, clock } = this.#options;
-    const steps = new Steps(clock);
+    const steps = new TimeSlicer(clock);
     const wasUnregistered = this.#isUnregistered;
     this.#isUnregistered = image.brokers.get(nodeId)?.incarnation !== incarnation;
     if (this.#isUnregistered) {
@@ -83,10 +83,10 @@ export class TopicsApplier {
     this.#replicas.close();
   }
 
-  async #assignAll(partitions: Iterable<Partition>, steps: Steps): Promise<void> {
+  async #assignAll(partitions: Iterable<Partition>, steps: TimeSlicer): Promise<void> {
     for (const partition of partitions) {
       this.#assign(partition);
-      if (steps.isOver) await steps.rest();
+      if (steps.shouldYield) await steps.yieldNow();
     }
   }
 
@@ -134,14 +134,14 @@ export class TopicsApplier {
   }
 
   /** Marks the logs that may need to be created, reconfigured or removed. */
-  async #markDirtyLogs({ before, after, topicsRemoved, topicsAdded, topicsChanged }: MetadataDelta, steps: Steps): Promise<void> {
+  async #markDirtyLogs({ before, after, topicsRemoved, topicsAdded, topicsChanged }: MetadataDelta, steps: TimeSlicer): Promise<void> {
     for (const { topicId } of topicsRemoved) this.#replicas.markDirty(topicId);
     for (const change of after.removedTopics.changesSince(before.removedTopics)) {
       if (change.kind !== "removed") this.#replicas.markDirty(change.key);
     }
     for (const { topicId, partitions } of topicsAdded) {
       this.#replicas.markDirty(topicId, partitions.keys());
-      if (steps.isOver) await steps.rest();
+      if (steps.shouldYield) await steps.yieldNow();
     }
     for (const { after: topic, configChanged, partitions } of topicsChanged) {
       const moved = partitions.filter((change) => change.kind !== "changed" || !isSameList(change.before.replicas, change.after.replicas));

@@ -1,14 +1,14 @@
 // Tracks the quorum's members: first from the settings, then from the metadata.
 
 import type { PeerConnection } from "@varve/api";
-import type { ControllerPlace, MetadataImage } from "@varve/metadata";
+import type { ControllerEndpoint, MetadataImage } from "@varve/metadata";
 import type { BrokerCluster, KnownController } from "../cluster.ts";
 
 export class Controllers {
   readonly #cluster: Pick<BrokerCluster, "connect" | "controllers" | "voters">;
   /** Connections to controllers that are missing from the settings or have moved. */
-  readonly #connections = new Map<ControllerPlace, PeerConnection>();
-  #endpoints: readonly ControllerPlace[] = [];
+  readonly #connections = new Map<ControllerEndpoint, PeerConnection>();
+  #endpoints: readonly ControllerEndpoint[] = [];
   /** The index of the latest image seen. */
   #index = 0;
   #all: readonly KnownController[];
@@ -35,7 +35,7 @@ export class Controllers {
     this.#index = index;
     if (controllers === this.#endpoints || controllers.length === 0 || this.#cluster.connect === undefined) return;
     this.#endpoints = controllers;
-    const kept = new Set<ControllerPlace>();
+    const kept = new Set<ControllerEndpoint>();
     this.#all = controllers.map((endpoint) => this.#configured(endpoint) ?? this.#connected(endpoint, kept));
     for (const [endpoint, connection] of this.#connections) {
       if (kept.has(endpoint)) continue;
@@ -45,14 +45,14 @@ export class Controllers {
   }
 
   /** Returns the controller if it is in process or still at its configured address. */
-  #configured({ nodeId, address }: ControllerPlace): KnownController | undefined {
+  #configured({ nodeId, address }: ControllerEndpoint): KnownController | undefined {
     const { controllers, voters } = this.#cluster;
     const known = controllers.find((controller) => controller.nodeId === nodeId);
     const endpoint = voters.find((voter) => voter.nodeId === nodeId);
     return endpoint === undefined || endpoint.address === address ? known : undefined;
   }
 
-  #connected(endpoint: ControllerPlace, kept: Set<ControllerPlace>): KnownController {
+  #connected(endpoint: ControllerEndpoint, kept: Set<ControllerEndpoint>): KnownController {
     const { nodeId, address } = endpoint;
     const same = [...this.#connections.keys()].find((one) => one.nodeId === nodeId && one.address === address) ?? endpoint;
     const connection = this.#connections.get(same) ?? this.#cluster.connect!(address, nodeId);

@@ -2,7 +2,7 @@
 // background, so a scrape never waits for another broker.
 
 import { type PartitionId, partitionKey } from "@varve/model";
-import { type GaugeSeries, type Metrics, Steps, sleep } from "@varve/runtime";
+import { type GaugeSeries, type Metrics, sleep, TimeSlicer } from "@varve/runtime";
 import { BoundsCache, type BoundsCacheOptions } from "./bounds-cache.ts";
 
 const refreshIntervalMs = 5_000;
@@ -54,9 +54,9 @@ async function sumLag(options: GroupLagOptions, cache: BoundsCache): Promise<rea
 
 /** Skips offsets of deleted topics. */
 async function eachOffset({ clock, image, offsets }: GroupLagOptions, visit: (position: GroupPosition) => void): Promise<void> {
-  const steps = new Steps(clock);
+  const steps = new TimeSlicer(clock);
   for (const position of offsets()) {
     if (image().topics.has(position.id.topicId)) visit(position);
-    if (steps.isOver) await steps.rest();
+    if (steps.shouldYield) await steps.yieldNow();
   }
 }

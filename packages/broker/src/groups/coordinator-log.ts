@@ -32,7 +32,7 @@ export function coordinatorLog(
 
   return {
     get unwritable() {
-      return check() ?? link.orphaned ?? logs.writeRefusal ?? leadership.tooFewInSync;
+      return check() ?? link.orphaned ?? logs.writeRejection ?? leadership.tooFewInSync;
     },
 
     async *readAll() {
@@ -58,7 +58,7 @@ export function coordinatorLog(
         failure ??= cause;
         done(failure);
       };
-      const turn = partition.whenRoom(batch.length, () => {
+      const turn = partition.whenWritable(batch.length, () => {
         if (check() !== undefined) return done(failure);
         const result = leadership.append(batch, clock.wallMs());
         if (result.kind === "refused") fail(result.failure);

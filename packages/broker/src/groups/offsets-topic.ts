@@ -31,7 +31,7 @@ export async function createOffsetsTopic(
   const replicationFactor = Math.min(options.replicationFactor, brokers.size);
   const topic = { name: offsetsTopicName, partitionCount: options.partitionCount, replicationFactor, config };
   const failure =
-    (brokers.size === 1 ? logs.writeRefusal : undefined) ??
+    (brokers.size === 1 ? logs.writeRejection : undefined) ??
     (await link
       .createTopics([topic], false, signal)
       .then(([outcome]) => (outcome?.kind === "failed" ? outcome.failure : undefined), failureOf));

@@ -3,7 +3,7 @@
 import type { RangeChecksum, ReplicaRange } from "@varve/api";
 import { ClusterError, type Compression, type NodeId, type Offset } from "@varve/model";
 import { attributesOf, baseOffsetOf, batchHeaderBytes, batchSize, crc32c, isControl, lastOffsetOf, RecordReader } from "@varve/record";
-import { Steps } from "@varve/runtime";
+import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { unreadable } from "./unreadable.ts";
 
@@ -25,7 +25,7 @@ export async function checksumRecords(
   const name = `${partition.topicName}-${id.partition}`;
   const { cleanedOffset } = partition.log.cleaning;
   const chain = new ChecksumChain(compression);
-  const steps = new Steps(clock);
+  const steps = new TimeSlicer(clock);
   let sum: Sum = { checksum: 0, byteLength: 0 };
   let firstOffset = Number.POSITIVE_INFINITY;
   let nextOffset = from;
@@ -55,7 +55,7 @@ export async function checksumRecords(
         if (sum.byteLength > 0 && next.byteLength > Math.max(sum.byteLength, checksumBytesMax)) return result();
         sum = next;
         nextOffset = (lastOffsetOf(batch, 0) + 1) as Offset;
-        if (steps.isOver) await steps.rest();
+        if (steps.shouldYield) await steps.yieldNow();
       }
     }
   }

@@ -3,7 +3,7 @@
 import type { AffectedPartitions, ClusterHealth } from "@varve/api";
 import { effectiveMinInSync, type PartitionImage, type TopicImage } from "@varve/metadata";
 import { ClusterError, type PartitionId } from "@varve/model";
-import { Steps } from "@varve/runtime";
+import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 
 /** Partitions listed per category; the rest are only counted. */
@@ -19,7 +19,7 @@ export async function describeHealth(
   const leaderless = new Affected();
   const underReplicated = new Affected();
   const belowMinInSync = new Affected();
-  const steps = new Steps(clock);
+  const steps = new TimeSlicer(clock);
   for (const topicId of topicIds.values()) {
     const topic = topics.get(topicId)!;
     for (const [partition, state] of topic.partitions) {
@@ -28,7 +28,7 @@ export async function describeHealth(
       if (inSyncReplicas.length < replicas.length) underReplicated.add(topic, partition);
       if (isBelowMinInSync(topic, state)) belowMinInSync.add(topic, partition);
     }
-    if (steps.isOver) await steps.rest();
+    if (steps.shouldYield) await steps.yieldNow();
   }
   const { controllers, activeId } = await link.probeQuorum(signal);
   return {

@@ -5,7 +5,7 @@ import type { ListedOffset, OffsetLookup, Outcome } from "@varve/api";
 import { type Compression, type Failure, failureOf, type Offset } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { baseOffsetOf, RecordReader } from "@varve/record";
-import { Steps } from "@varve/runtime";
+import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import { corruptionFailure, unreadable } from "./unreadable.ts";
@@ -41,8 +41,8 @@ async function listOne(context: BrokerContext, entry: OffsetLookup, signal: Abor
       return latest(leadership);
     case "timestamp":
       return byTime(context, leadership, partition, entry.position.timestampMs, signal);
-case "max-timestamp":
-return byMaxTimestamp((timestampMs) => byTime(context, leadership, partition, timestampMs, signal));
+    case "max-timestamp":
+      return byMaxTimestamp((timestampMs) => byTime(context, leadership, partition, timestampMs, signal));
   }
 }
 
@@ -74,7 +74,7 @@ async function byTime(
   signal: AbortSignal,
 ): Promise<Outcome<ListedOffset>> {
   const { leaderEpoch } = leadership;
-  const steps = new Steps(context.clock);
+  const steps = new TimeSlicer(context.clock);
   let from: Offset | undefined;
   for (;;) {
     signal.throwIfAborted();
@@ -106,7 +106,7 @@ async function byTime(
     }
     // The matching records were deleted, or the header overstates the batch's max timestamp.
     from = found.nextOffset;
-    if (steps.isOver) await steps.rest();
+    if (steps.shouldYield) await steps.yieldNow();
   }
 }
 

@@ -7,7 +7,7 @@ import { offsetZero } from "@varve/model";
 export function logPositions(logs: LogStore, incarnation: string, queries: readonly LogPositionQuery[]): readonly LogPosition[] {
   return queries.flatMap(({ id, epoch }) => {
     const log = logs.get(id);
-    if (log === undefined || log.offline !== undefined || logs.isDamaged(id)) return [];
+    if (log === undefined || log.offline !== undefined || logs.isCorrupt(id)) return [];
     const { logStart, logEnd, durableEnd, latestEpoch } = log;
     const lastEpoch = logStart === logEnd ? -1 : (latestEpoch?.epoch ?? -1);
     const end = log.endOfEpoch(epoch);

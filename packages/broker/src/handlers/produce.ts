@@ -77,7 +77,7 @@ function write(context: BrokerContext, acks: Acks, entry: ProduceEntry, index: n
   const validated = validate(context, acks, entry);
   if ("code" in validated) return pending.fail(index, validated);
   const { partition } = validated;
-  const admission = partition.whenRoom(entry.batch.length, () => append(context, acks, entry, index, pending));
+  const admission = partition.whenWritable(entry.batch.length, () => append(context, acks, entry, index, pending));
   if (admission.kind === "waits") pending.waitsFor(admission);
   if (admission.kind === "refused") {
     pending.fail(index, {
@@ -95,7 +95,7 @@ function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fail
   const tooFew = acks === "all" ? led.leadership.tooFewInSync : undefined;
   const failure =
     context.link.orphaned ??
-    context.logs.writeRefusal ??
+    context.logs.writeRejection ??
     tooFew ??
     checkProducedBatch(entry.batch, led.partition.batchBounds, context.clock.wallMs(), context.compression);
   return failure ?? { partition: led.partition };

@@ -30,14 +30,14 @@ export function listTopics({ metadata }: BrokerContext, after: string, limit: nu
   for (const [name, topicId] of topicIds.entriesAbove(after)) {
     if (isInternal(metadata.image, name)) continue;
     if (page.length === pageLength) return { topics: page, more: true };
-page.push(summarize(topics.get(topicId)!));
+    page.push(summarize(topics.get(topicId)!));
   }
   return { topics: page, more: false };
 }
 
 export function findTopic({ metadata }: BrokerContext, reference: TopicReference): TopicSummary | undefined {
-const found = find(metadata.image, reference);
-return "code" in found ? undefined : summarize(found);
+  const found = find(metadata.image, reference);
+  return "code" in found ? undefined : summarize(found);
 }
 
 export function describeTopics({ metadata }: BrokerContext, references: readonly TopicReference[]): readonly Outcome<TopicDescription>[] {
@@ -68,7 +68,7 @@ function find(image: MetadataImage, reference: TopicReference): TopicImage | Fai
 }
 
 function summarize({ name, topicId, partitions }: TopicImage): TopicSummary {
-return { name, topicId, partitionCount: partitions.size, replicationFactor: partitions.get(0)?.replicas.length ?? 0 };
+  return { name, topicId, partitionCount: partitions.size, replicationFactor: partitions.get(0)?.replicas.length ?? 0 };
 }
 
 function describe({ name, topicId, partitions }: TopicImage): TopicDescription {

@@ -23,7 +23,7 @@ export interface MembershipOptions {
   readonly link: Pick<ControllerLink, "registerBroker" | "heartbeat">;
   /** See `BrokerCluster`. */
   readonly hasQuorumLeader: () => boolean;
-  readonly logs: Pick<LogStore, "writeRefusal" | "syncStall" | "onSyncStall">;
+  readonly logs: Pick<LogStore, "writeRejection" | "syncStall" | "onSyncStall">;
   readonly stallMonitor: Pick<StallMonitor, "problem" | "onChange">;
   readonly heartbeatIntervalMs: number;
   /** Aborts when the broker closes. */
@@ -118,7 +118,7 @@ export class Membership {
 
   async #send(registration: BrokerRegistration): Promise<boolean> {
     const { clock, link, logs, stallMonitor, closeSignal, logger } = this.#options;
-    const state = { isDraining: this.#isDraining, problem: (logs.writeRefusal ?? logs.syncStall ?? stallMonitor.problem)?.message };
+    const state = { isDraining: this.#isDraining, problem: (logs.writeRejection ?? logs.syncStall ?? stallMonitor.problem)?.message };
     try {
       const { isFenced } = await link.heartbeat({ brokerId: registration.brokerId, brokerEpoch: this.#epoch, ...state }, closeSignal);
       this.#lastResponseMs = clock.monotonicMs();

@@ -96,12 +96,12 @@ export class StallMonitor {
   #checkLogs(): string | undefined {
     const { partitions } = this.#options;
     for (const partition of partitions.all()) {
-      if (partition.isHeldUp && !this.#blocked.has(partition)) this.#blocked.set(partition, new StallDetector(partition.log.logEnd));
+      if (partition.isBlocked && !this.#blocked.has(partition)) this.#blocked.set(partition, new StallDetector(partition.log.logEnd));
     }
     let found: string | undefined;
     for (const [partition, detector] of this.#blocked) {
       const { id, log, topicName } = partition;
-      const isStalled = detector.check(partition.isHeldUp, log.logEnd, () => this.#canFailOver(id));
+      const isStalled = detector.check(partition.isBlocked, log.logEnd, () => this.#canFailOver(id));
       if (detector.isClear || partitions.get(id) !== partition) this.#blocked.delete(partition);
       else if (isStalled) found ??= `disk I/O is stalled for ${topicName}-${id.partition}`;
     }

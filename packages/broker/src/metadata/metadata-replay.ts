@@ -4,7 +4,7 @@ import type { MetadataUpdate, PeerStreamEvents } from "@varve/api";
 import { decodeRecords, emptyImage, type MetadataImage, replay } from "@varve/metadata";
 import { ClusterError, failureOf } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import { Steps } from "@varve/runtime";
+import { TimeSlicer } from "@varve/runtime";
 import type { MetadataListener } from "../cluster.ts";
 
 /** The cap on the replay backlog. Beyond it the broker restarts from a snapshot, which is smaller. */
@@ -66,7 +66,7 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
   }
 
   /** Nothing is sent on this stream. */
-  room(): void {}
+  drained(): void {}
 
   closed(error: ClusterError | undefined): void {
     this.#isClosed = true;
@@ -75,7 +75,7 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
 
   async #replayWaiting(): Promise<void> {
     this.#isReplaying = true;
-    const steps = new Steps(this.#clock);
+    const steps = new TimeSlicer(this.#clock);
     for (let update = this.#waiting.shift(); update !== undefined; update = this.#waiting.shift()) {
       this.#waitingBytes -= update.records.length + messageBytes;
       const before = this.#imageBefore(update);
@@ -92,11 +92,11 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
     this.#isReplaying = false;
   }
 
-  async #replay(before: MetadataImage, { records }: MetadataUpdate, steps: Steps): Promise<MetadataImage> {
+  async #replay(before: MetadataImage, { records }: MetadataUpdate, steps: TimeSlicer): Promise<MetadataImage> {
     let image = before;
     for (const record of decodeRecords(records)) {
       image = replay(image, record);
-      if (steps.isOver) await steps.rest();
+      if (steps.shouldYield) await steps.yieldNow();
       if (this.#isClosed) break;
     }
     return image;

@@ -187,7 +187,7 @@ export class ReplicaCluster {
     const isForAll = options.acks !== "leader";
     if (isForAll && led.leadership.tooFewInSync !== undefined) return false;
     const batch = this.#batch(options.valueBytes ?? 20);
-    const turn = partition.whenRoom(batch.length, () => {
+    const turn = partition.whenWritable(batch.length, () => {
       const now = partition.led(undefined);
       if (now.kind !== "leader") return;
       const result = now.leadership.append(batch, 1_000);

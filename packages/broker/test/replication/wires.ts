@@ -171,7 +171,7 @@ function sender<Sent, Received>(receiver: Side<Sent>, own: Side<Received>, pack:
         if (!isFull || receiver.pipe.length >= messagesMax) return;
         isFull = false;
         own.pipe.put(() => {
-          if (!own.isClosed) own.events?.room();
+          if (!own.isClosed) own.events?.drained();
         });
       });
       isFull ||= receiver.pipe.length >= messagesMax;

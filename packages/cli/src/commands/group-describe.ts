@@ -8,14 +8,18 @@ import { counted, printable, table } from "../terminal/table.ts";
 
 export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
-  const [{ groupId, state, groupEpoch, assignor, members }, offsets] = await withCluster(invocation, ({ admin: { groups } }) =>
-    Promise.all([groups.describe(args[0]!, { signal }), groups.offsets(args[0]!, { signal })]),
+  const [{ groupId, state, groupEpoch, assignor, classicProtocolType, members }, offsets] = await withCluster(
+    invocation,
+    ({ admin: { groups } }) => Promise.all([groups.describe(args[0]!, { signal }), groups.offsets(args[0]!, { signal })]),
   );
   if (flags.format === "json") {
-    output.json({ groupId, state, groupEpoch, assignor, members, offsets });
+    output.json({ groupId, state, groupEpoch, assignor, classicProtocolType, members, offsets });
     return 0;
   }
-  output.print(printable(`${groupId}  ${state}, ${counted(members.length, "member")}, epoch ${groupEpoch}, ${assignor} assignor`));
+  const protocol = classicProtocolType === undefined ? "" : `, classic ${classicProtocolType} protocol`;
+  output.print(
+    printable(`${groupId}  ${state}, ${counted(members.length, "member")}, epoch ${groupEpoch}, ${assignor || "no"} assignor${protocol}`),
+  );
   if (members.length > 0) {
     const rows = members.map(({ memberId, memberEpoch, settings, assigned, revoking }) => {
       const { clientId, instanceId = "-", topicNames, topicPattern } = settings;

@@ -35,16 +35,18 @@ export async function run(invocation: Invocation<GroupFlags>): Promise<number> {
   return 0;
 }
 
-function notesOf({ members, rebalances }: GroupDescription): readonly string[] {
+function notesOf({ members, rebalances, state, classicProtocolType }: GroupDescription): readonly string[] {
   const seen = [...advice].filter(([cause]) => rebalances.some((rebalance) => rebalance.cause === cause));
-  return [...members.flatMap((member) => memberNote(member) ?? []), ...seen.map(([cause, text]) => `${cause}: ${text}`)];
+  const hasTargets = classicProtocolType === undefined || (classicProtocolType === "consumer" && state === "stable");
+  return [...members.flatMap((member) => memberNote(member, hasTargets) ?? []), ...seen.map(([cause, text]) => `${cause}: ${text}`)];
 }
 
-function memberNote({ memberId, memberEpoch, settings, revoking, target }: MemberDescription): string | undefined {
+function memberNote({ memberId, memberEpoch, settings, revoking, target }: MemberDescription, hasTargets: boolean): string | undefined {
   const name = `member ${memberId} (${settings.instanceId ?? settings.clientId})`;
   if (revoking.length > 0)
     return `Waiting for ${name} to give up ${assignmentText(revoking)}; its limit is ${settings.rebalanceTimeoutMs} ms.`;
   if (memberEpoch < 0) return `Static ${name} has stopped. Its partitions stay reserved for up to ${settings.sessionTimeoutMs} ms.`;
-  if (target.length === 0) return `Nothing is assigned to ${name}: its topics do not exist, or have fewer partitions than subscribers.`;
+  if (hasTargets && target.length === 0)
+    return `Nothing is assigned to ${name}: its topics do not exist, or have fewer partitions than subscribers.`;
   return undefined;
 }

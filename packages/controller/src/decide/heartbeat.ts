@@ -1,6 +1,6 @@
 // Handles a broker heartbeat: unfences the broker, and drains it if it is stopping or unhealthy.
 
-import type { BrokerHeartbeat, HeartbeatAnswer } from "@varve/api";
+import type { BrokerHeartbeat, BrokerHeartbeatResult } from "@varve/api";
 import { type MetadataImage, replayAll } from "@varve/metadata";
 import { ClusterError } from "@varve/model";
 import { changeBrokerState } from "./broker-partitions.ts";
@@ -11,7 +11,7 @@ import { leaderCount } from "./leader-count.ts";
  * @param isReachable a fenced broker stays fenced until the controller can reach it.
  * @throws {ClusterError} BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH.
  */
-export function heartbeat(image: MetadataImage, request: BrokerHeartbeat, isReachable: boolean): Decision<HeartbeatAnswer> {
+export function heartbeat(image: MetadataImage, request: BrokerHeartbeat, isReachable: boolean): Decision<BrokerHeartbeatResult> {
   const { brokerId, brokerEpoch, isDraining, problem } = request;
   const broker = image.brokers.get(brokerId);
   if (broker === undefined) throw new ClusterError("BROKER_ID_NOT_REGISTERED", `no broker ${brokerId} is registered`);

@@ -1,7 +1,7 @@
 // Handles a report of corrupt replicas. If another live replica is complete, the reporter leaves
 // the ISR and ELR, and replicates the log again in a new leader epoch.
 
-import type { DamagedReplica, Outcome } from "@varve/api";
+import type { CorruptReplica, Outcome } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError, type NodeId } from "@varve/model";
 import type { Decision } from "./decision.ts";
@@ -13,7 +13,7 @@ export function reportDamage(
   image: MetadataImage,
   brokerId: NodeId,
   brokerEpoch: number,
-  replicas: readonly DamagedReplica[],
+  replicas: readonly CorruptReplica[],
 ): Decision<readonly Outcome<{ readonly leaderEpoch: number }>[]> {
   const epoch = image.brokers.get(brokerId)?.epoch;
   if (epoch !== brokerEpoch) {

@@ -45,7 +45,7 @@ export function checkedEvents(
       failure = new ClusterError("CORRUPT_MESSAGE", what);
       stream.close(failure);
     },
-    room: () => events.room(),
+    drained: () => events.drained(),
     closed: (error) => events.closed(error ?? failure),
   };
 }

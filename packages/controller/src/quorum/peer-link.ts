@@ -81,7 +81,7 @@ export class PeerLink {
     this.isWritable = true;
     this.stream = this.connection.openQuorum({
       message: () => {},
-      room: () => this.sendWaiting(),
+      drained: () => this.sendWaiting(),
       closed: () => this.reopen(),
     });
   }

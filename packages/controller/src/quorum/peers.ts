@@ -82,7 +82,7 @@ export class Peers {
     };
     // A non-controller rejects this stream at about the time it responds NOT_CONTROLLER. A
     // controller already connected to this node closes it cleanly.
-    const stream = connection.openQuorum({ message: () => {}, room: () => {}, closed: note });
+    const stream = connection.openQuorum({ message: () => {}, drained: () => {}, closed: note });
     try {
       const leads = () =>
         note(new ClusterError("INVALID_REQUEST", "it leads another quorum; a new controller needs an empty data directory"));
@@ -124,7 +124,7 @@ export class Peers {
       message: (bytes) => {
         if (this.incoming.get(nodeId) === stream) this.receive(bytes, from, stream);
       },
-      room: () => {},
+      drained: () => {},
       closed: () => {
         if (this.incoming.get(nodeId) !== stream) return;
         this.incoming.delete(nodeId);

@@ -25,8 +25,8 @@ export async function createQuarantine(disk: Disk, { directory, advice }: Quorum
   for (let number = 1; number <= quarantinedStoresMax; number += 1) {
     const path = `${directory}/damaged-${number}`;
     if (!taken.includes(path)) {
-      await disk.makeFolder(path);
-      await disk.syncFolder(directory);
+      await disk.makeDirectory(path);
+      await disk.syncDirectory(directory);
       return path;
     }
     // Reuse a directory left empty by a crash before the move.
@@ -39,22 +39,22 @@ export async function createQuarantine(disk: Disk, { directory, advice }: Quorum
 /** The store must be closed. */
 export async function moveStore(disk: Disk, directory: string, target: string): Promise<void> {
   await disk.rename(`${directory}/store`, `${target}/store`);
-  await Promise.all([disk.syncFolder(target), disk.syncFolder(directory)]);
+  await Promise.all([disk.syncDirectory(target), disk.syncDirectory(directory)]);
 }
 
 /** Deletes all quarantined stores. Call only after catching up. */
 export async function removeQuarantined(disk: Disk, directory: string): Promise<void> {
   for (const path of await quarantinedStores(disk, directory)) {
     await removeStore(disk, `${path}/store`);
-    await disk.removeFolder(path);
+    await disk.removeDirectory(path);
   }
-  await disk.syncFolder(directory);
+  await disk.syncDirectory(directory);
 }
 
 async function removeStore(disk: Disk, path: string): Promise<void> {
   try {
     for (const name of await disk.list(path)) await disk.unlink(`${path}/${name}`);
-    await disk.removeFolder(path);
+    await disk.removeDirectory(path);
   } catch (error) {
     if (!(error instanceof DiskError) || error.kind !== "not-found") throw error;
   }

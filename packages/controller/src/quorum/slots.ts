@@ -149,7 +149,7 @@ export class SlotPair {
     const number = slot.batch % 2;
     const isMissing = this.files[number] === undefined;
     await this.writeTo(number, slot);
-    if (isMissing) await this.disk.syncFolder(this.directory);
+    if (isMissing) await this.disk.syncDirectory(this.directory);
   }
 
   async close(): Promise<void> {

@@ -35,7 +35,7 @@ export function sendSnapshot(connection: PeerConnection, message: MessageOf<"sna
   };
   const stream: PeerStream<Uint8Array> = connection.openSnapshot({
     message: () => {},
-    room: sendChunks,
+    drained: sendChunks,
     closed: (error) => {
       const hasFailed = state === "sending" || (state === "sent" && error !== undefined);
       state = "abandoned";
@@ -108,7 +108,7 @@ export function receiveSnapshot(
         stream.close(error);
       }
     },
-    room: () => {},
+    drained: () => {},
     closed: (error) => {
       if (error !== undefined || message === undefined || part.length > 0 || parts.length !== message.snapshot.parts.length) return;
       received({ ...message, snapshot: { ...message.snapshot, parts } });

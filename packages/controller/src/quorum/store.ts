@@ -228,7 +228,7 @@ function slotOf(batch: number, { term, vote, commitIndex, lostEnd }: HardState, 
 
 async function ensureDirectory({ disk }: StorePorts, directory: string): Promise<void> {
   try {
-    await disk.makeFolder(directory);
+    await disk.makeDirectory(directory);
   } catch (error) {
     if (error instanceof DiskError && error.kind === "exists") return;
     throw error;
@@ -249,7 +249,7 @@ async function syncRecovered(
   if (batch === 0) {
     await slots.create(slot);
     // LevelDB syncs its files, but not its own directory entry.
-    await Promise.all([disk.syncFolder(directory), disk.syncFolder("")]);
+    await Promise.all([disk.syncDirectory(directory), disk.syncDirectory("")]);
     return;
   }
   // A batch without a slot was interrupted by a crash and may be unsynced. Rewrite it unchanged.

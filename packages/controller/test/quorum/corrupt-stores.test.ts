@@ -65,7 +65,7 @@ test("a controller that lost its log denies votes to candidates behind its lost 
 
 test.each([
   ["with a slot damaged too", (node: SimNode) => node.stores.loseBatch(path, 1) && node.disk.flipBit("controller/slot-0", 30)],
-  ["with a store that cannot even be opened", (node: SimNode) => node.stores.spoil(path)],
+  ["with a store that cannot even be opened", (node: SimNode) => node.stores.corrupt(path)],
 ])("%s the controller starts blank and first queries all peers", async (_, damage) => {
   using cluster = await three();
   for (const text of ["a", "b"]) await propose(cluster, text);
@@ -86,7 +86,7 @@ test.each([
 test.each([
   ["each store has lost another batch", ({ node }: Member, at: number) => node.stores.loseBatch(path, at + 1)],
   ["nobody can read its slots", ({ node }: Member) => [0, 1].map((slot) => node.disk.flipBit(`controller/slot-${slot}`, 30))],
-  ["no store can be opened", ({ node }: Member) => node.stores.spoil(path)],
+  ["no store can be opened", ({ node }: Member) => node.stores.corrupt(path)],
 ])("where %s no new cluster begins: every copy is kept, and the controllers say what can be done", async (_, damage) => {
   using cluster = await three();
   for (const text of ["a", "b", "c", "d", "e"]) await propose(cluster, text);
@@ -113,7 +113,7 @@ test("with two of three controllers blank, the quorum waits instead of bootstrap
   await propose(cluster, "a");
   await level(cluster);
   for (const member of cluster.members) member.kill("process");
-  for (const { node } of cluster.members.slice(1)) node.stores.spoil(path);
+  for (const { node } of cluster.members.slice(1)) node.stores.corrupt(path);
   for (const member of cluster.members) member.start();
   await cluster.world.runFor(30_000);
   expect(cluster.members.map(({ life }) => life!.machine.current.kind)).toEqual(["follower", "follower", "follower"]);
@@ -221,7 +221,7 @@ test("repeated corruption prevents startup and keeps all quarantined stores", as
   for (let life = 0; life <= 10; life += 1) {
     await open();
     machine.machine.kill("process");
-    machine.machine.stores.spoil(path);
+    machine.machine.stores.corrupt(path);
   }
   await expect(open()).rejects.toThrow("10 stores in a row were corrupt");
   const names = await machine.run((ports) => ports.disk.list("controller"));

@@ -226,7 +226,7 @@ class History {
     const what = this.random.pick(["forget", "forgetPromises", "loseDisk"] as const);
     const path = "controller/store";
     if (what === "loseDisk") disk.replace();
-    else if (what === "forgetPromises" && this.random.chance(0.5)) stores.spoil(path);
+    else if (what === "forgetPromises" && this.random.chance(0.5)) stores.corrupt(path);
     else if (!stores.loseBatch(path, this.random.below(10))) return;
     else if (what === "forgetPromises") disk.flipBit(`controller/slot-${this.random.below(2)}`, this.random.below(56));
     this.count(what);

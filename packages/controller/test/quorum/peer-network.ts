@@ -161,7 +161,7 @@ class OneWayStream {
     if (!this.isFull || this.forth.length > 0) return;
     this.isFull = false;
     this.back.push(() => {
-      if (!this.isSenderDone) this.senderEvents.room();
+      if (!this.isSenderDone) this.senderEvents.drained();
     });
   }
 

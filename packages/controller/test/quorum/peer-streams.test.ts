@@ -56,7 +56,7 @@ test("a blocked peer gets an ordered 8 MiB queue, beyond which messages are drop
     // One has gone before there was no room.
     expect([sent.length, lost]).toEqual([1, 2]);
     opened[0]!.hasRoom = true;
-    events.room();
+    events.drained();
     expect(sent.map(([number]) => number)).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
     link.send(message(10));
     expect(sent).toHaveLength(9);
@@ -71,7 +71,7 @@ test("an oversized message is accepted when the queue is empty", () =>
     opened[0]!.hasRoom = false;
     for (let number = 0; number < 3; number += 1) link.send(new Uint8Array(12_000_000));
     expect([sent.length, lost]).toEqual([1, 1]);
-    events.room();
+    events.drained();
     expect(sent).toHaveLength(2);
   }));
 
@@ -146,7 +146,7 @@ test("a snapshot round-trips in 1 MiB chunks under backpressure", () => {
   };
   sendSnapshot({ ...connection, openSnapshot }, message, () => {});
   expect(opened[0]!.sent).toHaveLength(1);
-  for (let room = 0; room < sent.length; room += 1) opened[0]!.events.room();
+  for (let room = 0; room < sent.length; room += 1) opened[0]!.events.drained();
   expect([opened[0]!.sent, opened[0]!.closed]).toEqual([sent, { error: undefined }]);
 });
 

@@ -1,7 +1,7 @@
 // The broker's log cleaner: compacts the logs that are due, one at a time, with one key map.
 
 import { ClusterError, CorruptionError, partitionKey } from "@varve/model";
-import { type Counter, type Ports, Steps } from "@varve/runtime";
+import { type Counter, type Ports, TimeSlicer } from "@varve/runtime";
 import { isTransient } from "../io/disk-errors.ts";
 import type { JournaledLog } from "../partition-log/journaled-log.ts";
 import { KeyMap } from "./key-map.ts";
@@ -56,13 +56,13 @@ export class LogCleaner {
       // Half of the reserve is available, so compaction can free space while writes are rejected.
       freeBytesMin: diskFreeBytesMin / 2,
     };
-    const steps = new Steps(clock);
+    const steps = new TimeSlicer(clock);
     for (let hasMore = true; hasMore; ) {
       hasMore = false;
       for (const log of [...logs()]) {
         if (!log.isCleanable) continue;
         if (await this.#clean(log, resources)) hasMore = true;
-        if (steps.isOver) await steps.rest();
+        if (steps.shouldYield) await steps.yieldNow();
       }
     }
   }

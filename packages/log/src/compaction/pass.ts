@@ -3,7 +3,7 @@
 
 import { CorruptionError, type Offset } from "@varve/model";
 import { attributesOf, baseOffsetOf, batchSize, isControl, isTransactional, lastOffsetOf, RecordReader } from "@varve/record";
-import { Steps } from "@varve/runtime";
+import { TimeSlicer } from "@varve/runtime";
 import { createOrEmpty, temporarySuffix, unlinkIfExists } from "../io/files.ts";
 import { epochProblem } from "../segments/epoch-audit.ts";
 import { readStored } from "../segments/read.ts";
@@ -205,12 +205,12 @@ class Pass {
       if (end <= range.from || base >= range.below) continue;
       this.#check(segment);
       const done = await scanBatches(state.context, path, { bytes: 0, offset: base }, bytes, verify, async (run) => {
-        const steps = new Steps(clock);
+        const steps = new TimeSlicer(clock);
         for (let at = 0; at < run.length && baseOffsetOf(run, at) < range.below; at += batchSize(run, at)) {
           if (lastOffsetOf(run, at) < range.from) continue;
           const pending = visit(run.subarray(at, at + batchSize(run, at)));
           if (pending !== undefined) await pending;
-          if (steps.isOver) await steps.rest();
+          if (steps.shouldYield) await steps.yieldNow();
         }
         this.#readBytes += run.length;
         this.#check(segment);

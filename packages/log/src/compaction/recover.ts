@@ -31,7 +31,7 @@ export async function finishMerge(
   if (readError !== undefined) throw readError;
   if (kind !== "stopped") return segments;
   // After a process crash the rename may be in the page cache only.
-  await context.ports.disk.syncFolder(directory);
+  await context.ports.disk.syncDirectory(directory);
   for (const { base } of others) await deleteSegment({ context, directory }, base);
   return segments.filter((segment) => !others.includes(segment));
 }

@@ -21,7 +21,7 @@ export async function swapSegments(state: LogState, group: readonly ClosedSegmen
       indexes.drop(path);
       await unlinkIfExists(disk, path);
     }
-    await disk.syncFolder(state.directory);
+    await disk.syncDirectory(state.directory);
     await files.forget(copy.path);
     await disk.rename(copy.path + temporarySuffix, copy.path);
     state.closed.splice(state.closed.indexOf(group[0]!), group.length, copy.closed());
@@ -29,7 +29,7 @@ export async function swapSegments(state: LogState, group: readonly ClosedSegmen
     state.cleaner.obsolete = group.slice(1).map(({ base }) => base);
     state.hints.clear();
     state.tail.evictBelow(copy.end);
-    await disk.syncFolder(state.directory);
+    await disk.syncDirectory(state.directory);
     for (const index of [copy.offsets, copy.times]) await replaceFile(disk, index.path, index.pending, true);
   });
   await dropSnapshots(state, (offset) => offset > copy.base && offset < copy.end);
@@ -40,5 +40,5 @@ export async function swapSegments(state: LogState, group: readonly ClosedSegmen
 export async function deleteObsolete(state: LogState): Promise<void> {
   for (const base of state.cleaner.obsolete) await deleteSegment(state, base);
   state.cleaner.obsolete = [];
-  await state.context.ports.disk.syncFolder(state.directory);
+  await state.context.ports.disk.syncDirectory(state.directory);
 }

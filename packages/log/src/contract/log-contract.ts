@@ -56,7 +56,7 @@ function stamped(compression: Compression, base: number, epoch: number, count: n
 }
 
 async function waitForCapacity(log: PartitionLog, bytes: number): Promise<void> {
-  for (let ready = log.room(bytes); ready !== true; ready = log.room(bytes)) await ready;
+  for (let ready = log.checkCapacity(bytes); ready !== true; ready = log.checkCapacity(bytes)) await ready;
 }
 
 /** Appends as leader. @returns base and last offset. */
@@ -294,7 +294,7 @@ export function logContract(name: string, rig: LogRig): void {
           await append(stage, { records: 5 });
           await append(stage, { records: 5 });
           const truncated = log.truncateTo(at(5), 1);
-          expect(log.room(100)).not.toBe(true);
+          expect(log.checkCapacity(100)).not.toBe(true);
           expect(await append(stage, {}, 1)).toEqual([5, 5]);
           await truncated;
         }));

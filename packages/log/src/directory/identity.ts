@@ -105,7 +105,7 @@ export async function writeIdentity(
 export async function raiseFormat(disk: Disk, identity: LogStoreIdentity): Promise<void> {
   const isRaised = (await readTextFile(disk, identityFile))?.startsWith(`version=${directoryFormat}\n`);
   // An earlier attempt may have failed between its rename and its sync.
-  if (isRaised) await disk.syncFolder("");
+  if (isRaised) await disk.syncDirectory("");
   else await writeIdentity(disk, identity, directoryFormat);
 }
 

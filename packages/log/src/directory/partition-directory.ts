@@ -54,8 +54,8 @@ export async function listPartitionDirectories(
 export async function removePartitionDirectory(disk: Disk, directory: string): Promise<void> {
   try {
     for (const name of await disk.list(directory)) await unlinkIfExists(disk, `${directory}/${name}`);
-    await disk.syncFolder(directory);
-    await disk.removeFolder(directory);
+    await disk.syncDirectory(directory);
+    await disk.removeDirectory(directory);
   } catch (error) {
     if (!(error instanceof DiskError) || error.kind !== "not-found") throw error;
   }

@@ -25,7 +25,7 @@ export async function quarantineReplicated(disk: Disk, names: readonly string[])
   for (const name of present) await eachFile(disk, name, async (path) => (bytes += await bytesOf(disk, path)));
   if (freeBytes < freeSpaceFactor * bytes) {
     for (const name of present) await removeAll(disk, name);
-    return disk.syncFolder("");
+    return disk.syncDirectory("");
   }
   const number = await move(disk, present, "");
   for (const old of await numbersOf(disk, "")) if (old <= number - quarantinedMax) await removeAll(disk, `${quarantineDirectory}/${old}`);
@@ -44,12 +44,12 @@ async function filterExisting(disk: Disk, names: readonly string[]): Promise<rea
 
 /** @returns the number of the new quarantine directory. */
 async function move(disk: Disk, names: readonly string[], prefix: string): Promise<number> {
-  if (!(await disk.list("")).includes(quarantineDirectory)) await disk.makeFolder(quarantineDirectory);
+  if (!(await disk.list("")).includes(quarantineDirectory)) await disk.makeDirectory(quarantineDirectory);
   const number = Math.max(0, ...(await numbersOf(disk, prefix))) + 1;
   const directory = `${quarantineDirectory}/${prefix}${number}`;
-  await disk.makeFolder(directory);
+  await disk.makeDirectory(directory);
   for (const name of names) await disk.rename(name, `${directory}/${name}`);
-  for (const path of [directory, quarantineDirectory, ""]) await disk.syncFolder(path);
+  for (const path of [directory, quarantineDirectory, ""]) await disk.syncDirectory(path);
   return number;
 }
 
@@ -92,6 +92,6 @@ function removeAll(disk: Disk, path: string): Promise<void> {
     disk,
     path,
     (file) => disk.unlink(file),
-    (directory) => disk.removeFolder(directory),
+    (directory) => disk.removeDirectory(directory),
   );
 }

@@ -12,7 +12,7 @@ const encoder = new TextEncoder();
 /** Durable when it resolves. Calls for the same path must not overlap. */
 export async function replaceTextFile(disk: Disk, path: string, text: string): Promise<void> {
   await replaceFile(disk, path, encoder.encode(text), true);
-  await disk.syncFolder(path.includes("/") ? path.slice(0, path.lastIndexOf("/")) : "");
+  await disk.syncDirectory(path.includes("/") ? path.slice(0, path.lastIndexOf("/")) : "");
 }
 
 /** @returns undefined if the file is missing or exceeds `textFileBytesMax`. */

@@ -80,7 +80,7 @@ export class Ring {
       else await file.close();
     }
     // The previous process may not have synced the directory entries.
-    if (files.length > 0) await disk.syncFolder(journalDirectory);
+    if (files.length > 0) await disk.syncDirectory(journalDirectory);
     else files.push(await createFile(ports, ringName(0), firstBytes, zeros(firstBytes), "unthrottled"));
     return new Ring(ports, options, files);
   }
@@ -225,8 +225,8 @@ export async function listRing(disk: Disk): Promise<readonly string[]> {
     return (await disk.list(journalDirectory)).filter((name) => /^[0-9]{4}\.journal$/.test(name));
   } catch (error) {
     if (!(error instanceof DiskError) || error.kind !== "not-found") throw error;
-    await disk.makeFolder(journalDirectory);
-    await disk.syncFolder("");
+    await disk.makeDirectory(journalDirectory);
+    await disk.syncDirectory("");
     return [];
   }
 }
@@ -262,7 +262,7 @@ async function createFile(
   const file = await disk.open(path, (await disk.list(journalDirectory)).includes(name) ? "write" : "create");
   try {
     await zeroFill(clock, file, sizeBytes, blank, pace);
-    await disk.syncFolder(journalDirectory);
+    await disk.syncDirectory(journalDirectory);
   } catch (error) {
     await file.close();
     throw error;

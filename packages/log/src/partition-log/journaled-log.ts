@@ -88,7 +88,7 @@ export class JournaledLog implements PartitionLog {
     return this.segments.isCorrupt;
   }
 
-  get isHeldUp(): boolean {
+  get isStalled(): boolean {
     return this.#blockedBy !== undefined || !this.#locks.end.isFree || this.#reads.areStalled;
   }
 
@@ -96,7 +96,7 @@ export class JournaledLog implements PartitionLog {
     return this.#offline;
   }
 
-  room(batchBytes: number): true | Promise<void> {
+  checkCapacity(batchBytes: number): true | Promise<void> {
     if (this.#offline !== undefined || this.#blockedBy !== undefined) return true;
     if (!this.#locks.end.isFree) return this.#locks.end.released();
     if (this.segments.mustRoll(batchBytes, this.#options.clock.wallMs()))

@@ -46,5 +46,5 @@ export async function quarantineDataDirectory(disk: Disk, logger: Logger, error:
   await quarantinePermanently(disk, [...directories, journalDirectory, recoveryPointFile, logStartFile, cleanMarkerFile, lostLogsFile]);
   // Only after the move is synced: a directory with logs but no meta.properties fails startup.
   await unlinkIfExists(disk, identityFile);
-  await disk.syncFolder("");
+  await disk.syncDirectory("");
 }

@@ -99,7 +99,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
   await redo.flush();
   await mapConcurrently(logs, ({ segments, outcome }) => makeDurable(ports.disk, segments, outcome));
   // The partition directories must be durable before a checkpoint names them.
-  await ports.disk.syncFolder("");
+  await ports.disk.syncDirectory("");
   return { logs, nextLsn: nextLsnOf(options, scan.newestLsn), lost };
 }
 
@@ -155,7 +155,7 @@ async function removeDropped(options: RecoveryOptions, fold: Fold, lost: readonl
     await removePartitionDirectory(disk, key);
     options.logger.info("removed the remaining files of a deleted partition", { partition: key });
   }
-  if (gone.length + leftover.length > 0) await disk.syncFolder("");
+  if (gone.length + leftover.length > 0) await disk.syncDirectory("");
 }
 
 /**
@@ -212,7 +212,7 @@ async function makeDurable(disk: Disk, segments: SegmentedLog, { logStart }: Rec
   await syncActiveLength(disk, segments);
   await segments.sync();
   // The previous process may not have synced the directory entries.
-  await disk.syncFolder(segments.directory);
+  await disk.syncDirectory(segments.directory);
 }
 
 /** Sets the length even if it looks right: the previous process may not have synced a truncation. */

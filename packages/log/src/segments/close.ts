@@ -42,7 +42,7 @@ export async function dropLog(state: LogState, dispose?: (directory: string) => 
   if (dispose !== undefined) return dispose(state.directory);
   try {
     for (const name of await disk.list(state.directory)) await unlinkIfExists(disk, `${state.directory}/${name}`);
-    await disk.removeFolder(state.directory);
+    await disk.removeDirectory(state.directory);
   } catch (error) {
     // An earlier attempt may already have removed the directory.
     if (!(error instanceof DiskError && error.kind === "not-found")) throw error;

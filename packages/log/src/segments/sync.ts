@@ -42,7 +42,7 @@ async function syncFiles(state: LogState, unsynced: Unsynced, before: Promise<vo
   try {
     // A transient error on a side file must not hide a fatal one.
     await settleUnlessFatal(waits);
-    if (unsynced.directory || epochs !== undefined) await disk.syncFolder(state.directory);
+    if (unsynced.directory || epochs !== undefined) await disk.syncDirectory(state.directory);
   } catch (error) {
     restoreUnsynced(state, unsynced);
     // Later syncs wait only for this one, so it must not settle before its predecessor.

@@ -48,16 +48,16 @@ export class LogCreator {
     }
     await removePartitionDirectory(disk, key);
     // Otherwise power loss could bring back a directory older than the new `create` frame.
-    if (this.#leftovers.has(key)) await disk.syncFolder("");
+    if (this.#leftovers.has(key)) await disk.syncDirectory("");
     this.#leftovers.delete(key);
     const incarnation = await this.#journal.create(id);
-    await disk.makeFolder(key);
+    await disk.makeDirectory(key);
     let segments: SegmentedLog | undefined;
     try {
       segments = await createSegmentedLog(this.#context, key, config, offsetZero);
       await segments.sync();
       await writePartitionMetadata(disk, key, id, topicName, incarnation);
-      await disk.syncFolder("");
+      await disk.syncDirectory("");
     } catch (error) {
       if (isTransient(error)) await this.#rollBack(key, segments);
       throw error;
@@ -68,7 +68,7 @@ export class LogCreator {
   /** Removes the leftovers of failed attempts. */
   async clear(): Promise<void> {
     for (const key of this.#leftovers) await removePartitionDirectory(this.#disk, key);
-    if (this.#leftovers.size > 0) await this.#disk.syncFolder("");
+    if (this.#leftovers.size > 0) await this.#disk.syncDirectory("");
   }
 
   /** Cleans up now, because the topic may be deleted before any retry. */
@@ -78,7 +78,7 @@ export class LogCreator {
     try {
       // Remove partition.metadata even if the rest fails: startup deletes incomplete directories.
       await settleUnlessFatal([markDirectoryIncomplete(disk, key), segments?.drop() ?? removePartitionDirectory(disk, key)]);
-      await disk.syncFolder("");
+      await disk.syncDirectory("");
       this.#leftovers.delete(key);
     } catch (error) {
       if (!isTransient(error)) throw error;

@@ -65,7 +65,7 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
   await removeCleanMarker(disk);
   // Both branches sync the directory, which makes the marker's removal durable.
   if (storedIdentity === undefined) await writeIdentity(disk, identity);
-  else await disk.syncFolder("");
+  else await disk.syncDirectory("");
   await store.startBackgroundTasks();
   logger.info("opened the logs", {
     logs: recovery.logs.length,

@@ -141,16 +141,16 @@ export class JournaledLogStore implements LogStore {
     return this.#lostLogs;
   }
 
-  noteLossTold(): void {
+  markLossReported(): void {
     this.#mayLackUnsynced = false;
     this.#lostLogs = [];
   }
 
-  isDamaged(id: PartitionId): boolean {
+  isCorrupt(id: PartitionId): boolean {
     return this.#logs.get(partitionKey(id))?.isCorrupt === true;
   }
 
-  onDamaged(listener: (id: PartitionId) => void): void {
+  onCorruption(listener: (id: PartitionId) => void): void {
     this.#opened.context.onCorruption = (directory) => {
       const log = this.#logs.get(directory);
       if (log !== undefined) listener(log.id);
@@ -184,7 +184,7 @@ export class JournaledLogStore implements LogStore {
     return this.#remove(id);
   }
 
-  setAside(id: PartitionId): Promise<void> {
+  quarantine(id: PartitionId): Promise<void> {
     return this.#remove(id, (directory) => {
       this.#quarantining = this.#quarantining.catch(() => {}).then(() => quarantineReplicated(this.#opened.ports.disk, [directory]));
       return this.#quarantining;
@@ -212,7 +212,7 @@ export class JournaledLogStore implements LogStore {
     const { disk } = this.#opened.ports;
     try {
       await log.drop(() => markDirectoryIncomplete(disk, key), dispose);
-      await disk.syncFolder("");
+      await disk.syncDirectory("");
       return true;
     } catch (error) {
       const cause = error instanceof ClusterError ? error.cause : error;
@@ -224,7 +224,7 @@ export class JournaledLogStore implements LogStore {
     }
   }
 
-  get writeRefusal(): Failure | undefined {
+  get writeRejection(): Failure | undefined {
     return this.#space.rejection;
   }
 

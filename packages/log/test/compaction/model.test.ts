@@ -137,7 +137,7 @@ test("the log stays right whichever rename or unlink of a swap is rejected", { t
     const arm = () => {
       world.disk.onEffect = (_, kind, path) => {
         if (!/rename|unlink/.test(kind) || !/\.log|\.index|cleaner/.test(path)) return;
-        if (++seen === rejected) world.disk.refuseNext(kind, path, "no-space");
+        if (++seen === rejected) world.disk.failNext(kind, path, "no-space");
       };
     };
     await world.run((ports) => history.play(ports, arm));

@@ -169,7 +169,7 @@ export class Driver {
     return (
       this.#machine.disk.capacityBytes < 1e12 ||
       isRefusing(this.#machine) ||
-      this.store.writeRefusal !== undefined ||
+      this.store.writeRejection !== undefined ||
       this.#logs().some(([, log]) => (log as JournaledLog).isBlocked)
     );
   }
@@ -297,7 +297,7 @@ export class Driver {
       producer === undefined ? shape : { ...shape, producer: { id: producer.id, epoch: 0, baseSequence: producer.nextSequence } },
     );
     do if (!(await this.#room(model, log, client.length))) return;
-    while (log.room(client.length) !== true);
+    while (log.checkCapacity(client.length) !== true);
     const batch = client.slice();
     const result = log.appendAsLeader(batch, model.epoch, shape.timestampMs);
     if (result.kind === "refused") return this.#refused(log, result.failure.message);
@@ -316,7 +316,7 @@ export class Driver {
       if (model === undefined || log === undefined) return;
       const timestampMs = this.#ports.clock.wallMs();
       const batch = clientBatch({ records: 1, valueBytes, timestampMs, mark: ++this.#state.marks });
-      if (log.room(batch.length) !== true) return;
+      if (log.checkCapacity(batch.length) !== true) return;
       const result = log.appendAsLeader(batch, model.epoch, timestampMs);
       if (result.kind === "refused") return this.#refused(log, result.failure.message);
       model.appended(batch);
@@ -326,7 +326,7 @@ export class Driver {
   #retry(model: PartitionModel, log: PartitionLog, back: number): void {
     const { sent } = [...model.producers.values()].at(-1) ?? { sent: [] };
     const again = sent.at(-1 - back);
-    if (again === undefined || log.room(again.client.length) !== true) return;
+    if (again === undefined || log.checkCapacity(again.client.length) !== true) return;
     const result = log.appendAsLeader(again.client.slice(), model.epoch, this.#ports.clock.wallMs());
     if (result.kind === "refused" && this.#mayRefuse(log)) return;
     if (result.kind !== "duplicate" || result.baseOffset !== again.base || result.lastOffset !== again.next - 1) {
@@ -344,8 +344,8 @@ export class Driver {
     }
     const bytes = Uint8Array.from(parts.flatMap((part) => [...part]));
     do if (!(await this.#room(model, log, bytes.length))) return;
-    while (log.room(bytes.length) !== true);
-    const isWritten = this.store.writeRefusal === undefined && !(log as JournaledLog).isBlocked;
+    while (log.checkCapacity(bytes.length) !== true);
+    const isWritten = this.store.writeRejection === undefined && !(log as JournaledLog).isBlocked;
     try {
       log.appendAsFollower(bytes.slice());
     } catch (error) {
@@ -362,7 +362,7 @@ export class Driver {
    */
   async #room(model: PartitionModel, log: PartitionLog, bytes: number): Promise<boolean> {
     for (let asked = 0; asked < roomAsksMax; asked++) {
-      const room = log.room(bytes);
+      const room = log.checkCapacity(bytes);
       if (room === true) return true;
       // A full disk can block a roll, and a failed one blocks everything.
       if (this.#machine.disk.capacityBytes < 1e12) this.#makeRoom();

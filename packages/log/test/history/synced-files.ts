@@ -45,7 +45,7 @@ export class SyncedFiles {
   }
 
   #basesOf(folder: string): readonly number[] {
-    const names = this.#disk.folder(folder).names();
+    const names = this.#disk.directory(folder).names();
     return names.filter((name) => name.endsWith(".log")).map((name) => Number.parseInt(name, 10));
   }
 }

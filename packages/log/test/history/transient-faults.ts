@@ -1,7 +1,7 @@
 // Injects periods of transient disk errors (no descriptors, no space), which lose no data, and
 // delays single operations so that others overtake them.
 
-import { type DiskOnly, type Random, soundDisk } from "@varve/sim";
+import { type DiskOnly, healthyDisk, type Random } from "@varve/sim";
 import type { FaultPeriod, Step } from "./steps.ts";
 
 /** Fault periods during startup and shutdown. */
@@ -43,7 +43,7 @@ function drawSpell(random: Random, kind: "too-many-files" | "no-space" | "both")
 }
 
 /** Reads take long enough for a log to change beside them. */
-const calmDisk = { ...soundDisk, readMs: 2, stallMs: 50 };
+const calmDisk = { ...healthyDisk, readMs: 2, stallMs: 50 };
 
 /** Starts a fault period, which lasts until `endRefusals`. */
 export function beginRefusals({ disk }: DiskOnly, { ms: _, ...faults }: FaultPeriod): void {

@@ -13,7 +13,7 @@ const startMs = 1_700_000_000_000;
 
 /** Two segments of four batches each, in three epochs, closed. */
 async function build(ports: MachinePorts): Promise<readonly Uint8Array[]> {
-  await ports.disk.makeFolder(folder);
+  await ports.disk.makeDirectory(folder);
   const log = await createSegmentedLog(contextOf(ports, context), folder, config, toOffset(0));
   const batches: Uint8Array[] = [];
   for (const epoch of [0, 0, 1, 1, 1, 3, 3, 3]) {
@@ -93,7 +93,7 @@ test("every flipped bit of a side file is harmless: all batches are served, and 
   await run(async (ports) => {
     const batches = await build(ports);
     const names = disk
-      .folder(folder)
+      .directory(folder)
       .names()
       .filter((name) => !name.endsWith(".log"));
     const pristine = new Map(names.map((name) => [name, disk.contents(`${folder}/${name}`)]));

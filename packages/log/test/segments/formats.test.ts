@@ -104,7 +104,7 @@ test("index entries have the documented sizes", () => {
 test("files have the documented names", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf(ports), folder, topicConfig(), toOffset(0));
     for (let base = 0; base < 4; base++) {
       if (base === 2) await log.roll();
@@ -120,7 +120,7 @@ test("files have the documented names", async () => {
       .split("\n")
       .map((line) => shape(line.split(" ")[0]!)),
   );
-  for (const name of world.disk.folder(folder).names()) expect([...drawn]).toContain(shape(name));
+  for (const name of world.disk.directory(folder).names()) expect([...drawn]).toContain(shape(name));
 });
 
 test("a segment file name is twenty digits and a known suffix", () => {

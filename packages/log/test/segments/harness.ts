@@ -43,9 +43,9 @@ export function watchOpens(disk: Disk, shown: (file: DiskFile) => void): Disk {
     rename: (from, to) => disk.rename(from, to),
     unlink: (path) => disk.unlink(path),
     list: (path) => disk.list(path),
-    makeFolder: (path) => disk.makeFolder(path),
-    removeFolder: (path) => disk.removeFolder(path),
-    syncFolder: (path) => disk.syncFolder(path),
+    makeDirectory: (path) => disk.makeDirectory(path),
+    removeDirectory: (path) => disk.removeDirectory(path),
+    syncDirectory: (path) => disk.syncDirectory(path),
     modifiedMs: (path) => disk.modifiedMs(path),
     space: () => disk.space(),
     lock: () => disk.lock(),
@@ -157,7 +157,7 @@ export async function withLog(
 ): Promise<void> {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     await use(await createSegmentedLog(contextOf(ports, options), folder, config, toOffset(0)), world, ports);
   });
 }
@@ -165,7 +165,7 @@ export async function withLog(
 /** Bases of the segments in the folder. */
 export function logFiles(world: DiskOnly): readonly number[] {
   const names = world.disk
-    .folder(folder)
+    .directory(folder)
     .names()
     .filter((name) => name.endsWith(".log"));
   return names.map((name) => Number(name.slice(0, 20)));

@@ -65,8 +65,8 @@ export class History {
   async play(deathsIn = 0): Promise<void> {
     const { world, random } = this;
     await world.run(async (ports) => {
-      await ports.disk.makeFolder(folder);
-      await ports.disk.syncFolder("");
+      await ports.disk.makeDirectory(folder);
+      await ports.disk.syncDirectory("");
       const log = await createSegmentedLog(this.context(ports), folder, this.config, toOffset(0));
       await this.sync(log);
       await this.live(log);

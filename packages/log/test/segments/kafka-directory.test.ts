@@ -56,7 +56,7 @@ const lastStableOffset = toOffset(170);
 type Contents = ReadonlyMap<string, Uint8Array>;
 
 async function place(ports: MachinePorts, contents: Contents): Promise<void> {
-  await ports.disk.makeFolder(folder);
+  await ports.disk.makeDirectory(folder);
   for (const [name, bytes] of contents) {
     const file = await ports.disk.open(`${folder}/${name}`, "create");
     if (bytes.length > 0) await file.write(bytes, 0);
@@ -189,7 +189,7 @@ function kafkasBatches(): ReadonlyMap<number, readonly Uint8Array[]> {
 test("the same batches, appended here, leave Kafka's segments, indexes, epochs and names; snapshots begin as Kafka's", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf(ports), folder, config, toOffset(0));
     for (const [base, batches] of kafkasBatches()) {
       if (base > 0) await log.roll();
@@ -197,7 +197,7 @@ test("the same batches, appended here, leave Kafka's segments, indexes, epochs a
     }
     await log.close();
   });
-  const ours = world.disk.folder(folder).names();
+  const ours = world.disk.directory(folder).names();
   const kafkas = [...files.keys()].filter((name) => !name.endsWith(".txnindex") && name !== "partition.metadata");
   expect(ours).toEqual(kafkas);
   for (const name of kafkas) {

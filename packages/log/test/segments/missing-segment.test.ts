@@ -14,7 +14,7 @@ test.each([
   ["a segment in the middle", 3],
 ])("if %s is missing, a search for a timestamp in it reports corruption", async (_, base) => {
   await machine().run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const before = await createSegmentedLog(contextOf(ports), folder, config, zero);
     for (let offset = 0; offset < 9; offset++) {
       if (offset % 3 === 0) await before.roll();

@@ -33,7 +33,7 @@ function contextIn(path: string): SegmentContext {
 test("a synced log reopens without a clean close, with and without its tail", async () => {
   const path = dataFolder();
   const context = contextIn(path);
-  await context.ports.disk.makeFolder(folder);
+  await context.ports.disk.makeDirectory(folder);
   const log = await createSegmentedLog(context, folder, config, zero);
   const batches: Uint8Array[] = [];
   let mark = log.position;
@@ -71,7 +71,7 @@ test("a synced log reopens without a clean close, with and without its tail", as
 test("a bit that flipped in the file is reported with file and byte, and the rest is served", async () => {
   const path = dataFolder();
   const context = contextIn(path);
-  await context.ports.disk.makeFolder(folder);
+  await context.ports.disk.makeDirectory(folder);
   const log = await createSegmentedLog(context, folder, config, zero);
   for (let base = 0; base < 20; base++) log.appendStamped(batchAt(base, { valueBytes: 300 }));
   await log.sync();

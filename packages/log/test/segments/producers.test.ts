@@ -186,7 +186,7 @@ test("a snapshot with a valid checksum but wrong counts is never read past its e
 test("eviction order survives a restart", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf(ports), folder, topicConfig(), toOffset(0));
     const write = (producerId: number, to = log) => {
       const batch = batchAt(to.logEnd, { producer: { id: producerId, epoch: 0, baseSequence: 0 } });

@@ -41,7 +41,7 @@ test("after a crash, opening reads only the data after the last checkpoint", asy
     const world = machine();
     let mark = { offset: zero, segmentBase: zero, bytes: 0 };
     await world.run(async (ports) => {
-      await ports.disk.makeFolder(folder);
+      await ports.disk.makeDirectory(folder);
       const log = await createSegmentedLog(contextOf(ports, { checkpointIntervalBytes }), folder, config, zero);
       await fill(log, logBytes);
       mark = await log.sync();
@@ -63,7 +63,7 @@ test("without snapshots, a full scan restores the same state", async () => {
   const world = machine();
   let mark = { offset: zero, segmentBase: zero, bytes: 0 };
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf(ports, { checkpointIntervalBytes }), folder, config, zero);
     await fill(log, 1_500_000);
     mark = await log.sync();
@@ -83,7 +83,7 @@ test("a log with arbitrary side files opens in bounded memory and serves every b
   const world = machine();
   const batches: Uint8Array[] = [];
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf(ports), folder, config, zero);
     for (let base = 0; base < 30; base++) {
       if (base % 10 === 9) await log.roll();
@@ -124,7 +124,7 @@ test("a log with arbitrary side files opens in bounded memory and serves every b
 test("an impossible batch length is corruption, and is not allocated", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf(ports), folder, config, zero);
     for (let base = 0; base < 3; base++) log.appendStamped(batchAt(base));
     await log.close();
@@ -148,7 +148,7 @@ test("a missing or short segment takes only its own offsets offline", async () =
     const world = machine();
     let mark = { offset: zero, segmentBase: zero, bytes: 0 };
     await world.run(async (ports) => {
-      await ports.disk.makeFolder(folder);
+      await ports.disk.makeDirectory(folder);
       const log = await createSegmentedLog(contextOf(ports), folder, config, zero);
       for (let base = 0; base < 9; base++) {
         if (base % 3 === 0) await log.roll();
@@ -187,7 +187,7 @@ test("a bit flip below the recovery point, found while opening, loses only its b
   let mark = { offset: zero, segmentBase: zero, bytes: 0 };
   const size = batchAt(0).length;
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf(ports), folder, config, zero);
     for (let base = 0; base < 6; base++) log.appendStamped(batchAt(base));
     mark = await log.sync();

@@ -40,7 +40,7 @@ test("retention by age deletes the oldest segments below the high watermark, the
 test("a segment whose file is missing counts as expired", async () => {
   const config = topicConfig({ "retention.ms": 1_000 });
   await machine().run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const first = await createSegmentedLog(contextOf(ports), folder, config, zero);
     for (let base = 0; base < 3; base += 1) {
       if (base > 0) await first.roll();
@@ -81,7 +81,7 @@ test("a time index that claims a segment to be older than it is deletes nothing"
   const world = machine();
   const config = topicConfig({ "retention.ms": 1_000 });
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf(ports), folder, config, zero);
     log.appendStamped(batchAt(0, { timestampMs: startMs }));
     await log.roll();

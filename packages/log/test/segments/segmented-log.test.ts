@@ -45,7 +45,7 @@ test("a cleanly closed log reopens without reading its batches", async () => {
   const { run } = machine();
   const kept: Uint8Array[] = [];
   await run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf(ports), folder, small, zero);
     kept.push(...(await fill(log, 100)));
     await log.close();
@@ -158,7 +158,7 @@ test("truncating a log with no index file yet triggers no rebuild", async () => 
   const warnings: string[] = [];
   await run(async (ports) => {
     const logger = { ...ports.logger, warn: (message: string) => void warnings.push(message) };
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf({ ...ports, logger }), folder, topicConfig({ "index.interval.bytes": 200 }), zero);
     await fill(log, 100);
     const end = toOffset(log.logEnd - 1);
@@ -201,7 +201,7 @@ test("a read that races with a truncation sees the log before or after it", asyn
 test("read handles are bounded, and evicted files are reopened", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const open = new Set<DiskFile>();
     const disk = watchReads(ports.disk, () => {});
     const counting = {
@@ -242,7 +242,7 @@ test("a dropped log leaves no files or directory", async () => {
     const syncing = log.sync();
     await log.drop();
     await syncing;
-    expect(world.disk.folder("").names()).toEqual([]);
+    expect(world.disk.directory("").names()).toEqual([]);
   });
 });
 

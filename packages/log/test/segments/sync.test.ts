@@ -28,8 +28,8 @@ test("a sync returns the log end at its call, or lower after a concurrent trunca
 test("a second sync waits for the first one's files", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
-    await ports.disk.syncFolder("");
+    await ports.disk.makeDirectory(folder);
+    await ports.disk.syncDirectory("");
     const log = await createSegmentedLog(contextOf(ports), folder, small, zero);
     await log.sync();
     log.appendStamped(batchAt(0));
@@ -53,7 +53,7 @@ test("a second sync waits for the first one's files", async () => {
 test("a sync still waits for an earlier one when a sync between them failed", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     let release = () => {};
     let held = Promise.resolve();
     const disk = watchOpens(ports.disk, (file) => {
@@ -72,7 +72,7 @@ test("a sync still waits for an earlier one when a sync between them failed", as
     const first = log.sync();
     log.appendStamped(batchAt(2));
     await log.roll();
-    world.disk.refuseNext("disk.sync-folder", folder, "too-many-files");
+    world.disk.failNext("disk.sync-folder", folder, "too-many-files");
     const answers: string[] = [];
     const tell = (sync: Promise<unknown>) =>
       sync.then(
@@ -94,7 +94,7 @@ test("overlapping syncs write the epoch checkpoint in order", async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const world = machine(seed);
     await world.run(async (ports) => {
-      await ports.disk.makeFolder(folder);
+      await ports.disk.makeDirectory(folder);
       const log = await createSegmentedLog(contextOf(ports), folder, topicConfig(), zero);
       const syncs = [1, 2, 3].map((epoch) => {
         log.appendStamped(batchAt(log.logEnd, { epoch }));
@@ -110,7 +110,7 @@ test("overlapping syncs write the epoch checkpoint in order", async () => {
 test("a full disk fails only the append, and the log continues after a truncation", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf(ports), folder, topicConfig(), zero);
     log.appendStamped(batchAt(0));
     world.disk.capacityBytes = world.disk.usedBytes + 50;
@@ -131,7 +131,7 @@ test("a full disk fails only the append, and the log continues after a truncatio
 test("a failed append leaves no trace after close and reopen", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf(ports), folder, topicConfig(), zero);
     log.appendStamped(batchAt(0));
     await log.sync();
@@ -148,7 +148,7 @@ test("a failed append leaves no trace after close and reopen", async () => {
 test("a roll can be retried after a full disk", async () => {
   const world = machine();
   await world.run(async (ports) => {
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), folder, small, zero);
     const batches = await fill(log, 5);
     const { capacityBytes } = world.disk;
@@ -175,7 +175,7 @@ test("running out of space in a side file's fsync is transient", async () => {
       if (!file.path.endsWith(temporarySuffix)) return;
       file.sync = () => (refusals++ === 0 ? Promise.reject(new DiskError("io", file.path, "cannot sync", { wantsRoom: true })) : sync());
     });
-    await ports.disk.makeFolder(folder);
+    await ports.disk.makeDirectory(folder);
     const log = await createSegmentedLog(contextOf({ ...ports, disk }), folder, small, zero);
     log.appendStamped(batchAt(0, { epoch: 3 }));
     await expect(log.sync()).rejects.toMatchObject({ kind: "no-space", path: `${folder}/leader-epoch-checkpoint` });

@@ -2,7 +2,7 @@
 
 import { toOffset } from "@varve/model";
 import { DiskError, sleep } from "@varve/runtime";
-import { sectorBytes, soundDisk } from "@varve/sim";
+import { healthyDisk, sectorBytes } from "@varve/sim";
 import { describe, expect, test } from "vitest";
 import { openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
 import type { SegmentedLog } from "../../src/segments/segmented-log.ts";
@@ -56,7 +56,7 @@ describe("a sector that cannot be read", () => {
         const bytes = await fillTwo(log);
         const sectors = Math.ceil((batchesPerSegment * bytes) / sectorBytes);
         for (let sector = 0; sector < sectors; sector++) {
-          disk.spoil(segments[0], sector * sectorBytes + 5);
+          disk.markBadSector(segments[0], sector * sectorBytes + 5);
           const again = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), folder, config, { kind: "all" }, toOffset(0));
           const first = Math.floor((sector * sectorBytes) / bytes);
           const behind = Math.min(batchesPerSegment, Math.ceil(((sector + 1) * sectorBytes) / bytes));
@@ -92,8 +92,8 @@ describe("a sector that cannot be read", () => {
         await log.roll();
         for (let number = 0; number < 3; number++) log.appendStamped(batchAt(log.logEnd, { valueBytes: 2_900 }));
         await log.sync();
-        disk.spoil(segments[0], batchesPerSegment * bytes - 1);
-        for (let position = 0; position < batchesPerSegment * bytes; position += sectorBytes) disk.spoil(segments[1], position);
+        disk.markBadSector(segments[0], batchesPerSegment * bytes - 1);
+        for (let position = 0; position < batchesPerSegment * bytes; position += sectorBytes) disk.markBadSector(segments[1], position);
         const { bases, damage } = await readOver(log);
         expect(damage.map(({ file }) => file)).toEqual([...segments]);
         expect(bases.filter((base) => base >= batchesPerSegment)).toEqual([24, 25, 26]);
@@ -107,7 +107,7 @@ describe("a sector that cannot be read", () => {
     await withLog(
       async (log, { disk }) => {
         const bytes = await fillTwo(log);
-        disk.spoil(segments[1], batchesPerSegment * bytes - 1);
+        disk.markBadSector(segments[1], batchesPerSegment * bytes - 1);
         const last = Math.floor((Math.floor((batchesPerSegment * bytes - 1) / sectorBytes) * sectorBytes) / bytes);
         const lastReadable = toOffset(batchesPerSegment + last - 1);
         expect(basesOf(await log.read(lastReadable, 100_000, log.logEnd))).toEqual([lastReadable]);
@@ -127,7 +127,7 @@ describe("a sector that cannot be read", () => {
     await withLog(
       async (log, { disk }) => {
         await fillTwo(log);
-        disk.spoil(segments[0].replace(".log", ".index"), 0);
+        disk.markBadSector(segments[0].replace(".log", ".index"), 0);
         expect(await readOver(log)).toEqual({ bases: all, damage: [] });
       },
       config,
@@ -140,8 +140,8 @@ describe("a sector that cannot be read", () => {
       async (log, { disk }, ports) => {
         await fillTwo(log);
         await log.close();
-        disk.spoil(segments[0], 0);
-        for (const name of await ports.disk.list(folder)) if (!name.endsWith(".log")) disk.spoil(`${folder}/${name}`, 0);
+        disk.markBadSector(segments[0], 0);
+        for (const name of await ports.disk.list(folder)) if (!name.endsWith(".log")) disk.markBadSector(`${folder}/${name}`, 0);
         const again = await openSegmentedLog(contextOf(ports, { tailBytesMax: 0 }), folder, config, { kind: "all" }, toOffset(0));
         expect([again.logStart, again.logEnd, again.latestEpoch?.epoch]).toEqual([0, 2 * batchesPerSegment, 0]);
         const { bases, damage } = await readOver(again);
@@ -158,7 +158,7 @@ describe("a sector that cannot be read", () => {
     await withLog(
       async (log, { disk }) => {
         const bytes = await fillTwo(log);
-        disk.spoil(segments[1], 2 * bytes);
+        disk.markBadSector(segments[1], 2 * bytes);
         await expect(log.truncate(toOffset(batchesPerSegment + 3))).rejects.toMatchObject({ kind: "unreadable" });
         expect(log.logEnd).toBe(2 * batchesPerSegment);
       },
@@ -173,7 +173,7 @@ test("a log whose end is unreadable counts as corrupt after 10 s, until a read s
     async (log, { disk }, { clock }) => {
       await fillTwo(log);
       const read = () => log.read(toOffset(batchesPerSegment), 8_000, log.logEnd);
-      disk.faults = { ...soundDisk, readFails: 1 };
+      disk.faults = { ...healthyDisk, readFails: 1 };
       const verdicts: boolean[] = [];
       for (const pauseMs of [0, 9_900, 100]) {
         await sleep(clock, pauseMs);
@@ -181,7 +181,7 @@ test("a log whose end is unreadable counts as corrupt after 10 s, until a read s
         verdicts.push(log.isCorrupt);
       }
       expect(verdicts).toEqual([false, false, true]);
-      disk.faults = soundDisk;
+      disk.faults = healthyDisk;
       expect(basesOf(await read())).toEqual([12, 13]);
       expect(log.isCorrupt).toBe(false);
     },
@@ -199,9 +199,9 @@ test.each([
     async (log, { disk }, { clock }) => {
       await fillTwo(log);
       const failAt = async (offset: number) => {
-        disk.faults = { ...soundDisk, readFails: 1 };
+        disk.faults = { ...healthyDisk, readFails: 1 };
         await expect(log.read(toOffset(offset), 1, log.logEnd)).rejects.toMatchObject({ kind: "unreadable" });
-        disk.faults = soundDisk;
+        disk.faults = healthyDisk;
       };
       await failAt(16);
       if (isReadBetween) await log.read(toOffset(16), 1, log.logEnd);
@@ -231,10 +231,10 @@ test("a temporary read outage is not recorded as corruption", async () => {
   await withLog(
     async (log, { disk }) => {
       await fillTwo(log);
-      disk.faults = { ...soundDisk, readFails: 1 };
+      disk.faults = { ...healthyDisk, readFails: 1 };
       for (const offset of [0, batchesPerSegment, 2 * batchesPerSegment - 1])
         await expect(log.read(toOffset(offset), 10_000, log.logEnd)).rejects.toBeInstanceOf(DiskError);
-      disk.faults = soundDisk;
+      disk.faults = healthyDisk;
       expect(log.corruptRanges).toEqual([]);
       expect(await readOver(log)).toEqual({ bases: all, damage: [] });
     },

@@ -89,7 +89,7 @@ export class FollowerStream implements PeerStreamEvents<LeaderMessage>, FetcherS
     if (this.#isGrantDue) this.#scheduleFlush();
   }
 
-  room(): void {
+  drained(): void {
     this.#isFull = false;
     this.#flush();
   }

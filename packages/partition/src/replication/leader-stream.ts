@@ -78,7 +78,7 @@ export class LeaderStream implements PeerStreamEvents<FollowerMessage>, SenderSt
     this.#scheduleFlush();
   }
 
-  room(): void {
+  drained(): void {
     this.#isFull = false;
     this.#flush();
   }

@@ -58,7 +58,7 @@ export function fileTarget(ports: ReplayPorts, target: FileTarget): Target<FileS
         await file.sync();
         size = file.size;
         tail = await readTail(file, size);
-        await directory.syncFolder("");
+        await directory.syncDirectory("");
       } catch (error) {
         await file.close();
         throw error;

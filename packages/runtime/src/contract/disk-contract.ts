@@ -89,7 +89,7 @@ export function diskContract(name: string, run: Rig<Disk>): void {
             syncs.push(file.sync());
           }
           await Promise.all(syncs);
-          await disk.syncFolder("");
+          await disk.syncDirectory("");
           expect(await contents(disk, "a")).toEqual(Uint8Array.of(0, 1, 2, 3, 4, 5, 6, 7, 8, 9));
           await file.close();
         }));
@@ -149,7 +149,7 @@ export function diskContract(name: string, run: Rig<Disk>): void {
       test("lists its files and directories, sorted by code unit", () =>
         run(async (disk) => {
           expect(await disk.list("")).toEqual([]);
-          await disk.makeFolder("b");
+          await disk.makeDirectory("b");
           for (const path of ["a10", "a2", "B", "b/x", "b/é", "b/z"]) await (await disk.open(path, "create")).close();
           expect(await disk.list("")).toEqual(["B", "a10", "a2", "b"]);
           expect(await disk.list("b")).toEqual(["x", "z", "é"]);
@@ -158,28 +158,28 @@ export function diskContract(name: string, run: Rig<Disk>): void {
 
       test("is made once, below one that exists, and removed when it is empty", () =>
         run(async (disk) => {
-          await disk.makeFolder("f");
-          await fails(disk.makeFolder("f"), "exists", "f");
-          await fails(disk.makeFolder("g/h"), "not-found", "g/h");
+          await disk.makeDirectory("f");
+          await fails(disk.makeDirectory("f"), "exists", "f");
+          await fails(disk.makeDirectory("g/h"), "not-found", "g/h");
           await (await disk.open("f/a", "create")).close();
-          await fails(disk.removeFolder("f"), "not-empty", "f");
+          await fails(disk.removeDirectory("f"), "not-empty", "f");
           await disk.unlink("f/a");
-          await disk.removeFolder("f");
-          await fails(disk.removeFolder("f"), "not-found", "f");
+          await disk.removeDirectory("f");
+          await fails(disk.removeDirectory("f"), "not-found", "f");
           expect(await disk.list("")).toEqual([]);
         }));
 
       test("can be synced when it exists", () =>
         run(async (disk) => {
-          await disk.makeFolder("f");
-          await disk.syncFolder("f");
-          await disk.syncFolder("");
-          await fails(disk.syncFolder("g"), "not-found", "g");
+          await disk.makeDirectory("f");
+          await disk.syncDirectory("f");
+          await disk.syncDirectory("");
+          await fails(disk.syncDirectory("g"), "not-found", "g");
         }));
 
       test("takes its content along when it is renamed", () =>
         run(async (disk) => {
-          await disk.makeFolder("f");
+          await disk.makeDirectory("f");
           const file = await disk.open("f/a", "create");
           await disk.rename("f", "g");
           file.writeSync(Uint8Array.of(5), 0);
@@ -192,7 +192,7 @@ export function diskContract(name: string, run: Rig<Disk>): void {
     describe("a name", () => {
       test("moves to another one, which it replaces, and open files follow", () =>
         run(async (disk) => {
-          await disk.makeFolder("f");
+          await disk.makeDirectory("f");
           const moved = await disk.open("new", "create");
           moved.writeSync(Uint8Array.of(1), 0);
           const replaced = await disk.open("f/old", "create");

@@ -68,15 +68,15 @@ class NodeDisk implements Disk {
     return (directory === "" ? names.filter((name) => name !== lockFileName) : names).sort();
   }
 
-  makeFolder(path: string): Promise<void> {
+  makeDirectory(path: string): Promise<void> {
     return withDiskErrors(path, "make the directory", () => mkdir(this.#resolve(path), { mode: directoryMode }));
   }
 
-  removeFolder(path: string): Promise<void> {
+  removeDirectory(path: string): Promise<void> {
     return withDiskErrors(path, "remove the directory", () => rmdir(this.#resolve(path)));
   }
 
-  syncFolder(path: string): Promise<void> {
+  syncDirectory(path: string): Promise<void> {
     return withDiskErrors(path, "sync the directory", () => syncDirectory(this.#resolveDirectory(path), path));
   }
 

@@ -32,7 +32,7 @@ export interface DiskFaults {
 }
 
 /** No faults. */
-export const soundDisk: DiskFaults = {
+export const healthyDisk: DiskFaults = {
   syncFails: 0,
   readFails: 0,
   tooManyFiles: 0,
@@ -49,7 +49,7 @@ export const soundDisk: DiskFaults = {
 /** Draws latencies and stalls. I/O errors are opt-in, because a failed fsync must stop the broker. */
 export function drawDiskFaults(random: Random): DiskFaults {
   return {
-    ...soundDisk,
+    ...healthyDisk,
     stalls: random.pick([0, 0, 0.001, 0.01]),
     stallMs: random.pick([20, 200, 1_000]),
     readMs: random.pick([0.05, 0.5, 5]),

@@ -42,7 +42,7 @@ export class DiskPort implements Disk {
       });
     }
     return this.#change("disk.create", path, () => {
-      const { folder: directory, name } = this.#disk.resolve(path);
+      const { directory, name } = this.#disk.resolve(path);
       if (directory.get(name) !== undefined) throw new DiskError("exists", path, "already exists");
       this.#disk.maybeFail("too-many-files", path);
       this.#checkOpenFiles(path);
@@ -59,21 +59,21 @@ export class DiskPort implements Disk {
     await this.#change("disk.rename", `${from} ${to}`, () => {
       const source = this.#disk.resolve(from);
       const target = this.#disk.resolve(to);
-      const entry = source.folder.get(source.name);
-      const replaced = target.folder.get(target.name);
+      const entry = source.directory.get(source.name);
+      const replaced = target.directory.get(target.name);
       if (entry === undefined) throw new DiskError("not-found", from, "no such file or directory");
       if (replaced === entry) return;
       this.#disk.maybeFail("no-space", from);
       if (replaced !== undefined) this.#checkReplaceable(to, entry, replaced);
       if (replaced instanceof FileContent) this.#free(replaced);
-      source.folder.move(this.#disk.nextSequence(), source.name, target.folder, target.name);
+      source.directory.move(this.#disk.nextSequence(), source.name, target.directory, target.name);
     });
   }
 
   async unlink(path: string): Promise<void> {
     await this.#change("disk.unlink", path, () => {
       const content = this.#disk.file(path);
-      const { folder: directory, name } = this.#disk.resolve(path);
+      const { directory, name } = this.#disk.resolve(path);
       this.#disk.maybeFail("no-space", path);
       this.#free(content);
       directory.set(this.#disk.nextSequence(), name, undefined);
@@ -82,15 +82,15 @@ export class DiskPort implements Disk {
 
   async list(directory: string): Promise<readonly string[]> {
     return this.#query(() => {
-      const found = this.#disk.folder(directory);
+      const found = this.#disk.directory(directory);
       this.#disk.maybeFail("too-many-files", directory);
       return found.names();
     });
   }
 
-  async makeFolder(path: string): Promise<void> {
+  async makeDirectory(path: string): Promise<void> {
     await this.#change("disk.make-folder", path, () => {
-      const { folder: directory, name } = this.#disk.resolve(path);
+      const { directory, name } = this.#disk.resolve(path);
       if (directory.get(name) !== undefined) throw new DiskError("exists", path, "already exists");
       this.#disk.maybeFail("no-space", path);
       this.#disk.requireSpace(path, entryBytes);
@@ -98,23 +98,23 @@ export class DiskPort implements Disk {
     });
   }
 
-  async removeFolder(path: string): Promise<void> {
+  async removeDirectory(path: string): Promise<void> {
     await this.#change("disk.remove-folder", path, () => {
-      if (!this.#disk.folder(path).isEmpty) throw new DiskError("not-empty", path, "the directory is not empty");
+      if (!this.#disk.directory(path).isEmpty) throw new DiskError("not-empty", path, "the directory is not empty");
       this.#disk.maybeFail("no-space", path);
-      const { folder: directory, name } = this.#disk.resolve(path);
+      const { directory, name } = this.#disk.resolve(path);
       directory.set(this.#disk.nextSequence(), name, undefined);
     });
   }
 
-  async syncFolder(path: string): Promise<void> {
+  async syncDirectory(path: string): Promise<void> {
     if (!this.#incarnation.alive) return never();
     const upTo = this.#disk.nextSequence();
     await this.#disk.schedule(this.#incarnation, this.#disk.faults.syncMs, {
       kind: "disk.sync-folder",
       path,
       apply: () => {
-        const directory = this.#disk.folder(path);
+        const directory = this.#disk.directory(path);
         this.#disk.maybeFail("too-many-files", path);
         if (this.#disk.syncFails(path)) {
           directory.loseSync(upTo);
@@ -123,7 +123,7 @@ export class DiskPort implements Disk {
         }
         directory.sync(upTo);
       },
-      tear: (random) => this.#disk.folder(path).syncPartly(upTo, random),
+      tear: (random) => this.#disk.directory(path).syncPartly(upTo, random),
     });
   }
 

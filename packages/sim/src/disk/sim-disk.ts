@@ -8,7 +8,7 @@ import type { Random } from "../random.ts";
 import { quiet, type Scheduler } from "../scheduler.ts";
 import type { FileContent, PowerCut } from "./content.ts";
 import { Directory } from "./directory.ts";
-import { type DiskFaults, soundDisk } from "./faults.ts";
+import { type DiskFaults, healthyDisk } from "./faults.ts";
 
 /** When a crash hits an effect: before it, halfway, or after it but before the caller is notified. */
 export type Moment = "before" | "torn" | "after";
@@ -86,7 +86,7 @@ export class SimDisk {
     this.#faultDraws = options.random.stream("faults");
     this.scheduler = options.scheduler;
     this.name = options.name ?? "";
-    this.faults = options.faults ?? soundDisk;
+    this.faults = options.faults ?? healthyDisk;
     this.capacityBytes = options.capacityBytes ?? tebibyte;
     this.openFilesMax = options.openFilesMax ?? 65_536;
     this.#die = options.die ?? (() => {});
@@ -122,7 +122,7 @@ export class SimDisk {
   }
 
   /** Fails the next effect of this kind on `path` without applying it. */
-  refuseNext(kind: string, path: string, error: DiskErrorKind): void {
+  failNext(kind: string, path: string, error: DiskErrorKind): void {
     this.#nextFailure = { kind, path, error };
   }
 
@@ -133,7 +133,7 @@ export class SimDisk {
   }
 
   /** Blocks I/O at or under `path` for `durationMs`, replacing any earlier directory stall. */
-  stallFolder(path: string, durationMs: number, scope: StallScope = "changes"): void {
+  stallDirectory(path: string, durationMs: number, scope: StallScope = "changes"): void {
     this.count("disk.fault.stall-folder");
     this.#stalledDirectory = { path, untilMs: this.scheduler.nowMs + durationMs, scope };
   }
@@ -189,7 +189,7 @@ export class SimDisk {
   }
 
   /** Makes the sector that holds this byte unreadable until it is fully overwritten. */
-  spoil(path: string, position: number): void {
+  markBadSector(path: string, position: number): void {
     this.count("disk.fault.bad-sector");
     this.file(path).markBadSector(position);
   }
@@ -210,15 +210,15 @@ export class SimDisk {
 
   /** @throws {DiskError} not-found. */
   file(path: string): FileContent {
-    const { folder, name } = this.resolve(path);
-    const entry = folder.get(name);
+    const { directory, name } = this.resolve(path);
+    const entry = directory.get(name);
     if (entry === undefined) throw new DiskError("not-found", path, "no such file");
     if (entry instanceof Directory) throw new DiskError("io", path, "is a directory");
     return entry;
   }
 
   /** @param path "" is the root. @throws {DiskError} not-found. */
-  folder(path: string): Directory {
+  directory(path: string): Directory {
     return path === "" ? this.root : this.#descend(path, namesOf(path));
   }
 
@@ -226,9 +226,9 @@ export class SimDisk {
    * Splits a path into parent and base name.
    * @throws {DiskError} not-found if the parent is missing.
    */
-  resolve(path: string): { readonly folder: Directory; readonly name: string } {
+  resolve(path: string): { readonly directory: Directory; readonly name: string } {
     const names = namesOf(path);
-    return { folder: this.#descend(path, names.slice(0, -1)), name: names.at(-1) as string };
+    return { directory: this.#descend(path, names.slice(0, -1)), name: names.at(-1) as string };
   }
 
   /** @throws {DiskError} no-space when `bytes` more do not fit. */
@@ -341,13 +341,13 @@ export class SimDisk {
   }
 
   #descend(path: string, names: readonly string[]): Directory {
-    let folder = this.root;
+    let directory = this.root;
     for (const name of names) {
-      const entry = folder.get(name);
+      const entry = directory.get(name);
       if (!(entry instanceof Directory)) throw new DiskError("not-found", path, "no such directory");
-      folder = entry;
+      directory = entry;
     }
-    return folder;
+    return directory;
   }
 
   #afterLatency<Value>(incarnation: Incarnation, meanMs: number, act: () => Value, stalledUntilMs: () => number): Promise<Value> {
@@ -373,10 +373,10 @@ export class SimDisk {
 
   /** @param heldBy the narrowest stall scope that blocks this operation. */
   #stalledUntilOf(path: string, heldBy: StallScope): number {
-    const folder = this.#stalledDirectory;
-    const isHeld = folder !== undefined && (heldBy === "changes" || folder.scope === "all");
-    const isInside = isHeld && (path === folder.path || path.startsWith(`${folder.path}/`));
-    return isInside ? Math.max(this.#stalledUntilMs, folder.untilMs) : this.#stalledUntilMs;
+    const directory = this.#stalledDirectory;
+    const isHeld = directory !== undefined && (heldBy === "changes" || directory.scope === "all");
+    const isInside = isHeld && (path === directory.path || path.startsWith(`${directory.path}/`));
+    return isInside ? Math.max(this.#stalledUntilMs, directory.untilMs) : this.#stalledUntilMs;
   }
 
   #latencyMs(meanMs: number): number {

@@ -28,7 +28,7 @@ export interface NetworkFaults {
 }
 
 /** A fast network without faults. */
-export const soundNetwork: NetworkFaults = {
+export const healthyNetwork: NetworkFaults = {
   lossRate: 0,
   duplicateRate: 0,
   delayMsMin: 0.05,

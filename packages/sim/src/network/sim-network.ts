@@ -38,13 +38,13 @@ class SimHost implements Host {
 }
 
 export class SimNetwork {
-  readonly wires: Links;
+  readonly links: Links;
   readonly #hosts = new Map<string, SimHost>();
   #lastPort = firstPort;
   #connections = 0;
 
-  constructor(wires: Links) {
-    this.wires = wires;
+  constructor(links: Links) {
+    this.links = links;
   }
 
   /**
@@ -87,19 +87,19 @@ export class SimNetwork {
 
   /** Partitions two nodes in both directions, or only from the first to the second. */
   cut(one: string, other: string, ways: "both" | "one" = "both"): void {
-    this.wires.cut(one, other);
-    if (ways === "both") this.wires.cut(other, one);
+    this.links.cut(one, other);
+    if (ways === "both") this.links.cut(other, one);
   }
 
   /** Heals the partition between two nodes. */
-  mend(one: string, other: string): void {
-    this.wires.heal(one, other);
-    this.wires.heal(other, one);
+  heal(one: string, other: string): void {
+    this.links.heal(one, other);
+    this.links.heal(other, one);
   }
 
   /** Heals all partitions and clogs. */
-  mendAll(): void {
-    this.wires.healAll();
+  healAll(): void {
+    this.links.healAll();
   }
 
   /** Partitions the groups from each other. */
@@ -174,8 +174,8 @@ export class SimNetwork {
     this.#handshake(host, incarnation, address, failed, (target, listener, peer) => {
       if (!(listener instanceof Listener)) return undefined;
       const { streamsPerConnectionMax } = listener.options;
-      const client = new Side(this.wires, { role: "client", incarnation, host, owner, peer: address, streamsMax: streamsPerConnectionMax });
-      const server = new Side(this.wires, {
+      const client = new Side(this.links, { role: "client", incarnation, host, owner, peer: address, streamsMax: streamsPerConnectionMax });
+      const server = new Side(this.links, {
         role: "server",
         incarnation: listener.incarnation,
         host: target,
@@ -186,7 +186,7 @@ export class SimNetwork {
       listener.add(server);
       return () => {
         if (!server.isUp) return failed("connection refused");
-        Side.join(this.wires, client, server);
+        Side.join(this.links, client, server);
         up(client);
       };
     });
@@ -210,7 +210,7 @@ export class SimNetwork {
           if (!isListening()) return failed("connection refused");
           signal.removeEventListener("abort", abort);
           const socket = new SimSocket(
-            this.wires,
+            this.links,
             { host, incarnation, address: clientAddress },
             { host: target, incarnation: listener.incarnation, address },
           );
@@ -223,7 +223,7 @@ export class SimNetwork {
   }
 
   #handshake(host: SimHost, incarnation: Incarnation, address: string, failed: (reason: string) => void, onSyn: OnSyn): void {
-    const { scheduler } = this.wires;
+    const { scheduler } = this.links;
     const parsed = parse(address);
     const isLocal = loopbacks.includes(parsed.host);
     const target = isLocal ? host : this.#hosts.get(parsed.host);
@@ -247,16 +247,16 @@ export class SimNetwork {
       if (target === undefined || !target.isPowered) return quiet;
       const listener = target.listeners.get(parsed.port);
       const isReachable = listener !== undefined && (isLocal || !loopbacks.includes(parse(listener.address).host));
-      const isRefused = target !== host && this.wires.refuses(host.name, target.name);
+      const isRefused = target !== host && this.links.refuses(host.name, target.name);
       const isAccepted = isReachable && !isRefused;
       if (isAccepted) onSynAck ??= onSyn(target, listener, peer);
-      this.wires.send(target.name, host.name, handshakeBytes, isAccepted && onSynAck ? connected : () => fail("connection refused"));
+      this.links.send(target.name, host.name, handshakeBytes, isAccepted && onSynAck ? connected : () => fail("connection refused"));
       return quiet;
     };
     const attempt = (): unknown => {
       if (isSettled || !incarnation.alive) return quiet;
       if (scheduler.nowMs - startMs >= dialMsMax) return fail("no answer");
-      this.wires.send(host.name, target?.name ?? parsed.host, handshakeBytes, receiveSyn);
+      this.links.send(host.name, target?.name ?? parsed.host, handshakeBytes, receiveSyn);
       scheduler.after(dialRepeatMs, attempt);
       return quiet;
     };

@@ -93,7 +93,7 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
   room(): void {
     if (!this.#awaitsWritable || this.#state !== "open") return;
     this.#awaitsWritable = false;
-    this.#events?.room();
+    this.#events?.drained();
   }
 
   /** The caller half-closed, which is a clean close. */

@@ -3,12 +3,12 @@
 
 import type {
   BrokerHeartbeat,
+  BrokerHeartbeatResult,
   BrokerRegistration,
   ConfigChange,
   ControllerApi,
-  DamagedReplica,
+  CorruptReplica,
   DeletedTopic,
-  HeartbeatAnswer,
   InSyncChange,
   Outcome,
   ProducerIdBlock,
@@ -118,7 +118,7 @@ export const registerBroker: ControllerOperation<BrokerRegistration, { readonly 
   },
 );
 
-export const heartbeat: ControllerOperation<BrokerHeartbeat, HeartbeatAnswer> = operation(clusterMethods.Heartbeat, {
+export const heartbeat: ControllerOperation<BrokerHeartbeat, BrokerHeartbeatResult> = operation(clusterMethods.Heartbeat, {
   toRequest: ({ brokerId, brokerEpoch, draining, problem }) => ({
     brokerId,
     brokerEpoch: toSafeInteger(brokerEpoch, "broker_epoch"),
@@ -194,7 +194,7 @@ export const alterInSync: ControllerOperation<AlterInSyncRequest, readonly Outco
 export interface ReportDamageRequest {
   readonly brokerId: NodeId;
   readonly brokerEpoch: number;
-  readonly replicas: readonly DamagedReplica[];
+  readonly replicas: readonly CorruptReplica[];
 }
 
 export const reportDamage: ControllerOperation<ReportDamageRequest, readonly Outcome<{ readonly leaderEpoch: number }>[]> = operation(

@@ -87,7 +87,7 @@ export class OpenedStream<Up, Down> implements PeerStream<Up>, StreamEvents {
   room(): void {
     if (!this.#awaitsWritable || this.#state !== "open") return;
     this.#awaitsWritable = false;
-    this.#events.room();
+    this.#events.drained();
   }
 
   /** Nothing to do: `closed` follows with the status. */

@@ -151,7 +151,7 @@ class PeerServer implements PeerListener {
     // A late watcher, such as a newly elected controller, must also learn of the shutdown.
     if (this.#isPresent) this.#watchers.add(stream);
     else stream.close();
-    return { message() {}, room() {}, closed: () => this.#watchers.delete(stream) };
+    return { message() {}, drained() {}, closed: () => this.#watchers.delete(stream) };
   }
 
   #ended(served: Served, peer: string): void {

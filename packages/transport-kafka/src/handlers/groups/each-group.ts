@@ -1,6 +1,6 @@
 // Serves a request that names many groups.
 
-import { Steps } from "@varve/runtime";
+import { TimeSlicer } from "@varve/runtime";
 import type { RequestContext } from "../../handler.ts";
 
 const concurrency = 8;
@@ -12,10 +12,10 @@ export async function eachGroup<Result>(
   serve: (groupId: string) => Promise<Result>,
 ): Promise<Result[]> {
   const distinct = [...new Set(groupIds)];
-  const steps = new Steps(clock);
+  const steps = new TimeSlicer(clock);
   const results: Result[] = [];
   for (let at = 0; at < distinct.length; at += concurrency) {
-    if (steps.isOver) await steps.rest();
+    if (steps.shouldYield) await steps.yieldNow();
     results.push(...(await Promise.all(distinct.slice(at, at + concurrency).map(serve))));
   }
   return results;
