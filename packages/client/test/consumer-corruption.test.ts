@@ -144,6 +144,22 @@ test("acknowledged records are readable however compressible they are", () =>
     expect((await run(texts(consumer))).map(({ length }) => length)).toEqual([4_000_000]);
   }));
 
+test("a large batch that a Kafka producer compressed very well is read", () =>
+  withBroker(async ({ cluster, run, varve }) => {
+    cluster.create("orders");
+    const values = Array.from({ length: 4_000 }, (_, at) => String(at).padEnd(1_000));
+    const builder = new BatchBuilder({ bytesTarget: 5_000_000, bytesMax: 5_000_000 }, compression);
+    for (const value of values) builder.append(0, null, value);
+    const plain = builder.finish();
+    const batch = Buffer.concat([plain.subarray(0, 61), compression.compress("gzip", plain.subarray(61))]);
+    expect(plain.length / batch.length).toBeGreaterThan(100);
+    batch.writeInt32BE(batch.length - 12, 8);
+    batch.writeInt16BE(codecs.indexOf("gzip"), 21);
+    stampChecksum(batch, 0, compression);
+    cluster.partition("orders").append(batch);
+    expect(await run(texts(varve.consume("orders", { from: "earliest", until: "end" })))).toEqual(values);
+  }));
+
 test("a decompression bomb is rejected, not opened", () =>
   withBroker(async (made) => {
     const { cluster, run, varve } = made;

@@ -5,8 +5,13 @@ export const decompressedBytesMax = 67_108_864;
 /** A batch may decompress to this size plus `decompressedRatioMax` times its compressed size. */
 export const decompressedFreeBytes = 1_048_576;
 export const decompressedRatioMax = 16;
+/**
+ * The ratio that consumers and offline tools accept. Kafka producers know no ratio limit, and the
+ * broker stores their batches unopened. This is the highest ratio that gzip can reach.
+ */
+export const consumerRatioMax = 1032;
 
 /** @param compressedBytes excludes the batch header. */
-export function decompressedBytesCap(compressedBytes: number): number {
-  return Math.min(decompressedBytesMax, decompressedFreeBytes + decompressedRatioMax * compressedBytes);
+export function decompressedBytesCap(compressedBytes: number, ratioMax: number = decompressedRatioMax): number {
+  return Math.min(decompressedBytesMax, decompressedFreeBytes + ratioMax * compressedBytes);
 }

@@ -22,7 +22,7 @@ export {
   type TransactionOutcome,
 } from "./control-batch.ts";
 export { crc32c, crc32cInScript, joinedCrc32c } from "./crc32c.ts";
-export { decompressedBytesMax, decompressedFreeBytes, decompressedRatioMax } from "./decompressed-size.ts";
+export { consumerRatioMax, decompressedBytesMax, decompressedFreeBytes, decompressedRatioMax } from "./decompressed-size.ts";
 export * from "./header.ts";
 export { batchHeaderBytes, batchLengthOffsetBytes, checksummedAt } from "./layout.ts";
 export { murmur2, partitionForKey } from "./murmur2.ts";

@@ -2,7 +2,7 @@
 // lengths are bounds-checked, and decompression is capped.
 
 import { ClusterError, type Compression, DecompressionError } from "@varve/model";
-import { decompressedBytesCap } from "./decompressed-size.ts";
+import { decompressedBytesCap, decompressedRatioMax } from "./decompressed-size.ts";
 import * as header from "./header.ts";
 import { recordBytesMin, recordsAt } from "./layout.ts";
 import { readUtf8 } from "./text.ts";
@@ -40,6 +40,7 @@ export class RecordReader {
   /** Milliseconds, or -1 for none. With LogAppendTime, the batch's append time. */
   timestamp = 0;
   readonly #compression: Compression;
+  readonly #ratioMax: number;
   readonly #cursor = { bytes: noBytes as Uint8Array, at: 0, end: 0 };
   #fieldsAt = 0;
   #keyAt = 0;
@@ -55,8 +56,10 @@ export class RecordReader {
   #baseTimestamp = 0;
   #appendTime: number | undefined = undefined;
 
-  constructor(compression: Compression) {
+  /** @param ratioMax the highest compression ratio to accept in a large batch. */
+  constructor(compression: Compression, ratioMax: number = decompressedRatioMax) {
     this.#compression = compression;
+    this.#ratioMax = ratioMax;
   }
 
   /** How many records the open batch holds. */
@@ -240,7 +243,7 @@ export class RecordReader {
   #decompress(section: Uint8Array, attributes: number, recordCount: number): Uint8Array {
     const codec = header.codecOf(attributes);
     if (codec === "none" || (recordCount === 0 && section.length === 0)) return section;
-    const cap = decompressedBytesCap(section.length);
+    const cap = decompressedBytesCap(section.length, this.#ratioMax);
     try {
       return this.#compression.decompress(codec, section, cap);
     } catch (error) {

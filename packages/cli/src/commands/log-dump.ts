@@ -5,6 +5,7 @@ import {
   type BatchHeader,
   checkStoredBatch,
   codecOf,
+  consumerRatioMax,
   hasDeleteHorizon,
   isControl,
   isLogAppendTime,
@@ -106,7 +107,7 @@ function readInto(records: Fields[], bytes: Uint8Array, header: BatchHeader): vo
       records.push({ offset, timestamp, control: type });
     return;
   }
-  const reader = new RecordReader(nodeCompression);
+  const reader = new RecordReader(nodeCompression, consumerRatioMax);
   reader.open(bytes, 0, { verify: false });
   while (reader.next()) {
     const headers = reader.headers().map(({ key, value }) => [key, jsonField(value)]);

@@ -2,7 +2,16 @@
 // false record counts and decompression bombs surface during iteration.
 
 import { ClusterError, type Compression, codecs, type Offset } from "@varve/model";
-import { attributesOf, baseOffsetOf, batchSize, isControl, lastOffsetOf, leaderEpochOf, RecordReader } from "@varve/record";
+import {
+  attributesOf,
+  baseOffsetOf,
+  batchSize,
+  consumerRatioMax,
+  isControl,
+  lastOffsetOf,
+  leaderEpochOf,
+  RecordReader,
+} from "@varve/record";
 import { DamagedRecordsError } from "../errors.ts";
 import { epochAt } from "./checked-batches.ts";
 import { ConsumerRecord } from "./consumer-record.ts";
@@ -127,7 +136,7 @@ class RecordCursor {
 
   constructor(fields: ConsumedBatchFields) {
     this.#fields = fields;
-    this.reader = new RecordReader(fields.compression);
+    this.reader = new RecordReader(fields.compression, consumerRatioMax);
   }
 
   next(): boolean {
