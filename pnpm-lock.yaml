@@ -36,6 +36,9 @@ catalogs:
     csv-parse:
       specifier: 7.0.3
       version: 7.0.3
+    diff:
+      specifier: 10.0.1
+      version: 10.0.1
     fast-check:
       specifier: 4.10.2
       version: 4.10.2
@@ -687,6 +690,9 @@ importers:
       '@varve/transport-kafka':
         specifier: workspace:*
         version: link:../packages/transport-kafka
+      diff:
+        specifier: 'catalog:'
+        version: 10.0.1
       kafkajs:
         specifier: 'catalog:'
         version: 2.2.4
@@ -1731,6 +1737,9 @@ packages:
   detect-libc@2.1.2:
     resolution: {integrity: sha512-Btj2BOOO83o3WyH59e8MgXsxEQVcarkUOpEYrubB0urwnN10yQ364rsiByU11nZlqWYZm05i/of7io4mzihBtQ==}
     engines: {node: '>=8'}
+
+  diff@10.0.1:
+    resolution: {integrity: sha512-fWUzbsVHDNoW/++dd0s3nrRiidk2uU12VJYV+km5D1KrDmYeBytG2aNcdHQqB/M2dHGBtrKAV2/sFVCvk1392w==}
 
   docker-compose@1.5.0:
     resolution: {integrity: sha512-O+eD6c63+BJORUWddXA7uAlI6H1KLDPd/aS14k73nXYpFliM48C3xrrKB3sXsR1Fp/rHUZQe7+fJ+QA7+jepyw==}
@@ -3442,6 +3451,8 @@ snapshots:
   deep-is@0.1.4: {}
 
   detect-libc@2.1.2: {}
+
+  diff@10.0.1: {}
 
   docker-compose@1.5.0:
     dependencies:

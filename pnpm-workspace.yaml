@@ -16,6 +16,7 @@ catalog:
   "@types/node": 26.6.6
   commander: 15.1.0
   csv-parse: 7.0.3
+  diff: 10.0.1
   fast-check: 4.10.2
   hdr-histogram-js: 3.0.1
   kafkajs: 2.2.4

@@ -1,4 +1,4 @@
-// Checks that every planted bug still applies, has a description and changes only product code.
+// Checks that every planted bug applies unambiguously, has a description and changes only product code.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// Run in a copy of the tree that has a bug: `node test/sim/bugs/hunt.ts COUNT FIRST broker|cluster` runs one seed after the other until one fails,
-// and prints how many it took, as JSON.
+// Runs simulator seeds in a patched tree until one fails, and prints the count and the violation as JSON.
+// Usage: node test/sim/bugs/hunt.ts COUNT FIRST_SEED broker|cluster
 
 import { runSeed } from "../run-seed.ts";
 

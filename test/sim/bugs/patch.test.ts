@@ -1,45 +1,43 @@
-// Shows that a patch changes exactly what it names, wherever the lines have moved to, and is refused where they are gone.
+// A patch applies only where its target is unambiguous.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { applyPatch } from "./patch.ts";
+import { plantBug } from "./patch.ts";
 
-const patch = `What the bug is.
+const removeSync = "@@ -2,1 +1,0 @@\n-sync();\n";
 
---- a/a.ts
-+++ b/a.ts
-@@ -2,3 +2,3 @@
- two
--three
-+drei
- four
-`;
-
-function folderWith(content: string): string {
-  const folder = mkdtempSync(join(tmpdir(), "varve-patch-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  writeFileSync(join(folder, "a.ts"), content);
-  return folder;
+function plant(source: string, hunks: string): string {
+  const root = mkdtempSync(join(tmpdir(), "varve-patch-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  writeFileSync(join(root, "a.ts"), source);
+  plantBug(root, `Skips the fsync.\n\n--- a/a.ts\n+++ b/a.ts\n${hunks}`);
+  return readFileSync(join(root, "a.ts"), "utf8");
 }
 
-test("a patch is applied where its lines stand", () => {
-  const folder = folderWith("one\ntwo\nthree\nfour\nfive\n");
-  applyPatch(folder, patch);
-  expect(readFileSync(join(folder, "a.ts"), "utf8")).toBe("one\ntwo\ndrei\nfour\nfive\n");
+test.each(["", "write();\n", "open();\nseek();\nwrite();\n"])("a hunk finds its lines after %j", (before) => {
+  expect(plant(`${before}sync();\nack();\n`, removeSync)).toBe(`${before}ack();\n`);
 });
 
-test("a patch is applied where its lines have moved to", () => {
-  const folder = folderWith("zero\nzero\nzero\none\ntwo\nthree\nfour\n");
-  applyPatch(folder, patch);
-  expect(readFileSync(join(folder, "a.ts"), "utf8")).toBe("zero\nzero\nzero\none\ntwo\ndrei\nfour\n");
+test("a hunk whose lines are gone is rejected", () => {
+  expect(() => plant("write();\nflush();\n", removeSync)).toThrow("a.ts: the hunk at line 2 no longer matches");
 });
 
-test("a patch whose lines are gone is refused", () => {
-  expect(() => applyPatch(folderWith("one\ntwo\nother\nfour\n"), patch)).toThrow("a.ts: the hunk at line 2 fits nowhere any more");
+test("a hunk that matches twice is rejected, even if one match is at its line number", () => {
+  expect(() => plant("write();\nsync();\nsync();\n", removeSync)).toThrow("matches 2 places");
 });
 
-test("a patch that changes no file is refused", () => {
-  expect(() => applyPatch(folderWith(""), "words alone\n")).toThrow("the patch changes no file");
+test("an insertion without context is rejected", () => {
+  expect(() => plant("write();\nsync();\n", "@@ -1,0 +2,1 @@\n+ack();\n")).toThrow("add context");
+});
+
+test.each(["// Why.", "write(); // Why.", "/** Why. */", " * Why."])("a hunk may neither keep nor remove %j", (line) => {
+  const source = `${line}\nsync();\n`;
+  expect(() => plant(source, `@@ -1,2 +1,1 @@\n ${line}\n-sync();\n`)).toThrow("depends on a comment");
+  expect(() => plant(source, `@@ -1,2 +1,1 @@\n-${line}\n sync();\n`)).toThrow("depends on a comment");
+});
+
+test("a patch without hunks is rejected", () => {
+  expect(() => plant("sync();\n", "")).toThrow("needs a file name and a hunk");
 });

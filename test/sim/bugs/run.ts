@@ -1,45 +1,46 @@
-// Planted bugs: each patch of this folder is applied to a copy of the tree, and the general checks (random seeds of the simulation, random
-// histories of the part that is patched) run in the copy until one of them fails. A bug that none finds, or a patch that no longer applies, is
-// a failure; so is a finding where nothing is wrong. `node test/sim/bugs/run.ts [part of a name …]`.
-//
-// A patch's number says whose seeds look for it: from 70 on those of a cluster, below those of a single broker.
+// Plants each bug in a copy of the tree, where simulator seeds or random component histories must detect it.
+// Usage: node test/sim/bugs/run.ts [NAME_FILTER...]
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { applyPatch } from "./patch.ts";
+import { plantBug } from "./patch.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
-const bugsFolder = fileURLToPath(new URL(".", import.meta.url));
+const bugsDirectory = fileURLToPath(new URL(".", import.meta.url));
 
-/** A bug that survives so many has not been found. */
+/** A bug must be found within this many runs. */
 const seedsMax = 120;
 const historiesMax = 20_000;
-/** A patch without a bug must survive so many. */
-const soundSeeds = 30;
-const soundHistories = 1_000;
-/** Seeds that other batches do not begin with. */
+/** The control patch must pass this many runs. */
+const controlSeeds = 30;
+const controlHistories = 1_000;
+/** Far from the seeds that the other suites use. */
 const firstSeed = 500_001;
 const huntMsMax = 600_000;
 
-/** Whose name says so changes nothing that matters. */
-const isSound = (name: string) => name.endsWith("nothing.patch");
+/** The control patch plants no bug, so any finding is a false positive. */
+const isControl = (name: string) => name.endsWith("no-op.patch");
 
-const firstOfClusters = 70;
-const seedKindOf = (name: string) => (Number.parseInt(name, 10) >= firstOfClusters ? "cluster" : "broker");
+/** Patches with lower numbers run against a single broker. */
+const firstClusterPatch = 70;
+const seedKindOf = (name: string) => (Number.parseInt(name, 10) >= firstClusterPatch ? "cluster" : "broker");
 
 /** Group and compaction bugs, numbered from 110, must be found by cluster seeds alone. */
-const isForParts = (name: string) => Number.parseInt(name, 10) < 110;
+const usesHistories = (name: string) => Number.parseInt(name, 10) < 110;
+
+/** Errors from a patch that uses a stale identifier. They do not count as detecting the bug. */
+const brokenPatchPattern = /.*(ReferenceError|SyntaxError|Cannot find module|is not a function|is not defined).*/;
 
 interface Finding {
-  readonly by: "seeds" | Part;
+  readonly by: "seeds" | Component;
   readonly count: number;
-  readonly what: string;
+  readonly message: string;
 }
 
-/** A folder with the tree as it stands here, and what was installed. */
+/** Copies the working tree to a temporary directory that shares the installed dependencies. */
 function copyTree(): string {
   const copy = mkdtempSync(join(tmpdir(), "varve-bug-"));
   const copied = (path: string) => !path.includes("/node_modules/.cache");
@@ -50,7 +51,7 @@ function copyTree(): string {
   return copy;
 }
 
-/** Runs a program in the copy. Resolves with its output and exit code; "gave up" when it was ended from here. */
+/** Runs a program in the copy. The exit code is null if it was killed. */
 function run(
   copy: string,
   args: readonly string[],
@@ -74,16 +75,16 @@ async function huntBySeeds(copy: string, kind: string, count: number, running: S
   const line = output.trim().split("\n").at(-1) ?? "";
   // Killed: it timed out, or another search found the bug first.
   if (code === null) return undefined;
-  if (!line.startsWith("{")) throw new Error(`the simulation ended by itself: ${line}`);
+  if (!line.startsWith("{")) throw new Error(`the simulator exited without a result: ${line}`);
   const { seeds, found } = JSON.parse(line) as { readonly seeds: number; readonly found?: string };
-  return found === undefined ? undefined : { by: "seeds", count: seeds, what: found };
+  return found === undefined ? undefined : { by: "seeds", count: seeds, message: found };
 }
 
 /**
- * Random histories of one part alone, which are ten to a thousand times faster than seeds: where it lies, how many a bug of it may survive, and how
- * many one process goes through, which must end within `huntMsMax` on a busy machine too.
+ * Random histories of a single component run 10 to 1,000 times faster than seeds. A bug must be found
+ * within `countMax` of them. One process runs `perRun`, which must fit `huntMsMax` on a busy machine.
  */
-const parts = {
+const components = {
   quorums: { program: "packages/raft/test/main.ts", patched: /packages\/raft\/src\//, countMax: 20_000, perRun: 400 },
   controllers: {
     program: "packages/controller/test/quorum/main.ts",
@@ -99,23 +100,23 @@ const parts = {
   },
   logs: { program: "packages/log/test/history/main.ts", patched: /packages\/(log|record)\/src\//, countMax: historiesMax, perRun: 400 },
 } as const;
-type Part = keyof typeof parts;
+type Component = keyof typeof components;
 
-async function huntByHistories(copy: string, by: Part, count: number, running: Set<ChildProcess>): Promise<Finding | undefined> {
-  const { program, perRun } = parts[by];
+async function huntByHistories(copy: string, by: Component, count: number, running: Set<ChildProcess>): Promise<Finding | undefined> {
+  const { program, perRun } = components[by];
   for (let done = 0; done < count; done += perRun) {
-    const share = Math.min(perRun, count - done);
-    const { output, code } = await run(copy, [program, String(share), String(firstSeed + done)], running);
+    const runCount = Math.min(perRun, count - done);
+    const { output, code } = await run(copy, [program, String(runCount), String(firstSeed + done)], running);
     if (code === null) return undefined;
     if (code === 0) continue;
-    const what = output.split("\n").find((line) => line !== "") ?? "failed";
-    const seed = /\bseed (\d+)/.exec(what)?.[1];
-    return { by, count: seed === undefined ? done + share : Number(seed) - firstSeed + 1, what };
+    const message = brokenPatchPattern.exec(output)?.[0] ?? output.split("\n").find((line) => line !== "") ?? "failed";
+    const seed = /\bseed (\d+)/.exec(message)?.[1];
+    return { by, count: seed === undefined ? done + runCount : Number(seed) - firstSeed + 1, message };
   }
   return undefined;
 }
 
-/** Resolves with the first finding; all searches end with it. */
+/** Resolves with the first finding, and stops the other searches. */
 async function hunt(
   copy: string,
   { name, patch }: { readonly name: string; readonly patch: string },
@@ -125,10 +126,14 @@ async function hunt(
   const running = new Set<ChildProcess>();
   const kind = seedKindOf(name);
   let first: Finding | undefined;
-  const patched = (Object.keys(parts) as Part[]).filter((part) => isForParts(name) && parts[part].patched.test(patch));
-  const searches = patched.map((part) => huntByHistories(copy, part, Math.min(histories, parts[part].countMax), running));
-  // Seeds see what becomes of a log beneath a server, and whatever has no histories of its own.
-  if (searches.length === 0 || patched.includes("logs") || isSound(name)) searches.push(huntBySeeds(copy, kind, seeds, running));
+  const patched = (Object.keys(components) as Component[]).filter(
+    (component) => usesHistories(name) && components[component].patched.test(patch),
+  );
+  const searches = patched.map((component) =>
+    huntByHistories(copy, component, Math.min(histories, components[component].countMax), running),
+  );
+  // Seeds cover code that has no histories, and log bugs that show only inside a broker.
+  if (searches.length === 0 || patched.includes("logs") || isControl(name)) searches.push(huntBySeeds(copy, kind, seeds, running));
   await Promise.all(
     searches.map(async (search) => {
       const finding = await search;
@@ -144,34 +149,35 @@ async function tryPatch(name: string): Promise<boolean> {
   const startedMs = performance.now();
   const copy = copyTree();
   let verdict: string;
-  let isGood = false;
+  let hasPassed = false;
   try {
-    const patch = readFileSync(join(bugsFolder, name), "utf8");
-    applyPatch(copy, patch);
-    const sound = isSound(name);
-    const finding = await hunt(copy, { name, patch }, sound ? soundSeeds : seedsMax, sound ? soundHistories : historiesMax);
-    isGood = sound === (finding === undefined);
-    if (finding !== undefined) verdict = `found by ${finding.count} ${finding.by}: ${finding.what.slice(0, 160)}`;
-    else verdict = sound ? `nothing found in ${soundSeeds} seeds and ${soundHistories} histories` : "NOT FOUND";
+    const patch = readFileSync(join(bugsDirectory, name), "utf8");
+    plantBug(copy, patch);
+    const control = isControl(name);
+    const finding = await hunt(copy, { name, patch }, control ? controlSeeds : seedsMax, control ? controlHistories : historiesMax);
+    if (finding !== undefined && brokenPatchPattern.test(finding.message)) throw new Error(finding.message);
+    hasPassed = control === (finding === undefined);
+    if (finding !== undefined) verdict = `found by ${finding.count} ${finding.by}: ${finding.message.slice(0, 160)}`;
+    else verdict = control ? `nothing found in ${controlSeeds} seeds and ${controlHistories} histories` : "NOT FOUND";
   } catch (error) {
-    verdict = `does not apply: ${error instanceof Error ? error.message : String(error)}`;
+    verdict = `could not run: ${error instanceof Error ? error.message : String(error)}`;
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }
   const seconds = ((performance.now() - startedMs) / 1_000).toFixed(0);
-  process.stdout.write(`${isGood ? "ok    " : "FAILED"} ${basename(name, ".patch").padEnd(44)} ${verdict} (${seconds} s)\n`);
-  return isGood;
+  process.stdout.write(`${hasPassed ? "ok    " : "FAILED"} ${basename(name, ".patch").padEnd(44)} ${verdict} (${seconds} s)\n`);
+  return hasPassed;
 }
 
 export function patchNames(): readonly string[] {
-  return readdirSync(bugsFolder)
+  return readdirSync(bugsDirectory)
     .filter((name) => name.endsWith(".patch"))
     .sort();
 }
 
-/** @param parts of the names of those to try; all of them when there are none. @returns the exit code. */
-export async function runBugs(parts: readonly string[]): Promise<number> {
-  const names = patchNames().filter((name) => parts.length === 0 || parts.some((part) => name.includes(part)));
+/** Tries the patches whose names contain one of `filters`, or all if it is empty. Returns the exit code. */
+export async function runBugs(filters: readonly string[]): Promise<number> {
+  const names = patchNames().filter((name) => filters.length === 0 || filters.some((filter) => name.includes(filter)));
   let failed = 0;
   for (const name of names) if (!(await tryPatch(name))) failed++;
   process.stdout.write(`bugs: ${names.length} patches, ${failed} failures\n`);

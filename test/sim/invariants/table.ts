@@ -25,7 +25,7 @@ const compaction = "test/sim/invariants/compaction.ts";
 const transactions = "transactions";
 
 export const invariantTable = {
-  I1: { says: "At most one leader per term.", checkedBy: [metadata, raft], provenBy: ["59-majority-of-one-less"] },
+  I1: { says: "At most one leader per term.", checkedBy: [metadata, raft], provenBy: ["59-half-counts-as-majority"] },
   I2: {
     says: "Term and vote are durable before any message of that term leaves; two votes in one term are never cast.",
     checkedBy: [raft],
@@ -35,43 +35,43 @@ export const invariantTable = {
   I4: {
     says: "Two logs with the same index and term are identical up to there.",
     checkedBy: [raft],
-    provenBy: ["60-entries-accepted-without-comparing"],
+    provenBy: ["60-previous-term-not-checked"],
   },
   I5: {
     says: "A leader only appends to its own log; nobody truncates at or below the commit index.",
     checkedBy: [raft],
-    provenBy: ["61-late-message-cuts-the-log"],
+    provenBy: ["61-delayed-append-truncates-log"],
   },
   I6: {
     says: "The commit index never falls; only entries of the current term are committed by counting.",
     checkedBy: [raft],
-    provenBy: ["50-old-term-committed-by-counting", "58-heartbeat-commits-beyond-the-match"],
+    provenBy: ["50-old-term-committed-by-counting", "58-heartbeat-commits-beyond-match"],
   },
   I7: {
     says: "Every committed entry is in the log of every later leader.",
     checkedBy: [raft],
-    provenBy: ["53-logs-compared-with-and"],
+    provenBy: ["53-weak-up-to-date-check"],
   },
   I8: {
     says: "The commit index never exceeds what is durable on a quorum.",
     checkedBy: [raft],
-    provenBy: ["52-own-disk-counts-unsynced", "64-what-was-cut-counts-as-durable"],
+    provenBy: ["52-leader-counts-unsynced-entries", "64-truncated-entry-counts-as-durable"],
   },
   I9: { says: "What is applied is committed, and equal wherever the index is.", checkedBy: [metadata], provenBy: [] },
   I10: {
     says: "The quorums of successive configurations intersect.",
     checkedBy: [raft],
-    provenBy: ["55-two-changes-of-members-at-once", "56-configuration-outlives-its-entry"],
+    provenBy: ["55-concurrent-membership-changes", "56-truncated-configuration-kept"],
   },
   I11: {
     says: "No gap between snapshot and log, and a snapshot is what replaying the log gives.",
     checkedBy: [raft, metadata],
-    provenBy: ["57-snapshot-bears-a-proposed-configuration"],
+    provenBy: ["57-uncommitted-configuration-in-snapshot"],
   },
   I12: {
     says: "A linearizable read is never older than a write that was completed before it.",
     checkedBy: [raft],
-    provenBy: ["54-read-before-the-first-entry"],
+    provenBy: ["54-read-before-first-commit"],
   },
   P1: { says: "The leader is in the in-sync set.", checkedBy: [leadership], provenBy: [] },
   P2: { says: "At most one leader for each partition and epoch; epochs never fall.", checkedBy: [leadership], provenBy: [] },
@@ -103,14 +103,14 @@ export const invariantTable = {
   P12: {
     says: "A producer's accepted sequences are contiguous; a repeated batch is answered with its offset.",
     checkedBy: [histories, logHistories],
-    provenBy: ["33-lost-producer-state", "36-four-batches-are-remembered"],
+    provenBy: ["33-lost-producer-state", "36-deduplication-window-too-small"],
   },
   P13: { says: "No append of an older producer epoch.", checkedBy: [], provenBy: [], waitsFor: transactions },
   P14: { says: "A transaction is whole or not there.", checkedBy: [], provenBy: [], waitsFor: transactions },
   P15: {
     says: "The log start never falls; retention takes nothing at or above the high watermark.",
     checkedBy: [bounds, histories],
-    provenBy: ["35-retention-of-the-active-segment"],
+    provenBy: ["35-retention-deletes-active-segment"],
   },
   CG1: {
     says: "A partition has one owner in a group, apart from fenced members.",
@@ -127,13 +127,13 @@ export const invariantTable = {
   S1: {
     says: "What was acknowledged can be read after any crash.",
     checkedBy: [histories],
-    provenBy: ["06-durable-end-at-completion", "12-serving-before-the-marks-are-synced"],
+    provenBy: ["06-durable-end-at-completion", "12-serving-before-checkpoint"],
   },
   S2: { says: "Nothing with a wrong checksum is served.", checkedBy: ["test/sim/clients/reading.ts"], provenBy: ["32-wrong-crc-range"] },
   S3: {
     says: "Recovery may die half-way, and is the same then.",
     checkedBy: [logHistories],
-    provenBy: ["11-recovery-does-not-write-what-it-finds", "13-recovery-acts-on-an-unsynced-round"],
+    provenBy: ["11-recovered-tail-not-rewritten", "13-recovery-trusts-unsynced-commit"],
   },
   S4: { says: "Indexes and producer snapshots can be made anew, and are the same then.", checkedBy: [logHistories], provenBy: [] },
   L1: { says: "Every partition has a leader soon after the faults.", checkedBy: [whole], provenBy: [] },
