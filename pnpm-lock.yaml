@@ -557,6 +557,9 @@ importers:
       '@varve/transport-grpc':
         specifier: workspace:*
         version: link:../transport-grpc
+      '@varve/transport-kafka':
+        specifier: workspace:*
+        version: link:../transport-kafka
 
   packages/sim:
     dependencies:
@@ -587,6 +590,9 @@ importers:
       '@varve/transport-grpc':
         specifier: workspace:*
         version: link:../transport-grpc
+      '@varve/transport-kafka':
+        specifier: workspace:*
+        version: link:../transport-kafka
 
   packages/transport-grpc:
     dependencies:

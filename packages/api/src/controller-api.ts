@@ -1,6 +1,6 @@
 // Requests from brokers to the active controller, made in process or through a transport.
 
-import type { FeatureLevelRange, NodeId, PartitionId, TopicId } from "@varve/model";
+import type { FeatureLevelRange, NamedListener, NodeId, PartitionId, TopicId } from "@varve/model";
 import type { ConfigChange, DeletedTopic, NewTopic, Outcome, TopicReference, TopicSummary } from "./admin.ts";
 
 export interface BrokerRegistration {
@@ -8,8 +8,10 @@ export interface BrokerRegistration {
   readonly brokerId: NodeId;
   /** A UUID generated at each start. A new incarnation may have lost the previous one's writes. */
   readonly incarnation: string;
-  /** `host:port` for clients, one for each of its listeners; at least one. */
+  /** `host:port` of each gRPC listener; at least one. */
   readonly addresses: readonly string[];
+  /** Client listeners of other protocols. */
+  readonly listeners?: readonly NamedListener[];
   /** `host:port` for other nodes; empty in a single-node cluster. */
   readonly clusterAddress: string;
   /** Failure domains; empty if not configured. */
@@ -36,6 +38,8 @@ export interface BrokerHeartbeat {
   readonly isDraining: boolean;
   /** Why the broker should not lead, such as a slow or full disk; undefined if healthy. */
   readonly problem: string | undefined;
+  /** Repeats those of the registration, which are not stored at feature level 1. */
+  readonly listeners?: readonly NamedListener[];
 }
 
 export interface BrokerHeartbeatResult {

@@ -2,6 +2,7 @@
 
 import type {
   BrokerApi,
+  BrokerRegistration,
   CoordinatorApi,
   FollowerMessage,
   LeaderMessage,
@@ -18,6 +19,7 @@ import {
   ClusterError,
   type Failure,
   InvariantError,
+  type ListenerId,
   type NodeId,
   type PartitionId,
   supportedFeatureLevels,
@@ -69,17 +71,17 @@ export interface BrokerOptions {
   readonly onImage?: (image: MetadataImage) => void;
 }
 
+export type AdvertisedAddresses = Pick<BrokerRegistration, "addresses" | "listeners" | "clusterAddress">;
+
 export interface Broker {
-  /** The API for one client listener. Responses use that index into `BrokerImage.addresses`. */
-  api(listener: number): BrokerApi;
-  groupApi(listener: number): CoordinatorApi;
+  /** The API for one client listener. Responses hold each broker's address on that listener. */
+  api(listener: ListenerId): BrokerApi;
+  groupApi(listener: ListenerId): CoordinatorApi;
   /**
    * Registers and follows the metadata. Resolves once the registration is applied locally.
-   * @param addresses the advertised address of each client listener.
-   * @param clusterAddress the address for other nodes; empty on a single node.
    * @throws the signal's reason; {ClusterError} if registration fails permanently.
    */
-  start(addresses: readonly string[], clusterAddress: string, signal: AbortSignal): Promise<void>;
+  start(advertised: AdvertisedAddresses, signal: AbortSignal): Promise<void>;
   /** `PeerApi.acceptReplication`. */
   acceptReplication(from: PeerIdentity, stream: PeerStream<LeaderMessage>): PeerStreamEvents<FollowerMessage>;
   /** `NodeApi.logBounds`. */
@@ -244,19 +246,20 @@ export function createBroker(
     get imageIndex() {
       return metadata.index;
     },
-    async start(addresses, clusterAddress, startSignal) {
+    async start(advertised, startSignal) {
       const signal = AbortSignal.any([startSignal, lifetime.signal]);
       let isKnown = false;
       follow((image, index) => {
         if (quorum?.accepts(image) === false) return;
         options.onImage?.(image);
         controllers.follow(image, index);
+        membership.setFeatureLevel(image.featureLevel);
         // Skip images from before this incarnation registered.
         isKnown ||= image.brokers.get(nodeId)?.incarnation === incarnation;
         if (isKnown) metadata.commit(image, index);
       });
       const { clusterId, directoryId } = logs.identity;
-      const place = { addresses, clusterAddress, rack, host };
+      const place = { ...advertised, rack, host };
       const known = { directoryId, startedClean: !logs.mayLackUnsynced, lostPartitions: logs.lostLogs };
       await membership.join(
         { clusterId, brokerId: nodeId, incarnation, featureLevels: supportedFeatureLevels, ...place, ...known },

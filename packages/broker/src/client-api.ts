@@ -1,7 +1,7 @@
 // Implements `BrokerApi` for one listener by routing each call to a handler or the controller.
 
 import type { BrokerApi, NewTopic } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, type ListenerId } from "@varve/model";
 import type { BrokerContext } from "./context.ts";
 import { checkInternalConfig, internalTopicFailure, isInternal, rejectInternal } from "./groups/internal-topic.ts";
 import { checksumRecords } from "./handlers/checksum-records.ts";
@@ -15,8 +15,8 @@ import { produce } from "./handlers/produce.ts";
 import { removeBroker } from "./handlers/remove-broker.ts";
 import { describeCluster, describeConfigs, describeTopics, findTopic, listTopics } from "./handlers/topics.ts";
 
-/** @param listener the index of the broker address to advertise to these clients. */
-export function clientApi(context: BrokerContext, listener: number): BrokerApi {
+/** @param listener selects the broker addresses to advertise to these clients. */
+export function clientApi(context: BrokerContext, listener: ListenerId): BrokerApi {
   const { link, metadata, producerIds } = context;
   return {
     produce: (request) => produce(context, request),

@@ -1,4 +1,4 @@
 // The broker: handles requests and applies metadata changes to local partitions.
 
-export { type Broker, type BrokerOptions, createBroker } from "./broker.ts";
+export { type AdvertisedAddresses, type Broker, type BrokerOptions, createBroker } from "./broker.ts";
 export type { BrokerCluster, KnownController, MetadataListener } from "./cluster.ts";

@@ -85,7 +85,7 @@ export async function withBroker<T>(
       ...times,
       ...brokerOptions,
     });
-    await broker.start(["broker-1:7070"], "broker-1:7071", signal);
+    await broker.start({ addresses: ["broker-1:7070"], clusterAddress: "broker-1:7071" }, signal);
     const sleep = (ms: number) => new Promise<void>((resolve) => clock.setTimer(ms, resolve));
     const commit = async (...records: MetadataRecord[]) => {
       controller.commit(...records);

@@ -40,7 +40,7 @@ test("a broker heartbeats every second", () =>
   withBroker(machine(), new FakeController(), async ({ controller, sleep }) => {
     await sleep(5_500);
     expect(controller.heartbeats).toHaveLength(5);
-    expect(controller.heartbeats[0]).toEqual({ brokerId: 1, brokerEpoch: 1, isDraining: false, problem: undefined });
+    expect(controller.heartbeats[0]).toEqual({ brokerId: 1, brokerEpoch: 1, listeners: [], isDraining: false, problem: undefined });
   }));
 
 test("heartbeats report disk problems", () =>

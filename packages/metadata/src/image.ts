@@ -1,8 +1,17 @@
 // The immutable cluster state at one index of the metadata log, like KRaft's MetadataImage.
 // replay.ts derives new images, which share unchanged parts.
 
-import type { NodeId, TopicConfig, TopicConfigKey, TopicId } from "@varve/model";
-import { defaults, featureLevels, topicConfigTable } from "@varve/model";
+import {
+  defaults,
+  featureLevels,
+  type ListenerId,
+  type NamedListener,
+  type NodeId,
+  type TopicConfig,
+  type TopicConfigKey,
+  type TopicId,
+  topicConfigTable,
+} from "@varve/model";
 import type { ControllerEndpoint, PartitionState } from "./record.ts";
 import { SortedMap } from "./sorted-map.ts";
 
@@ -11,8 +20,10 @@ export interface BrokerImage {
   /** A 22-character UUID, new at each broker start. */
   readonly incarnation: string;
   readonly epoch: number;
-  /** `host:port` of each client listener; at least one. */
+  /** `host:port` of each gRPC listener; at least one. */
   readonly addresses: readonly string[];
+  /** Client listeners of other protocols. Omitted when empty. */
+  readonly listeners?: readonly NamedListener[];
   /** `host:port` of the inter-node listener; empty on a single node. */
   readonly clusterAddress: string;
   readonly rack: string;
@@ -95,6 +106,12 @@ export const emptyImage: MetadataImage = {
 
 /** Shared by all topics without overrides. */
 export const defaultTopicConfig: TopicConfig = Object.freeze(defaults(topicConfigTable));
+
+/** The address that `broker` advertises to the clients of `listener`, if it has that listener. */
+export function brokerAddress(broker: BrokerImage | undefined, listener: ListenerId): string | undefined {
+  if (typeof listener === "number") return broker?.addresses[listener];
+  return broker?.listeners?.find(({ name }) => name === listener)?.address;
+}
 
 export function topicByName(image: MetadataImage, name: string): TopicImage | undefined {
   const topicId = image.topicIds.get(name);

@@ -4,7 +4,16 @@ export { decodeRecord, encodeRecord } from "./codec.ts";
 export type { MetadataDelta, TopicDelta } from "./delta.ts";
 export { deltaBetween } from "./delta.ts";
 export type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from "./image.ts";
-export { canCollide, defaultTopicConfig, effectiveMinInSync, emptyImage, topicByName, topicConfigOf, unifiedName } from "./image.ts";
+export {
+  brokerAddress,
+  canCollide,
+  defaultTopicConfig,
+  effectiveMinInSync,
+  emptyImage,
+  topicByName,
+  topicConfigOf,
+  unifiedName,
+} from "./image.ts";
 export type * from "./record.ts";
 export { decodeRecords, encodeRecords, RecordListWriter } from "./record-list.ts";
 export {
@@ -12,6 +21,7 @@ export {
   brokerAddressesMax,
   configTextLengthMax,
   failureDomainLengthMax,
+  listenersProblem,
   recordProblem,
 } from "./record-rules.ts";
 export { replay, replayAll } from "./replay.ts";

@@ -1,18 +1,19 @@
 // Stateless validation of metadata records: number ranges, string lengths and consistent replica
 // sets.
 
-import { type NodeId, uuidFromText, validateTopicName } from "@varve/model";
+import { hostOf, type NamedListener, type NodeId, namedListenersMax, uuidFromText, validateTopicName } from "@varve/model";
 import type { BrokerRecord, ControllersRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord, PartitionState } from "./record.ts";
 
 /** Fits the longest DNS name, a colon and a port. */
 export const addressLengthMax = 261;
-/** Client listeners per broker. */
+/** gRPC listeners per broker. */
 export const brokerAddressesMax = 8;
 /** Characters in a rack or host name. */
 export const failureDomainLengthMax = 255;
 /** Characters in a config key or value. */
 export const configTextLengthMax = 4096;
 
+const listenerWord = /^[a-z][a-z0-9_-]{0,63}$/;
 const int32Max = 2 ** 31 - 1;
 const noNodes: readonly NodeId[] = [];
 
@@ -71,7 +72,22 @@ export function replicaSetsProblem(state: PartitionState): string | undefined {
   return leader === undefined ? undefined : subsetProblem("leader_id", [leader], "in_sync_replicas", inSyncReplicas);
 }
 
-function brokerProblem({ brokerId, epoch, addresses, clusterAddress, rack, host }: BrokerRecord): string | undefined {
+/** Why a broker's named listeners are invalid, or undefined. */
+export function listenersProblem(listeners: readonly NamedListener[]): string | undefined {
+  if (listeners.length > namedListenersMax) return `listeners has ${listeners.length} entries, the limit is ${namedListenersMax}`;
+  for (const [at, { name, protocol, security, address }] of listeners.entries()) {
+    if (![name, protocol, security].every((word) => listenerWord.test(word))) {
+      return `a listener's name, protocol and security must match ${listenerWord}`;
+    }
+    if (listeners.findIndex((other) => other.name === name) !== at) return `two listeners are named ${name}`;
+    if (address.length > addressLengthMax || hostOf(address) === undefined) {
+      return `the address of listener ${name} must be host:port in at most ${addressLengthMax} characters`;
+    }
+  }
+  return undefined;
+}
+
+function brokerProblem({ brokerId, epoch, addresses, listeners = [], clusterAddress, rack, host }: BrokerRecord): string | undefined {
   if (addresses.length < 1 || addresses.length > brokerAddressesMax) {
     return `addresses must have 1 to ${brokerAddressesMax} entries, not ${addresses.length}`;
   }
@@ -82,6 +98,7 @@ function brokerProblem({ brokerId, epoch, addresses, clusterAddress, rack, host 
   return (
     int32("broker_id", brokerId) ??
     positive("epoch", epoch) ??
+    listenersProblem(listeners) ??
     text("cluster_address", clusterAddress, addressLengthMax) ??
     text("rack", rack, failureDomainLengthMax) ??
     text("host", host, failureDomainLengthMax)

@@ -1,7 +1,7 @@
 // Record types of the metadata log, mirroring proto/varve/v1/metadata.proto. codec.ts encodes them
 // and replay.ts applies them.
 
-import type { NodeId, TopicId } from "@varve/model";
+import type { NamedListener, NodeId, TopicId } from "@varve/model";
 
 /** Written once, before any other. */
 export interface ClusterRecord {
@@ -18,7 +18,7 @@ export interface FeatureLevelRecord {
   readonly quorumId?: string | undefined;
 }
 
-/** A broker registration or, with an unchanged epoch, a change of its fenced or draining state. */
+/** A broker registration or, with an unchanged epoch, a change of its state or named listeners. */
 export interface BrokerRecord {
   readonly kind: "broker";
   readonly brokerId: NodeId;
@@ -26,8 +26,10 @@ export interface BrokerRecord {
   readonly incarnation: string;
   /** Each registration gets an epoch above all earlier ones in the cluster. */
   readonly epoch: number;
-  /** `host:port` of each client listener; at least one. */
+  /** `host:port` of each gRPC listener; at least one. */
   readonly addresses: readonly string[];
+  /** Client listeners of other protocols. Omitted when empty. */
+  readonly listeners?: readonly NamedListener[];
   /** `host:port` of the inter-node listener; empty on a single node. */
   readonly clusterAddress: string;
   /** Placement spreads replicas across racks and hosts. Empty if unset. */

@@ -8,6 +8,8 @@ export const featureLevels = {
   base: 1,
   /** Log compaction, and consumer groups, whose offsets topic is compacted. */
   compaction: 2,
+  /** Named listeners in broker records, which Kafka clients need to find the brokers. */
+  namedListeners: 2,
 } as const;
 
 /** Both bounds are inclusive. */

@@ -12,5 +12,6 @@ export * from "./feature-levels.ts";
 export * from "./groups.ts";
 export * from "./ids.ts";
 export * from "./invariant.ts";
+export * from "./listeners.ts";
 export * from "./offset.ts";
 export * from "./topic-name.ts";

@@ -1128,6 +1128,10 @@ export interface HeartbeatRequestInput {
    * Why the broker should not lead partitions; absent if it is healthy.
    */
   problem?: string | undefined;
+  /**
+   * Repeats those of the registration, which are not stored at feature level 1.
+   */
+  listeners?: readonly NamedListenerInput[] | undefined;
   _problem?: "problem" | undefined;
 }
 
@@ -1139,6 +1143,10 @@ export interface HeartbeatRequest {
    * Why the broker should not lead partitions; absent if it is healthy.
    */
   problem?: string | undefined;
+  /**
+   * Repeats those of the registration, which are not stored at feature level 1.
+   */
+  listeners: readonly NamedListener[];
   _problem?: "problem" | undefined;
 }
 
@@ -1481,7 +1489,7 @@ export interface RegisterBrokerRequestInput {
   brokerId?: number | undefined;
   incarnation?: Uint8Array | undefined;
   /**
-   * host:port of each client listener.
+   * host:port of each gRPC listener.
    */
   addresses?: readonly string[] | undefined;
   /**
@@ -1506,6 +1514,10 @@ export interface RegisterBrokerRequestInput {
    * Absent means level 1 only.
    */
   featureLevels?: FeatureLevelRangeInput | null | undefined;
+  /**
+   * Client listeners of other protocols.
+   */
+  listeners?: readonly NamedListenerInput[] | undefined;
 }
 
 export interface RegisterBrokerRequest {
@@ -1513,7 +1525,7 @@ export interface RegisterBrokerRequest {
   brokerId: number;
   incarnation: Uint8Array;
   /**
-   * host:port of each client listener.
+   * host:port of each gRPC listener.
    */
   addresses: readonly string[];
   /**
@@ -1538,6 +1550,10 @@ export interface RegisterBrokerRequest {
    * Absent means level 1 only.
    */
   featureLevels: FeatureLevelRange | null;
+  /**
+   * Client listeners of other protocols.
+   */
+  listeners: readonly NamedListener[];
 }
 
 export interface RegisterBrokerResponseInput {
@@ -2681,7 +2697,7 @@ export interface BrokerRecordInput {
    */
   epoch?: number | undefined;
   /**
-   * host:port of each client listener.
+   * host:port of each gRPC listener.
    */
   addresses?: readonly string[] | undefined;
   /**
@@ -2705,6 +2721,10 @@ export interface BrokerRecordInput {
    * A draining broker hands over its leaderships so that it can stop.
    */
   draining?: boolean | undefined;
+  /**
+   * Client listeners of other protocols. Empty at feature level 1.
+   */
+  listeners?: readonly NamedListenerInput[] | undefined;
 }
 
 /**
@@ -2721,7 +2741,7 @@ export interface BrokerRecord {
    */
   epoch: number;
   /**
-   * host:port of each client listener.
+   * host:port of each gRPC listener.
    */
   addresses: readonly string[];
   /**
@@ -2745,6 +2765,10 @@ export interface BrokerRecord {
    * A draining broker hands over its leaderships so that it can stop.
    */
   draining: boolean;
+  /**
+   * Client listeners of other protocols. Empty at feature level 1.
+   */
+  listeners: readonly NamedListener[];
 }
 
 /**
@@ -2853,6 +2877,44 @@ export interface MetadataRecord {
   controllers?: ControllersRecord | null | undefined;
   featureLevel?: FeatureLevelRecord | null | undefined;
   kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers"|"featureLevel" | undefined;
+}
+
+/**
+ * Listeners with the same name on different brokers serve the same client network.
+ */
+export interface NamedListenerInput {
+  name?: string | undefined;
+  /**
+   * "kafka". Readers keep values that they do not know.
+   */
+  protocol?: string | undefined;
+  /**
+   * "plaintext".
+   */
+  security?: string | undefined;
+  /**
+   * The advertised host:port.
+   */
+  address?: string | undefined;
+}
+
+/**
+ * Listeners with the same name on different brokers serve the same client network.
+ */
+export interface NamedListener {
+  name: string;
+  /**
+   * "kafka". Readers keep values that they do not know.
+   */
+  protocol: string;
+  /**
+   * "plaintext".
+   */
+  security: string;
+  /**
+   * The advertised host:port.
+   */
+  address: string;
 }
 
 export interface PartitionRecordInput {

@@ -1163,6 +1163,11 @@ export const descriptor: object = {
                 "featureLevels": {
                   "type": "FeatureLevelRange",
                   "id": 11
+                },
+                "listeners": {
+                  "rule": "repeated",
+                  "type": "NamedListener",
+                  "id": 12
                 }
               }
             },
@@ -1213,6 +1218,11 @@ export const descriptor: object = {
                   "options": {
                     "proto3_optional": true
                   }
+                },
+                "listeners": {
+                  "rule": "repeated",
+                  "type": "NamedListener",
+                  "id": 5
                 }
               }
             },
@@ -1869,6 +1879,343 @@ export const descriptor: object = {
             "ReplicaOutOfRange": {
               "fields": {
                 "logStartOffset": {
+                  "type": "int64",
+                  "id": 1
+                }
+              }
+            },
+            "MetadataRecord": {
+              "oneofs": {
+                "kind": {
+                  "oneof": [
+                    "cluster",
+                    "broker",
+                    "topic",
+                    "partition",
+                    "partitionChange",
+                    "removeTopic",
+                    "topicConfig",
+                    "producerIds",
+                    "removedTopic",
+                    "removeBroker",
+                    "brokerEpochs",
+                    "controllers",
+                    "featureLevel"
+                  ]
+                }
+              },
+              "fields": {
+                "cluster": {
+                  "type": "ClusterRecord",
+                  "id": 1
+                },
+                "broker": {
+                  "type": "BrokerRecord",
+                  "id": 2
+                },
+                "topic": {
+                  "type": "TopicRecord",
+                  "id": 3
+                },
+                "partition": {
+                  "type": "PartitionRecord",
+                  "id": 4
+                },
+                "partitionChange": {
+                  "type": "PartitionRecord",
+                  "id": 5
+                },
+                "removeTopic": {
+                  "type": "RemoveTopicRecord",
+                  "id": 6
+                },
+                "topicConfig": {
+                  "type": "TopicConfigRecord",
+                  "id": 7
+                },
+                "producerIds": {
+                  "type": "ProducerIdsRecord",
+                  "id": 8
+                },
+                "removedTopic": {
+                  "type": "RemovedTopicRecord",
+                  "id": 9
+                },
+                "removeBroker": {
+                  "type": "RemoveBrokerRecord",
+                  "id": 10
+                },
+                "brokerEpochs": {
+                  "type": "BrokerEpochsRecord",
+                  "id": 11
+                },
+                "controllers": {
+                  "type": "ControllersRecord",
+                  "id": 12
+                },
+                "featureLevel": {
+                  "type": "FeatureLevelRecord",
+                  "id": 13
+                }
+              }
+            },
+            "ClusterRecord": {
+              "fields": {
+                "clusterId": {
+                  "type": "string",
+                  "id": 1
+                }
+              }
+            },
+            "FeatureLevelRecord": {
+              "fields": {
+                "level": {
+                  "type": "int32",
+                  "id": 1
+                },
+                "quorumId": {
+                  "type": "bytes",
+                  "id": 2
+                }
+              }
+            },
+            "BrokerRecord": {
+              "fields": {
+                "brokerId": {
+                  "type": "int32",
+                  "id": 1
+                },
+                "incarnation": {
+                  "type": "bytes",
+                  "id": 2
+                },
+                "epoch": {
+                  "type": "int64",
+                  "id": 3
+                },
+                "addresses": {
+                  "rule": "repeated",
+                  "type": "string",
+                  "id": 4
+                },
+                "clusterAddress": {
+                  "type": "string",
+                  "id": 5
+                },
+                "rack": {
+                  "type": "string",
+                  "id": 6
+                },
+                "host": {
+                  "type": "string",
+                  "id": 7
+                },
+                "directoryId": {
+                  "type": "bytes",
+                  "id": 8
+                },
+                "fenced": {
+                  "type": "bool",
+                  "id": 9
+                },
+                "draining": {
+                  "type": "bool",
+                  "id": 10
+                },
+                "listeners": {
+                  "rule": "repeated",
+                  "type": "NamedListener",
+                  "id": 11
+                }
+              }
+            },
+            "NamedListener": {
+              "fields": {
+                "name": {
+                  "type": "string",
+                  "id": 1
+                },
+                "protocol": {
+                  "type": "string",
+                  "id": 2
+                },
+                "security": {
+                  "type": "string",
+                  "id": 3
+                },
+                "address": {
+                  "type": "string",
+                  "id": 4
+                }
+              }
+            },
+            "RemoveBrokerRecord": {
+              "fields": {
+                "brokerId": {
+                  "type": "int32",
+                  "id": 1
+                }
+              }
+            },
+            "BrokerEpochsRecord": {
+              "fields": {
+                "lastBrokerEpoch": {
+                  "type": "int64",
+                  "id": 1
+                }
+              }
+            },
+            "ControllersRecord": {
+              "fields": {
+                "controllers": {
+                  "rule": "repeated",
+                  "type": "ControllerPlace",
+                  "id": 1
+                }
+              }
+            },
+            "ControllerPlace": {
+              "fields": {
+                "nodeId": {
+                  "type": "int32",
+                  "id": 1
+                },
+                "address": {
+                  "type": "string",
+                  "id": 2
+                }
+              }
+            },
+            "TopicRecord": {
+              "fields": {
+                "topicId": {
+                  "type": "bytes",
+                  "id": 1
+                },
+                "name": {
+                  "type": "string",
+                  "id": 2
+                },
+                "relaxedUntilEpoch": {
+                  "type": "int64",
+                  "id": 3
+                }
+              }
+            },
+            "PartitionRecord": {
+              "oneofs": {
+                "_leaderId": {
+                  "oneof": [
+                    "leaderId"
+                  ]
+                }
+              },
+              "fields": {
+                "topicId": {
+                  "type": "bytes",
+                  "id": 1
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 2
+                },
+                "replicas": {
+                  "rule": "repeated",
+                  "type": "int32",
+                  "id": 3
+                },
+                "inSyncReplicas": {
+                  "rule": "repeated",
+                  "type": "int32",
+                  "id": 4
+                },
+                "leaderId": {
+                  "type": "int32",
+                  "id": 5,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "leaderEpoch": {
+                  "type": "int32",
+                  "id": 6
+                },
+                "partitionEpoch": {
+                  "type": "int32",
+                  "id": 7
+                },
+                "eligibleReplicas": {
+                  "rule": "repeated",
+                  "type": "int32",
+                  "id": 8
+                },
+                "targetReplicas": {
+                  "rule": "repeated",
+                  "type": "int32",
+                  "id": 9
+                },
+                "addingReplicas": {
+                  "rule": "repeated",
+                  "type": "int32",
+                  "id": 10
+                },
+                "lostReplicas": {
+                  "rule": "repeated",
+                  "type": "int32",
+                  "id": 11
+                }
+              }
+            },
+            "RemoveTopicRecord": {
+              "fields": {
+                "topicId": {
+                  "type": "bytes",
+                  "id": 1
+                }
+              }
+            },
+            "RemovedTopicRecord": {
+              "fields": {
+                "topicId": {
+                  "type": "bytes",
+                  "id": 1
+                },
+                "holders": {
+                  "rule": "repeated",
+                  "type": "int32",
+                  "id": 2
+                }
+              }
+            },
+            "TopicConfigRecord": {
+              "oneofs": {
+                "_value": {
+                  "oneof": [
+                    "value"
+                  ]
+                }
+              },
+              "fields": {
+                "topicId": {
+                  "type": "bytes",
+                  "id": 1
+                },
+                "key": {
+                  "type": "string",
+                  "id": 2
+                },
+                "value": {
+                  "type": "string",
+                  "id": 3,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                }
+              }
+            },
+            "ProducerIdsRecord": {
+              "fields": {
+                "nextProducerId": {
                   "type": "int64",
                   "id": 1
                 }
@@ -2734,318 +3081,6 @@ export const descriptor: object = {
             },
             "DeleteGroupResponse": {
               "fields": {}
-            },
-            "MetadataRecord": {
-              "oneofs": {
-                "kind": {
-                  "oneof": [
-                    "cluster",
-                    "broker",
-                    "topic",
-                    "partition",
-                    "partitionChange",
-                    "removeTopic",
-                    "topicConfig",
-                    "producerIds",
-                    "removedTopic",
-                    "removeBroker",
-                    "brokerEpochs",
-                    "controllers",
-                    "featureLevel"
-                  ]
-                }
-              },
-              "fields": {
-                "cluster": {
-                  "type": "ClusterRecord",
-                  "id": 1
-                },
-                "broker": {
-                  "type": "BrokerRecord",
-                  "id": 2
-                },
-                "topic": {
-                  "type": "TopicRecord",
-                  "id": 3
-                },
-                "partition": {
-                  "type": "PartitionRecord",
-                  "id": 4
-                },
-                "partitionChange": {
-                  "type": "PartitionRecord",
-                  "id": 5
-                },
-                "removeTopic": {
-                  "type": "RemoveTopicRecord",
-                  "id": 6
-                },
-                "topicConfig": {
-                  "type": "TopicConfigRecord",
-                  "id": 7
-                },
-                "producerIds": {
-                  "type": "ProducerIdsRecord",
-                  "id": 8
-                },
-                "removedTopic": {
-                  "type": "RemovedTopicRecord",
-                  "id": 9
-                },
-                "removeBroker": {
-                  "type": "RemoveBrokerRecord",
-                  "id": 10
-                },
-                "brokerEpochs": {
-                  "type": "BrokerEpochsRecord",
-                  "id": 11
-                },
-                "controllers": {
-                  "type": "ControllersRecord",
-                  "id": 12
-                },
-                "featureLevel": {
-                  "type": "FeatureLevelRecord",
-                  "id": 13
-                }
-              }
-            },
-            "ClusterRecord": {
-              "fields": {
-                "clusterId": {
-                  "type": "string",
-                  "id": 1
-                }
-              }
-            },
-            "FeatureLevelRecord": {
-              "fields": {
-                "level": {
-                  "type": "int32",
-                  "id": 1
-                },
-                "quorumId": {
-                  "type": "bytes",
-                  "id": 2
-                }
-              }
-            },
-            "BrokerRecord": {
-              "fields": {
-                "brokerId": {
-                  "type": "int32",
-                  "id": 1
-                },
-                "incarnation": {
-                  "type": "bytes",
-                  "id": 2
-                },
-                "epoch": {
-                  "type": "int64",
-                  "id": 3
-                },
-                "addresses": {
-                  "rule": "repeated",
-                  "type": "string",
-                  "id": 4
-                },
-                "clusterAddress": {
-                  "type": "string",
-                  "id": 5
-                },
-                "rack": {
-                  "type": "string",
-                  "id": 6
-                },
-                "host": {
-                  "type": "string",
-                  "id": 7
-                },
-                "directoryId": {
-                  "type": "bytes",
-                  "id": 8
-                },
-                "fenced": {
-                  "type": "bool",
-                  "id": 9
-                },
-                "draining": {
-                  "type": "bool",
-                  "id": 10
-                }
-              }
-            },
-            "RemoveBrokerRecord": {
-              "fields": {
-                "brokerId": {
-                  "type": "int32",
-                  "id": 1
-                }
-              }
-            },
-            "BrokerEpochsRecord": {
-              "fields": {
-                "lastBrokerEpoch": {
-                  "type": "int64",
-                  "id": 1
-                }
-              }
-            },
-            "ControllersRecord": {
-              "fields": {
-                "controllers": {
-                  "rule": "repeated",
-                  "type": "ControllerPlace",
-                  "id": 1
-                }
-              }
-            },
-            "ControllerPlace": {
-              "fields": {
-                "nodeId": {
-                  "type": "int32",
-                  "id": 1
-                },
-                "address": {
-                  "type": "string",
-                  "id": 2
-                }
-              }
-            },
-            "TopicRecord": {
-              "fields": {
-                "topicId": {
-                  "type": "bytes",
-                  "id": 1
-                },
-                "name": {
-                  "type": "string",
-                  "id": 2
-                },
-                "relaxedUntilEpoch": {
-                  "type": "int64",
-                  "id": 3
-                }
-              }
-            },
-            "PartitionRecord": {
-              "oneofs": {
-                "_leaderId": {
-                  "oneof": [
-                    "leaderId"
-                  ]
-                }
-              },
-              "fields": {
-                "topicId": {
-                  "type": "bytes",
-                  "id": 1
-                },
-                "partition": {
-                  "type": "int32",
-                  "id": 2
-                },
-                "replicas": {
-                  "rule": "repeated",
-                  "type": "int32",
-                  "id": 3
-                },
-                "inSyncReplicas": {
-                  "rule": "repeated",
-                  "type": "int32",
-                  "id": 4
-                },
-                "leaderId": {
-                  "type": "int32",
-                  "id": 5,
-                  "options": {
-                    "proto3_optional": true
-                  }
-                },
-                "leaderEpoch": {
-                  "type": "int32",
-                  "id": 6
-                },
-                "partitionEpoch": {
-                  "type": "int32",
-                  "id": 7
-                },
-                "eligibleReplicas": {
-                  "rule": "repeated",
-                  "type": "int32",
-                  "id": 8
-                },
-                "targetReplicas": {
-                  "rule": "repeated",
-                  "type": "int32",
-                  "id": 9
-                },
-                "addingReplicas": {
-                  "rule": "repeated",
-                  "type": "int32",
-                  "id": 10
-                },
-                "lostReplicas": {
-                  "rule": "repeated",
-                  "type": "int32",
-                  "id": 11
-                }
-              }
-            },
-            "RemoveTopicRecord": {
-              "fields": {
-                "topicId": {
-                  "type": "bytes",
-                  "id": 1
-                }
-              }
-            },
-            "RemovedTopicRecord": {
-              "fields": {
-                "topicId": {
-                  "type": "bytes",
-                  "id": 1
-                },
-                "holders": {
-                  "rule": "repeated",
-                  "type": "int32",
-                  "id": 2
-                }
-              }
-            },
-            "TopicConfigRecord": {
-              "oneofs": {
-                "_value": {
-                  "oneof": [
-                    "value"
-                  ]
-                }
-              },
-              "fields": {
-                "topicId": {
-                  "type": "bytes",
-                  "id": 1
-                },
-                "key": {
-                  "type": "string",
-                  "id": 2
-                },
-                "value": {
-                  "type": "string",
-                  "id": 3,
-                  "options": {
-                    "proto3_optional": true
-                  }
-                }
-              }
-            },
-            "ProducerIdsRecord": {
-              "fields": {
-                "nextProducerId": {
-                  "type": "int64",
-                  "id": 1
-                }
-              }
             }
           }
         }

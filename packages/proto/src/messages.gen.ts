@@ -6940,6 +6940,7 @@ v1.RegisterBrokerRequest = (function() {
 function RegisterBrokerRequest(p) {
 this.addresses = [];
 this.lostPartitions = [];
+this.listeners = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -6956,6 +6957,7 @@ RegisterBrokerRequest.prototype.directoryId = $util.newBuffer([]);
 RegisterBrokerRequest.prototype.startedClean = false;
 RegisterBrokerRequest.prototype.lostPartitions = $util.emptyArray;
 RegisterBrokerRequest.prototype.featureLevels = null;
+RegisterBrokerRequest.prototype.listeners = $util.emptyArray;
 RegisterBrokerRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -6989,6 +6991,10 @@ $root.varve.v1.LostPartition.encode(m.lostPartitions[i], w.uint32(82).fork(), q 
 }
 if (m.featureLevels != null && Object.hasOwnProperty.call(m, "featureLevels"))
 $root.varve.v1.FeatureLevelRange.encode(m.featureLevels, w.uint32(90).fork(), q + 1).ldelim();
+if (m.listeners != null && m.listeners.length) {
+for (var i = 0; i < m.listeners.length; ++i)
+$root.varve.v1.NamedListener.encode(m.listeners[i], w.uint32(98).fork(), q + 1).ldelim();
+}
 return w;
 };
 RegisterBrokerRequest.decode = function decode(r, l, e, n) {
@@ -7050,6 +7056,12 @@ break;
 }
 case 11: {
 m.featureLevels = $root.varve.v1.FeatureLevelRange.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 12: {
+if (!(m.listeners && m.listeners.length))
+m.listeners = [];
+m.listeners.push($root.varve.v1.NamedListener.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
 default:
@@ -7122,6 +7134,16 @@ if (!$util.isObject(d.featureLevels))
 throw TypeError(".varve.v1.RegisterBrokerRequest.featureLevels: object expected");
 m.featureLevels = $root.varve.v1.FeatureLevelRange.fromObject(d.featureLevels, n + 1);
 }
+if (d.listeners) {
+if (!Array.isArray(d.listeners))
+throw TypeError(".varve.v1.RegisterBrokerRequest.listeners: array expected");
+m.listeners = [];
+for (var i = 0; i < d.listeners.length; ++i) {
+if (!$util.isObject(d.listeners[i]))
+throw TypeError(".varve.v1.RegisterBrokerRequest.listeners: object expected");
+m.listeners[i] = $root.varve.v1.NamedListener.fromObject(d.listeners[i], n + 1);
+}
+}
 return m;
 };
 RegisterBrokerRequest.toObject = function toObject(m, o, q) {
@@ -7135,6 +7157,7 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.addresses = [];
 d.lostPartitions = [];
+d.listeners = [];
 }
 if (o.defaults) {
 d.clusterId = "";
@@ -7197,6 +7220,12 @@ d.lostPartitions[j] = $root.varve.v1.LostPartition.toObject(m.lostPartitions[j],
 }
 if (m.featureLevels != null && Object.hasOwnProperty.call(m, "featureLevels")) {
 d.featureLevels = $root.varve.v1.FeatureLevelRange.toObject(m.featureLevels, o, q + 1);
+}
+if (m.listeners && m.listeners.length) {
+d.listeners = [];
+for (var j = 0; j < m.listeners.length; ++j) {
+d.listeners[j] = $root.varve.v1.NamedListener.toObject(m.listeners[j], o, q + 1);
+}
 }
 return d;
 };
@@ -7404,6 +7433,7 @@ return RegisterBrokerResponse;
 })();
 v1.HeartbeatRequest = (function() {
 function HeartbeatRequest(p) {
+this.listeners = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -7413,6 +7443,7 @@ HeartbeatRequest.prototype.brokerId = 0;
 HeartbeatRequest.prototype.brokerEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 HeartbeatRequest.prototype.draining = false;
 HeartbeatRequest.prototype.problem = null;
+HeartbeatRequest.prototype.listeners = $util.emptyArray;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(HeartbeatRequest.prototype, "_problem", {
@@ -7434,6 +7465,10 @@ if (m.draining != null && Object.hasOwnProperty.call(m, "draining"))
 w.uint32(24).bool(m.draining);
 if (m.problem != null && Object.hasOwnProperty.call(m, "problem"))
 w.uint32(34).string(m.problem);
+if (m.listeners != null && m.listeners.length) {
+for (var i = 0; i < m.listeners.length; ++i)
+$root.varve.v1.NamedListener.encode(m.listeners[i], w.uint32(42).fork(), q + 1).ldelim();
+}
 return w;
 };
 HeartbeatRequest.decode = function decode(r, l, e, n) {
@@ -7463,6 +7498,12 @@ break;
 }
 case 4: {
 m.problem = r.string();
+break;
+}
+case 5: {
+if (!(m.listeners && m.listeners.length))
+m.listeners = [];
+m.listeners.push($root.varve.v1.NamedListener.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
 default:
@@ -7501,6 +7542,16 @@ m.draining = Boolean(d.draining);
 if (d.problem != null) {
 m.problem = String(d.problem);
 }
+if (d.listeners) {
+if (!Array.isArray(d.listeners))
+throw TypeError(".varve.v1.HeartbeatRequest.listeners: array expected");
+m.listeners = [];
+for (var i = 0; i < d.listeners.length; ++i) {
+if (!$util.isObject(d.listeners[i]))
+throw TypeError(".varve.v1.HeartbeatRequest.listeners: object expected");
+m.listeners[i] = $root.varve.v1.NamedListener.fromObject(d.listeners[i], n + 1);
+}
+}
 return m;
 };
 HeartbeatRequest.toObject = function toObject(m, o, q) {
@@ -7511,6 +7562,9 @@ q = 0;
 if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
 var d = {};
+if (o.arrays || o.defaults) {
+d.listeners = [];
+}
 if (o.defaults) {
 d.brokerId = 0;
 if ($util.Long) {
@@ -7538,6 +7592,12 @@ if (m.problem != null && Object.hasOwnProperty.call(m, "problem")) {
 d.problem = m.problem;
 if (o.oneofs)
 d._problem = "problem";
+}
+if (m.listeners && m.listeners.length) {
+d.listeners = [];
+for (var j = 0; j < m.listeners.length; ++j) {
+d.listeners[j] = $root.varve.v1.NamedListener.toObject(m.listeners[j], o, q + 1);
+}
 }
 return d;
 };
@@ -12265,6 +12325,2160 @@ return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ReplicaOutOfRange;
 })();
+v1.MetadataRecord = (function() {
+function MetadataRecord(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+MetadataRecord.prototype.cluster = null;
+MetadataRecord.prototype.broker = null;
+MetadataRecord.prototype.topic = null;
+MetadataRecord.prototype.partition = null;
+MetadataRecord.prototype.partitionChange = null;
+MetadataRecord.prototype.removeTopic = null;
+MetadataRecord.prototype.topicConfig = null;
+MetadataRecord.prototype.producerIds = null;
+MetadataRecord.prototype.removedTopic = null;
+MetadataRecord.prototype.removeBroker = null;
+MetadataRecord.prototype.brokerEpochs = null;
+MetadataRecord.prototype.controllers = null;
+MetadataRecord.prototype.featureLevel = null;
+var $oneOfFields;
+Object.defineProperty(MetadataRecord.prototype, "kind", {
+get: $util.oneOfGetter($oneOfFields = ["cluster", "broker", "topic", "partition", "partitionChange", "removeTopic", "topicConfig", "producerIds", "removedTopic", "removeBroker", "brokerEpochs", "controllers", "featureLevel"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+MetadataRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.cluster != null && Object.hasOwnProperty.call(m, "cluster"))
+$root.varve.v1.ClusterRecord.encode(m.cluster, w.uint32(10).fork(), q + 1).ldelim();
+if (m.broker != null && Object.hasOwnProperty.call(m, "broker"))
+$root.varve.v1.BrokerRecord.encode(m.broker, w.uint32(18).fork(), q + 1).ldelim();
+if (m.topic != null && Object.hasOwnProperty.call(m, "topic"))
+$root.varve.v1.TopicRecord.encode(m.topic, w.uint32(26).fork(), q + 1).ldelim();
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+$root.varve.v1.PartitionRecord.encode(m.partition, w.uint32(34).fork(), q + 1).ldelim();
+if (m.partitionChange != null && Object.hasOwnProperty.call(m, "partitionChange"))
+$root.varve.v1.PartitionRecord.encode(m.partitionChange, w.uint32(42).fork(), q + 1).ldelim();
+if (m.removeTopic != null && Object.hasOwnProperty.call(m, "removeTopic"))
+$root.varve.v1.RemoveTopicRecord.encode(m.removeTopic, w.uint32(50).fork(), q + 1).ldelim();
+if (m.topicConfig != null && Object.hasOwnProperty.call(m, "topicConfig"))
+$root.varve.v1.TopicConfigRecord.encode(m.topicConfig, w.uint32(58).fork(), q + 1).ldelim();
+if (m.producerIds != null && Object.hasOwnProperty.call(m, "producerIds"))
+$root.varve.v1.ProducerIdsRecord.encode(m.producerIds, w.uint32(66).fork(), q + 1).ldelim();
+if (m.removedTopic != null && Object.hasOwnProperty.call(m, "removedTopic"))
+$root.varve.v1.RemovedTopicRecord.encode(m.removedTopic, w.uint32(74).fork(), q + 1).ldelim();
+if (m.removeBroker != null && Object.hasOwnProperty.call(m, "removeBroker"))
+$root.varve.v1.RemoveBrokerRecord.encode(m.removeBroker, w.uint32(82).fork(), q + 1).ldelim();
+if (m.brokerEpochs != null && Object.hasOwnProperty.call(m, "brokerEpochs"))
+$root.varve.v1.BrokerEpochsRecord.encode(m.brokerEpochs, w.uint32(90).fork(), q + 1).ldelim();
+if (m.controllers != null && Object.hasOwnProperty.call(m, "controllers"))
+$root.varve.v1.ControllersRecord.encode(m.controllers, w.uint32(98).fork(), q + 1).ldelim();
+if (m.featureLevel != null && Object.hasOwnProperty.call(m, "featureLevel"))
+$root.varve.v1.FeatureLevelRecord.encode(m.featureLevel, w.uint32(106).fork(), q + 1).ldelim();
+return w;
+};
+MetadataRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MetadataRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.cluster = $root.varve.v1.ClusterRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.broker = $root.varve.v1.BrokerRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 3: {
+m.topic = $root.varve.v1.TopicRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 4: {
+m.partition = $root.varve.v1.PartitionRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 5: {
+m.partitionChange = $root.varve.v1.PartitionRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 6: {
+m.removeTopic = $root.varve.v1.RemoveTopicRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 7: {
+m.topicConfig = $root.varve.v1.TopicConfigRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 8: {
+m.producerIds = $root.varve.v1.ProducerIdsRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 9: {
+m.removedTopic = $root.varve.v1.RemovedTopicRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 10: {
+m.removeBroker = $root.varve.v1.RemoveBrokerRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 11: {
+m.brokerEpochs = $root.varve.v1.BrokerEpochsRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 12: {
+m.controllers = $root.varve.v1.ControllersRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 13: {
+m.featureLevel = $root.varve.v1.FeatureLevelRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+MetadataRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.MetadataRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.MetadataRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.MetadataRecord();
+if (d.cluster != null) {
+if (!$util.isObject(d.cluster))
+throw TypeError(".varve.v1.MetadataRecord.cluster: object expected");
+m.cluster = $root.varve.v1.ClusterRecord.fromObject(d.cluster, n + 1);
+}
+if (d.broker != null) {
+if (!$util.isObject(d.broker))
+throw TypeError(".varve.v1.MetadataRecord.broker: object expected");
+m.broker = $root.varve.v1.BrokerRecord.fromObject(d.broker, n + 1);
+}
+if (d.topic != null) {
+if (!$util.isObject(d.topic))
+throw TypeError(".varve.v1.MetadataRecord.topic: object expected");
+m.topic = $root.varve.v1.TopicRecord.fromObject(d.topic, n + 1);
+}
+if (d.partition != null) {
+if (!$util.isObject(d.partition))
+throw TypeError(".varve.v1.MetadataRecord.partition: object expected");
+m.partition = $root.varve.v1.PartitionRecord.fromObject(d.partition, n + 1);
+}
+if (d.partitionChange != null) {
+if (!$util.isObject(d.partitionChange))
+throw TypeError(".varve.v1.MetadataRecord.partitionChange: object expected");
+m.partitionChange = $root.varve.v1.PartitionRecord.fromObject(d.partitionChange, n + 1);
+}
+if (d.removeTopic != null) {
+if (!$util.isObject(d.removeTopic))
+throw TypeError(".varve.v1.MetadataRecord.removeTopic: object expected");
+m.removeTopic = $root.varve.v1.RemoveTopicRecord.fromObject(d.removeTopic, n + 1);
+}
+if (d.topicConfig != null) {
+if (!$util.isObject(d.topicConfig))
+throw TypeError(".varve.v1.MetadataRecord.topicConfig: object expected");
+m.topicConfig = $root.varve.v1.TopicConfigRecord.fromObject(d.topicConfig, n + 1);
+}
+if (d.producerIds != null) {
+if (!$util.isObject(d.producerIds))
+throw TypeError(".varve.v1.MetadataRecord.producerIds: object expected");
+m.producerIds = $root.varve.v1.ProducerIdsRecord.fromObject(d.producerIds, n + 1);
+}
+if (d.removedTopic != null) {
+if (!$util.isObject(d.removedTopic))
+throw TypeError(".varve.v1.MetadataRecord.removedTopic: object expected");
+m.removedTopic = $root.varve.v1.RemovedTopicRecord.fromObject(d.removedTopic, n + 1);
+}
+if (d.removeBroker != null) {
+if (!$util.isObject(d.removeBroker))
+throw TypeError(".varve.v1.MetadataRecord.removeBroker: object expected");
+m.removeBroker = $root.varve.v1.RemoveBrokerRecord.fromObject(d.removeBroker, n + 1);
+}
+if (d.brokerEpochs != null) {
+if (!$util.isObject(d.brokerEpochs))
+throw TypeError(".varve.v1.MetadataRecord.brokerEpochs: object expected");
+m.brokerEpochs = $root.varve.v1.BrokerEpochsRecord.fromObject(d.brokerEpochs, n + 1);
+}
+if (d.controllers != null) {
+if (!$util.isObject(d.controllers))
+throw TypeError(".varve.v1.MetadataRecord.controllers: object expected");
+m.controllers = $root.varve.v1.ControllersRecord.fromObject(d.controllers, n + 1);
+}
+if (d.featureLevel != null) {
+if (!$util.isObject(d.featureLevel))
+throw TypeError(".varve.v1.MetadataRecord.featureLevel: object expected");
+m.featureLevel = $root.varve.v1.FeatureLevelRecord.fromObject(d.featureLevel, n + 1);
+}
+return m;
+};
+MetadataRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (m.cluster != null && Object.hasOwnProperty.call(m, "cluster")) {
+d.cluster = $root.varve.v1.ClusterRecord.toObject(m.cluster, o, q + 1);
+if (o.oneofs)
+d.kind = "cluster";
+}
+if (m.broker != null && Object.hasOwnProperty.call(m, "broker")) {
+d.broker = $root.varve.v1.BrokerRecord.toObject(m.broker, o, q + 1);
+if (o.oneofs)
+d.kind = "broker";
+}
+if (m.topic != null && Object.hasOwnProperty.call(m, "topic")) {
+d.topic = $root.varve.v1.TopicRecord.toObject(m.topic, o, q + 1);
+if (o.oneofs)
+d.kind = "topic";
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = $root.varve.v1.PartitionRecord.toObject(m.partition, o, q + 1);
+if (o.oneofs)
+d.kind = "partition";
+}
+if (m.partitionChange != null && Object.hasOwnProperty.call(m, "partitionChange")) {
+d.partitionChange = $root.varve.v1.PartitionRecord.toObject(m.partitionChange, o, q + 1);
+if (o.oneofs)
+d.kind = "partitionChange";
+}
+if (m.removeTopic != null && Object.hasOwnProperty.call(m, "removeTopic")) {
+d.removeTopic = $root.varve.v1.RemoveTopicRecord.toObject(m.removeTopic, o, q + 1);
+if (o.oneofs)
+d.kind = "removeTopic";
+}
+if (m.topicConfig != null && Object.hasOwnProperty.call(m, "topicConfig")) {
+d.topicConfig = $root.varve.v1.TopicConfigRecord.toObject(m.topicConfig, o, q + 1);
+if (o.oneofs)
+d.kind = "topicConfig";
+}
+if (m.producerIds != null && Object.hasOwnProperty.call(m, "producerIds")) {
+d.producerIds = $root.varve.v1.ProducerIdsRecord.toObject(m.producerIds, o, q + 1);
+if (o.oneofs)
+d.kind = "producerIds";
+}
+if (m.removedTopic != null && Object.hasOwnProperty.call(m, "removedTopic")) {
+d.removedTopic = $root.varve.v1.RemovedTopicRecord.toObject(m.removedTopic, o, q + 1);
+if (o.oneofs)
+d.kind = "removedTopic";
+}
+if (m.removeBroker != null && Object.hasOwnProperty.call(m, "removeBroker")) {
+d.removeBroker = $root.varve.v1.RemoveBrokerRecord.toObject(m.removeBroker, o, q + 1);
+if (o.oneofs)
+d.kind = "removeBroker";
+}
+if (m.brokerEpochs != null && Object.hasOwnProperty.call(m, "brokerEpochs")) {
+d.brokerEpochs = $root.varve.v1.BrokerEpochsRecord.toObject(m.brokerEpochs, o, q + 1);
+if (o.oneofs)
+d.kind = "brokerEpochs";
+}
+if (m.controllers != null && Object.hasOwnProperty.call(m, "controllers")) {
+d.controllers = $root.varve.v1.ControllersRecord.toObject(m.controllers, o, q + 1);
+if (o.oneofs)
+d.kind = "controllers";
+}
+if (m.featureLevel != null && Object.hasOwnProperty.call(m, "featureLevel")) {
+d.featureLevel = $root.varve.v1.FeatureLevelRecord.toObject(m.featureLevel, o, q + 1);
+if (o.oneofs)
+d.kind = "featureLevel";
+}
+return d;
+};
+MetadataRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return MetadataRecord;
+})();
+v1.ClusterRecord = (function() {
+function ClusterRecord(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ClusterRecord.prototype.clusterId = "";
+ClusterRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.clusterId != null && Object.hasOwnProperty.call(m, "clusterId"))
+w.uint32(10).string(m.clusterId);
+return w;
+};
+ClusterRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ClusterRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.clusterId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ClusterRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ClusterRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ClusterRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ClusterRecord();
+if (d.clusterId != null) {
+m.clusterId = String(d.clusterId);
+}
+return m;
+};
+ClusterRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.clusterId = "";
+}
+if (m.clusterId != null && Object.hasOwnProperty.call(m, "clusterId")) {
+d.clusterId = m.clusterId;
+}
+return d;
+};
+ClusterRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ClusterRecord;
+})();
+v1.FeatureLevelRecord = (function() {
+function FeatureLevelRecord(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+FeatureLevelRecord.prototype.level = 0;
+FeatureLevelRecord.prototype.quorumId = $util.newBuffer([]);
+FeatureLevelRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.level != null && Object.hasOwnProperty.call(m, "level"))
+w.uint32(8).int32(m.level);
+if (m.quorumId != null && Object.hasOwnProperty.call(m, "quorumId"))
+w.uint32(18).bytes(m.quorumId);
+return w;
+};
+FeatureLevelRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FeatureLevelRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.level = r.int32();
+break;
+}
+case 2: {
+m.quorumId = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+FeatureLevelRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.FeatureLevelRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.FeatureLevelRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.FeatureLevelRecord();
+if (d.level != null) {
+m.level = d.level | 0;
+}
+if (d.quorumId != null) {
+if (typeof d.quorumId === "string")
+$util.base64.decode(d.quorumId, m.quorumId = $util.newBuffer($util.base64.length(d.quorumId)), 0);
+else if (d.quorumId.length >= 0)
+m.quorumId = d.quorumId;
+}
+return m;
+};
+FeatureLevelRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.level = 0;
+if (o.bytes === String)
+d.quorumId = "";
+else {
+d.quorumId = [];
+if (o.bytes !== Array)
+d.quorumId = $util.newBuffer(d.quorumId);
+}
+}
+if (m.level != null && Object.hasOwnProperty.call(m, "level")) {
+d.level = m.level;
+}
+if (m.quorumId != null && Object.hasOwnProperty.call(m, "quorumId")) {
+d.quorumId = o.bytes === String ? $util.base64.encode(m.quorumId, 0, m.quorumId.length) : o.bytes === Array ? Array.prototype.slice.call(m.quorumId) : m.quorumId;
+}
+return d;
+};
+FeatureLevelRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return FeatureLevelRecord;
+})();
+v1.BrokerRecord = (function() {
+function BrokerRecord(p) {
+this.addresses = [];
+this.listeners = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+BrokerRecord.prototype.brokerId = 0;
+BrokerRecord.prototype.incarnation = $util.newBuffer([]);
+BrokerRecord.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+BrokerRecord.prototype.addresses = $util.emptyArray;
+BrokerRecord.prototype.clusterAddress = "";
+BrokerRecord.prototype.rack = "";
+BrokerRecord.prototype.host = "";
+BrokerRecord.prototype.directoryId = $util.newBuffer([]);
+BrokerRecord.prototype.fenced = false;
+BrokerRecord.prototype.draining = false;
+BrokerRecord.prototype.listeners = $util.emptyArray;
+BrokerRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
+w.uint32(8).int32(m.brokerId);
+if (m.incarnation != null && Object.hasOwnProperty.call(m, "incarnation"))
+w.uint32(18).bytes(m.incarnation);
+if (m.epoch != null && Object.hasOwnProperty.call(m, "epoch"))
+w.uint32(24).int64(m.epoch);
+if (m.addresses != null && m.addresses.length) {
+for (var i = 0; i < m.addresses.length; ++i)
+w.uint32(34).string(m.addresses[i]);
+}
+if (m.clusterAddress != null && Object.hasOwnProperty.call(m, "clusterAddress"))
+w.uint32(42).string(m.clusterAddress);
+if (m.rack != null && Object.hasOwnProperty.call(m, "rack"))
+w.uint32(50).string(m.rack);
+if (m.host != null && Object.hasOwnProperty.call(m, "host"))
+w.uint32(58).string(m.host);
+if (m.directoryId != null && Object.hasOwnProperty.call(m, "directoryId"))
+w.uint32(66).bytes(m.directoryId);
+if (m.fenced != null && Object.hasOwnProperty.call(m, "fenced"))
+w.uint32(72).bool(m.fenced);
+if (m.draining != null && Object.hasOwnProperty.call(m, "draining"))
+w.uint32(80).bool(m.draining);
+if (m.listeners != null && m.listeners.length) {
+for (var i = 0; i < m.listeners.length; ++i)
+$root.varve.v1.NamedListener.encode(m.listeners[i], w.uint32(90).fork(), q + 1).ldelim();
+}
+return w;
+};
+BrokerRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.brokerId = r.int32();
+break;
+}
+case 2: {
+m.incarnation = r.bytes();
+break;
+}
+case 3: {
+m.epoch = r.int64();
+break;
+}
+case 4: {
+if (!(m.addresses && m.addresses.length))
+m.addresses = [];
+m.addresses.push(r.string());
+break;
+}
+case 5: {
+m.clusterAddress = r.string();
+break;
+}
+case 6: {
+m.rack = r.string();
+break;
+}
+case 7: {
+m.host = r.string();
+break;
+}
+case 8: {
+m.directoryId = r.bytes();
+break;
+}
+case 9: {
+m.fenced = r.bool();
+break;
+}
+case 10: {
+m.draining = r.bool();
+break;
+}
+case 11: {
+if (!(m.listeners && m.listeners.length))
+m.listeners = [];
+m.listeners.push($root.varve.v1.NamedListener.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+BrokerRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.BrokerRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.BrokerRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.BrokerRecord();
+if (d.brokerId != null) {
+m.brokerId = d.brokerId | 0;
+}
+if (d.incarnation != null) {
+if (typeof d.incarnation === "string")
+$util.base64.decode(d.incarnation, m.incarnation = $util.newBuffer($util.base64.length(d.incarnation)), 0);
+else if (d.incarnation.length >= 0)
+m.incarnation = d.incarnation;
+}
+if (d.epoch != null) {
+if ($util.Long)
+m.epoch = $util.Long.fromValue(d.epoch, false);
+else if (typeof d.epoch === "string")
+m.epoch = parseInt(d.epoch, 10);
+else if (typeof d.epoch === "number")
+m.epoch = d.epoch;
+else if (typeof d.epoch === "object")
+m.epoch = new $util.LongBits(d.epoch.low >>> 0, d.epoch.high >>> 0).toNumber();
+}
+if (d.addresses) {
+if (!Array.isArray(d.addresses))
+throw TypeError(".varve.v1.BrokerRecord.addresses: array expected");
+m.addresses = [];
+for (var i = 0; i < d.addresses.length; ++i) {
+m.addresses[i] = String(d.addresses[i]);
+}
+}
+if (d.clusterAddress != null) {
+m.clusterAddress = String(d.clusterAddress);
+}
+if (d.rack != null) {
+m.rack = String(d.rack);
+}
+if (d.host != null) {
+m.host = String(d.host);
+}
+if (d.directoryId != null) {
+if (typeof d.directoryId === "string")
+$util.base64.decode(d.directoryId, m.directoryId = $util.newBuffer($util.base64.length(d.directoryId)), 0);
+else if (d.directoryId.length >= 0)
+m.directoryId = d.directoryId;
+}
+if (d.fenced != null) {
+m.fenced = Boolean(d.fenced);
+}
+if (d.draining != null) {
+m.draining = Boolean(d.draining);
+}
+if (d.listeners) {
+if (!Array.isArray(d.listeners))
+throw TypeError(".varve.v1.BrokerRecord.listeners: array expected");
+m.listeners = [];
+for (var i = 0; i < d.listeners.length; ++i) {
+if (!$util.isObject(d.listeners[i]))
+throw TypeError(".varve.v1.BrokerRecord.listeners: object expected");
+m.listeners[i] = $root.varve.v1.NamedListener.fromObject(d.listeners[i], n + 1);
+}
+}
+return m;
+};
+BrokerRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.addresses = [];
+d.listeners = [];
+}
+if (o.defaults) {
+d.brokerId = 0;
+if (o.bytes === String)
+d.incarnation = "";
+else {
+d.incarnation = [];
+if (o.bytes !== Array)
+d.incarnation = $util.newBuffer(d.incarnation);
+}
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.epoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.epoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.clusterAddress = "";
+d.rack = "";
+d.host = "";
+if (o.bytes === String)
+d.directoryId = "";
+else {
+d.directoryId = [];
+if (o.bytes !== Array)
+d.directoryId = $util.newBuffer(d.directoryId);
+}
+d.fenced = false;
+d.draining = false;
+}
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
+d.brokerId = m.brokerId;
+}
+if (m.incarnation != null && Object.hasOwnProperty.call(m, "incarnation")) {
+d.incarnation = o.bytes === String ? $util.base64.encode(m.incarnation, 0, m.incarnation.length) : o.bytes === Array ? Array.prototype.slice.call(m.incarnation) : m.incarnation;
+}
+if (m.epoch != null && Object.hasOwnProperty.call(m, "epoch")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.epoch = typeof m.epoch === "number" ? BigInt(m.epoch) : $util.Long.fromBits(m.epoch.low >>> 0, m.epoch.high >>> 0, false).toBigInt();
+else if (typeof m.epoch === "number")
+d.epoch = o.longs === String ? String(m.epoch) : m.epoch;
+else
+d.epoch = o.longs === String ? $util.Long.prototype.toString.call(m.epoch) : o.longs === Number ? new $util.LongBits(m.epoch.low >>> 0, m.epoch.high >>> 0).toNumber() : m.epoch;
+}
+if (m.addresses && m.addresses.length) {
+d.addresses = [];
+for (var j = 0; j < m.addresses.length; ++j) {
+d.addresses[j] = m.addresses[j];
+}
+}
+if (m.clusterAddress != null && Object.hasOwnProperty.call(m, "clusterAddress")) {
+d.clusterAddress = m.clusterAddress;
+}
+if (m.rack != null && Object.hasOwnProperty.call(m, "rack")) {
+d.rack = m.rack;
+}
+if (m.host != null && Object.hasOwnProperty.call(m, "host")) {
+d.host = m.host;
+}
+if (m.directoryId != null && Object.hasOwnProperty.call(m, "directoryId")) {
+d.directoryId = o.bytes === String ? $util.base64.encode(m.directoryId, 0, m.directoryId.length) : o.bytes === Array ? Array.prototype.slice.call(m.directoryId) : m.directoryId;
+}
+if (m.fenced != null && Object.hasOwnProperty.call(m, "fenced")) {
+d.fenced = m.fenced;
+}
+if (m.draining != null && Object.hasOwnProperty.call(m, "draining")) {
+d.draining = m.draining;
+}
+if (m.listeners && m.listeners.length) {
+d.listeners = [];
+for (var j = 0; j < m.listeners.length; ++j) {
+d.listeners[j] = $root.varve.v1.NamedListener.toObject(m.listeners[j], o, q + 1);
+}
+}
+return d;
+};
+BrokerRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return BrokerRecord;
+})();
+v1.NamedListener = (function() {
+function NamedListener(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+NamedListener.prototype.name = "";
+NamedListener.prototype.protocol = "";
+NamedListener.prototype.security = "";
+NamedListener.prototype.address = "";
+NamedListener.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.protocol != null && Object.hasOwnProperty.call(m, "protocol"))
+w.uint32(18).string(m.protocol);
+if (m.security != null && Object.hasOwnProperty.call(m, "security"))
+w.uint32(26).string(m.security);
+if (m.address != null && Object.hasOwnProperty.call(m, "address"))
+w.uint32(34).string(m.address);
+return w;
+};
+NamedListener.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.NamedListener();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.protocol = r.string();
+break;
+}
+case 3: {
+m.security = r.string();
+break;
+}
+case 4: {
+m.address = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+NamedListener.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.NamedListener)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.NamedListener: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.NamedListener();
+if (d.name != null) {
+m.name = String(d.name);
+}
+if (d.protocol != null) {
+m.protocol = String(d.protocol);
+}
+if (d.security != null) {
+m.security = String(d.security);
+}
+if (d.address != null) {
+m.address = String(d.address);
+}
+return m;
+};
+NamedListener.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.name = "";
+d.protocol = "";
+d.security = "";
+d.address = "";
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.protocol != null && Object.hasOwnProperty.call(m, "protocol")) {
+d.protocol = m.protocol;
+}
+if (m.security != null && Object.hasOwnProperty.call(m, "security")) {
+d.security = m.security;
+}
+if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
+d.address = m.address;
+}
+return d;
+};
+NamedListener.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return NamedListener;
+})();
+v1.RemoveBrokerRecord = (function() {
+function RemoveBrokerRecord(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RemoveBrokerRecord.prototype.brokerId = 0;
+RemoveBrokerRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
+w.uint32(8).int32(m.brokerId);
+return w;
+};
+RemoveBrokerRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemoveBrokerRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.brokerId = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RemoveBrokerRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.RemoveBrokerRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.RemoveBrokerRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.RemoveBrokerRecord();
+if (d.brokerId != null) {
+m.brokerId = d.brokerId | 0;
+}
+return m;
+};
+RemoveBrokerRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.brokerId = 0;
+}
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
+d.brokerId = m.brokerId;
+}
+return d;
+};
+RemoveBrokerRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return RemoveBrokerRecord;
+})();
+v1.BrokerEpochsRecord = (function() {
+function BrokerEpochsRecord(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+BrokerEpochsRecord.prototype.lastBrokerEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+BrokerEpochsRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.lastBrokerEpoch != null && Object.hasOwnProperty.call(m, "lastBrokerEpoch"))
+w.uint32(8).int64(m.lastBrokerEpoch);
+return w;
+};
+BrokerEpochsRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerEpochsRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.lastBrokerEpoch = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+BrokerEpochsRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.BrokerEpochsRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.BrokerEpochsRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.BrokerEpochsRecord();
+if (d.lastBrokerEpoch != null) {
+if ($util.Long)
+m.lastBrokerEpoch = $util.Long.fromValue(d.lastBrokerEpoch, false);
+else if (typeof d.lastBrokerEpoch === "string")
+m.lastBrokerEpoch = parseInt(d.lastBrokerEpoch, 10);
+else if (typeof d.lastBrokerEpoch === "number")
+m.lastBrokerEpoch = d.lastBrokerEpoch;
+else if (typeof d.lastBrokerEpoch === "object")
+m.lastBrokerEpoch = new $util.LongBits(d.lastBrokerEpoch.low >>> 0, d.lastBrokerEpoch.high >>> 0).toNumber();
+}
+return m;
+};
+BrokerEpochsRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.lastBrokerEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.lastBrokerEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.lastBrokerEpoch != null && Object.hasOwnProperty.call(m, "lastBrokerEpoch")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.lastBrokerEpoch = typeof m.lastBrokerEpoch === "number" ? BigInt(m.lastBrokerEpoch) : $util.Long.fromBits(m.lastBrokerEpoch.low >>> 0, m.lastBrokerEpoch.high >>> 0, false).toBigInt();
+else if (typeof m.lastBrokerEpoch === "number")
+d.lastBrokerEpoch = o.longs === String ? String(m.lastBrokerEpoch) : m.lastBrokerEpoch;
+else
+d.lastBrokerEpoch = o.longs === String ? $util.Long.prototype.toString.call(m.lastBrokerEpoch) : o.longs === Number ? new $util.LongBits(m.lastBrokerEpoch.low >>> 0, m.lastBrokerEpoch.high >>> 0).toNumber() : m.lastBrokerEpoch;
+}
+return d;
+};
+BrokerEpochsRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return BrokerEpochsRecord;
+})();
+v1.ControllersRecord = (function() {
+function ControllersRecord(p) {
+this.controllers = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ControllersRecord.prototype.controllers = $util.emptyArray;
+ControllersRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.controllers != null && m.controllers.length) {
+for (var i = 0; i < m.controllers.length; ++i)
+$root.varve.v1.ControllerPlace.encode(m.controllers[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+ControllersRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ControllersRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.controllers && m.controllers.length))
+m.controllers = [];
+m.controllers.push($root.varve.v1.ControllerPlace.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ControllersRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ControllersRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ControllersRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ControllersRecord();
+if (d.controllers) {
+if (!Array.isArray(d.controllers))
+throw TypeError(".varve.v1.ControllersRecord.controllers: array expected");
+m.controllers = [];
+for (var i = 0; i < d.controllers.length; ++i) {
+if (!$util.isObject(d.controllers[i]))
+throw TypeError(".varve.v1.ControllersRecord.controllers: object expected");
+m.controllers[i] = $root.varve.v1.ControllerPlace.fromObject(d.controllers[i], n + 1);
+}
+}
+return m;
+};
+ControllersRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.controllers = [];
+}
+if (m.controllers && m.controllers.length) {
+d.controllers = [];
+for (var j = 0; j < m.controllers.length; ++j) {
+d.controllers[j] = $root.varve.v1.ControllerPlace.toObject(m.controllers[j], o, q + 1);
+}
+}
+return d;
+};
+ControllersRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ControllersRecord;
+})();
+v1.ControllerPlace = (function() {
+function ControllerPlace(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ControllerPlace.prototype.nodeId = 0;
+ControllerPlace.prototype.address = "";
+ControllerPlace.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
+w.uint32(8).int32(m.nodeId);
+if (m.address != null && Object.hasOwnProperty.call(m, "address"))
+w.uint32(18).string(m.address);
+return w;
+};
+ControllerPlace.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ControllerPlace();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nodeId = r.int32();
+break;
+}
+case 2: {
+m.address = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ControllerPlace.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ControllerPlace)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ControllerPlace: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ControllerPlace();
+if (d.nodeId != null) {
+m.nodeId = d.nodeId | 0;
+}
+if (d.address != null) {
+m.address = String(d.address);
+}
+return m;
+};
+ControllerPlace.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.nodeId = 0;
+d.address = "";
+}
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
+d.nodeId = m.nodeId;
+}
+if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
+d.address = m.address;
+}
+return d;
+};
+ControllerPlace.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ControllerPlace;
+})();
+v1.TopicRecord = (function() {
+function TopicRecord(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TopicRecord.prototype.topicId = $util.newBuffer([]);
+TopicRecord.prototype.name = "";
+TopicRecord.prototype.relaxedUntilEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+TopicRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(18).string(m.name);
+if (m.relaxedUntilEpoch != null && Object.hasOwnProperty.call(m, "relaxedUntilEpoch"))
+w.uint32(24).int64(m.relaxedUntilEpoch);
+return w;
+};
+TopicRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.name = r.string();
+break;
+}
+case 3: {
+m.relaxedUntilEpoch = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TopicRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.TopicRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.TopicRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.TopicRecord();
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.name != null) {
+m.name = String(d.name);
+}
+if (d.relaxedUntilEpoch != null) {
+if ($util.Long)
+m.relaxedUntilEpoch = $util.Long.fromValue(d.relaxedUntilEpoch, false);
+else if (typeof d.relaxedUntilEpoch === "string")
+m.relaxedUntilEpoch = parseInt(d.relaxedUntilEpoch, 10);
+else if (typeof d.relaxedUntilEpoch === "number")
+m.relaxedUntilEpoch = d.relaxedUntilEpoch;
+else if (typeof d.relaxedUntilEpoch === "object")
+m.relaxedUntilEpoch = new $util.LongBits(d.relaxedUntilEpoch.low >>> 0, d.relaxedUntilEpoch.high >>> 0).toNumber();
+}
+return m;
+};
+TopicRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.name = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.relaxedUntilEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.relaxedUntilEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.relaxedUntilEpoch != null && Object.hasOwnProperty.call(m, "relaxedUntilEpoch")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.relaxedUntilEpoch = typeof m.relaxedUntilEpoch === "number" ? BigInt(m.relaxedUntilEpoch) : $util.Long.fromBits(m.relaxedUntilEpoch.low >>> 0, m.relaxedUntilEpoch.high >>> 0, false).toBigInt();
+else if (typeof m.relaxedUntilEpoch === "number")
+d.relaxedUntilEpoch = o.longs === String ? String(m.relaxedUntilEpoch) : m.relaxedUntilEpoch;
+else
+d.relaxedUntilEpoch = o.longs === String ? $util.Long.prototype.toString.call(m.relaxedUntilEpoch) : o.longs === Number ? new $util.LongBits(m.relaxedUntilEpoch.low >>> 0, m.relaxedUntilEpoch.high >>> 0).toNumber() : m.relaxedUntilEpoch;
+}
+return d;
+};
+TopicRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return TopicRecord;
+})();
+v1.PartitionRecord = (function() {
+function PartitionRecord(p) {
+this.replicas = [];
+this.inSyncReplicas = [];
+this.eligibleReplicas = [];
+this.targetReplicas = [];
+this.addingReplicas = [];
+this.lostReplicas = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PartitionRecord.prototype.topicId = $util.newBuffer([]);
+PartitionRecord.prototype.partition = 0;
+PartitionRecord.prototype.replicas = $util.emptyArray;
+PartitionRecord.prototype.inSyncReplicas = $util.emptyArray;
+PartitionRecord.prototype.leaderId = null;
+PartitionRecord.prototype.leaderEpoch = 0;
+PartitionRecord.prototype.partitionEpoch = 0;
+PartitionRecord.prototype.eligibleReplicas = $util.emptyArray;
+PartitionRecord.prototype.targetReplicas = $util.emptyArray;
+PartitionRecord.prototype.addingReplicas = $util.emptyArray;
+PartitionRecord.prototype.lostReplicas = $util.emptyArray;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(PartitionRecord.prototype, "_leaderId", {
+get: $util.oneOfGetter($oneOfFields = ["leaderId"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+PartitionRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.replicas != null && m.replicas.length) {
+w.uint32(26).fork();
+for (var i = 0; i < m.replicas.length; ++i)
+w.int32(m.replicas[i]);
+w.ldelim();
+}
+if (m.inSyncReplicas != null && m.inSyncReplicas.length) {
+w.uint32(34).fork();
+for (var i = 0; i < m.inSyncReplicas.length; ++i)
+w.int32(m.inSyncReplicas[i]);
+w.ldelim();
+}
+if (m.leaderId != null && Object.hasOwnProperty.call(m, "leaderId"))
+w.uint32(40).int32(m.leaderId);
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
+w.uint32(48).int32(m.leaderEpoch);
+if (m.partitionEpoch != null && Object.hasOwnProperty.call(m, "partitionEpoch"))
+w.uint32(56).int32(m.partitionEpoch);
+if (m.eligibleReplicas != null && m.eligibleReplicas.length) {
+w.uint32(66).fork();
+for (var i = 0; i < m.eligibleReplicas.length; ++i)
+w.int32(m.eligibleReplicas[i]);
+w.ldelim();
+}
+if (m.targetReplicas != null && m.targetReplicas.length) {
+w.uint32(74).fork();
+for (var i = 0; i < m.targetReplicas.length; ++i)
+w.int32(m.targetReplicas[i]);
+w.ldelim();
+}
+if (m.addingReplicas != null && m.addingReplicas.length) {
+w.uint32(82).fork();
+for (var i = 0; i < m.addingReplicas.length; ++i)
+w.int32(m.addingReplicas[i]);
+w.ldelim();
+}
+if (m.lostReplicas != null && m.lostReplicas.length) {
+w.uint32(90).fork();
+for (var i = 0; i < m.lostReplicas.length; ++i)
+w.int32(m.lostReplicas[i]);
+w.ldelim();
+}
+return w;
+};
+PartitionRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+if (!(m.replicas && m.replicas.length))
+m.replicas = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.replicas.push(r.int32());
+} else
+m.replicas.push(r.int32());
+break;
+}
+case 4: {
+if (!(m.inSyncReplicas && m.inSyncReplicas.length))
+m.inSyncReplicas = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.inSyncReplicas.push(r.int32());
+} else
+m.inSyncReplicas.push(r.int32());
+break;
+}
+case 5: {
+m.leaderId = r.int32();
+break;
+}
+case 6: {
+m.leaderEpoch = r.int32();
+break;
+}
+case 7: {
+m.partitionEpoch = r.int32();
+break;
+}
+case 8: {
+if (!(m.eligibleReplicas && m.eligibleReplicas.length))
+m.eligibleReplicas = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.eligibleReplicas.push(r.int32());
+} else
+m.eligibleReplicas.push(r.int32());
+break;
+}
+case 9: {
+if (!(m.targetReplicas && m.targetReplicas.length))
+m.targetReplicas = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.targetReplicas.push(r.int32());
+} else
+m.targetReplicas.push(r.int32());
+break;
+}
+case 10: {
+if (!(m.addingReplicas && m.addingReplicas.length))
+m.addingReplicas = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.addingReplicas.push(r.int32());
+} else
+m.addingReplicas.push(r.int32());
+break;
+}
+case 11: {
+if (!(m.lostReplicas && m.lostReplicas.length))
+m.lostReplicas = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.lostReplicas.push(r.int32());
+} else
+m.lostReplicas.push(r.int32());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PartitionRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.PartitionRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.PartitionRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.PartitionRecord();
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.replicas) {
+if (!Array.isArray(d.replicas))
+throw TypeError(".varve.v1.PartitionRecord.replicas: array expected");
+m.replicas = [];
+for (var i = 0; i < d.replicas.length; ++i) {
+m.replicas[i] = d.replicas[i] | 0;
+}
+}
+if (d.inSyncReplicas) {
+if (!Array.isArray(d.inSyncReplicas))
+throw TypeError(".varve.v1.PartitionRecord.inSyncReplicas: array expected");
+m.inSyncReplicas = [];
+for (var i = 0; i < d.inSyncReplicas.length; ++i) {
+m.inSyncReplicas[i] = d.inSyncReplicas[i] | 0;
+}
+}
+if (d.leaderId != null) {
+m.leaderId = d.leaderId | 0;
+}
+if (d.leaderEpoch != null) {
+m.leaderEpoch = d.leaderEpoch | 0;
+}
+if (d.partitionEpoch != null) {
+m.partitionEpoch = d.partitionEpoch | 0;
+}
+if (d.eligibleReplicas) {
+if (!Array.isArray(d.eligibleReplicas))
+throw TypeError(".varve.v1.PartitionRecord.eligibleReplicas: array expected");
+m.eligibleReplicas = [];
+for (var i = 0; i < d.eligibleReplicas.length; ++i) {
+m.eligibleReplicas[i] = d.eligibleReplicas[i] | 0;
+}
+}
+if (d.targetReplicas) {
+if (!Array.isArray(d.targetReplicas))
+throw TypeError(".varve.v1.PartitionRecord.targetReplicas: array expected");
+m.targetReplicas = [];
+for (var i = 0; i < d.targetReplicas.length; ++i) {
+m.targetReplicas[i] = d.targetReplicas[i] | 0;
+}
+}
+if (d.addingReplicas) {
+if (!Array.isArray(d.addingReplicas))
+throw TypeError(".varve.v1.PartitionRecord.addingReplicas: array expected");
+m.addingReplicas = [];
+for (var i = 0; i < d.addingReplicas.length; ++i) {
+m.addingReplicas[i] = d.addingReplicas[i] | 0;
+}
+}
+if (d.lostReplicas) {
+if (!Array.isArray(d.lostReplicas))
+throw TypeError(".varve.v1.PartitionRecord.lostReplicas: array expected");
+m.lostReplicas = [];
+for (var i = 0; i < d.lostReplicas.length; ++i) {
+m.lostReplicas[i] = d.lostReplicas[i] | 0;
+}
+}
+return m;
+};
+PartitionRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.replicas = [];
+d.inSyncReplicas = [];
+d.eligibleReplicas = [];
+d.targetReplicas = [];
+d.addingReplicas = [];
+d.lostReplicas = [];
+}
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.leaderEpoch = 0;
+d.partitionEpoch = 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.replicas && m.replicas.length) {
+d.replicas = [];
+for (var j = 0; j < m.replicas.length; ++j) {
+d.replicas[j] = m.replicas[j];
+}
+}
+if (m.inSyncReplicas && m.inSyncReplicas.length) {
+d.inSyncReplicas = [];
+for (var j = 0; j < m.inSyncReplicas.length; ++j) {
+d.inSyncReplicas[j] = m.inSyncReplicas[j];
+}
+}
+if (m.leaderId != null && Object.hasOwnProperty.call(m, "leaderId")) {
+d.leaderId = m.leaderId;
+if (o.oneofs)
+d._leaderId = "leaderId";
+}
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
+d.leaderEpoch = m.leaderEpoch;
+}
+if (m.partitionEpoch != null && Object.hasOwnProperty.call(m, "partitionEpoch")) {
+d.partitionEpoch = m.partitionEpoch;
+}
+if (m.eligibleReplicas && m.eligibleReplicas.length) {
+d.eligibleReplicas = [];
+for (var j = 0; j < m.eligibleReplicas.length; ++j) {
+d.eligibleReplicas[j] = m.eligibleReplicas[j];
+}
+}
+if (m.targetReplicas && m.targetReplicas.length) {
+d.targetReplicas = [];
+for (var j = 0; j < m.targetReplicas.length; ++j) {
+d.targetReplicas[j] = m.targetReplicas[j];
+}
+}
+if (m.addingReplicas && m.addingReplicas.length) {
+d.addingReplicas = [];
+for (var j = 0; j < m.addingReplicas.length; ++j) {
+d.addingReplicas[j] = m.addingReplicas[j];
+}
+}
+if (m.lostReplicas && m.lostReplicas.length) {
+d.lostReplicas = [];
+for (var j = 0; j < m.lostReplicas.length; ++j) {
+d.lostReplicas[j] = m.lostReplicas[j];
+}
+}
+return d;
+};
+PartitionRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return PartitionRecord;
+})();
+v1.RemoveTopicRecord = (function() {
+function RemoveTopicRecord(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RemoveTopicRecord.prototype.topicId = $util.newBuffer([]);
+RemoveTopicRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+return w;
+};
+RemoveTopicRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemoveTopicRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RemoveTopicRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.RemoveTopicRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.RemoveTopicRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.RemoveTopicRecord();
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+return m;
+};
+RemoveTopicRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+return d;
+};
+RemoveTopicRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return RemoveTopicRecord;
+})();
+v1.RemovedTopicRecord = (function() {
+function RemovedTopicRecord(p) {
+this.holders = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RemovedTopicRecord.prototype.topicId = $util.newBuffer([]);
+RemovedTopicRecord.prototype.holders = $util.emptyArray;
+RemovedTopicRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.holders != null && m.holders.length) {
+w.uint32(18).fork();
+for (var i = 0; i < m.holders.length; ++i)
+w.int32(m.holders[i]);
+w.ldelim();
+}
+return w;
+};
+RemovedTopicRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemovedTopicRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+if (!(m.holders && m.holders.length))
+m.holders = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.holders.push(r.int32());
+} else
+m.holders.push(r.int32());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RemovedTopicRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.RemovedTopicRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.RemovedTopicRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.RemovedTopicRecord();
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.holders) {
+if (!Array.isArray(d.holders))
+throw TypeError(".varve.v1.RemovedTopicRecord.holders: array expected");
+m.holders = [];
+for (var i = 0; i < d.holders.length; ++i) {
+m.holders[i] = d.holders[i] | 0;
+}
+}
+return m;
+};
+RemovedTopicRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.holders = [];
+}
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.holders && m.holders.length) {
+d.holders = [];
+for (var j = 0; j < m.holders.length; ++j) {
+d.holders[j] = m.holders[j];
+}
+}
+return d;
+};
+RemovedTopicRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return RemovedTopicRecord;
+})();
+v1.TopicConfigRecord = (function() {
+function TopicConfigRecord(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TopicConfigRecord.prototype.topicId = $util.newBuffer([]);
+TopicConfigRecord.prototype.key = "";
+TopicConfigRecord.prototype.value = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(TopicConfigRecord.prototype, "_value", {
+get: $util.oneOfGetter($oneOfFields = ["value"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+TopicConfigRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.key != null && Object.hasOwnProperty.call(m, "key"))
+w.uint32(18).string(m.key);
+if (m.value != null && Object.hasOwnProperty.call(m, "value"))
+w.uint32(26).string(m.value);
+return w;
+};
+TopicConfigRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicConfigRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.key = r.string();
+break;
+}
+case 3: {
+m.value = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TopicConfigRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.TopicConfigRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.TopicConfigRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.TopicConfigRecord();
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.key != null) {
+m.key = String(d.key);
+}
+if (d.value != null) {
+m.value = String(d.value);
+}
+return m;
+};
+TopicConfigRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.key = "";
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.key != null && Object.hasOwnProperty.call(m, "key")) {
+d.key = m.key;
+}
+if (m.value != null && Object.hasOwnProperty.call(m, "value")) {
+d.value = m.value;
+if (o.oneofs)
+d._value = "value";
+}
+return d;
+};
+TopicConfigRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return TopicConfigRecord;
+})();
+v1.ProducerIdsRecord = (function() {
+function ProducerIdsRecord(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ProducerIdsRecord.prototype.nextProducerId = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ProducerIdsRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nextProducerId != null && Object.hasOwnProperty.call(m, "nextProducerId"))
+w.uint32(8).int64(m.nextProducerId);
+return w;
+};
+ProducerIdsRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProducerIdsRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nextProducerId = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ProducerIdsRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ProducerIdsRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ProducerIdsRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ProducerIdsRecord();
+if (d.nextProducerId != null) {
+if ($util.Long)
+m.nextProducerId = $util.Long.fromValue(d.nextProducerId, false);
+else if (typeof d.nextProducerId === "string")
+m.nextProducerId = parseInt(d.nextProducerId, 10);
+else if (typeof d.nextProducerId === "number")
+m.nextProducerId = d.nextProducerId;
+else if (typeof d.nextProducerId === "object")
+m.nextProducerId = new $util.LongBits(d.nextProducerId.low >>> 0, d.nextProducerId.high >>> 0).toNumber();
+}
+return m;
+};
+ProducerIdsRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.nextProducerId = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.nextProducerId = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.nextProducerId != null && Object.hasOwnProperty.call(m, "nextProducerId")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.nextProducerId = typeof m.nextProducerId === "number" ? BigInt(m.nextProducerId) : $util.Long.fromBits(m.nextProducerId.low >>> 0, m.nextProducerId.high >>> 0, false).toBigInt();
+else if (typeof m.nextProducerId === "number")
+d.nextProducerId = o.longs === String ? String(m.nextProducerId) : m.nextProducerId;
+else
+d.nextProducerId = o.longs === String ? $util.Long.prototype.toString.call(m.nextProducerId) : o.longs === Number ? new $util.LongBits(m.nextProducerId.low >>> 0, m.nextProducerId.high >>> 0).toNumber() : m.nextProducerId;
+}
+return d;
+};
+ProducerIdsRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ProducerIdsRecord;
+})();
 v1.FindCoordinatorRequest = (function() {
 function FindCoordinatorRequest(p) {
 if (p)
@@ -15893,2010 +18107,6 @@ DeleteGroupResponse.prototype.toJSON = function toJSON() {
 return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteGroupResponse;
-})();
-v1.MetadataRecord = (function() {
-function MetadataRecord(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-MetadataRecord.prototype.cluster = null;
-MetadataRecord.prototype.broker = null;
-MetadataRecord.prototype.topic = null;
-MetadataRecord.prototype.partition = null;
-MetadataRecord.prototype.partitionChange = null;
-MetadataRecord.prototype.removeTopic = null;
-MetadataRecord.prototype.topicConfig = null;
-MetadataRecord.prototype.producerIds = null;
-MetadataRecord.prototype.removedTopic = null;
-MetadataRecord.prototype.removeBroker = null;
-MetadataRecord.prototype.brokerEpochs = null;
-MetadataRecord.prototype.controllers = null;
-MetadataRecord.prototype.featureLevel = null;
-var $oneOfFields;
-Object.defineProperty(MetadataRecord.prototype, "kind", {
-get: $util.oneOfGetter($oneOfFields = ["cluster", "broker", "topic", "partition", "partitionChange", "removeTopic", "topicConfig", "producerIds", "removedTopic", "removeBroker", "brokerEpochs", "controllers", "featureLevel"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-MetadataRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.cluster != null && Object.hasOwnProperty.call(m, "cluster"))
-$root.varve.v1.ClusterRecord.encode(m.cluster, w.uint32(10).fork(), q + 1).ldelim();
-if (m.broker != null && Object.hasOwnProperty.call(m, "broker"))
-$root.varve.v1.BrokerRecord.encode(m.broker, w.uint32(18).fork(), q + 1).ldelim();
-if (m.topic != null && Object.hasOwnProperty.call(m, "topic"))
-$root.varve.v1.TopicRecord.encode(m.topic, w.uint32(26).fork(), q + 1).ldelim();
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
-$root.varve.v1.PartitionRecord.encode(m.partition, w.uint32(34).fork(), q + 1).ldelim();
-if (m.partitionChange != null && Object.hasOwnProperty.call(m, "partitionChange"))
-$root.varve.v1.PartitionRecord.encode(m.partitionChange, w.uint32(42).fork(), q + 1).ldelim();
-if (m.removeTopic != null && Object.hasOwnProperty.call(m, "removeTopic"))
-$root.varve.v1.RemoveTopicRecord.encode(m.removeTopic, w.uint32(50).fork(), q + 1).ldelim();
-if (m.topicConfig != null && Object.hasOwnProperty.call(m, "topicConfig"))
-$root.varve.v1.TopicConfigRecord.encode(m.topicConfig, w.uint32(58).fork(), q + 1).ldelim();
-if (m.producerIds != null && Object.hasOwnProperty.call(m, "producerIds"))
-$root.varve.v1.ProducerIdsRecord.encode(m.producerIds, w.uint32(66).fork(), q + 1).ldelim();
-if (m.removedTopic != null && Object.hasOwnProperty.call(m, "removedTopic"))
-$root.varve.v1.RemovedTopicRecord.encode(m.removedTopic, w.uint32(74).fork(), q + 1).ldelim();
-if (m.removeBroker != null && Object.hasOwnProperty.call(m, "removeBroker"))
-$root.varve.v1.RemoveBrokerRecord.encode(m.removeBroker, w.uint32(82).fork(), q + 1).ldelim();
-if (m.brokerEpochs != null && Object.hasOwnProperty.call(m, "brokerEpochs"))
-$root.varve.v1.BrokerEpochsRecord.encode(m.brokerEpochs, w.uint32(90).fork(), q + 1).ldelim();
-if (m.controllers != null && Object.hasOwnProperty.call(m, "controllers"))
-$root.varve.v1.ControllersRecord.encode(m.controllers, w.uint32(98).fork(), q + 1).ldelim();
-if (m.featureLevel != null && Object.hasOwnProperty.call(m, "featureLevel"))
-$root.varve.v1.FeatureLevelRecord.encode(m.featureLevel, w.uint32(106).fork(), q + 1).ldelim();
-return w;
-};
-MetadataRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.MetadataRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.cluster = $root.varve.v1.ClusterRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 2: {
-m.broker = $root.varve.v1.BrokerRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 3: {
-m.topic = $root.varve.v1.TopicRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 4: {
-m.partition = $root.varve.v1.PartitionRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 5: {
-m.partitionChange = $root.varve.v1.PartitionRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 6: {
-m.removeTopic = $root.varve.v1.RemoveTopicRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 7: {
-m.topicConfig = $root.varve.v1.TopicConfigRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 8: {
-m.producerIds = $root.varve.v1.ProducerIdsRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 9: {
-m.removedTopic = $root.varve.v1.RemovedTopicRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 10: {
-m.removeBroker = $root.varve.v1.RemoveBrokerRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 11: {
-m.brokerEpochs = $root.varve.v1.BrokerEpochsRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 12: {
-m.controllers = $root.varve.v1.ControllersRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-case 13: {
-m.featureLevel = $root.varve.v1.FeatureLevelRecord.decode(r, r.uint32(), undefined, n + 1);
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-MetadataRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.MetadataRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.MetadataRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.MetadataRecord();
-if (d.cluster != null) {
-if (!$util.isObject(d.cluster))
-throw TypeError(".varve.v1.MetadataRecord.cluster: object expected");
-m.cluster = $root.varve.v1.ClusterRecord.fromObject(d.cluster, n + 1);
-}
-if (d.broker != null) {
-if (!$util.isObject(d.broker))
-throw TypeError(".varve.v1.MetadataRecord.broker: object expected");
-m.broker = $root.varve.v1.BrokerRecord.fromObject(d.broker, n + 1);
-}
-if (d.topic != null) {
-if (!$util.isObject(d.topic))
-throw TypeError(".varve.v1.MetadataRecord.topic: object expected");
-m.topic = $root.varve.v1.TopicRecord.fromObject(d.topic, n + 1);
-}
-if (d.partition != null) {
-if (!$util.isObject(d.partition))
-throw TypeError(".varve.v1.MetadataRecord.partition: object expected");
-m.partition = $root.varve.v1.PartitionRecord.fromObject(d.partition, n + 1);
-}
-if (d.partitionChange != null) {
-if (!$util.isObject(d.partitionChange))
-throw TypeError(".varve.v1.MetadataRecord.partitionChange: object expected");
-m.partitionChange = $root.varve.v1.PartitionRecord.fromObject(d.partitionChange, n + 1);
-}
-if (d.removeTopic != null) {
-if (!$util.isObject(d.removeTopic))
-throw TypeError(".varve.v1.MetadataRecord.removeTopic: object expected");
-m.removeTopic = $root.varve.v1.RemoveTopicRecord.fromObject(d.removeTopic, n + 1);
-}
-if (d.topicConfig != null) {
-if (!$util.isObject(d.topicConfig))
-throw TypeError(".varve.v1.MetadataRecord.topicConfig: object expected");
-m.topicConfig = $root.varve.v1.TopicConfigRecord.fromObject(d.topicConfig, n + 1);
-}
-if (d.producerIds != null) {
-if (!$util.isObject(d.producerIds))
-throw TypeError(".varve.v1.MetadataRecord.producerIds: object expected");
-m.producerIds = $root.varve.v1.ProducerIdsRecord.fromObject(d.producerIds, n + 1);
-}
-if (d.removedTopic != null) {
-if (!$util.isObject(d.removedTopic))
-throw TypeError(".varve.v1.MetadataRecord.removedTopic: object expected");
-m.removedTopic = $root.varve.v1.RemovedTopicRecord.fromObject(d.removedTopic, n + 1);
-}
-if (d.removeBroker != null) {
-if (!$util.isObject(d.removeBroker))
-throw TypeError(".varve.v1.MetadataRecord.removeBroker: object expected");
-m.removeBroker = $root.varve.v1.RemoveBrokerRecord.fromObject(d.removeBroker, n + 1);
-}
-if (d.brokerEpochs != null) {
-if (!$util.isObject(d.brokerEpochs))
-throw TypeError(".varve.v1.MetadataRecord.brokerEpochs: object expected");
-m.brokerEpochs = $root.varve.v1.BrokerEpochsRecord.fromObject(d.brokerEpochs, n + 1);
-}
-if (d.controllers != null) {
-if (!$util.isObject(d.controllers))
-throw TypeError(".varve.v1.MetadataRecord.controllers: object expected");
-m.controllers = $root.varve.v1.ControllersRecord.fromObject(d.controllers, n + 1);
-}
-if (d.featureLevel != null) {
-if (!$util.isObject(d.featureLevel))
-throw TypeError(".varve.v1.MetadataRecord.featureLevel: object expected");
-m.featureLevel = $root.varve.v1.FeatureLevelRecord.fromObject(d.featureLevel, n + 1);
-}
-return m;
-};
-MetadataRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (m.cluster != null && Object.hasOwnProperty.call(m, "cluster")) {
-d.cluster = $root.varve.v1.ClusterRecord.toObject(m.cluster, o, q + 1);
-if (o.oneofs)
-d.kind = "cluster";
-}
-if (m.broker != null && Object.hasOwnProperty.call(m, "broker")) {
-d.broker = $root.varve.v1.BrokerRecord.toObject(m.broker, o, q + 1);
-if (o.oneofs)
-d.kind = "broker";
-}
-if (m.topic != null && Object.hasOwnProperty.call(m, "topic")) {
-d.topic = $root.varve.v1.TopicRecord.toObject(m.topic, o, q + 1);
-if (o.oneofs)
-d.kind = "topic";
-}
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
-d.partition = $root.varve.v1.PartitionRecord.toObject(m.partition, o, q + 1);
-if (o.oneofs)
-d.kind = "partition";
-}
-if (m.partitionChange != null && Object.hasOwnProperty.call(m, "partitionChange")) {
-d.partitionChange = $root.varve.v1.PartitionRecord.toObject(m.partitionChange, o, q + 1);
-if (o.oneofs)
-d.kind = "partitionChange";
-}
-if (m.removeTopic != null && Object.hasOwnProperty.call(m, "removeTopic")) {
-d.removeTopic = $root.varve.v1.RemoveTopicRecord.toObject(m.removeTopic, o, q + 1);
-if (o.oneofs)
-d.kind = "removeTopic";
-}
-if (m.topicConfig != null && Object.hasOwnProperty.call(m, "topicConfig")) {
-d.topicConfig = $root.varve.v1.TopicConfigRecord.toObject(m.topicConfig, o, q + 1);
-if (o.oneofs)
-d.kind = "topicConfig";
-}
-if (m.producerIds != null && Object.hasOwnProperty.call(m, "producerIds")) {
-d.producerIds = $root.varve.v1.ProducerIdsRecord.toObject(m.producerIds, o, q + 1);
-if (o.oneofs)
-d.kind = "producerIds";
-}
-if (m.removedTopic != null && Object.hasOwnProperty.call(m, "removedTopic")) {
-d.removedTopic = $root.varve.v1.RemovedTopicRecord.toObject(m.removedTopic, o, q + 1);
-if (o.oneofs)
-d.kind = "removedTopic";
-}
-if (m.removeBroker != null && Object.hasOwnProperty.call(m, "removeBroker")) {
-d.removeBroker = $root.varve.v1.RemoveBrokerRecord.toObject(m.removeBroker, o, q + 1);
-if (o.oneofs)
-d.kind = "removeBroker";
-}
-if (m.brokerEpochs != null && Object.hasOwnProperty.call(m, "brokerEpochs")) {
-d.brokerEpochs = $root.varve.v1.BrokerEpochsRecord.toObject(m.brokerEpochs, o, q + 1);
-if (o.oneofs)
-d.kind = "brokerEpochs";
-}
-if (m.controllers != null && Object.hasOwnProperty.call(m, "controllers")) {
-d.controllers = $root.varve.v1.ControllersRecord.toObject(m.controllers, o, q + 1);
-if (o.oneofs)
-d.kind = "controllers";
-}
-if (m.featureLevel != null && Object.hasOwnProperty.call(m, "featureLevel")) {
-d.featureLevel = $root.varve.v1.FeatureLevelRecord.toObject(m.featureLevel, o, q + 1);
-if (o.oneofs)
-d.kind = "featureLevel";
-}
-return d;
-};
-MetadataRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return MetadataRecord;
-})();
-v1.ClusterRecord = (function() {
-function ClusterRecord(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-ClusterRecord.prototype.clusterId = "";
-ClusterRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.clusterId != null && Object.hasOwnProperty.call(m, "clusterId"))
-w.uint32(10).string(m.clusterId);
-return w;
-};
-ClusterRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ClusterRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.clusterId = r.string();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-ClusterRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ClusterRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ClusterRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ClusterRecord();
-if (d.clusterId != null) {
-m.clusterId = String(d.clusterId);
-}
-return m;
-};
-ClusterRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.clusterId = "";
-}
-if (m.clusterId != null && Object.hasOwnProperty.call(m, "clusterId")) {
-d.clusterId = m.clusterId;
-}
-return d;
-};
-ClusterRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return ClusterRecord;
-})();
-v1.FeatureLevelRecord = (function() {
-function FeatureLevelRecord(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-FeatureLevelRecord.prototype.level = 0;
-FeatureLevelRecord.prototype.quorumId = $util.newBuffer([]);
-FeatureLevelRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.level != null && Object.hasOwnProperty.call(m, "level"))
-w.uint32(8).int32(m.level);
-if (m.quorumId != null && Object.hasOwnProperty.call(m, "quorumId"))
-w.uint32(18).bytes(m.quorumId);
-return w;
-};
-FeatureLevelRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FeatureLevelRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.level = r.int32();
-break;
-}
-case 2: {
-m.quorumId = r.bytes();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-FeatureLevelRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.FeatureLevelRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.FeatureLevelRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.FeatureLevelRecord();
-if (d.level != null) {
-m.level = d.level | 0;
-}
-if (d.quorumId != null) {
-if (typeof d.quorumId === "string")
-$util.base64.decode(d.quorumId, m.quorumId = $util.newBuffer($util.base64.length(d.quorumId)), 0);
-else if (d.quorumId.length >= 0)
-m.quorumId = d.quorumId;
-}
-return m;
-};
-FeatureLevelRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.level = 0;
-if (o.bytes === String)
-d.quorumId = "";
-else {
-d.quorumId = [];
-if (o.bytes !== Array)
-d.quorumId = $util.newBuffer(d.quorumId);
-}
-}
-if (m.level != null && Object.hasOwnProperty.call(m, "level")) {
-d.level = m.level;
-}
-if (m.quorumId != null && Object.hasOwnProperty.call(m, "quorumId")) {
-d.quorumId = o.bytes === String ? $util.base64.encode(m.quorumId, 0, m.quorumId.length) : o.bytes === Array ? Array.prototype.slice.call(m.quorumId) : m.quorumId;
-}
-return d;
-};
-FeatureLevelRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return FeatureLevelRecord;
-})();
-v1.BrokerRecord = (function() {
-function BrokerRecord(p) {
-this.addresses = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-BrokerRecord.prototype.brokerId = 0;
-BrokerRecord.prototype.incarnation = $util.newBuffer([]);
-BrokerRecord.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-BrokerRecord.prototype.addresses = $util.emptyArray;
-BrokerRecord.prototype.clusterAddress = "";
-BrokerRecord.prototype.rack = "";
-BrokerRecord.prototype.host = "";
-BrokerRecord.prototype.directoryId = $util.newBuffer([]);
-BrokerRecord.prototype.fenced = false;
-BrokerRecord.prototype.draining = false;
-BrokerRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
-w.uint32(8).int32(m.brokerId);
-if (m.incarnation != null && Object.hasOwnProperty.call(m, "incarnation"))
-w.uint32(18).bytes(m.incarnation);
-if (m.epoch != null && Object.hasOwnProperty.call(m, "epoch"))
-w.uint32(24).int64(m.epoch);
-if (m.addresses != null && m.addresses.length) {
-for (var i = 0; i < m.addresses.length; ++i)
-w.uint32(34).string(m.addresses[i]);
-}
-if (m.clusterAddress != null && Object.hasOwnProperty.call(m, "clusterAddress"))
-w.uint32(42).string(m.clusterAddress);
-if (m.rack != null && Object.hasOwnProperty.call(m, "rack"))
-w.uint32(50).string(m.rack);
-if (m.host != null && Object.hasOwnProperty.call(m, "host"))
-w.uint32(58).string(m.host);
-if (m.directoryId != null && Object.hasOwnProperty.call(m, "directoryId"))
-w.uint32(66).bytes(m.directoryId);
-if (m.fenced != null && Object.hasOwnProperty.call(m, "fenced"))
-w.uint32(72).bool(m.fenced);
-if (m.draining != null && Object.hasOwnProperty.call(m, "draining"))
-w.uint32(80).bool(m.draining);
-return w;
-};
-BrokerRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.brokerId = r.int32();
-break;
-}
-case 2: {
-m.incarnation = r.bytes();
-break;
-}
-case 3: {
-m.epoch = r.int64();
-break;
-}
-case 4: {
-if (!(m.addresses && m.addresses.length))
-m.addresses = [];
-m.addresses.push(r.string());
-break;
-}
-case 5: {
-m.clusterAddress = r.string();
-break;
-}
-case 6: {
-m.rack = r.string();
-break;
-}
-case 7: {
-m.host = r.string();
-break;
-}
-case 8: {
-m.directoryId = r.bytes();
-break;
-}
-case 9: {
-m.fenced = r.bool();
-break;
-}
-case 10: {
-m.draining = r.bool();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-BrokerRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.BrokerRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.BrokerRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.BrokerRecord();
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-if (d.incarnation != null) {
-if (typeof d.incarnation === "string")
-$util.base64.decode(d.incarnation, m.incarnation = $util.newBuffer($util.base64.length(d.incarnation)), 0);
-else if (d.incarnation.length >= 0)
-m.incarnation = d.incarnation;
-}
-if (d.epoch != null) {
-if ($util.Long)
-m.epoch = $util.Long.fromValue(d.epoch, false);
-else if (typeof d.epoch === "string")
-m.epoch = parseInt(d.epoch, 10);
-else if (typeof d.epoch === "number")
-m.epoch = d.epoch;
-else if (typeof d.epoch === "object")
-m.epoch = new $util.LongBits(d.epoch.low >>> 0, d.epoch.high >>> 0).toNumber();
-}
-if (d.addresses) {
-if (!Array.isArray(d.addresses))
-throw TypeError(".varve.v1.BrokerRecord.addresses: array expected");
-m.addresses = [];
-for (var i = 0; i < d.addresses.length; ++i) {
-m.addresses[i] = String(d.addresses[i]);
-}
-}
-if (d.clusterAddress != null) {
-m.clusterAddress = String(d.clusterAddress);
-}
-if (d.rack != null) {
-m.rack = String(d.rack);
-}
-if (d.host != null) {
-m.host = String(d.host);
-}
-if (d.directoryId != null) {
-if (typeof d.directoryId === "string")
-$util.base64.decode(d.directoryId, m.directoryId = $util.newBuffer($util.base64.length(d.directoryId)), 0);
-else if (d.directoryId.length >= 0)
-m.directoryId = d.directoryId;
-}
-if (d.fenced != null) {
-m.fenced = Boolean(d.fenced);
-}
-if (d.draining != null) {
-m.draining = Boolean(d.draining);
-}
-return m;
-};
-BrokerRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.addresses = [];
-}
-if (o.defaults) {
-d.brokerId = 0;
-if (o.bytes === String)
-d.incarnation = "";
-else {
-d.incarnation = [];
-if (o.bytes !== Array)
-d.incarnation = $util.newBuffer(d.incarnation);
-}
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.epoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.epoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-d.clusterAddress = "";
-d.rack = "";
-d.host = "";
-if (o.bytes === String)
-d.directoryId = "";
-else {
-d.directoryId = [];
-if (o.bytes !== Array)
-d.directoryId = $util.newBuffer(d.directoryId);
-}
-d.fenced = false;
-d.draining = false;
-}
-if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
-d.brokerId = m.brokerId;
-}
-if (m.incarnation != null && Object.hasOwnProperty.call(m, "incarnation")) {
-d.incarnation = o.bytes === String ? $util.base64.encode(m.incarnation, 0, m.incarnation.length) : o.bytes === Array ? Array.prototype.slice.call(m.incarnation) : m.incarnation;
-}
-if (m.epoch != null && Object.hasOwnProperty.call(m, "epoch")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.epoch = typeof m.epoch === "number" ? BigInt(m.epoch) : $util.Long.fromBits(m.epoch.low >>> 0, m.epoch.high >>> 0, false).toBigInt();
-else if (typeof m.epoch === "number")
-d.epoch = o.longs === String ? String(m.epoch) : m.epoch;
-else
-d.epoch = o.longs === String ? $util.Long.prototype.toString.call(m.epoch) : o.longs === Number ? new $util.LongBits(m.epoch.low >>> 0, m.epoch.high >>> 0).toNumber() : m.epoch;
-}
-if (m.addresses && m.addresses.length) {
-d.addresses = [];
-for (var j = 0; j < m.addresses.length; ++j) {
-d.addresses[j] = m.addresses[j];
-}
-}
-if (m.clusterAddress != null && Object.hasOwnProperty.call(m, "clusterAddress")) {
-d.clusterAddress = m.clusterAddress;
-}
-if (m.rack != null && Object.hasOwnProperty.call(m, "rack")) {
-d.rack = m.rack;
-}
-if (m.host != null && Object.hasOwnProperty.call(m, "host")) {
-d.host = m.host;
-}
-if (m.directoryId != null && Object.hasOwnProperty.call(m, "directoryId")) {
-d.directoryId = o.bytes === String ? $util.base64.encode(m.directoryId, 0, m.directoryId.length) : o.bytes === Array ? Array.prototype.slice.call(m.directoryId) : m.directoryId;
-}
-if (m.fenced != null && Object.hasOwnProperty.call(m, "fenced")) {
-d.fenced = m.fenced;
-}
-if (m.draining != null && Object.hasOwnProperty.call(m, "draining")) {
-d.draining = m.draining;
-}
-return d;
-};
-BrokerRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return BrokerRecord;
-})();
-v1.RemoveBrokerRecord = (function() {
-function RemoveBrokerRecord(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-RemoveBrokerRecord.prototype.brokerId = 0;
-RemoveBrokerRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
-w.uint32(8).int32(m.brokerId);
-return w;
-};
-RemoveBrokerRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemoveBrokerRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.brokerId = r.int32();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-RemoveBrokerRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RemoveBrokerRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.RemoveBrokerRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.RemoveBrokerRecord();
-if (d.brokerId != null) {
-m.brokerId = d.brokerId | 0;
-}
-return m;
-};
-RemoveBrokerRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.brokerId = 0;
-}
-if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
-d.brokerId = m.brokerId;
-}
-return d;
-};
-RemoveBrokerRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return RemoveBrokerRecord;
-})();
-v1.BrokerEpochsRecord = (function() {
-function BrokerEpochsRecord(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-BrokerEpochsRecord.prototype.lastBrokerEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-BrokerEpochsRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.lastBrokerEpoch != null && Object.hasOwnProperty.call(m, "lastBrokerEpoch"))
-w.uint32(8).int64(m.lastBrokerEpoch);
-return w;
-};
-BrokerEpochsRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.BrokerEpochsRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.lastBrokerEpoch = r.int64();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-BrokerEpochsRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.BrokerEpochsRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.BrokerEpochsRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.BrokerEpochsRecord();
-if (d.lastBrokerEpoch != null) {
-if ($util.Long)
-m.lastBrokerEpoch = $util.Long.fromValue(d.lastBrokerEpoch, false);
-else if (typeof d.lastBrokerEpoch === "string")
-m.lastBrokerEpoch = parseInt(d.lastBrokerEpoch, 10);
-else if (typeof d.lastBrokerEpoch === "number")
-m.lastBrokerEpoch = d.lastBrokerEpoch;
-else if (typeof d.lastBrokerEpoch === "object")
-m.lastBrokerEpoch = new $util.LongBits(d.lastBrokerEpoch.low >>> 0, d.lastBrokerEpoch.high >>> 0).toNumber();
-}
-return m;
-};
-BrokerEpochsRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.lastBrokerEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.lastBrokerEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-}
-if (m.lastBrokerEpoch != null && Object.hasOwnProperty.call(m, "lastBrokerEpoch")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.lastBrokerEpoch = typeof m.lastBrokerEpoch === "number" ? BigInt(m.lastBrokerEpoch) : $util.Long.fromBits(m.lastBrokerEpoch.low >>> 0, m.lastBrokerEpoch.high >>> 0, false).toBigInt();
-else if (typeof m.lastBrokerEpoch === "number")
-d.lastBrokerEpoch = o.longs === String ? String(m.lastBrokerEpoch) : m.lastBrokerEpoch;
-else
-d.lastBrokerEpoch = o.longs === String ? $util.Long.prototype.toString.call(m.lastBrokerEpoch) : o.longs === Number ? new $util.LongBits(m.lastBrokerEpoch.low >>> 0, m.lastBrokerEpoch.high >>> 0).toNumber() : m.lastBrokerEpoch;
-}
-return d;
-};
-BrokerEpochsRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return BrokerEpochsRecord;
-})();
-v1.ControllersRecord = (function() {
-function ControllersRecord(p) {
-this.controllers = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-ControllersRecord.prototype.controllers = $util.emptyArray;
-ControllersRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.controllers != null && m.controllers.length) {
-for (var i = 0; i < m.controllers.length; ++i)
-$root.varve.v1.ControllerPlace.encode(m.controllers[i], w.uint32(10).fork(), q + 1).ldelim();
-}
-return w;
-};
-ControllersRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ControllersRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-if (!(m.controllers && m.controllers.length))
-m.controllers = [];
-m.controllers.push($root.varve.v1.ControllerPlace.decode(r, r.uint32(), undefined, n + 1));
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-ControllersRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ControllersRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ControllersRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ControllersRecord();
-if (d.controllers) {
-if (!Array.isArray(d.controllers))
-throw TypeError(".varve.v1.ControllersRecord.controllers: array expected");
-m.controllers = [];
-for (var i = 0; i < d.controllers.length; ++i) {
-if (!$util.isObject(d.controllers[i]))
-throw TypeError(".varve.v1.ControllersRecord.controllers: object expected");
-m.controllers[i] = $root.varve.v1.ControllerPlace.fromObject(d.controllers[i], n + 1);
-}
-}
-return m;
-};
-ControllersRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.controllers = [];
-}
-if (m.controllers && m.controllers.length) {
-d.controllers = [];
-for (var j = 0; j < m.controllers.length; ++j) {
-d.controllers[j] = $root.varve.v1.ControllerPlace.toObject(m.controllers[j], o, q + 1);
-}
-}
-return d;
-};
-ControllersRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return ControllersRecord;
-})();
-v1.ControllerPlace = (function() {
-function ControllerPlace(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-ControllerPlace.prototype.nodeId = 0;
-ControllerPlace.prototype.address = "";
-ControllerPlace.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
-w.uint32(8).int32(m.nodeId);
-if (m.address != null && Object.hasOwnProperty.call(m, "address"))
-w.uint32(18).string(m.address);
-return w;
-};
-ControllerPlace.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ControllerPlace();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.nodeId = r.int32();
-break;
-}
-case 2: {
-m.address = r.string();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-ControllerPlace.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ControllerPlace)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ControllerPlace: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ControllerPlace();
-if (d.nodeId != null) {
-m.nodeId = d.nodeId | 0;
-}
-if (d.address != null) {
-m.address = String(d.address);
-}
-return m;
-};
-ControllerPlace.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-d.nodeId = 0;
-d.address = "";
-}
-if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
-d.nodeId = m.nodeId;
-}
-if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
-d.address = m.address;
-}
-return d;
-};
-ControllerPlace.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return ControllerPlace;
-})();
-v1.TopicRecord = (function() {
-function TopicRecord(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-TopicRecord.prototype.topicId = $util.newBuffer([]);
-TopicRecord.prototype.name = "";
-TopicRecord.prototype.relaxedUntilEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-TopicRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
-w.uint32(10).bytes(m.topicId);
-if (m.name != null && Object.hasOwnProperty.call(m, "name"))
-w.uint32(18).string(m.name);
-if (m.relaxedUntilEpoch != null && Object.hasOwnProperty.call(m, "relaxedUntilEpoch"))
-w.uint32(24).int64(m.relaxedUntilEpoch);
-return w;
-};
-TopicRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.topicId = r.bytes();
-break;
-}
-case 2: {
-m.name = r.string();
-break;
-}
-case 3: {
-m.relaxedUntilEpoch = r.int64();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-TopicRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TopicRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TopicRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TopicRecord();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.name != null) {
-m.name = String(d.name);
-}
-if (d.relaxedUntilEpoch != null) {
-if ($util.Long)
-m.relaxedUntilEpoch = $util.Long.fromValue(d.relaxedUntilEpoch, false);
-else if (typeof d.relaxedUntilEpoch === "string")
-m.relaxedUntilEpoch = parseInt(d.relaxedUntilEpoch, 10);
-else if (typeof d.relaxedUntilEpoch === "number")
-m.relaxedUntilEpoch = d.relaxedUntilEpoch;
-else if (typeof d.relaxedUntilEpoch === "object")
-m.relaxedUntilEpoch = new $util.LongBits(d.relaxedUntilEpoch.low >>> 0, d.relaxedUntilEpoch.high >>> 0).toNumber();
-}
-return m;
-};
-TopicRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-if (o.bytes === String)
-d.topicId = "";
-else {
-d.topicId = [];
-if (o.bytes !== Array)
-d.topicId = $util.newBuffer(d.topicId);
-}
-d.name = "";
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.relaxedUntilEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.relaxedUntilEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-}
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
-d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
-}
-if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
-d.name = m.name;
-}
-if (m.relaxedUntilEpoch != null && Object.hasOwnProperty.call(m, "relaxedUntilEpoch")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.relaxedUntilEpoch = typeof m.relaxedUntilEpoch === "number" ? BigInt(m.relaxedUntilEpoch) : $util.Long.fromBits(m.relaxedUntilEpoch.low >>> 0, m.relaxedUntilEpoch.high >>> 0, false).toBigInt();
-else if (typeof m.relaxedUntilEpoch === "number")
-d.relaxedUntilEpoch = o.longs === String ? String(m.relaxedUntilEpoch) : m.relaxedUntilEpoch;
-else
-d.relaxedUntilEpoch = o.longs === String ? $util.Long.prototype.toString.call(m.relaxedUntilEpoch) : o.longs === Number ? new $util.LongBits(m.relaxedUntilEpoch.low >>> 0, m.relaxedUntilEpoch.high >>> 0).toNumber() : m.relaxedUntilEpoch;
-}
-return d;
-};
-TopicRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return TopicRecord;
-})();
-v1.PartitionRecord = (function() {
-function PartitionRecord(p) {
-this.replicas = [];
-this.inSyncReplicas = [];
-this.eligibleReplicas = [];
-this.targetReplicas = [];
-this.addingReplicas = [];
-this.lostReplicas = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-PartitionRecord.prototype.topicId = $util.newBuffer([]);
-PartitionRecord.prototype.partition = 0;
-PartitionRecord.prototype.replicas = $util.emptyArray;
-PartitionRecord.prototype.inSyncReplicas = $util.emptyArray;
-PartitionRecord.prototype.leaderId = null;
-PartitionRecord.prototype.leaderEpoch = 0;
-PartitionRecord.prototype.partitionEpoch = 0;
-PartitionRecord.prototype.eligibleReplicas = $util.emptyArray;
-PartitionRecord.prototype.targetReplicas = $util.emptyArray;
-PartitionRecord.prototype.addingReplicas = $util.emptyArray;
-PartitionRecord.prototype.lostReplicas = $util.emptyArray;
-var $oneOfFields;
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(PartitionRecord.prototype, "_leaderId", {
-get: $util.oneOfGetter($oneOfFields = ["leaderId"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-PartitionRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
-w.uint32(10).bytes(m.topicId);
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
-w.uint32(16).int32(m.partition);
-if (m.replicas != null && m.replicas.length) {
-w.uint32(26).fork();
-for (var i = 0; i < m.replicas.length; ++i)
-w.int32(m.replicas[i]);
-w.ldelim();
-}
-if (m.inSyncReplicas != null && m.inSyncReplicas.length) {
-w.uint32(34).fork();
-for (var i = 0; i < m.inSyncReplicas.length; ++i)
-w.int32(m.inSyncReplicas[i]);
-w.ldelim();
-}
-if (m.leaderId != null && Object.hasOwnProperty.call(m, "leaderId"))
-w.uint32(40).int32(m.leaderId);
-if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
-w.uint32(48).int32(m.leaderEpoch);
-if (m.partitionEpoch != null && Object.hasOwnProperty.call(m, "partitionEpoch"))
-w.uint32(56).int32(m.partitionEpoch);
-if (m.eligibleReplicas != null && m.eligibleReplicas.length) {
-w.uint32(66).fork();
-for (var i = 0; i < m.eligibleReplicas.length; ++i)
-w.int32(m.eligibleReplicas[i]);
-w.ldelim();
-}
-if (m.targetReplicas != null && m.targetReplicas.length) {
-w.uint32(74).fork();
-for (var i = 0; i < m.targetReplicas.length; ++i)
-w.int32(m.targetReplicas[i]);
-w.ldelim();
-}
-if (m.addingReplicas != null && m.addingReplicas.length) {
-w.uint32(82).fork();
-for (var i = 0; i < m.addingReplicas.length; ++i)
-w.int32(m.addingReplicas[i]);
-w.ldelim();
-}
-if (m.lostReplicas != null && m.lostReplicas.length) {
-w.uint32(90).fork();
-for (var i = 0; i < m.lostReplicas.length; ++i)
-w.int32(m.lostReplicas[i]);
-w.ldelim();
-}
-return w;
-};
-PartitionRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.topicId = r.bytes();
-break;
-}
-case 2: {
-m.partition = r.int32();
-break;
-}
-case 3: {
-if (!(m.replicas && m.replicas.length))
-m.replicas = [];
-if ((t & 7) === 2) {
-var c2 = r.uint32() + r.pos;
-while (r.pos < c2)
-m.replicas.push(r.int32());
-} else
-m.replicas.push(r.int32());
-break;
-}
-case 4: {
-if (!(m.inSyncReplicas && m.inSyncReplicas.length))
-m.inSyncReplicas = [];
-if ((t & 7) === 2) {
-var c2 = r.uint32() + r.pos;
-while (r.pos < c2)
-m.inSyncReplicas.push(r.int32());
-} else
-m.inSyncReplicas.push(r.int32());
-break;
-}
-case 5: {
-m.leaderId = r.int32();
-break;
-}
-case 6: {
-m.leaderEpoch = r.int32();
-break;
-}
-case 7: {
-m.partitionEpoch = r.int32();
-break;
-}
-case 8: {
-if (!(m.eligibleReplicas && m.eligibleReplicas.length))
-m.eligibleReplicas = [];
-if ((t & 7) === 2) {
-var c2 = r.uint32() + r.pos;
-while (r.pos < c2)
-m.eligibleReplicas.push(r.int32());
-} else
-m.eligibleReplicas.push(r.int32());
-break;
-}
-case 9: {
-if (!(m.targetReplicas && m.targetReplicas.length))
-m.targetReplicas = [];
-if ((t & 7) === 2) {
-var c2 = r.uint32() + r.pos;
-while (r.pos < c2)
-m.targetReplicas.push(r.int32());
-} else
-m.targetReplicas.push(r.int32());
-break;
-}
-case 10: {
-if (!(m.addingReplicas && m.addingReplicas.length))
-m.addingReplicas = [];
-if ((t & 7) === 2) {
-var c2 = r.uint32() + r.pos;
-while (r.pos < c2)
-m.addingReplicas.push(r.int32());
-} else
-m.addingReplicas.push(r.int32());
-break;
-}
-case 11: {
-if (!(m.lostReplicas && m.lostReplicas.length))
-m.lostReplicas = [];
-if ((t & 7) === 2) {
-var c2 = r.uint32() + r.pos;
-while (r.pos < c2)
-m.lostReplicas.push(r.int32());
-} else
-m.lostReplicas.push(r.int32());
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-PartitionRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.PartitionRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.PartitionRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.PartitionRecord();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.partition != null) {
-m.partition = d.partition | 0;
-}
-if (d.replicas) {
-if (!Array.isArray(d.replicas))
-throw TypeError(".varve.v1.PartitionRecord.replicas: array expected");
-m.replicas = [];
-for (var i = 0; i < d.replicas.length; ++i) {
-m.replicas[i] = d.replicas[i] | 0;
-}
-}
-if (d.inSyncReplicas) {
-if (!Array.isArray(d.inSyncReplicas))
-throw TypeError(".varve.v1.PartitionRecord.inSyncReplicas: array expected");
-m.inSyncReplicas = [];
-for (var i = 0; i < d.inSyncReplicas.length; ++i) {
-m.inSyncReplicas[i] = d.inSyncReplicas[i] | 0;
-}
-}
-if (d.leaderId != null) {
-m.leaderId = d.leaderId | 0;
-}
-if (d.leaderEpoch != null) {
-m.leaderEpoch = d.leaderEpoch | 0;
-}
-if (d.partitionEpoch != null) {
-m.partitionEpoch = d.partitionEpoch | 0;
-}
-if (d.eligibleReplicas) {
-if (!Array.isArray(d.eligibleReplicas))
-throw TypeError(".varve.v1.PartitionRecord.eligibleReplicas: array expected");
-m.eligibleReplicas = [];
-for (var i = 0; i < d.eligibleReplicas.length; ++i) {
-m.eligibleReplicas[i] = d.eligibleReplicas[i] | 0;
-}
-}
-if (d.targetReplicas) {
-if (!Array.isArray(d.targetReplicas))
-throw TypeError(".varve.v1.PartitionRecord.targetReplicas: array expected");
-m.targetReplicas = [];
-for (var i = 0; i < d.targetReplicas.length; ++i) {
-m.targetReplicas[i] = d.targetReplicas[i] | 0;
-}
-}
-if (d.addingReplicas) {
-if (!Array.isArray(d.addingReplicas))
-throw TypeError(".varve.v1.PartitionRecord.addingReplicas: array expected");
-m.addingReplicas = [];
-for (var i = 0; i < d.addingReplicas.length; ++i) {
-m.addingReplicas[i] = d.addingReplicas[i] | 0;
-}
-}
-if (d.lostReplicas) {
-if (!Array.isArray(d.lostReplicas))
-throw TypeError(".varve.v1.PartitionRecord.lostReplicas: array expected");
-m.lostReplicas = [];
-for (var i = 0; i < d.lostReplicas.length; ++i) {
-m.lostReplicas[i] = d.lostReplicas[i] | 0;
-}
-}
-return m;
-};
-PartitionRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.replicas = [];
-d.inSyncReplicas = [];
-d.eligibleReplicas = [];
-d.targetReplicas = [];
-d.addingReplicas = [];
-d.lostReplicas = [];
-}
-if (o.defaults) {
-if (o.bytes === String)
-d.topicId = "";
-else {
-d.topicId = [];
-if (o.bytes !== Array)
-d.topicId = $util.newBuffer(d.topicId);
-}
-d.partition = 0;
-d.leaderEpoch = 0;
-d.partitionEpoch = 0;
-}
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
-d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
-}
-if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
-d.partition = m.partition;
-}
-if (m.replicas && m.replicas.length) {
-d.replicas = [];
-for (var j = 0; j < m.replicas.length; ++j) {
-d.replicas[j] = m.replicas[j];
-}
-}
-if (m.inSyncReplicas && m.inSyncReplicas.length) {
-d.inSyncReplicas = [];
-for (var j = 0; j < m.inSyncReplicas.length; ++j) {
-d.inSyncReplicas[j] = m.inSyncReplicas[j];
-}
-}
-if (m.leaderId != null && Object.hasOwnProperty.call(m, "leaderId")) {
-d.leaderId = m.leaderId;
-if (o.oneofs)
-d._leaderId = "leaderId";
-}
-if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
-d.leaderEpoch = m.leaderEpoch;
-}
-if (m.partitionEpoch != null && Object.hasOwnProperty.call(m, "partitionEpoch")) {
-d.partitionEpoch = m.partitionEpoch;
-}
-if (m.eligibleReplicas && m.eligibleReplicas.length) {
-d.eligibleReplicas = [];
-for (var j = 0; j < m.eligibleReplicas.length; ++j) {
-d.eligibleReplicas[j] = m.eligibleReplicas[j];
-}
-}
-if (m.targetReplicas && m.targetReplicas.length) {
-d.targetReplicas = [];
-for (var j = 0; j < m.targetReplicas.length; ++j) {
-d.targetReplicas[j] = m.targetReplicas[j];
-}
-}
-if (m.addingReplicas && m.addingReplicas.length) {
-d.addingReplicas = [];
-for (var j = 0; j < m.addingReplicas.length; ++j) {
-d.addingReplicas[j] = m.addingReplicas[j];
-}
-}
-if (m.lostReplicas && m.lostReplicas.length) {
-d.lostReplicas = [];
-for (var j = 0; j < m.lostReplicas.length; ++j) {
-d.lostReplicas[j] = m.lostReplicas[j];
-}
-}
-return d;
-};
-PartitionRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return PartitionRecord;
-})();
-v1.RemoveTopicRecord = (function() {
-function RemoveTopicRecord(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-RemoveTopicRecord.prototype.topicId = $util.newBuffer([]);
-RemoveTopicRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
-w.uint32(10).bytes(m.topicId);
-return w;
-};
-RemoveTopicRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemoveTopicRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.topicId = r.bytes();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-RemoveTopicRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RemoveTopicRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.RemoveTopicRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.RemoveTopicRecord();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-return m;
-};
-RemoveTopicRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-if (o.bytes === String)
-d.topicId = "";
-else {
-d.topicId = [];
-if (o.bytes !== Array)
-d.topicId = $util.newBuffer(d.topicId);
-}
-}
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
-d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
-}
-return d;
-};
-RemoveTopicRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return RemoveTopicRecord;
-})();
-v1.RemovedTopicRecord = (function() {
-function RemovedTopicRecord(p) {
-this.holders = [];
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-RemovedTopicRecord.prototype.topicId = $util.newBuffer([]);
-RemovedTopicRecord.prototype.holders = $util.emptyArray;
-RemovedTopicRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
-w.uint32(10).bytes(m.topicId);
-if (m.holders != null && m.holders.length) {
-w.uint32(18).fork();
-for (var i = 0; i < m.holders.length; ++i)
-w.int32(m.holders[i]);
-w.ldelim();
-}
-return w;
-};
-RemovedTopicRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemovedTopicRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.topicId = r.bytes();
-break;
-}
-case 2: {
-if (!(m.holders && m.holders.length))
-m.holders = [];
-if ((t & 7) === 2) {
-var c2 = r.uint32() + r.pos;
-while (r.pos < c2)
-m.holders.push(r.int32());
-} else
-m.holders.push(r.int32());
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-RemovedTopicRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.RemovedTopicRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.RemovedTopicRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.RemovedTopicRecord();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.holders) {
-if (!Array.isArray(d.holders))
-throw TypeError(".varve.v1.RemovedTopicRecord.holders: array expected");
-m.holders = [];
-for (var i = 0; i < d.holders.length; ++i) {
-m.holders[i] = d.holders[i] | 0;
-}
-}
-return m;
-};
-RemovedTopicRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.arrays || o.defaults) {
-d.holders = [];
-}
-if (o.defaults) {
-if (o.bytes === String)
-d.topicId = "";
-else {
-d.topicId = [];
-if (o.bytes !== Array)
-d.topicId = $util.newBuffer(d.topicId);
-}
-}
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
-d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
-}
-if (m.holders && m.holders.length) {
-d.holders = [];
-for (var j = 0; j < m.holders.length; ++j) {
-d.holders[j] = m.holders[j];
-}
-}
-return d;
-};
-RemovedTopicRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return RemovedTopicRecord;
-})();
-v1.TopicConfigRecord = (function() {
-function TopicConfigRecord(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-TopicConfigRecord.prototype.topicId = $util.newBuffer([]);
-TopicConfigRecord.prototype.key = "";
-TopicConfigRecord.prototype.value = null;
-var $oneOfFields;
-// Virtual OneOf for proto3 optional field
-Object.defineProperty(TopicConfigRecord.prototype, "_value", {
-get: $util.oneOfGetter($oneOfFields = ["value"]),
-set: $util.oneOfSetter($oneOfFields)
-});
-TopicConfigRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
-w.uint32(10).bytes(m.topicId);
-if (m.key != null && Object.hasOwnProperty.call(m, "key"))
-w.uint32(18).string(m.key);
-if (m.value != null && Object.hasOwnProperty.call(m, "value"))
-w.uint32(26).string(m.value);
-return w;
-};
-TopicConfigRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicConfigRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.topicId = r.bytes();
-break;
-}
-case 2: {
-m.key = r.string();
-break;
-}
-case 3: {
-m.value = r.string();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-TopicConfigRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.TopicConfigRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.TopicConfigRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.TopicConfigRecord();
-if (d.topicId != null) {
-if (typeof d.topicId === "string")
-$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
-else if (d.topicId.length >= 0)
-m.topicId = d.topicId;
-}
-if (d.key != null) {
-m.key = String(d.key);
-}
-if (d.value != null) {
-m.value = String(d.value);
-}
-return m;
-};
-TopicConfigRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-if (o.bytes === String)
-d.topicId = "";
-else {
-d.topicId = [];
-if (o.bytes !== Array)
-d.topicId = $util.newBuffer(d.topicId);
-}
-d.key = "";
-}
-if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
-d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
-}
-if (m.key != null && Object.hasOwnProperty.call(m, "key")) {
-d.key = m.key;
-}
-if (m.value != null && Object.hasOwnProperty.call(m, "value")) {
-d.value = m.value;
-if (o.oneofs)
-d._value = "value";
-}
-return d;
-};
-TopicConfigRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return TopicConfigRecord;
-})();
-v1.ProducerIdsRecord = (function() {
-function ProducerIdsRecord(p) {
-if (p)
-for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
-if (p[ks[i]] != null && ks[i] !== "__proto__")
-this[ks[i]] = p[ks[i]];
-}
-ProducerIdsRecord.prototype.nextProducerId = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
-ProducerIdsRecord.encode = function encode(m, w, q) {
-if (!w)
-w = $Writer.create();
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-if (m.nextProducerId != null && Object.hasOwnProperty.call(m, "nextProducerId"))
-w.uint32(8).int64(m.nextProducerId);
-return w;
-};
-ProducerIdsRecord.decode = function decode(r, l, e, n) {
-if (!(r instanceof $Reader))
-r = $Reader.create(r);
-if (n === undefined)
-n = 0;
-if (n > $Reader.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProducerIdsRecord();
-while (r.pos < c) {
-var t = r.uint32();
-if (t === e)
-break;
-switch (t >>> 3) {
-case 1: {
-m.nextProducerId = r.int64();
-break;
-}
-default:
-r.skipType(t & 7, n);
-break;
-}
-}
-return m;
-};
-ProducerIdsRecord.fromObject = function fromObject(d, n) {
-if (d instanceof $root.varve.v1.ProducerIdsRecord)
-return d;
-if (!$util.isObject(d))
-throw TypeError(".varve.v1.ProducerIdsRecord: object expected");
-if (n === undefined)
-n = 0;
-if (n > $util.recursionLimit)
-throw Error("maximum nesting depth exceeded");
-var m = new $root.varve.v1.ProducerIdsRecord();
-if (d.nextProducerId != null) {
-if ($util.Long)
-m.nextProducerId = $util.Long.fromValue(d.nextProducerId, false);
-else if (typeof d.nextProducerId === "string")
-m.nextProducerId = parseInt(d.nextProducerId, 10);
-else if (typeof d.nextProducerId === "number")
-m.nextProducerId = d.nextProducerId;
-else if (typeof d.nextProducerId === "object")
-m.nextProducerId = new $util.LongBits(d.nextProducerId.low >>> 0, d.nextProducerId.high >>> 0).toNumber();
-}
-return m;
-};
-ProducerIdsRecord.toObject = function toObject(m, o, q) {
-if (!o)
-o = {};
-if (q === undefined)
-q = 0;
-if (q > $util.recursionLimit)
-throw Error("max depth exceeded");
-var d = {};
-if (o.defaults) {
-if ($util.Long) {
-var n = new $util.Long(0, 0, false);
-d.nextProducerId = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
-} else
-d.nextProducerId = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
-}
-if (m.nextProducerId != null && Object.hasOwnProperty.call(m, "nextProducerId")) {
-if (typeof BigInt !== "undefined" && o.longs === BigInt)
-d.nextProducerId = typeof m.nextProducerId === "number" ? BigInt(m.nextProducerId) : $util.Long.fromBits(m.nextProducerId.low >>> 0, m.nextProducerId.high >>> 0, false).toBigInt();
-else if (typeof m.nextProducerId === "number")
-d.nextProducerId = o.longs === String ? String(m.nextProducerId) : m.nextProducerId;
-else
-d.nextProducerId = o.longs === String ? $util.Long.prototype.toString.call(m.nextProducerId) : o.longs === Number ? new $util.LongBits(m.nextProducerId.low >>> 0, m.nextProducerId.high >>> 0).toNumber() : m.nextProducerId;
-}
-return d;
-};
-ProducerIdsRecord.prototype.toJSON = function toJSON() {
-return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
-};
-return ProducerIdsRecord;
 })();
 return v1;
 })();

@@ -5,25 +5,22 @@ import type { PeerIdentity } from "@varve/api";
 import { type Broker, createBroker } from "@varve/broker";
 import { type Controller, openQuorum, type Quorum, startController } from "@varve/controller";
 import { DataDirectoryError, HighWatermarkCheckpoint, type LogStore, openLogStore } from "@varve/log";
-import { type ServerConfig, uuidToText } from "@varve/model";
-import { DiskError, type MessageNetwork, type Ports } from "@varve/runtime";
-import { connectPeers, type GrpcListener, Health, type PeerListener, type Peers, serveGrpc, servePeers } from "@varve/transport-grpc";
+import { featureLevels, type ServerConfig, uuidToText } from "@varve/model";
+import { DiskError } from "@varve/runtime";
+import { connectPeers, Health, type PeerListener, type Peers, servePeers } from "@varve/transport-grpc";
 import { advertisedAddresses } from "./advertised.ts";
+import { type ClientListeners, listenForClients } from "./client-listeners.ts";
 import { votersOf } from "./config/voters.ts";
 import type { ExitReason } from "./exit-codes.ts";
 import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
 import type { HttpListener, Observed } from "./observed.ts";
 import { peerApi } from "./peer-api.ts";
 import { readinessChecks } from "./readiness.ts";
+import type { ServerPorts } from "./server-ports.ts";
 import type { ServerView } from "./server-view.ts";
-import { brokerOptions, controllerOptions, logStoreOptions, quorumOptions, transportLimits } from "./settings.ts";
+import { brokerOptions, controllerOptions, logStoreOptions, quorumOptions } from "./settings.ts";
 import { viewOf } from "./view-of.ts";
 import { waitForDiskSpace } from "./wait-for-disk-space.ts";
-
-/** The network is loaded lazily, because on Node it imports a library. */
-export interface ServerPorts extends Omit<Ports, "network"> {
-  readonly loadNetwork: () => Promise<MessageNetwork>;
-}
 
 export interface ServerHooks {
   /** Must end the process at once, without a shutdown or any further response. */
@@ -38,9 +35,11 @@ export interface ServerHooks {
 
 export interface RunningServer {
   readonly clusterId: string;
-  /** The first of `addresses`, the bound client listeners. Empty on a controller-only node. */
+  /** The first of `addresses`, the bound gRPC listeners. Empty on a controller-only node. */
   readonly address: string;
   readonly addresses: readonly string[];
+  /** The bound Kafka listeners. */
+  readonly kafkaAddresses: readonly string[];
   readonly httpAddress: string | undefined;
   /** Whether the previous run shut down cleanly. */
   readonly startedClean: boolean;
@@ -139,18 +138,22 @@ async function start(
 
   const health = new Health();
   const listener = broker && components.add(await listenForClients(config, ports, broker, health), (open) => open.drain(0));
-  const addresses = listener?.addresses ?? [];
+  const addresses = listener?.grpcAddresses ?? [];
+  const kafkaAddresses = listener?.kafkaAddresses ?? [];
   const clusterAddress = config["advertised.cluster.listener"] || (clusterListener?.address ?? "");
-  const advertised = advertisedAddresses(config, addresses, clusterAddress, logger);
+  const advertised = advertisedAddresses(config, { addresses, kafkaAddresses }, clusterAddress, logger);
   // Registration needs the bound addresses. Requests are rejected until the broker has started.
   const [brokerStart, httpStart] = await Promise.allSettled([
-    broker?.start(advertised, clusterAddress, signal),
+    broker?.start(advertised, signal),
     serveHttp(config, ports, hooks, { logs, health, broker }),
   ]);
   const http = httpStart.status === "fulfilled" ? httpStart.value : undefined;
   if (http !== undefined) components.add(http, closeComponent);
   for (const result of [brokerStart, httpStart]) if (result.status === "rejected") throw result.reason;
   health.set(true);
+  if (broker !== undefined && kafkaAddresses.length > 0 && broker.image.featureLevel < featureLevels.namedListeners) {
+    logger.info(`Kafka clients are served once all nodes are up and the cluster reaches feature level ${featureLevels.namedListeners}`);
+  }
   const summary = { node: nodeId, cluster: clusterId, partitions: broker?.partitionCount ?? 0, clean: logs.startedClean };
   logger.info("serving", { address: addresses[0] ?? clusterAddress, ...summary });
 
@@ -159,6 +162,7 @@ async function start(
     clusterId,
     address: addresses[0] ?? "",
     addresses,
+    kafkaAddresses,
     httpAddress: http?.address,
     startedClean: logs.startedClean,
     get partitionCount() {
@@ -187,7 +191,7 @@ function closeComponent(component: { close(): Promise<void> | void }): Promise<v
 /** The components involved in a graceful shutdown. */
 interface ShutdownTargets {
   readonly broker: Broker | undefined;
-  readonly listener: GrpcListener | undefined;
+  readonly listener: ClientListeners | undefined;
   readonly controller: Controller | undefined;
   /** Undefined if there is no other controller to notify. */
   readonly clusterListener: PeerListener | undefined;
@@ -249,21 +253,6 @@ async function listenForPeers(
   const address = config["cluster.listener"];
   const api = peerApi(roles, { incarnation: identity.incarnation, featureLevels: reportedFeatureLevels(config) });
   return servePeers({ network: await loadNetwork(), clock, logger, metrics, identity, address, api });
-}
-
-async function listenForClients(
-  config: ServerConfig,
-  { clock, logger, metrics, loadNetwork }: ServerPorts,
-  broker: Broker,
-  health: Health,
-): Promise<GrpcListener> {
-  const [endpoint, ...additionalEndpoints] = config.listener.map((address, at) => ({
-    address,
-    api: broker.api(at),
-    groups: broker.groupApi(at),
-  }));
-  const limits = transportLimits(config);
-  return serveGrpc({ ...endpoint!, additionalEndpoints, network: await loadNetwork(), limits, health, clock, logger, metrics });
 }
 
 async function serveHttp(

@@ -80,6 +80,5 @@ export function transportLimits(config: ServerConfig): GrpcLimits {
     ...defaultGrpcLimits,
     connectionsMax: config.connections,
     streamsPerConnectionMax: config["connection.streams"],
-    producePoolBytesMax: config["memory.pool.bytes"],
   };
 }

@@ -4,9 +4,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ConnectOptions, connect, type Varve } from "@varve/client";
-import { uuidToText } from "@varve/model";
+import { featureLevels, uuidToText } from "@varve/model";
 import type { MessageNetwork } from "@varve/runtime";
-import { nodeCompression } from "@varve/runtime/node";
+import { nodeCompression, nodeTcp } from "@varve/runtime/node";
 import {
   createWorld,
   healthyDisk,
@@ -23,9 +23,11 @@ import { TestNode } from "./node.ts";
 import { configOf, hostOf, insideAddress } from "./node-config.ts";
 import { type Pace, realPace, virtualPace, Wakeup } from "./pace.ts";
 import { realTimers } from "./real-timers.ts";
+import { TcpGateway } from "./tcp-gateway.ts";
 import type { ClusterOptions, TestCluster } from "./test-cluster.ts";
 
 const nodesMax = 9;
+const metadataPollMs = 5;
 /** All clients share one simulated host. */
 const clientHost = "client";
 
@@ -44,13 +46,17 @@ const lowLatency: WorldFaults = {
  * const varve = await cluster.connect();
  * ```
  *
- * @throws {RangeError} if `brokers` is not 1 to 9, or a virtual clock is combined with a real disk or ports.
+ * @throws {RangeError} if `brokers` is not 1 to 9, or a virtual clock is combined with a real disk, ports or Kafka.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
-  const { brokers = 3, clock = "real", disk = "memory", ports = false } = options;
+  const { brokers = 3, clock = "real", disk = "memory", ports = false, kafka = false, config } = options;
   if (!Number.isInteger(brokers) || brokers < 1 || brokers > nodesMax)
     throw new RangeError(`a test cluster has 1 to ${nodesMax} brokers, not ${brokers}`);
   if (clock === "virtual" && (disk === "folder" || ports)) throw new RangeError('disk: "folder" and ports: true need the real clock');
+  if (kafka && clock === "virtual") throw new RangeError("kafka: true needs the real clock, on which Kafka clients run");
+  if (kafka && (config?.["feature.level.max"] ?? Number.POSITIVE_INFINITY) < featureLevels.namedListeners) {
+    throw new RangeError(`kafka: true needs a feature.level.max of at least ${featureLevels.namedListeners}`);
+  }
   const directory = disk === "folder" ? await mkdtemp(join(tmpdir(), "varve-")) : undefined;
   const cluster = new ClusterInProcess(options, { directory, network: ports ? await loadGrpcNetwork() : undefined });
   try {
@@ -76,6 +82,8 @@ class ClusterInProcess implements TestCluster {
   readonly #world: World;
   readonly #wakeup: Wakeup = new Wakeup();
   readonly #gateway: Gateway | undefined;
+  readonly #kafkaGateway: TcpGateway;
+  readonly #kafkaBootstrap: string[] = [];
   readonly #nodes: readonly TestNode[];
   readonly #clients = new Set<Varve>();
   #pace: Pace;
@@ -86,7 +94,7 @@ class ClusterInProcess implements TestCluster {
   #ending: Promise<void> | undefined;
 
   constructor(options: ClusterOptions, real: RealResources) {
-    const { brokers = 3, clock = "real", seed = 1, config = {} } = options;
+    const { brokers = 3, clock = "real", seed = 1, kafka = false, config = {} } = options;
     this.#options = options;
     this.#real = real;
     this.#world = createWorld({
@@ -105,9 +113,10 @@ class ClusterInProcess implements TestCluster {
     this.clusterId = uuidToText(Uint8Array.from({ length: 16 }, () => random.integer(0, 255)));
     const clients = this.#machine(clientHost);
     this.#gateway = real.network && new Gateway(real.network, clients.ports.network);
+    this.#kafkaGateway = new TcpGateway(nodeTcp, clients.ports.tcp);
     const nodes = Array.from({ length: brokers }, (_, at) => at + 1);
     this.#nodes = nodes.map((node) => {
-      const topology = { node, nodes, clusterId: this.clusterId, clock, isReachedFromOutside: real.network !== undefined };
+      const topology = { node, nodes, clusterId: this.clusterId, clock, kafka, isReachedFromOutside: real.network !== undefined };
       return new TestNode({
         machine: this.#machine(hostOf(node)),
         config: configOf(topology, config),
@@ -119,7 +128,10 @@ class ClusterInProcess implements TestCluster {
   }
 
   async start(): Promise<void> {
+    for (const node of this.#nodes) this.#kafkaBootstrap.push(...(await node.exposeKafka(this.#kafkaGateway)));
     await this.run(Promise.all(this.#nodes.map((node) => node.start())));
+    // Kafka clients cache their first Metadata response, so it should list every broker.
+    while (this.#nodes.some((node) => node.kafkaBrokerCount < this.#kafkaBootstrap.length)) await this.run(this.pass(metadataPollMs));
     this.#bootstrap = this.#nodes.flatMap(({ address }) => address ?? []);
     if (this.#options.clock === "virtual" || this.#bootstrap.length > 0 || this.#real.directory !== undefined) return;
     await this.#pace.stop();
@@ -128,6 +140,10 @@ class ClusterInProcess implements TestCluster {
 
   get bootstrap(): readonly string[] {
     return this.#bootstrap;
+  }
+
+  get kafkaBootstrap(): string[] {
+    return [...this.#kafkaBootstrap];
   }
 
   async connect(options: Omit<ConnectOptions, "ports"> = {}): Promise<Varve> {
@@ -198,6 +214,7 @@ class ClusterInProcess implements TestCluster {
   async #end(): Promise<void> {
     for (const node of this.#nodes) node.kill("process");
     await this.#pace.stop().catch((error: Error) => this.#failures.push(error));
+    this.#kafkaGateway.close();
     await this.#gateway?.close();
     const clients = this.#world.node(clientHost);
     if (clients.alive) clients.kill("process");

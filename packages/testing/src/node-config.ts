@@ -10,6 +10,8 @@ type ManagedSetting =
   | "data.dir"
   | "listener"
   | "advertised.listener"
+  | "kafka.listener"
+  | "advertised.kafka.listener"
   | "cluster.listener"
   | "advertised.cluster.listener"
   | "controller.quorum.voters"
@@ -28,6 +30,7 @@ export type NodeSettings = Partial<Omit<ServerConfig, ManagedSetting>>;
 const clientPort = 7070;
 const clusterPort = 7071;
 const outsidePort = 7072;
+const kafkaPort = 9092;
 
 const small: NodeSettings = { "journal.file.bytes": 1_048_576, "disk.free.bytes": 0, "shutdown.grace.ms": 5_000 };
 
@@ -64,18 +67,24 @@ export interface NodeTopology {
   readonly clusterId: string;
   readonly clock: Clock;
   readonly isReachedFromOutside: boolean;
+  readonly kafka: boolean;
 }
 
-export function configOf({ node, nodes, clusterId, clock, isReachedFromOutside }: NodeTopology, settings: NodeSettings): ServerConfig {
+export function configOf(
+  { node, nodes, clusterId, clock, isReachedFromOutside, kafka }: NodeTopology,
+  settings: NodeSettings,
+): ServerConfig {
   return {
     ...defaults(serverConfigTable),
     ...testDefaults[clock],
+    "auto.create.topics.enable": kafka,
     ...settings,
     "node.id": node,
     "cluster.id": clusterId,
     "data.dir": "",
     "http.listener": "",
     listener: [insideAddress(node), ...(isReachedFromOutside ? [outsideAddress(node)] : [])],
+    "kafka.listener": kafka ? [`${hostOf(node)}:${kafkaPort}`] : [],
     "cluster.listener": `${hostOf(node)}:${clusterPort}`,
     "controller.quorum.voters": nodes.length === 1 ? [] : nodes.map((id) => `${id}@${hostOf(id)}:${clusterPort}`),
   };

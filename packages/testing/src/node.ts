@@ -6,9 +6,11 @@ import type { ServerConfig } from "@varve/model";
 import type { Disk, MessageNetwork, OpenKeyValueStore } from "@varve/runtime";
 import { type RunningServer, startServer } from "@varve/server";
 import type { Death, SimNode } from "@varve/sim";
+import { serveKafka } from "@varve/transport-kafka";
 import type { Gateway } from "./gateway.ts";
 import { outsideAddress } from "./node-config.ts";
 import { RealDisk } from "./real-disk.ts";
+import type { TcpGateway } from "./tcp-gateway.ts";
 
 export interface NodeOptions {
   readonly machine: SimNode;
@@ -31,6 +33,7 @@ interface Incarnation {
 export class TestNode {
   readonly machine: SimNode;
   readonly #options: NodeOptions;
+  #kafkaAddresses: readonly string[] = [];
   #incarnation: Incarnation | undefined;
   /** Resolves when the previous incarnation has released the data directory. */
   #freed: Promise<void> = Promise.resolve();
@@ -49,12 +52,25 @@ export class TestNode {
     return this.#incarnation?.running?.addresses[1];
   }
 
+  /** The number of brokers whose Kafka address this node knows. */
+  get kafkaBrokerCount(): number {
+    const brokers = this.#incarnation?.running?.view.broker?.metadata.image.brokers.values() ?? [];
+    return [...brokers].filter(({ listeners }) => listeners !== undefined).length;
+  }
+
+  /** Gives each Kafka listener a real address, which the node advertises. Call once, before `start`. */
+  async exposeKafka(gateway: TcpGateway): Promise<readonly string[]> {
+    this.#kafkaAddresses = await Promise.all(this.#options.config["kafka.listener"].map((address) => gateway.open(address)));
+    return this.#kafkaAddresses;
+  }
+
   /**
    * Starts a new incarnation on the existing disk.
    * @throws as `startServer`.
    */
   async start(): Promise<void> {
-    const { config, directory, gateway, failed } = this.#options;
+    const { directory, gateway, failed } = this.#options;
+    const config = { ...this.#options.config, "advertised.kafka.listener": this.#kafkaAddresses };
     await this.#freed;
     const ports = this.machine.boot();
     const disk = directory === undefined ? undefined : new RealDisk(join(directory, this.machine.name));
@@ -65,7 +81,13 @@ export class TestNode {
     const storage: { readonly disk: Disk; readonly openStore: OpenKeyValueStore } = disk ?? ports;
     const { signal } = new AbortController();
     const hooks = { fatal: (_: unknown, error: Error) => failed(error) };
-    const serverPorts = { ...ports, disk: storage.disk, openStore: storage.openStore, loadNetwork: async () => network };
+    const serverPorts = {
+      ...ports,
+      disk: storage.disk,
+      openStore: storage.openStore,
+      loadNetwork: async () => network,
+      kafkaTransport: { serveKafka },
+    };
     incarnation.running = await Promise.race([startServer(config, serverPorts, hooks, signal), incarnation.ended.promise]);
   }
 

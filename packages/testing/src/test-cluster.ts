@@ -15,6 +15,11 @@ export interface ClusterOptions {
   readonly disk?: "memory" | "folder" | undefined;
   /** Also listens on free ports of 127.0.0.1, for external clients. See `TestCluster.bootstrap`. */
   readonly ports?: boolean | undefined;
+  /**
+   * Serves Kafka clients on free ports of 127.0.0.1, and turns `auto.create.topics.enable` on. Needs
+   * the real clock. See `TestCluster.kafkaBootstrap`.
+   */
+  readonly kafka?: boolean | undefined;
   /** Overrides server settings on every node. */
   readonly config?: NodeSettings | undefined;
   /** Seeds all randomness. With a virtual clock, the same seed gives the same run. Default 1. */
@@ -26,6 +31,8 @@ export interface TestCluster extends AsyncDisposable {
   readonly clusterId: string;
   /** `host:port` of every node, for clients of any process; empty unless the cluster was started with `ports: true`. */
   readonly bootstrap: readonly string[];
+  /** `host:port` of every node for Kafka clients, stable across restarts; empty without `kafka: true`. */
+  readonly kafkaBootstrap: string[];
   /** Connects a client over the cluster's network and clock. It is stopped with the cluster. */
   connect(options?: Omit<ConnectOptions, "ports">): Promise<Varve>;
   /**

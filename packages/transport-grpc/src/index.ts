@@ -6,7 +6,7 @@ export { type GrpcCaller, type GrpcCallerOptions, grpcCaller } from "./caller.ts
 export type { FetchCall, FetchCallEvents, FetchDone } from "./fetch-call.ts";
 export { Health } from "./health.ts";
 export * from "./limits.ts";
-export { type ClientEndpoint, type GrpcListener, type GrpcListenerOptions, serveGrpc } from "./listener.ts";
+export { type ClientEndpoint, type GrpcListener, type GrpcListenerOptions, requestPool, serveGrpc } from "./listener.ts";
 export { type ConnectPeersOptions, connectPeers, type Peers } from "./peers/connect-peers.ts";
 export { type PeerListener, type ServePeersOptions, servePeers } from "./peers/serve-peers.ts";
 export type { ProduceCall, ProduceCallEvents, ProduceDone } from "./produce-call.ts";

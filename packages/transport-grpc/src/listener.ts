@@ -3,16 +3,17 @@
 
 import type { ClusterApi, GroupApi } from "@varve/api";
 import { fetchMethod, groupMethods, healthMethods, produceMethod } from "@varve/proto";
-import type {
-  Clock,
-  IncomingStream,
-  Logger,
-  MessageListener,
-  MessageNetwork,
-  Metrics,
-  StreamEvents,
-  StreamStatus,
-  Timer,
+import {
+  type Clock,
+  type IncomingStream,
+  type Logger,
+  MemoryPool,
+  type MessageListener,
+  type MessageNetwork,
+  type Metrics,
+  type StreamEvents,
+  type StreamStatus,
+  type Timer,
 } from "@varve/runtime";
 import type { Operation } from "./admin/operation.ts";
 import { operations } from "./admin/operations.ts";
@@ -29,7 +30,6 @@ import {
   produceWindowBytesMax,
   sweepIntervalMs,
 } from "./limits.ts";
-import { MemoryPool } from "./memory-pool.ts";
 import { ProduceStream } from "./produce-stream.ts";
 import { UnaryCall, type UnaryHandler } from "./serve-unary.ts";
 import { drainingMessage, type ServedContext, type ServedStream, startingMessage } from "./served-stream.ts";
@@ -53,6 +53,8 @@ export interface GrpcListenerOptions extends ClientEndpoint {
   readonly additionalEndpoints?: readonly ClientEndpoint[];
   /** Overrides of `defaultGrpcLimits`. */
   readonly limits?: Partial<GrpcLimits>;
+  /** Shared with other transports. Defaults to a private pool of `producePoolBytesMax`. */
+  readonly pool?: MemoryPool;
   /** While not serving, only health calls are accepted. `drain` sets it to not serving. */
   readonly health: Health;
   readonly clock: Clock;
@@ -80,6 +82,11 @@ export async function serveGrpc(options: GrpcListenerOptions): Promise<GrpcListe
   const server = new GrpcServer(options);
   await server.listen();
   return server;
+}
+
+/** A pool whose shares match the credit that produce streams are granted. */
+export function requestPool(poolBytesMax: number): MemoryPool {
+  return new MemoryPool({ poolBytesMax, windowBytesMax: produceWindowBytesMax, windowBytesMin: initialCreditBytes });
 }
 
 const healthWatchMethod = healthMethods.Watch.path;
@@ -114,14 +121,12 @@ class GrpcServer implements GrpcListener {
   constructor(options: GrpcListenerOptions) {
     const { clock, health, additionalEndpoints = [] } = options;
     const limits = { ...defaultGrpcLimits, ...options.limits };
-    const { producePoolBytesMax } = limits;
-    const poolLimits = { poolBytesMax: producePoolBytesMax, windowBytesMax: produceWindowBytesMax, windowBytesMin: initialCreditBytes };
-    const producePool = new MemoryPool(poolLimits);
+    const producePool = options.pool ?? requestPool(limits.producePoolBytesMax);
     const metrics = transportMetrics(options.metrics, "varve_grpc", {
       streams: () => this.#streams.size,
       connections: () => this.#streamsOfPeer.size,
     });
-    const held = { name: "varve_grpc_produce_held_bytes", help: "Bytes of pending produce requests." } as const;
+    const held = { name: "varve_grpc_produce_held_bytes", help: "Bytes of pending gRPC produce requests and Kafka requests." } as const;
     options.metrics.gauge(held, () => producePool.heldBytes);
     this.#options = options;
     const fetches = { count: 0, unsentBytes: 0 };

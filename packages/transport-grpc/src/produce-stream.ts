@@ -3,9 +3,8 @@
 
 import type { Acks, ProduceRequest, ProduceResult } from "@varve/api";
 import { ClusterError, type ErrorCode, type Failure, invariant } from "@varve/model";
-import type { IncomingStream, StreamStatus } from "@varve/runtime";
+import type { IncomingStream, MemoryShare, StreamStatus } from "@varve/runtime";
 import { initialCreditBytes, produceInFlightMax, resultsPerResponseMax } from "./limits.ts";
-import type { MemoryShare } from "./memory-pool.ts";
 import { decodeProduceRequest, encodeProduceResponse, type ProduceAnswer } from "./produce-codec.ts";
 import { drainingMessage, type ServedContext, type ServedStream } from "./served-stream.ts";
 import { failedStatus, okStatus, toClusterError } from "./status.ts";

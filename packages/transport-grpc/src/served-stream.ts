@@ -1,9 +1,8 @@
 // The interface between the listener and its stream handlers.
 
 import type { ClusterApi } from "@varve/api";
-import type { Clock, StreamEvents } from "@varve/runtime";
+import type { Clock, MemoryPool, StreamEvents } from "@varve/runtime";
 import type { GrpcLimits } from "./limits.ts";
-import type { MemoryPool } from "./memory-pool.ts";
 import type { TopicIds } from "./topic-ids.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
 

@@ -3,14 +3,14 @@
 import type { CoordinatorApi } from "@varve/api";
 import { partitionForId } from "@varve/coordinator";
 import { type GroupShard, offsetsTopicOf } from "@varve/group";
-import { topicByName } from "@varve/metadata";
-import { ClusterError, offsetsTopicName, validateGroupId } from "@varve/model";
+import { brokerAddress, topicByName } from "@varve/metadata";
+import { ClusterError, type ListenerId, offsetsTopicName, validateGroupId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import type { GroupCoordinator } from "./group-coordinator.ts";
 
 /** @param listener selects which of a broker's addresses these clients can reach. */
-export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, listener: number): CoordinatorApi {
+export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, listener: ListenerId): CoordinatorApi {
   const { metadata } = context;
 
   function partitionOf(groupId: string): number {
@@ -41,7 +41,7 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
       const { partitions } = await coordinator.offsetsTopic();
       const partition = partitionForId(groupId, partitions.size);
       const nodeId = partitions.get(partition)!.leader;
-      const address = nodeId === undefined ? undefined : metadata.image.brokers.get(nodeId)?.addresses[listener];
+      const address = nodeId === undefined ? undefined : brokerAddress(metadata.image.brokers.get(nodeId), listener);
       if (nodeId !== undefined && address !== undefined) return { nodeId, address };
       throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${offsetsTopicName}-${partition} has no leader on this listener`);
     },

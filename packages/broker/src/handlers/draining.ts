@@ -1,6 +1,7 @@
 // Handles an operator's request to start or stop draining. The state does not survive a restart.
 
-import { ClusterError, type NodeId } from "@varve/model";
+import { brokerAddress } from "@varve/metadata";
+import { ClusterError, type ListenerId, type NodeId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 
 /**
@@ -10,12 +11,12 @@ import type { BrokerContext } from "../context.ts";
  */
 export async function setDraining(
   { membership, metadata, nodeId }: BrokerContext,
-  listener: number,
+  listener: ListenerId,
   brokerId: NodeId,
   isDraining: boolean,
 ): Promise<void> {
   if (brokerId !== nodeId) {
-    const address = metadata.image.brokers.get(brokerId)?.addresses[listener];
+    const address = brokerAddress(metadata.image.brokers.get(brokerId), listener);
     const where = address === undefined ? "no such broker is registered" : `ask it at ${address}`;
     throw new ClusterError("INVALID_REQUEST", `this is broker ${nodeId}, not ${brokerId}: ${where}`);
   }

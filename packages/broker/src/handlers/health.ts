@@ -1,8 +1,8 @@
 // Reports cluster health by scanning the metadata image and probing the controllers.
 
 import type { AffectedPartitions, ClusterHealth } from "@varve/api";
-import { effectiveMinInSync, type PartitionImage, type TopicImage } from "@varve/metadata";
-import { ClusterError, type PartitionId } from "@varve/model";
+import { brokerAddress, effectiveMinInSync, type PartitionImage, type TopicImage } from "@varve/metadata";
+import { ClusterError, type ListenerId, type PartitionId } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 
@@ -11,7 +11,7 @@ export const namedPartitionsMax = 100;
 
 export async function describeHealth(
   { clock, link, metadata }: BrokerContext,
-  listener: number,
+  listener: ListenerId,
   signal: AbortSignal,
 ): Promise<ClusterHealth> {
   const { clusterId, featureLevel, brokers, topicIds, topics, partitionCount } = metadata.image;
@@ -36,8 +36,9 @@ export async function describeHealth(
     featureLevel,
     controllers,
     controllerId: activeId,
-    brokers: [...brokers.values()].map(({ id, addresses, epoch, rack, host, isFenced, isDraining }) => {
-      return { id, address: addresses[listener] ?? addresses[0]!, epoch, rack, host, isFenced, isDraining };
+    brokers: [...brokers.values()].map((broker) => {
+      const { id, epoch, rack, host, isFenced, isDraining } = broker;
+      return { id, address: brokerAddress(broker, listener) ?? broker.addresses[0]!, epoch, rack, host, isFenced, isDraining };
     }),
     partitionCount,
     leaderless,

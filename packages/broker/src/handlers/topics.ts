@@ -1,8 +1,8 @@
 // Read-only requests served from the metadata image: cluster, topics and topic configs.
 
 import type { ClusterLayout, ConfigEntry, Outcome, TopicDescription, TopicPage, TopicReference, TopicSummary } from "@varve/api";
-import { type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
-import { ClusterError, type Failure, printValue, type TopicConfigKey, topicConfigTable } from "@varve/model";
+import { brokerAddress, type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
+import { ClusterError, type Failure, type ListenerId, printValue, type TopicConfigKey, topicConfigTable } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { isInternal } from "../groups/internal-topic.ts";
 
@@ -10,14 +10,15 @@ import { isInternal } from "../groups/internal-topic.ts";
 export const topicsPerPageMax = 1000;
 
 /** As in Kafka, omits brokers that are fenced or lack this listener. */
-export function describeCluster({ metadata, link }: BrokerContext, listener: number): ClusterLayout {
+export function describeCluster({ metadata, link }: BrokerContext, listener: ListenerId): ClusterLayout {
   const { clusterId, brokers } = metadata.image;
   if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "cluster metadata has not loaded yet");
   return {
     clusterId,
     controllerId: link.likelyId,
-    brokers: [...brokers.values()].flatMap(({ id, addresses, epoch, rack, isFenced }) => {
-      const address = addresses[listener];
+    brokers: [...brokers.values()].flatMap((broker) => {
+      const { id, epoch, rack, isFenced } = broker;
+      const address = brokerAddress(broker, listener);
       return isFenced || address === undefined ? [] : [{ id, address, epoch, rack }];
     }),
   };

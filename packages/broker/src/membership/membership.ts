@@ -3,7 +3,7 @@
 
 import type { BrokerRegistration } from "@varve/api";
 import type { LogStore } from "@varve/log";
-import { type ErrorCode, errorTable, type Failure, failureOf } from "@varve/model";
+import { type ErrorCode, errorTable, type Failure, failureOf, featureLevels } from "@varve/model";
 import { type Clock, type Entropy, type Logger, sleep, type Timer } from "@varve/runtime";
 import { Backoff } from "../backoff.ts";
 import { searchMsMax } from "../controller-link/active-controller.ts";
@@ -46,6 +46,7 @@ export class Membership {
   #registration: BrokerRegistration | undefined;
   #epoch = 0;
   #isDraining = false;
+  #canPublishListeners = false;
   #lastResponseMs = Number.NEGATIVE_INFINITY;
   /** The last problem logged, to suppress repeats. */
   #loggedProblem: ErrorCode | "fenced" | undefined;
@@ -89,6 +90,13 @@ export class Membership {
     return this.#heartbeat();
   }
 
+  /** Heartbeats at once when the cluster reaches the level at which named listeners are stored. */
+  setFeatureLevel(level: number): void {
+    if (this.#canPublishListeners || level < featureLevels.namedListeners) return;
+    this.#canPublishListeners = true;
+    if (this.#registration?.listeners?.length) void this.#heartbeat();
+  }
+
   close(): void {
     this.#timer?.cancel();
   }
@@ -119,8 +127,9 @@ export class Membership {
   async #send(registration: BrokerRegistration): Promise<boolean> {
     const { clock, link, logs, stallMonitor, closeSignal, logger } = this.#options;
     const state = { isDraining: this.#isDraining, problem: (logs.writeRejection ?? logs.syncStall ?? stallMonitor.problem)?.message };
+    const { brokerId, listeners = [] } = registration;
     try {
-      const { isFenced } = await link.heartbeat({ brokerId: registration.brokerId, brokerEpoch: this.#epoch, ...state }, closeSignal);
+      const { isFenced } = await link.heartbeat({ brokerId, brokerEpoch: this.#epoch, listeners, ...state }, closeSignal);
       this.#lastResponseMs = clock.monotonicMs();
       // A draining broker expects to be fenced.
       if (isFenced && !this.#isDraining && this.#loggedProblem !== "fenced") logger.warn("broker fenced after missed heartbeats");

@@ -29,12 +29,14 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { startNodeServer } = await import("@varve/server/node");
   try {
     const server = await startNodeServer({ config, pretty: flags.pretty || process.stderr.isTTY === true }, signal);
-    const { address, addresses, httpAddress, clusterId } = server;
-    if (flags.format === "json") output.json({ address, httpAddress, clusterId, nodeId: config["node.id"] });
+    const { address, addresses, kafkaAddresses, httpAddress, clusterId } = server;
+    if (flags.format === "json")
+      output.json({ address, kafkaAddress: kafkaAddresses[0], httpAddress, clusterId, nodeId: config["node.id"] });
     else {
       // A controller-only node has no client listener.
       const what = addresses.length === 0 ? "controls the cluster" : `listens on ${addresses.join(", ")}`;
-      output.print(`varve ${what}${httpAddress === undefined ? "" : `, health and metrics on http://${httpAddress}`}`);
+      const kafka = kafkaAddresses.length === 0 ? "" : `, Kafka on ${kafkaAddresses.join(", ")}`;
+      output.print(`varve ${what}${kafka}${httpAddress === undefined ? "" : `, health and metrics on http://${httpAddress}`}`);
     }
     await output.flush();
     await aborted(signal);

@@ -17,6 +17,7 @@ import { baseFeatureLevels, ClusterError, hostOf, type NodeId, partitionKey, req
 import { brokersMax, lostPartitionsMax } from "../limits.ts";
 import { changesOfBroker } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
+import { storedListeners } from "./named-listeners.ts";
 import { wasRelaxed } from "./unclean-recovery.ts";
 
 const brokerIdMax = 2 ** 31 - 1;
@@ -35,8 +36,9 @@ export function registerBroker(
   successors: ReadonlyMap<string, NodeId> = new Map(),
 ): Decision<{ readonly epoch: number }> {
   check(registration);
-  const { clusterId, startedClean, lostPartitions, featureLevels = baseFeatureLevels, ...broker } = registration;
+  const { clusterId, startedClean, lostPartitions, listeners, featureLevels = baseFeatureLevels, ...broker } = registration;
   const { brokerId, incarnation, directoryId } = broker;
+  const named = storedListeners(image, brokerId, listeners);
   if (clusterId !== image.clusterId) {
     throw new ClusterError("INCONSISTENT_CLUSTER_ID", `broker ${brokerId} belongs to cluster ${clusterId}, this is ${image.clusterId}`);
   }
@@ -55,7 +57,7 @@ export function registerBroker(
   }
 
   const epoch = image.lastBrokerEpoch + 1;
-  const record: MetadataRecord = { kind: "broker", ...broker, epoch, isFenced: false, isDraining: false };
+  const record: MetadataRecord = { kind: "broker", ...broker, ...named, epoch, isFenced: false, isDraining: false };
   const hasLogs = before?.directoryId === directoryId;
   const lost = new Set(lostPartitions.map(partitionKey));
   const isLost = ({ topicId }: TopicImage, partition: number) => !hasLogs || lost.has(partitionKey({ topicId, partition }));

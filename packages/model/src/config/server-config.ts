@@ -37,6 +37,18 @@ export const serverConfigTable = {
     restart: true,
     about: "host:port advertised to the clients of each listener, in the same order. Defaults to the listeners' addresses.",
   },
+  "kafka.listener": {
+    type: "list",
+    default: [],
+    restart: true,
+    about: "host:port to listen on for Kafka clients, one per client network. Empty disables the Kafka protocol.",
+  },
+  "advertised.kafka.listener": {
+    type: "list",
+    default: [],
+    restart: true,
+    about: "host:port advertised to the clients of each kafka.listener, in the same order. Defaults to the listeners' addresses.",
+  },
   "controller.quorum.voters": {
     type: "list",
     default: [],
@@ -117,6 +129,12 @@ export const serverConfigTable = {
     default: "info",
     restart: true,
     about: "Minimum level of log lines.",
+  },
+  "auto.create.topics.enable": {
+    type: "boolean",
+    default: false,
+    restart: true,
+    about: "Create a missing topic when a Kafka client asks for its metadata. The SDK and the CLI are not affected.",
   },
   "num.partitions": {
     type: "count",
@@ -229,7 +247,15 @@ export const serverConfigTable = {
     min: 1,
     max: 1_000_000,
     restart: true,
-    about: "Maximum number of client connections. Streams on further connections are rejected.",
+    about: "Maximum number of client connections per protocol. Further Kafka connections are closed, and gRPC streams rejected.",
+  },
+  "connections.max.idle.ms": {
+    type: "ms",
+    default: 600_000,
+    min: 1_000,
+    max: 9_007_199_254_740_991,
+    restart: true,
+    about: "A Kafka connection is closed after this long without a request. Checked every 10 seconds.",
   },
   "connection.streams": {
     type: "count",
@@ -237,7 +263,7 @@ export const serverConfigTable = {
     min: 1,
     max: 100_000,
     restart: true,
-    about: "Maximum number of open streams per connection.",
+    about: "Maximum number of open streams per gRPC connection.",
   },
   "offsets.topic.num.partitions": {
     type: "count",

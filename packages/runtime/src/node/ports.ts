@@ -5,10 +5,12 @@ import type { Compression } from "@varve/model";
 import type { Logger } from "../logger.ts";
 import type { Metrics } from "../metrics.ts";
 import type { Ports } from "../ports.ts";
+import type { TcpNetwork } from "../tcp.ts";
 import { nodeClock } from "./clock.ts";
 import { nodeDisk } from "./disk.ts";
 import { nodeEntropy } from "./entropy.ts";
 import { nodeStores } from "./store.ts";
+import { nodeTcp } from "./tcp.ts";
 
 export interface NodePortsOptions {
   /** Created if missing. */
@@ -21,13 +23,14 @@ export interface NodePortsOptions {
 }
 
 /** @throws {DiskError} if the data directory cannot be created. */
-export function nodePorts(options: NodePortsOptions): Omit<Ports, "network"> {
+export function nodePorts(options: NodePortsOptions): Omit<Ports, "network"> & { readonly tcp: TcpNetwork } {
   const { dataFolder, compression, logger, metrics, whileStoreOpens } = options;
   return {
     clock: nodeClock,
     entropy: nodeEntropy(),
     disk: nodeDisk(dataFolder),
     openStore: nodeStores(resolve(dataFolder), whileStoreOpens),
+    tcp: nodeTcp,
     compression,
     logger,
     metrics,

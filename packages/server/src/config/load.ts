@@ -1,17 +1,8 @@
 // Loads the server config and reports all problems at once. Precedence: flags, environment, file,
 // defaults.
 
-import {
-  defaults,
-  hostOf,
-  isLoopback,
-  type Property,
-  parseValue,
-  printValue,
-  type ServerConfig,
-  type ServerConfigKey,
-  serverConfigTable,
-} from "@varve/model";
+import { defaults, type Property, parseValue, printValue, type ServerConfig, type ServerConfigKey, serverConfigTable } from "@varve/model";
+import { listenerProblems } from "./listeners.ts";
 import { clusterProblems } from "./voters.ts";
 
 export interface ConfigSources {
@@ -28,7 +19,7 @@ export type LoadedConfig =
   | { readonly kind: "problems"; readonly problems: readonly string[] };
 
 /** Variables meant for the client, the launcher, the tests or deploy/compose.yaml. */
-const otherVariables = /^VARVE_(?:BOOTSTRAP|CONFIG|FORMAT|TIMEOUT|TEST_.*|IMAGE|PORT_[1-3])$/;
+const otherVariables = /^VARVE_(?:BOOTSTRAP|CONFIG|FORMAT|TIMEOUT|TEST_.*|IMAGE|(?:KAFKA_)?PORT_[1-3])$/;
 /**
  * Variables that Kubernetes injects for a Service named varve*, such as
  * `VARVE_PORT=tcp://10.96.0.7:7070`. A numeric `VARVE_PORT` is a user's mistake and is still
@@ -70,42 +61,10 @@ export function loadServerConfig(sources: ConfigSources): LoadedConfig {
   for (const [key, text] of sources.flags) set(key, text, `flag --${flagName(key)}`);
 
   const config = values as ServerConfig;
-  problems.push(...contradictions(config));
+  problems.push(...listenerProblems(config), ...clusterProblems(config));
   return problems.length > 0 ? { kind: "problems", problems } : { kind: "ok", config, sourceOf };
 }
 
 function isKey(key: string): key is ServerConfigKey {
   return Object.hasOwn(serverConfigTable, key);
-}
-
-function contradictions(config: ServerConfig): readonly string[] {
-  const problems: string[] = [];
-  const isAlone = config["controller.quorum.voters"].length === 0;
-  const listeners = [
-    ...config.listener.map((address) => ["listener", address] as const),
-    ...(isAlone ? [] : [["cluster.listener", config["cluster.listener"]] as const]),
-    ...(config["http.listener"] === "" ? [] : [["http.listener", config["http.listener"]] as const]),
-  ];
-  for (const [key, address] of listeners) {
-    const host = hostOf(address);
-    if (host === undefined) problems.push(`${key} must be host:port, not "${address}"`);
-    else if (!config.insecure && !isLoopback(host)) {
-      problems.push(
-        `${key} ${address} is not loopback: there is no encryption and no authentication yet, so this needs --insecure (or VARVE_INSECURE=true)`,
-      );
-    }
-  }
-  for (const key of ["advertised.listener", "advertised.cluster.listener"] as const) {
-    for (const address of [config[key]].flat()) {
-      if (address !== "" && hostOf(address) === undefined) problems.push(`${key} must be host:port, not ${JSON.stringify(address)}`);
-    }
-  }
-  const { length } = config["advertised.listener"];
-  if (config.listener.length === 0 && config.roles.includes("broker")) problems.push("listener is empty: a broker needs at least one");
-  if (length !== 0 && length !== config.listener.length) {
-    problems.push(
-      `advertised.listener has ${length} addresses and listener ${config.listener.length}: give one per listener, in the same order`,
-    );
-  }
-  return [...problems, ...clusterProblems(config)];
 }

@@ -98,9 +98,10 @@ export const removeController: ControllerOperation<NodeId, boolean> = operation(
 export const registerBroker: ControllerOperation<BrokerRegistration, { readonly epoch: number }> = operation(
   clusterMethods.RegisterBroker,
   {
-    toRequest: ({ incarnation, directoryId, addresses, lostPartitions, featureLevels, ...registration }) => ({
+    toRequest: ({ incarnation, directoryId, addresses, listeners, lostPartitions, featureLevels, ...registration }) => ({
       ...registration,
       ...(featureLevels === null ? {} : { featureLevels }),
+      ...(listeners.length === 0 ? {} : { listeners }),
       lostPartitions: bounded(lostPartitions, "lost_partitions").map(toPartitionId),
       addresses: bounded(addresses, "addresses"),
       incarnation: toUuid(incarnation, "incarnation"),
@@ -119,11 +120,12 @@ export const registerBroker: ControllerOperation<BrokerRegistration, { readonly 
 );
 
 export const heartbeat: ControllerOperation<BrokerHeartbeat, BrokerHeartbeatResult> = operation(clusterMethods.Heartbeat, {
-  toRequest: ({ brokerId, brokerEpoch, draining, problem }) => ({
+  toRequest: ({ brokerId, brokerEpoch, draining, problem, listeners }) => ({
     brokerId,
     brokerEpoch: toSafeInteger(brokerEpoch, "broker_epoch"),
     isDraining: draining,
     problem,
+    ...(listeners.length === 0 ? {} : { listeners }),
   }),
   fromRequest: ({ isDraining, ...beat }) => ({ ...beat, draining: isDraining }),
   toResult: ({ fenced, leaderCount }) => ({ isFenced: fenced, leaderCount }),

@@ -1,0 +1,67 @@
+// Opens a broker's gRPC and Kafka listeners, which share one pool of request memory.
+
+import type { Broker } from "@varve/broker";
+import type { ServerConfig } from "@varve/model";
+import type { MemoryPool } from "@varve/runtime";
+import { type Health, requestPool, serveGrpc } from "@varve/transport-grpc";
+import type { KafkaListener } from "@varve/transport-kafka";
+import { kafkaListenerName } from "./advertised.ts";
+import type { ServerPorts } from "./server-ports.ts";
+import { transportLimits } from "./settings.ts";
+
+export interface ClientListeners {
+  /** The bound addresses, in the order of their settings. */
+  readonly grpcAddresses: readonly string[];
+  readonly kafkaAddresses: readonly string[];
+  /** Finishes the requests in flight for at most `graceMs`, then closes. */
+  drain(graceMs: number): Promise<void>;
+}
+
+/** @throws if an address cannot be bound; nothing is left open then. */
+export async function listenForClients(config: ServerConfig, ports: ServerPorts, broker: Broker, health: Health): Promise<ClientListeners> {
+  const { clock, logger, metrics } = ports;
+  const pool = requestPool(config["memory.pool.bytes"]);
+  const [endpoint, ...additionalEndpoints] = config.listener.map((address, at) => ({
+    address,
+    api: broker.api(at),
+    groups: broker.groupApi(at),
+  }));
+  const network = await ports.loadNetwork();
+  const limits = transportLimits(config);
+  const grpc = await serveGrpc({ ...endpoint!, additionalEndpoints, network, pool, limits, health, clock, logger, metrics });
+  try {
+    const kafka = config["kafka.listener"].length === 0 ? undefined : await listenForKafka(config, ports, broker, health, pool);
+    return {
+      grpcAddresses: grpc.addresses,
+      kafkaAddresses: kafka?.addresses ?? [],
+      async drain(graceMs) {
+        await Promise.all([grpc.drain(graceMs), kafka?.drain(graceMs)]);
+      },
+    };
+  } catch (error) {
+    await grpc.drain(0);
+    throw error;
+  }
+}
+
+async function listenForKafka(
+  config: ServerConfig,
+  ports: ServerPorts,
+  broker: Broker,
+  health: Health,
+  pool: MemoryPool,
+): Promise<KafkaListener> {
+  const { serveKafka } = ports.kafkaTransport ?? (await import("@varve/transport-kafka"));
+  return serveKafka({
+    ...ports,
+    endpoints: config["kafka.listener"].map((address, at) => {
+      const name = kafkaListenerName(at);
+      return { address, api: broker.api(name), groups: broker.groupApi(name) };
+    }),
+    pool,
+    limits: { connectionsMax: config.connections, idleMsMax: config["connections.max.idle.ms"] },
+    autoCreateTopics: config["auto.create.topics.enable"],
+    // Until its listeners are published, this broker would be missing from its own Metadata responses.
+    isServing: () => health.isServing && broker.image.brokers.get(config["node.id"])?.listeners !== undefined,
+  });
+}

@@ -1,0 +1,51 @@
+// Validates the addresses that a server binds and advertises.
+
+import { hostOf, isLoopback, namedListenersMax, type ServerConfig } from "@varve/model";
+
+export function listenerProblems(config: ServerConfig): readonly string[] {
+  return [...boundProblems(config), ...advertisedProblems(config)];
+}
+
+function* boundProblems(config: ServerConfig): Generator<string> {
+  const isAlone = config["controller.quorum.voters"].length === 0;
+  const listeners = [
+    ...config.listener.map((address) => ["listener", address] as const),
+    ...(isAlone ? [] : [["cluster.listener", config["cluster.listener"]] as const]),
+    ...(config["http.listener"] === "" ? [] : [["http.listener", config["http.listener"]] as const]),
+    ...config["kafka.listener"].map((address) => ["kafka.listener", address] as const),
+  ];
+  for (const [at, [key, address]] of listeners.entries()) {
+    const host = hostOf(address);
+    if (host === undefined) yield malformed(key, address);
+    else if (!config.insecure && !isLoopback(host)) {
+      yield `${key} ${address} is not loopback: there is no encryption and no authentication yet, so this needs --insecure (or VARVE_INSECURE=true)`;
+    } else if (key === "kafka.listener" && !address.endsWith(":0")) {
+      const owner = listeners.slice(0, at).find(([, other]) => other === address);
+      if (owner !== undefined) yield `${key} ${address} is already used by ${owner[0]}: each listener needs its own port`;
+    }
+  }
+  if (config.listener.length === 0 && config.roles.includes("broker")) yield "listener is empty: a broker needs at least one";
+  const { length } = config["kafka.listener"];
+  if (length > namedListenersMax) yield `kafka.listener has ${length} addresses, the limit is ${namedListenersMax}`;
+}
+
+function* advertisedProblems(config: ServerConfig): Generator<string> {
+  for (const key of ["advertised.listener", "advertised.cluster.listener"] as const) {
+    for (const address of [config[key]].flat()) if (address !== "" && hostOf(address) === undefined) yield malformed(key, address);
+  }
+  for (const address of config["advertised.kafka.listener"]) {
+    if (hostOf(address) === undefined) yield malformed("advertised.kafka.listener", address);
+    else if (address.endsWith(":0")) yield `advertised.kafka.listener ${address}: clients cannot connect to port 0`;
+  }
+  for (const key of ["listener", "kafka.listener"] as const) {
+    const { length } = config[`advertised.${key}`];
+    if (length === 0 || length === config[key].length) continue;
+    yield `advertised.${key} has ${length} addresses and ${key} ${config[key].length}: give one per listener, in the same order`;
+  }
+}
+
+function malformed(key: string, address: string): string {
+  // Kafka writes its listeners as PLAINTEXT://host:port.
+  const prefix = /^\w+:\/\//.exec(address)?.[0];
+  return `${key} must be host:port, not ${JSON.stringify(address)}${prefix === undefined ? "" : `; leave out ${prefix}`}`;
+}

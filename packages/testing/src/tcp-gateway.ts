@@ -1,0 +1,58 @@
+// Proxies a real loopback port per node to its simulated Kafka listener, so that Kafka clients also
+// see network partitions, pauses and crashes.
+
+import type { TcpEvents, TcpListener, TcpNetwork, TcpSocket } from "@varve/runtime";
+
+export class TcpGateway {
+  readonly #outside: TcpNetwork;
+  readonly #inside: TcpNetwork;
+  readonly #listeners: TcpListener[] = [];
+  readonly #clients = new Set<TcpSocket>();
+
+  /**
+   * @param outside the real network.
+   * @param inside the simulated network of a host that outlives the gateway.
+   */
+  constructor(outside: TcpNetwork, inside: TcpNetwork) {
+    this.#outside = outside;
+    this.#inside = inside;
+  }
+
+  /** @returns a real address for `target`. It stays open while the node is down, so it survives restarts. */
+  async open(target: string): Promise<string> {
+    const listener = await this.#outside.listen("127.0.0.1:0", (client) => this.#forward(client, target));
+    this.#listeners.push(listener);
+    return listener.address;
+  }
+
+  close(): void {
+    for (const listener of this.#listeners) listener.close();
+    for (const client of this.#clients) client.destroy();
+  }
+
+  #forward(client: TcpSocket, target: string): TcpEvents {
+    this.#clients.add(client);
+    const brokerEvents: TcpEvents = {
+      data: (chunk) => withBroker((broker) => relay(chunk, broker, client)),
+      closed: () => withBroker(() => client.end()),
+    };
+    const connecting = this.#inside.connect(target, brokerEvents, new AbortController().signal);
+    // Promise callbacks run in order, so events that arrive before the connection keep theirs.
+    const withBroker = (action: (broker: TcpSocket) => void): void => void connecting.then(action, () => client.destroy());
+    client.pause();
+    withBroker(() => client.resume());
+    return {
+      data: (chunk) => withBroker((broker) => relay(chunk, client, broker)),
+      closed: () => {
+        this.#clients.delete(client);
+        withBroker((broker) => broker.end());
+      },
+    };
+  }
+}
+
+/** Stops reading until the chunk is written, which passes backpressure on. */
+function relay(chunk: Uint8Array, from: TcpSocket, to: TcpSocket): void {
+  from.pause();
+  to.write([chunk], () => from.resume());
+}
