@@ -1,4 +1,4 @@
-// Which partitions differ between two states of the committed metadata.
+// Finds the partitions that differ between two metadata images.
 
 import type { MetadataImage, PartitionImage, TopicImage } from "@varve/metadata";
 import type { PartitionId } from "@varve/model";
@@ -7,11 +7,11 @@ export interface ChangedPartition {
   readonly id: PartitionId;
   readonly topic: TopicImage;
   readonly partition: PartitionImage;
-  /** Undefined of one that is new. */
+  /** Undefined for a new partition. */
   readonly previous: PartitionImage | undefined;
 }
 
-/** Partitions that are new in `after`, or not as they were. */
+/** Yields added and modified partitions, but not deleted ones. */
 export function* partitionsThatChanged(before: MetadataImage, after: MetadataImage): Iterable<ChangedPartition> {
   for (const change of after.topics.changesSince(before.topics)) {
     if (change.kind === "removed") continue;

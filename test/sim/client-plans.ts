@@ -1,4 +1,4 @@
-// What clients of a seed are like: producers and consumers with drawn settings.
+// Draws random producer and consumer settings for a seed.
 
 import type { Acks } from "@varve/api";
 import { type Codec, codecs } from "@varve/model";
@@ -14,11 +14,11 @@ export interface ProducerPlan {
   readonly inFlightMax: number;
   readonly deliveryTimeoutMs: number;
   readonly requestTimeoutMs: number;
-  /** Records of one operation, at most. */
+  /** Maximum records per send operation. */
   readonly recordsMax: number;
   /** Mean pause between operations. */
   readonly pauseMs: number;
-  /** Whether the partitioner chooses, or the client. */
+  /** True if the client sets the partition, false if the partitioner does. */
   readonly choosesPartition: boolean;
 }
 
@@ -34,7 +34,7 @@ export interface ConsumerPlan {
   readonly reassigns: number;
 }
 
-/** Means of the pauses between operations that there may be. */
+/** Candidate values for each client's mean pause between operations. */
 export interface Pace {
   readonly producerPausesMs: readonly number[];
   readonly consumerPausesMs: readonly number[];
@@ -42,12 +42,12 @@ export interface Pace {
 
 const busyRecordsMin = 16;
 
-/** `count` plans, each out of a stream of its own. */
+/** Draws `count` plans, each from its own random stream. */
 export function draw<Plan>(random: Random, count: number, one: (random: Random) => Plan): readonly Plan[] {
   return Array.from({ length: count }, (_, at) => one(random.stream(String(at))));
 }
 
-/** The first of them is answered often enough: a history in which little was acknowledged shows nothing. */
+/** The first producer is busy and uses acks=all, so that the history has enough acks to check. */
 export function drawProducers(random: Random, count: number, pace: Pace): readonly ProducerPlan[] {
   const [first, ...others] = draw(random, count, (own) => drawProducer(own, pace)) as [ProducerPlan, ...ProducerPlan[]];
   return [{ ...first, acks: "all", recordsMax: Math.max(busyRecordsMin, first.recordsMax) }, ...others];
@@ -73,7 +73,7 @@ function drawProducer(random: Random, { producerPausesMs }: Pace): ProducerPlan 
 
 export function drawConsumer(random: Random, { consumerPausesMs }: Pace): ConsumerPlan {
   return {
-    // Not 0: a consumer that does not want to wait asks without a pause, and all that a seed then shows is that.
+    // Never 0: the consumer would fetch in a busy loop and dominate the run.
     maxWaitMs: random.pick([100, 500, 5_000]),
     minBytes: random.pick([1, 1, 1_000]),
     maxBytes: random.pick([1, 2_000, 65_536, 4_194_304]),

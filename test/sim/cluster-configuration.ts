@@ -1,5 +1,5 @@
-// The seed of a cluster: three to six servers with their roles together or apart, topics with one to three replicas, shorter and busier than the
-// seed of a single broker.
+// Draws the configuration of a cluster seed: three to six servers with combined or separate roles,
+// and topics with one to three replicas. The run is shorter and busier than a single-broker seed.
 
 import { type ServerConfig, uuidToText } from "@varve/model";
 import type { Random } from "@varve/sim";
@@ -22,7 +22,7 @@ const span: Span = { busyMs: 75_000, faultsFromMs: 6_000, faultsUntilMs: 46_000,
 const pace = { producerPausesMs: [150, 400], consumerPausesMs: [150, 400] };
 const replicasMax = 3;
 
-/** Who is what: three controllers, or all. */
+/** Cluster topologies. Repeated entries are drawn more often. */
 const shapes: readonly { readonly roles: readonly Roles[]; readonly joinerCount?: number }[] = [
   { roles: [bothRoles, bothRoles, bothRoles] },
   { roles: [bothRoles, bothRoles, bothRoles] },
@@ -30,7 +30,7 @@ const shapes: readonly { readonly roles: readonly Roles[]; readonly joinerCount?
   { roles: [bothRoles, bothRoles, bothRoles, bothRoles, bothRoles] },
   { roles: [["controller"], ["controller"], ["controller"], ["broker"], ["broker"], ["broker"]] },
   { roles: [["controller"], ["controller"], ["controller"], ["broker"], ["broker"], ["broker"]] },
-  // The last ones wait until the administrator makes controllers of them.
+  // The last `joinerCount` nodes wait for the admin client to add them to the quorum.
   { roles: [bothRoles, bothRoles, bothRoles, bothRoles], joinerCount: 1 },
   { roles: [bothRoles, bothRoles, bothRoles, ["controller"], ["controller"]], joinerCount: 2 },
 ];
@@ -55,7 +55,10 @@ export function drawClusterConfiguration(random: Random): Configuration {
   };
 }
 
-/** Data is lost in few seeds, and in some of them little else happens: a server finds out only while it is up for long enough. */
+/**
+ * A minority of seeds lose data. Half of those get few other faults, because a server must stay up
+ * long enough to detect the loss.
+ */
 function drawFaults(random: Random): FaultPlan {
   const plan = drawFaultPlan(random.stream("faults"), [...serverFaultKinds, ...clusterFaultKinds]);
   const own = random.stream("lost data");
@@ -84,7 +87,7 @@ function drawServers(random: Random): readonly ServerPlan[] {
   return planServers(roles, clusterId, settingsOf, joinerCount);
 }
 
-/** Mostly what a careful operator asks for; each replica count and each minimum has its turn. */
+/** Favours three replicas with min.insync.replicas=2, but covers every combination. */
 function drawReplicatedTopic(random: Random, brokerCount: number): TopicPlan {
   const topic = drawTopic(random.stream("own"));
   const replicationFactor = Math.min(brokerCount, random.pick([1, 2, replicasMax, replicasMax, replicasMax]));

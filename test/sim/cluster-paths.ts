@@ -6,14 +6,14 @@ import { partitionsThatChanged } from "./changed-partitions.ts";
 
 /** What each counter counts. */
 export const clusterPaths = {
-  "cluster.led-by-another": "partition that another broker has taken over",
-  "cluster.led-again": "partition that its leader leads again, in a new epoch",
-  "cluster.leaderless": "partition that nobody could lead",
-  "cluster.led-by-eligible": "partition that was taken over by one who was not in sync, and lacked nothing",
-  "cluster.left-in-sync-set": "replica that has left an in-sync set",
-  "cluster.joined-in-sync-set": "replica that has come into an in-sync set again",
-  "cluster.broker-fenced": "broker that was fenced",
-  "cluster.broker-back": "broker that has come back",
+  "cluster.led-by-another": "leader failover",
+  "cluster.led-again": "leader re-elected in a new epoch",
+  "cluster.leaderless": "leaderless partition",
+  "cluster.led-by-eligible": "leader elected from the ELR",
+  "cluster.left-in-sync-set": "ISR shrink",
+  "cluster.joined-in-sync-set": "ISR expansion",
+  "cluster.broker-fenced": "broker fenced",
+  "cluster.broker-back": "broker unfenced",
   "cluster.coordinator-failover": "coordinator failover",
   "compaction.table": "replica of a user topic compacted",
   "compaction.offsets": "replica of the offsets topic compacted",

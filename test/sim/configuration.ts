@@ -1,6 +1,5 @@
-// What a seed is: drawn servers, drawn topics, drawn clients, and which faults there will be and how often. Swarm testing: most seeds
-// leave most faults out, so that each combination has its turn. Here is the seed of a broker that is alone; cluster-configuration.ts has the
-// other kind.
+// The configuration of a seed, and its random draw for a single broker (for clusters, see
+// cluster-configuration.ts). As in swarm testing, each seed enables only a subset of the faults.
 
 import { defaults, type ServerConfig, serverConfigTable } from "@varve/model";
 import { drawDiskFaults, drawNetworkFaults, healthyDisk, healthyNetwork, type Random, type WorldFaults } from "@varve/sim";
@@ -10,19 +9,18 @@ import { type FaultKind, serverFaultKinds } from "./faults/kinds.ts";
 import type { GroupsPlan } from "./groups/plan.ts";
 
 export interface ServerPlan {
-  /** Its host's, too. */
+  /** Also the host name. */
   readonly name: string;
   readonly config: ServerConfig;
 }
 
-/** When what happens, in the world's time. */
+/** The phases of a run, in simulated time. */
 export interface Span {
-  /** How long clients are busy, at least. */
+  /** Minimum duration of the client workload. */
   readonly busyMs: number;
-  /** From when on, and until when, there are faults. */
   readonly faultsFromMs: number;
   readonly faultsUntilMs: number;
-  /** What began so soon after the faults may still suffer from one: a time-out that was running, a connection that is given up late. */
+  /** Grace period after the faults, during which pending timeouts may still fail operations. */
   readonly restMs: number;
 }
 
@@ -30,24 +28,23 @@ export interface TopicPlan {
   readonly name: string;
   readonly partitionCount: number;
   readonly replicationFactor: number;
-  /** How many replicas hold what is acknowledged, at least. */
+  /** min.insync.replicas. */
   readonly inSyncMin: number;
   readonly config: ReadonlyMap<string, string>;
   readonly durability: "fsync" | "replicated";
-  /** Whether an administrator may turn `durability` while it is used. */
+  /** Whether the admin client may change `durability` during the run. */
   readonly isAltered: boolean;
-  /** Whether old segments may go by themselves. */
+  /** Whether retention may delete old segments. */
   readonly isRetained: boolean;
-  /** Whether brokers put their own time into records. */
   readonly isLogAppendTime: boolean;
-  /** Whether it is deleted and made again, with its own clients. */
+  /** Whether the topic is deleted and recreated during the run. */
   readonly isRemade: boolean;
 }
 
 export interface FaultPlan {
-  /** What goes wrong by itself while there are faults. */
+  /** Background disk, network and clock faults. */
   readonly world: WorldFaults;
-  /** What is done on purpose, and the mean pause between two such deeds. */
+  /** Faults to inject, on average one every `pauseMs`. */
   readonly kinds: readonly FaultKind[];
   readonly pauseMs: number;
   readonly restartMs: number;
@@ -55,11 +52,10 @@ export interface FaultPlan {
 
 export interface Configuration {
   readonly servers: readonly ServerPlan[];
-  /** Where clients find the cluster. */
   readonly bootstrap: readonly string[];
   readonly span: Span;
   readonly paddingBytesMax: number;
-  /** How much larger than the others some few records may be: larger than the smallest journal file, for one. */
+  /** Padding limit of the occasional large record, which can exceed the smallest journal file. */
   readonly largeBytesMax: number;
   readonly topics: readonly TopicPlan[];
   readonly producers: readonly ProducerPlan[];
@@ -68,14 +64,13 @@ export interface Configuration {
   readonly groups?: GroupsPlan;
   readonly adminPauseMs: number;
   readonly faults: FaultPlan;
-  /** Whether each acknowledgement is compared with the syncs of the disks: costs time, so not in every seed. */
+  /** Whether to verify fsync before ack. It is slow, so only some seeds do. */
   readonly provesSyncs: boolean;
 }
 
-/** Of so many records one may be large. */
+/** One record in this many may be large. */
 const recordsPerLarge = 97;
 
-/** How much larger than its number the record of a value may be. */
 export function paddingBytesMaxOf({ paddingBytesMax, largeBytesMax }: Configuration, value: Value): number {
   return value % recordsPerLarge === 0 ? Math.max(paddingBytesMax, largeBytesMax) : paddingBytesMax;
 }
@@ -84,7 +79,6 @@ const span: Span = { busyMs: 300_000, faultsFromMs: 5_000, faultsUntilMs: 155_00
 const pace = { producerPausesMs: [800, 2_000], consumerPausesMs: [600, 2_000] };
 const address = "broker:7070";
 
-/** A broker that is a cluster by itself. */
 export function drawConfiguration(random: Random): Configuration {
   const topics = drawTopics(random.stream("topics"));
   return {
@@ -102,7 +96,7 @@ export function drawConfiguration(random: Random): Configuration {
   };
 }
 
-/** Everything of a server but where it listens and whom it knows. */
+/** Draws a server's storage and shutdown settings. */
 export function drawServer(random: Random): ServerConfig {
   return {
     ...defaults(serverConfigTable),
@@ -126,7 +120,7 @@ function drawTopics(random: Random): readonly TopicPlan[] {
   return topics.map((topic, at) => ({ ...topic, name: `t${at}`, isRemade: at > 0 && random.chance(0.3) }));
 }
 
-/** A topic of one replica, without a name. */
+/** Draws a single-replica topic. The caller names it. */
 export function drawTopic(random: Random): TopicPlan {
   const durability = random.chance(0.75) ? "fsync" : "replicated";
   const isRetained = random.chance(0.15);
@@ -155,7 +149,7 @@ export function drawTopic(random: Random): TopicPlan {
   };
 }
 
-/** @param possible what may be done on purpose: a seed does some of it. */
+/** Enables a random subset of the `possible` faults. */
 export function drawFaultPlan(random: Random, possible: readonly FaultKind[]): FaultPlan {
   const kindCount = random.integer(1, possible.length);
   return {
@@ -165,7 +159,7 @@ export function drawFaultPlan(random: Random, possible: readonly FaultKind[]): F
       clockDriftMax: random.pick([0, 0.01, 0.1]),
       clockOffsetMsMax: random.pick([0, 1_000, 600_000]),
     },
-    // Bits turn in few seeds: what they take is excused, and in the others nothing is.
+    // Bit flips are rare because they relax the checks: corrupt records may be lost.
     kinds: random
       .shuffle([...possible])
       .slice(0, kindCount)

@@ -1,11 +1,11 @@
-// What a server may do wrong, given what was done to it: end, refuse to start, complain.
+// Decides which server exits, failed starts and error log lines the injected faults explain.
 
 import { CorruptionError } from "@varve/model";
 import { DiskError } from "@varve/runtime";
 import type { LogLine, World } from "@varve/sim";
 import type { Rot } from "./faults/rot.ts";
 
-/** What the disk was asked while faults lasted may fail so much later: behind a stall, on a disk that was slowed. */
+/** I/O issued during the faults may fail this much later on a stalled or slow disk. */
 const lateMsMax = 5_000;
 
 export class Excuses {
@@ -14,7 +14,7 @@ export class Excuses {
   readonly #faultsUntilMs: number;
   readonly #isPromised: (partition: string) => boolean;
 
-  /** @param isPromised whether nothing of a partition, by its key, may have been lost. */
+  /** @param isGuaranteed whether the partition with this key must still hold all committed records. */
   constructor(world: World, rot: Rot, faultsUntilMs: number, isPromised: (partition: string) => boolean) {
     this.#world = world;
     this.#rot = rot;
@@ -23,8 +23,8 @@ export class Excuses {
   }
 
   /**
-   * Whether a process may end so: for what was done to the disk on purpose. A server that has started waits until there is room again on the
-   * disk, or a file that it may open; but for its metadata, of which a failed write is the end (docs/formats/metadata.md, "Writing").
+   * Whether an injected disk fault explains this exit. A running server must wait out a full disk
+   * or a descriptor shortage, unless a metadata write fails (docs/formats/metadata.md, "Writing").
    */
   mayFail(error: unknown, when: "start" | "serving" | "stop"): boolean {
     if (this.#world.nowMs > this.#faultsUntilMs + lateMsMax) return false;
@@ -39,12 +39,12 @@ export class Excuses {
     );
   }
 
-  /** Whether a server has a reason for such an error line. */
+  /** Whether an injected fault explains this error-level log line. */
   mayComplain({ message, fields }: LogLine): boolean {
     const { counts } = this.#world.trace;
     if (message.startsWith("truncating committed records")) return !this.#isPromised(String(fields.partition));
     if (message.startsWith("the disk failed")) return counts.has("disk.fault.sync-failed");
-    // On a disk that is nearly full the server refuses it before the disk does.
+    // On a nearly full disk, the server rejects the write before the disk can.
     if (message.startsWith("failed to update a topic's logs"))
       return counts.has("fault.disk-full") || counts.has("disk.fault.too-many-files");
     if (message.startsWith("the local metadata log is corrupt")) return counts.has("store.fault.spoilt");

@@ -1,5 +1,4 @@
-// Shows that what runs in the simulation is the product: every module of the packages that has code is loaded by it, but for the few
-// that touch the outside world.
+// The simulator runs the real product code, except for the modules that do real I/O.
 
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";

@@ -1,5 +1,5 @@
-// Which replicas may legally have lost what they had, and what the cluster still promises of each partition then: one rule for the invariants
-// that look into the servers, as the checker has it for histories (test/workload/checker/undoers.ts).
+// Tracks crashes and lost disks to decide which partitions are still within their durability
+// guarantee. workload/checker/loss-conditions.ts applies the same rule to histories.
 
 import { effectiveMinInSync, type MetadataImage, type PartitionImage, type TopicImage } from "@varve/metadata";
 import type { NodeId, TopicId } from "@varve/model";
@@ -7,9 +7,9 @@ import type { NodeId, TopicId } from "@varve/model";
 export class Losses {
   readonly #disksLost = new Set<NodeId>();
   readonly #powerCuts = new Set<NodeId>();
-  /** Of processes: their next ones cannot know whether the power went. */
+  /** Crashes of any kind: a restarted process cannot tell whether power was lost. */
   readonly #deaths = new Set<NodeId>();
-  /** Topics that were answered from memory at some time. */
+  /** Topics that have ever had durability=replicated. */
   readonly #relaxed = new Set<TopicId>();
 
   noteDeath(nodeId: NodeId, death: "process" | "power"): void {
@@ -21,7 +21,7 @@ export class Losses {
     this.#disksLost.add(nodeId);
   }
 
-  /** Whether nothing that is promised goes with the disk of this node, and somebody is left who may lead. */
+  /** Whether every partition would keep a complete replica if this node lost its disk. */
   mayLoseDisk(nodeId: NodeId, image: MetadataImage | undefined): boolean {
     for (const topic of image?.topics.values() ?? []) {
       const lossy = new Set([...this.#disksLost, ...(this.isSynced(topic) ? [] : this.#deaths), nodeId]);
@@ -30,17 +30,17 @@ export class Losses {
     return image !== undefined;
   }
 
-  /** A topic as it is committed now. */
+  /** Call with every committed version of a topic. */
   noteTopic({ topicId, config }: TopicImage): void {
     if (config.durability === "replicated") this.#relaxed.add(topicId);
   }
 
-  /** Whether every answer of the topic was on the disks, as far as anybody knows. */
+  /** Whether the topic has always had durability=fsync. */
   isSynced({ topicId, config }: TopicImage): boolean {
     return config.durability === "fsync" && !this.#relaxed.has(topicId);
   }
 
-  /** Whether nothing that was committed there may be missing. Once false, it stays so. */
+  /** Whether all committed records must still exist. Once false, it stays false. */
   isPromised(topic: TopicImage, partition: PartitionImage): boolean {
     if (topic.config["unclean.leader.election.enable"]) return false;
     const holders = holdersOf(topic, partition);
@@ -50,7 +50,7 @@ export class Losses {
   }
 }
 
-/** How many replicas have what is committed, at least. */
+/** The minimum number of replicas that hold each committed record. */
 function holdersOf({ config }: TopicImage, partition: PartitionImage): number {
   return effectiveMinInSync(config["min.insync.replicas"], partition);
 }

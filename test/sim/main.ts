@@ -1,6 +1,5 @@
-// `npm run sim -- --seeds N [--cluster] [--first-seed N] [--jobs N] [--trace]`: runs seeds, of a single broker or of a cluster, prints what
-// happened in them and a last line `sim: N seeds, 0 violations, …`, and exits with 1 when there was a violation. With --trace one seed shows its last
-// events, its servers' log lines, and leaves its history behind. `--bugs [part of a name …]` hunts the planted bugs instead.
+// `npm run sim`: runs seeds, prints a report and exits with 1 on any violation. `--trace` prints
+// one seed's last events and server logs and saves its history. `--bugs` runs the planted bugs.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -11,7 +10,7 @@ import { Report } from "./report.ts";
 import { runSeed, type SeedKind } from "./run-seed.ts";
 import { runSeeds } from "./workers.ts";
 
-/** Every so many seeds one is run twice. */
+/** One seed in this many runs twice, to check determinism. */
 const seedsPerRepeat = 100;
 const usage = "npm run sim -- [--seeds N] [--cluster] [--first-seed N] [--jobs N] [--trace], or --bugs [part of a name …]";
 const traceFolder = "node_modules/.cache/varve-sim";

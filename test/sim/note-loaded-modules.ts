@@ -1,5 +1,5 @@
-// Loaded before a program (`--import`): notes every module of the repository's packages that the program and those that it forks load,
-// one path a line, in the file that VARVE_LOADED_MODULES names.
+// An `--import` hook that appends the path of every loaded package module to the file named by
+// VARVE_LOADED_MODULES. Forked processes inherit it.
 
 import { appendFileSync } from "node:fs";
 import { registerHooks } from "node:module";

@@ -1,18 +1,16 @@
-// Every fault that can be done and every way that leads back from one, by the counter that it leaves: a batch of seeds in which one of them
-// never happened has shown nothing about it.
+// Coverage of a batch of seeds: maps each fault and recovery path to its trace counters.
 
 import { clusterPaths } from "./cluster-paths.ts";
 import { clusterFaultKinds, type FaultKind, lostDataFaultKinds, serverFaultKinds } from "./faults/kinds.ts";
 import { type GroupFaultKind, groupFaultKinds } from "./groups/faults.ts";
 import type { SeedKind } from "./run-seed.ts";
 
-/** What is done on purpose in a seed of each kind. */
 const faultKinds: Readonly<Record<SeedKind, readonly (FaultKind | GroupFaultKind)[]>> = {
   broker: serverFaultKinds,
   cluster: [...serverFaultKinds, ...clusterFaultKinds, ...lostDataFaultKinds, ...groupFaultKinds],
 };
 
-/** What disks and networks do by themselves, or because of a deed. */
+/** Counters of the simulated disks, network and clocks. */
 const worldFaults: readonly string[] = [
   ...[
     "power-cut",
@@ -46,30 +44,33 @@ const worldFaults: readonly string[] = [
     ],
   );
 
-/** A way back, and the counters that show that it was taken: any of them. */
+/** Each recovery path, with a pattern for the counters that show it was taken. */
 const recoveryPaths: Readonly<Record<string, RegExp>> = {
   "start after a clean stop": /^server\.started-clean$/,
-  "start after a death": /^server\.recovered$/,
-  "start that failed for want of space": /^server\.start-failed\.no-space$/,
-  "start that failed because the disk did": /^server\.start-failed\.io$/,
+  "start after a crash": /^server\.recovered$/,
+  "start failed on a full disk": /^server\.start-failed\.no-space$/,
+  "start failed on an I/O error": /^server\.start-failed\.io$/,
   "exit because the disk failed": /^server\.exit\.diskFailed$/,
-  "damaged log that was copied anew": /^log: setting a corrupt log aside and replicating it again$/,
-  "controller that asked what it had promised": /^log: this controller lost its Raft state/,
-  "torn tail that was cut": /^log: truncated a torn tail$/,
-  "deleted partition whose rest was removed": /^log: removed the remaining files of a deleted partition$/,
+  "corrupt log re-replicated": /^log: setting a corrupt log aside and replicating it again$/,
+  "controller recovered lost Raft state": /^log: this controller lost its Raft state/,
+  "torn tail truncated": /^log: truncated a torn tail$/,
+  "leftovers of a deleted partition removed": /^log: removed the remaining files of a deleted partition$/,
   "index that was rebuilt": /^log: rebuilding an index from its segment$/,
-  "writes refused before the disk is full": /^log: the disk is nearly full/,
-  "writes taken again": /^log: disk space is available again/,
-  "round that synced segments instead of the journal": /^metric\.varve_journal_direct_rounds_total$/,
-  "append that waited for room in the journal": /^metric\.varve_journal_waits_total$/,
-  "reader that was told of damage": /^reader\.damaged$/,
+  "writes rejected before the disk is full": /^log: the disk is nearly full/,
+  "writes resumed": /^log: disk space is available again/,
+  "group commit that synced segments instead of the journal": /^metric\.varve_journal_direct_rounds_total$/,
+  "append that waited for journal capacity": /^metric\.varve_journal_waits_total$/,
+  "reader notified of corruption": /^reader\.damaged$/,
   "reader out of range": /^reader\.OFFSET_OUT_OF_RANGE$/,
-  "reader of a topic that was made again": /^reader\.UNKNOWN_TOPIC_ID$/,
-  "send without an answer in time": /^send\.info\.REQUEST_TIMED_OUT$/,
+  "reader of a recreated topic": /^reader\.UNKNOWN_TOPIC_ID$/,
+  "send timed out": /^send\.info\.REQUEST_TIMED_OUT$/,
   "sequence that the log has lost": /^send\.(fail|info)\.OUT_OF_ORDER_SEQUENCE_NUMBER$/,
 };
 
-/** How often each fault was done and each way was taken. @param counts by the counter's name. */
+/**
+ * How often each fault and path occurred.
+ * @param counts by counter name.
+ */
 export function pathCounts(kind: SeedKind, counts: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
   const names = [...faultKinds[kind].map((fault) => `fault.${fault}`), ...worldFaults];
   const faults = names.map((name) => [name, counts.get(name) ?? 0] as const);

@@ -1,5 +1,4 @@
-// What happens in a seed, in its order: servers and clients begin, faults come and are healed, one folder may stand still, the cluster comes to
-// rest, clients come to their end, the servers die or stop once more, everything is read, and nothing is left behind.
+// The phases of a seed: workload under faults, recovery, a final restart, a full read and shutdown.
 
 import { offsetsTopicName } from "@varve/model";
 import { acknowledgedMin } from "../workload/checker/void.ts";
@@ -10,13 +9,13 @@ import type { Stage } from "./stage.ts";
 import { standStill } from "./still-folder.ts";
 import { differenceBetweenReplicas } from "./wholeness.ts";
 
-/** Operations of a seed, at least. */
+/** Minimum client operations per seed. */
 export const operationsMin = 1_000;
-/** How long the cluster may take to be whole again once nothing is wrong any more: behind a pause or a stall that had just begun. */
+/** Time allowed for recovery, including a pause or stall that began just before healing. */
 const recoveryMsMax = 120_000;
-/** No message takes so long when nothing is wrong. */
-const underWayMs = 1_000;
-/** Within it everything that was appended is committed, everywhere. */
+/** Upper bound on message latency in a healthy network. */
+const inFlightMs = 1_000;
+/** Time allowed for all appended records to be committed on every replica. */
 const settleMsMax = 30_000;
 
 export async function play(stage: Stage): Promise<void> {
@@ -37,10 +36,10 @@ export async function play(stage: Stage): Promise<void> {
   const isEnough = () => stage.operations >= operationsMin && stage.acknowledged >= acknowledgedMin;
   await world.runUntil(() => world.nowMs >= busyMs && isEnough(), 4 * busyMs);
   stage.end();
-  await stage.within("clients did not come to their end", () => clients.every(({ isDone }) => isDone));
-  // What acks=none was sent with is on its way when its client has ended.
-  await world.runFor(underWayMs);
-  await lastEnd(stage);
+  await stage.within("clients did not finish", () => clients.every(({ isDone }) => isDone));
+  // Requests with acks=none can still be in flight after their client has finished.
+  await world.runFor(inFlightMs);
+  await finalRestart(stage);
   await stage.becomes(
     "equal",
     () =>
@@ -54,16 +53,16 @@ export async function play(stage: Stage): Promise<void> {
   stage.invariants.readLogs({ isFinal: true });
   const finale = new Finale(world, stage.shared);
   finale.start();
-  await stage.within("not everything could be read at the end", () => finale.isDone);
+  await stage.within("the final read did not finish", () => finale.isDone);
   await stage.groups?.audit();
-  await leave(stage);
+  await shutDown(stage);
 }
 
-/** Everything that was promised is still there after one more end of the processes, which nobody was ready for. */
-async function lastEnd(stage: Stage): Promise<void> {
+/** Usually stops or crashes all servers once more, so that the final read tests recovery too. */
+async function finalRestart(stage: Stage): Promise<void> {
   const { world, servers } = stage;
   const end = world.random.stream("last").pick(["none", "clean", "process", "power", "power"] as const);
-  // What acks=leader was answered for is not committed yet; nothing more is sent, so soon it is.
+  // Wait until records acked with acks=leader are committed.
   await stage.becomes(
     "equal",
     () =>
@@ -83,12 +82,12 @@ async function lastEnd(stage: Stage): Promise<void> {
   await stage.rest(recoveryMsMax);
 }
 
-/** With nobody there, the servers hold nothing for anybody. */
-async function leave(stage: Stage): Promise<void> {
+/** Checks that the servers have released all client resources (L6), then stops them. */
+async function shutDown(stage: Stage): Promise<void> {
   const { servers } = stage;
   const held = ["varve_waiting_writes", "varve_grpc_produce_held_bytes", "varve_grpc_streams"] as const;
   const atRest = () => servers.every(({ ports }) => ports !== undefined && held.every((name) => ports.metrics.value(name) === 0));
-  await stage.within("a server still holds something for clients that are gone", atRest);
+  await stage.within("a server still holds resources for disconnected clients", atRest);
   let downCount = 0;
   for (const server of servers) {
     server.stopForGood(() => {
@@ -96,17 +95,17 @@ async function leave(stage: Stage): Promise<void> {
     });
   }
   await stage.within("a server did not stop", () => downCount === servers.length);
-  checkFolders(stage);
+  checkDirectories(stage);
 }
 
-/** Nothing of a topic that was deleted is left on a disk. */
-function checkFolders(stage: Stage): void {
+/** Checks that no directory of a deleted topic remains. */
+function checkDirectories(stage: Stage): void {
   const topicIds = new Set<string | undefined>(stage.topics.all.map(({ topicId }) => topicId));
   for (const name of [...groupTopics, offsetsTopicName]) topicIds.add(stage.sight.topic(name)?.topicId);
   for (const { name, node } of stage.servers) {
     for (const folder of node.disk.root.names()) {
       const topicId = /^(.{22})-\d+$/.exec(folder)?.[1];
-      if (topicId !== undefined && !topicIds.has(topicId)) stage.report(`${name}: ${folder} is left of a topic that was deleted`);
+      if (topicId !== undefined && !topicIds.has(topicId)) stage.report(`${name}: ${folder} belongs to a deleted topic`);
     }
   }
 }

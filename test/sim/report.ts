@@ -1,10 +1,9 @@
-// What a batch of seeds came to: a table of how often each thing happened, each failed seed with the command that repeats it, and the
-// last line.
+// The report on a batch of seeds: counters, failed seeds with their repro commands, and a summary.
 
 import { missingPaths, pathCounts } from "./paths.ts";
 import type { SeedKind, SeedOutcome } from "./run-seed.ts";
 
-/** From so many seeds on, every fault and recovery path must have happened. */
+/** A batch of at least this many seeds must cover every fault and recovery path. */
 const completeSeedsMin = 1_000;
 const tailLines = 40;
 
@@ -17,7 +16,6 @@ export class Report {
   readonly #counts = new Map<string, number>();
   #repeats = 0;
 
-  /** @param say prints. */
   constructor(kind: SeedKind, startedMs: number, say: (text: string) => void) {
     this.#kind = kind;
     this.#startedMs = startedMs;
@@ -30,7 +28,7 @@ export class Report {
     if (outcome.violations.length > 0) this.#fail(outcome.seed, [...outcome.tail.slice(-tailLines), ...outcome.violations]);
   }
 
-  /** A seed that was run before. */
+  /** Checks the second run of a seed against the hash of its first. */
   addRepeat(outcome: SeedOutcome): void {
     this.#repeats++;
     const before = this.#outcomes.get(outcome.seed)?.hash;
@@ -78,7 +76,7 @@ export class Report {
     return kinds.map(([kind, count]) => `  ${kind.padEnd(width)}  ${count}`);
   }
 
-  /** Said at once: whoever waits for a long batch wants to know. */
+  /** Prints immediately, so that a long batch shows failures early. */
   #fail(seed: number, lines: readonly string[]): void {
     this.#failures++;
     const options = this.#kind === "cluster" ? "--cluster " : "";

@@ -1,4 +1,4 @@
-// One seed from beginning to end, and the verdict over it. The same seed gives the same hash.
+// Runs and checks one seed. The same seed always gives the same trace hash.
 
 import { Random, SimulationError } from "@varve/sim";
 import { check } from "../workload/checker/check.ts";
@@ -10,7 +10,6 @@ import { sendsThatFailedHealed } from "./healed.ts";
 import { play } from "./play.ts";
 import { Stage } from "./stage.ts";
 
-/** A broker that is a cluster by itself, or several servers. */
 export type SeedKind = "broker" | "cluster";
 
 const drawers = { broker: drawConfiguration, cluster: drawClusterConfiguration } as const;
@@ -18,18 +17,17 @@ const drawers = { broker: drawConfiguration, cluster: drawClusterConfiguration }
 export interface SeedOutcome {
   readonly seed: number;
   readonly hash: string;
-  /** Empty when all is well. */
   readonly violations: readonly string[];
   readonly events: number;
   readonly virtualMs: number;
   readonly operations: number;
   /** How often each fault, operation and recovery path happened. */
   readonly counts: Readonly<Record<string, number>>;
-  /** The last events in words, of a seed that failed. */
+  /** The last trace events, if the seed failed. */
   readonly tail: readonly string[];
 }
 
-/** What a failed seed leaves behind for whoever looks into it. */
+/** The outcome, plus the material for debugging it. */
 export interface SeedRecord {
   readonly outcome: SeedOutcome;
   readonly configuration: Configuration;
@@ -63,7 +61,7 @@ export async function runSeed(seed: number, kind: SeedKind): Promise<SeedRecord>
   return { outcome, configuration, history: stage.history.events, serverLog };
 }
 
-/** What is wrong with all that happened. */
+/** Collects the violations in the history, the fsync proof and the server logs. */
 function verdict({ world, servers, history, topics, proof, excuses }: Stage): readonly string[] {
   const anomalies = check(history.events).anomalies.map(({ type, key, what }) => `${type}: key ${key}: ${what}`);
   const complaints: string[] = [];
@@ -74,8 +72,8 @@ function verdict({ world, servers, history, topics, proof, excuses }: Stage): re
       else if (!excuses.mayComplain(line)) complaints.push(`at ${timeMs.toFixed(3)} ms ${name} logged an error: ${message}`);
     }
   }
-  const voids = whyVoid(history.events).map((why) => `the history shows nothing: ${why}`);
-  return [...anomalies, ...(proof?.violations ?? []), ...complaints, ...sendsThatFailedHealed(history.events, topics), ...voids];
+  const inconclusive = whyVoid(history.events).map((why) => `the history is inconclusive: ${why}`);
+  return [...anomalies, ...(proof?.violations ?? []), ...complaints, ...sendsThatFailedHealed(history.events, topics), ...inconclusive];
 }
 
 function describe(error: unknown): string {

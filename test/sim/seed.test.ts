@@ -1,4 +1,4 @@
-// Shows what a seed is: the same run each time, long and busy enough, and judged; and what a batch says of itself.
+// Seeds are deterministic and busy enough, and the batch report reflects their outcomes.
 
 import { expect, test } from "vitest";
 import { serverFaultKinds } from "./faults/kinds.ts";
@@ -34,7 +34,7 @@ test("a cluster seed rebalances groups, compacts both kinds of topic and is dete
 
 const outcome: SeedOutcome = { seed: 1, hash: "a", violations: [], events: 10, virtualMs: 1_000, operations: 5, counts: {}, tail: [] };
 
-test("a batch of seeds without a violation is good, and its last line says so", () => {
+test("a batch without violations passes and prints a summary", () => {
   const report = new Report("broker", 0, () => {});
   report.add(outcome);
   report.addRepeat(outcome);
@@ -44,7 +44,7 @@ test("a batch of seeds without a violation is good, and its last line says so", 
   );
 });
 
-test("a violation, and a second run with another hash, are said at once with the command that repeats them, and the batch is not good", () => {
+test("a violation or hash mismatch fails the batch and immediately prints a repro command", () => {
   for (const spoil of [
     (report: Report) => report.add({ ...outcome, violations: ["lost-write: key 1"] }),
     (report: Report) => {
@@ -62,7 +62,7 @@ test("a violation, and a second run with another hash, are said at once with the
   }
 });
 
-test("from a thousand seeds on a batch in which a fault or a recovery path never happened is not good; a smaller one says which", () => {
+test("missing coverage fails a batch of a thousand seeds, and is only noted in a smaller one", () => {
   expect(missingPaths("broker", new Map())).toEqual(expect.arrayContaining(serverFaultKinds.map((kind) => `fault.${kind}`)));
   const report = new Report("broker", 0, () => {});
   for (let seed = 1; seed < 1_000; seed++) report.add({ ...outcome, seed });

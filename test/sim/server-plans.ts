@@ -1,4 +1,4 @@
-// The servers of a cluster that know each other, whatever else they are configured with.
+// Assigns node ids, listeners and quorum voters to the servers of a simulated cluster.
 
 import type { NodeId, ServerConfig } from "@varve/model";
 import type { ServerPlan } from "./configuration.ts";
@@ -10,8 +10,9 @@ const clientPort = 7070;
 const clusterPort = 7071;
 
 /**
- * @param clusterId UUID text. @param settingsOf everything of one server but its name, its roles and its addresses.
- * @param joinerCount so many of the last ones are no controllers yet when the cluster begins: nobody's settings name them.
+ * @param clusterId UUID text.
+ * @param settingsOf the remaining settings of each server.
+ * @param joinerCount how many of the last servers are left out of the initial voters.
  */
 export function planServers(
   shape: readonly Roles[],
@@ -38,7 +39,7 @@ export function planServers(
   }));
 }
 
-/** Controllers that nobody's settings name. */
+/** The controllers that are not among the initial voters. */
 export function joinersAmong(servers: readonly ServerPlan[]): readonly { readonly nodeId: NodeId; readonly address: string }[] {
   return servers.flatMap(({ config }) => {
     const { "node.id": nodeId, "cluster.listener": address, "controller.quorum.voters": voters, roles } = config;
@@ -47,7 +48,6 @@ export function joinersAmong(servers: readonly ServerPlan[]): readonly { readonl
   });
 }
 
-/** Where clients find the cluster. */
 export function bootstrapOf(servers: readonly ServerPlan[]): readonly string[] {
   return servers.flatMap(({ config }) => (config.roles.includes("broker") ? config.listener : []));
 }

@@ -1,5 +1,4 @@
-// One server of a simulation with its supervisor: a process that is started again whenever it ends, for whatever reason. It is
-// `server`'s own composition over the ports of a simulated machine.
+// Runs the real server on a simulated machine, and restarts it whenever it exits.
 
 import { CorruptionError, type NodeId, type ServerConfig } from "@varve/model";
 import { DiskError, type Ports } from "@varve/runtime";
@@ -15,9 +14,8 @@ type State =
   | { readonly kind: "up"; readonly ports: SimPorts; readonly running: RunningServer; readonly sinceMs: number }
   | { readonly kind: "stopping"; readonly running: RunningServer };
 
-/** A death that is planned for a start. */
 export interface Doom {
-  /** After so many effects on the disk. */
+  /** Disk operations until the crash. */
   readonly effectsAhead: number;
   readonly death: Death;
 }
@@ -28,19 +26,19 @@ export interface SupervisedServerOptions {
   readonly config: ServerConfig;
   readonly history: History;
   readonly random: Random;
-  /** Mean time until a dead process is started again. */
+  /** Mean delay before a restart. */
   readonly restartMs: number;
   readonly proof: SyncProof | undefined;
   readonly losses: Losses;
-  /** Whether a process may end for such a reason at this moment. */
+  /** Whether an injected fault explains this failure. */
   readonly mayFail: (error: unknown, when: "start" | "serving" | "stop") => boolean;
-  /** An error of the product. */
+  /** Records a violation. */
   readonly report: (what: string) => void;
 }
 
-/** Counters of a server that show which ways it took. */
+/** Metrics that count towards path coverage. */
 const countedMetrics = ["varve_journal_rounds_total", "varve_journal_direct_rounds_total", "varve_journal_waits_total"] as const;
-/** After a start that failed the next one has time: what it failed for is seldom gone at once. */
+/** Extra backoff after a failed start, whose cause usually persists for a while. */
 const failedStartMs = 500;
 const moments = ["before", "torn", "after"] as const;
 const noEffect = Number.MAX_SAFE_INTEGER;
@@ -49,10 +47,10 @@ export class SupervisedServer {
   readonly #options: SupervisedServerOptions;
   #state: State = { kind: "down" };
   #isRestartPlanned = false;
-  #isWanted = true;
+  #shouldRestart = true;
   #dooms: Doom[] = [];
   #stopped: () => void = () => {};
-  /** How the death that was planned last comes. */
+  /** The kind of the most recently scheduled crash. */
   #doomedTo: Death = "process";
 
   constructor(options: SupervisedServerOptions) {
@@ -75,12 +73,12 @@ export class SupervisedServer {
     return this.#options.config.roles.includes("controller");
   }
 
-  /** What the process that serves, or still answers while it stops, shows of itself. */
+  /** The server's internal state, while it is up or stopping. */
   get view(): ServerView | undefined {
     return this.#state.kind === "up" || this.#state.kind === "stopping" ? this.#state.running.view : undefined;
   }
 
-  /** Its process runs, and does not show itself yet: what it does meanwhile nobody sees. */
+  /** A starting process is already running, but has no `view` yet. */
   get isHidden(): boolean {
     return this.#state.kind === "starting";
   }
@@ -89,71 +87,67 @@ export class SupervisedServer {
     return this.#state.kind === "up";
   }
 
-  /** Since when it serves without a break. */
   get upForMs(): number {
     return this.#state.kind === "up" ? this.#options.world.nowMs - this.#state.sinceMs : 0;
   }
 
-  /** The ports of the process that serves. */
   get ports(): SimPorts | undefined {
     return this.#state.kind === "up" ? this.#state.ports : undefined;
   }
 
-  /** Starts the first process. */
   start(): void {
     this.#boot();
   }
 
-  /** Notices a process that has died in the event that has just run. To be called after every event. */
+  /** Call after every event, to detect that a scheduled crash has happened. */
   watch(): void {
     if (this.#state.kind !== "down" && !this.#options.node.alive) this.#died(this.#doomedTo);
   }
 
   /**
-   * Ends the process, or takes the power off the machine whose process is dead.
-   * @param downMs how long no other one is started; drawn when it is not given.
+   * Kills the process or cuts the power. A power cut also applies if the process is already dead.
+   * @param downMs the delay before the restart; random by default.
    */
   kill(death: Death, downMs?: number): void {
     const { node } = this.#options;
     if (!node.alive && death === "process") return;
     node.kill(death);
-    if (this.#state.kind === "down") this.#note(death);
+    if (this.#state.kind === "down") this.#recordCrash(death);
     else this.#died(death, downMs === undefined ? undefined : () => downMs);
   }
 
-  /** The machine dies, and comes back with a disk that holds nothing. */
+  /** Cuts the power and replaces the disk with an empty one. */
   loseDisk(): void {
     this.kill("power");
     this.#options.node.disk.replace();
     this.#options.losses.noteDiskLost(this.nodeId);
-    this.#tell("disk-lost");
+    this.#recordFault("disk-lost");
   }
 
-  /** The machine dies within the next effects on its disk. */
+  /** Schedules a crash `effectsAhead` disk operations from now. */
   doom(effectsAhead: number, death: Death): void {
     const { node, random } = this.#options;
     this.#doomedTo = death;
     node.disk.dieAt(node.disk.effects + effectsAhead, random.pick(moments), death);
   }
 
-  /** The next processes die while they start. */
+  /** Schedules one crash for each of the next starts. */
   doomNextStarts(dooms: readonly Doom[]): void {
     this.#dooms = [...dooms];
   }
 
-  /** Nothing that was planned happens any more. */
   spare(): void {
     this.#dooms = [];
     this.#options.node.disk.dieAt(noEffect, "before", "process");
   }
 
-  /** SIGTERM. */
+  /** Shuts down cleanly, as on SIGTERM, and then restarts. */
   stop(): void {
     if (this.#state.kind !== "up") return;
     const { running } = this.#state;
     const stopping: State = { kind: "stopping", running };
     this.#state = stopping;
-    // What is left of a process that has died meanwhile says nothing.
+    // The result is ignored if the process crashes while stopping.
     running.stop().then(
       () => {
         if (this.#state === stopping) this.#stoppedClean();
@@ -166,9 +160,9 @@ export class SupervisedServer {
     );
   }
 
-  /** SIGTERM, and no other process after it. */
+  /** Shuts down cleanly without restarting. */
   stopForGood(stopped: () => void): void {
-    this.#isWanted = false;
+    this.#shouldRestart = false;
     this.#stopped = stopped;
     this.stop();
   }
@@ -179,8 +173,8 @@ export class SupervisedServer {
     const ports = node.boot();
     const starting: State = { kind: "starting", ports };
     this.#state = starting;
-    const doom = this.#dooms.shift();
-    if (doom !== undefined) this.doom(doom.effectsAhead, doom.death);
+    const crash = this.#dooms.shift();
+    if (crash !== undefined) this.doom(crash.effectsAhead, crash.death);
     const hooks = {
       fatal: (reason: ExitReason, error: Error) => this.#fatal(reason, error),
     };
@@ -201,11 +195,10 @@ export class SupervisedServer {
     );
   }
 
-  /** What `fatal` is for: the process ends at once. */
   #fatal(reason: ExitReason, error: Error): void {
     const { world } = this.#options;
     world.trace.count(`server.exit.${reason}`);
-    this.#check("serving", "the server gave up", error);
+    this.#check("serving", "fatal server error", error);
     this.#exit(`exit-${reason}`);
   }
 
@@ -214,34 +207,34 @@ export class SupervisedServer {
     this.#options.report(`${what}: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);
   }
 
-  /** Everything is synced: no death in the sense of what it may undo. */
+  /** Not recorded as a crash: everything is fsynced, so no loss is allowed. */
   #stoppedClean(): void {
-    if (this.#isWanted) this.#tell("clean-stop");
+    if (this.#shouldRestart) this.#recordFault("clean-stop");
     this.#options.node.kill("process");
     this.#ended();
   }
 
   /**
-   * The process ends by itself; what it had not synced stays in the cache, unless somebody sees that its file system has stopped, and starts
-   * the machine anew.
+   * The process exits by itself, so the page cache survives. If the file system has stopped, the
+   * machine may be rebooted instead.
    */
   #exit(how: string, downMs?: () => number): void {
     const { node, random } = this.#options;
-    this.#tell(how);
+    this.#recordFault(how);
     const death = node.disk.hasStopped && random.chance(0.5) ? "power" : "process";
     node.kill(death);
     this.#died(death, downMs);
   }
 
   #died(death: Death, downMs?: () => number): void {
-    this.#note(death);
+    this.#recordCrash(death);
     this.#ended(downMs);
   }
 
   #ended(downMs: () => number = () => this.#drawDownMs()): void {
     this.#countPaths();
     this.#state = { kind: "down" };
-    if (!this.#isWanted) return this.#stopped();
+    if (!this.#shouldRestart) return this.#stopped();
     if (this.#isRestartPlanned) return;
     this.#isRestartPlanned = true;
     this.#options.world.after(downMs(), () => this.#boot());
@@ -251,21 +244,21 @@ export class SupervisedServer {
     return this.#options.random.exponential(this.#options.restartMs);
   }
 
-  /** What the process that ends has done, as far as its metrics tell. */
+  /** Adds the exiting process's metrics to the coverage counters. */
   #countPaths(): void {
     if (this.#state.kind !== "up") return;
     const { metrics } = this.#state.ports;
     for (const name of countedMetrics) if (metrics.value(name) > 0) this.#options.world.trace.count(`metric.${name}`);
   }
 
-  #note(death: Death): void {
+  #recordCrash(death: Death): void {
     const { losses, proof } = this.#options;
     losses.noteDeath(this.nodeId, death);
     if (death === "power") proof?.powerCut(this.name);
-    this.#tell(death === "power" ? "power-cut" : "process-death");
+    this.#recordFault(death === "power" ? "power-cut" : "process-death");
   }
 
-  #tell(fault: string): void {
+  #recordFault(fault: string): void {
     this.#options.history.add("nemesis", "info", { f: "fault", fault, node: this.name });
   }
 }

@@ -1,5 +1,5 @@
-// What the servers of a seed show of themselves, put together: the newest metadata that is committed, who decides, who leads. For faults that
-// look for a victim, and for those who judge.
+// A global view of the simulated cluster: committed metadata, active controller and leaders. Faults
+// use it to pick victims, and checks use it as ground truth.
 
 import type { MetadataImage, PartitionImage, TopicImage } from "@varve/metadata";
 import type { NodeId, PartitionId } from "@varve/model";
@@ -9,7 +9,6 @@ import { partitionsThatChanged } from "./changed-partitions.ts";
 import { type ClusterPath, pathsBetween } from "./cluster-paths.ts";
 import type { SupervisedServer } from "./server.ts";
 
-/** A partition that has another leader than before. */
 export interface Election {
   readonly id: PartitionId;
   readonly leader: SupervisedServer;
@@ -22,14 +21,17 @@ export class Sight {
   #committed: MetadataView | undefined;
   #atElection: ((election: Election) => void) | undefined;
 
-  /** @param count told of each way that the cluster takes. */
+  /** @param count called for each coverage path that the cluster takes. */
   constructor(servers: readonly SupervisedServer[], count: (path: ClusterPath) => void) {
     this.servers = servers;
     this.count = count;
     this.#byNodeId = new Map(servers.map((server) => [server.nodeId, server]));
   }
 
-  /** To be called after every event in which the server's code has run. @returns whether more is committed than before. */
+  /**
+   * Call after every event that ran the server's code.
+   * @returns whether the commit index advanced.
+   */
   look(view: ServerView): boolean {
     const { controller } = view;
     if (controller === undefined || controller.index <= (this.#committed?.index ?? -1)) return false;
@@ -37,11 +39,11 @@ export class Sight {
     this.#committed = { image: controller.image, index: controller.index };
     if (before === undefined || before === controller.image) return true;
     for (const path of pathsBetween(before, controller.image)) this.count(path);
-    if (this.#atElection !== undefined) this.#tellOfElection(before, controller.image);
+    if (this.#atElection !== undefined) this.#notifyElection(before, controller.image);
     return true;
   }
 
-  /** The newest that any controller has shown. */
+  /** The newest metadata seen on any controller. */
   get committed(): MetadataView | undefined {
     return this.#committed;
   }
@@ -51,7 +53,6 @@ export class Sight {
     return [...(this.#committed?.image.topics.values() ?? [])].find((topic) => topic.name === name);
   }
 
-  /** Of a server that serves. */
   viewOf(nodeId: NodeId): ServerView | undefined {
     return this.#byNodeId.get(nodeId)?.view;
   }
@@ -60,36 +61,36 @@ export class Sight {
     return this.#byNodeId.get(nodeId);
   }
 
-  /** Who leads the quorum as far as itself knows; of several the one in the latest term. */
+  /** If several controllers claim to be active, the one with the highest term. */
   get activeController(): SupervisedServer | undefined {
     const active = this.servers.filter(({ view }) => view?.controller?.isActive === true);
     return active.sort((one, other) => termOf(other) - termOf(one))[0];
   }
 
-  /** Who leads some partition and serves. */
+  /** A random running server that leads a partition. */
   someLeader(random: Random): SupervisedServer | undefined {
-    return this.#some(random, ({ leader }) => (leader === undefined ? [] : [leader]));
+    return this.#pickServer(random, ({ leader }) => (leader === undefined ? [] : [leader]));
   }
 
-  /** Who follows in some partition and serves. */
+  /** A random running server that follows a partition. */
   someFollower(random: Random): SupervisedServer | undefined {
-    return this.#some(random, ({ leader, replicas }) => replicas.filter((nodeId) => nodeId !== leader));
+    return this.#pickServer(random, ({ leader, replicas }) => replicas.filter((nodeId) => nodeId !== leader));
   }
 
-  /** Does something at the next election of a partition, once; replaces what was planned before. */
+  /** Runs `act` once, at the next partition leader election. Replaces any pending action. */
   atNextElection(act: ((election: Election) => void) | undefined): void {
     this.#atElection = act;
   }
 
-  /** Each partition has one voice: who has the role in many is chosen often. */
-  #some(random: Random, nodesOf: (partition: PartitionImage) => readonly NodeId[]): SupervisedServer | undefined {
+  /** Picks a server, weighted by the number of partitions in which it has the role. */
+  #pickServer(random: Random, nodesOf: (partition: PartitionImage) => readonly NodeId[]): SupervisedServer | undefined {
     const partitions = [...(this.#committed?.image.topics.values() ?? [])].flatMap((topic) => [...topic.partitions.values()]);
     const found = partitions.flatMap(nodesOf).flatMap((nodeId) => this.#byNodeId.get(nodeId) ?? []);
     const serving = found.filter(({ isUp }) => isUp);
     return serving.length === 0 ? undefined : random.pick(serving);
   }
 
-  #tellOfElection(before: MetadataImage, after: MetadataImage): void {
+  #notifyElection(before: MetadataImage, after: MetadataImage): void {
     for (const { id, partition, previous } of partitionsThatChanged(before, after)) {
       const leader = partition.leader === undefined ? undefined : this.#byNodeId.get(partition.leader);
       if (previous === undefined || leader === undefined || previous.leaderEpoch === partition.leaderEpoch) continue;

@@ -1,4 +1,4 @@
-// All that plays a part in a seed, put together: a world with its servers and clients, the history that they make, and what watches them.
+// Assembles the simulation of one seed: world, servers, clients, history and checkers.
 
 import type { PartitionId } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
@@ -25,13 +25,12 @@ import { Sight } from "./sight.ts";
 import { turn } from "./turn.ts";
 import { missingFrom } from "./wholeness.ts";
 
-/** How long everything may take to come to an end once clients begin nothing new. */
+/** Timeout of each wind-down step, in simulated time. */
 const finishMsMax = 400_000;
-/** So much of a disk's size is never needed by a seed. */
+/** More disk space than any seed needs. */
 const capacityBytes = 1_073_741_824;
 const openFilesMax = 65_536;
 const eventsMax = 5_000_000;
-/** Between two looks at what is still missing. */
 const lookAgainMs = 50;
 
 export class Stage implements Disposable {
@@ -47,17 +46,15 @@ export class Stage implements Disposable {
   readonly shared: Shared;
   readonly clients: readonly SimClient[];
   readonly groups: GroupWorkload | undefined;
-  /** What has gone wrong so far. */
   readonly violations: string[] = [];
-  /** Clients that may die. */
-  readonly #mortals: readonly SimClient[];
+  readonly #killableClients: readonly SimClient[];
   readonly #rot: Rot;
   readonly #losses = new Losses();
   readonly #serversByName: ReadonlyMap<string, SupervisedServer>;
   #operations = 0;
   #acknowledged = 0;
-  /** Events of the history whose acknowledgements are counted. */
-  #judged = 0;
+  /** How many history events `#acknowledged` covers. */
+  #countedEvents = 0;
   #isOver = false;
   #isAtRest = false;
   #atTopicChange: () => void = () => {};
@@ -74,7 +71,7 @@ export class Stage implements Disposable {
         process.on("unhandledRejection", hear);
         return () => process.off("unhandledRejection", hear);
       },
-      invariants: (ran) => this.#look(ran),
+      invariants: (ran) => this.#afterEvent(ran),
       eventsMax,
     });
     this.world = world;
@@ -105,11 +102,11 @@ export class Stage implements Disposable {
     this.shared = this.#share();
     const client = (name: string, loop: ConstructorParameters<typeof SimClient>[3]) => new SimClient(name, world, this.shared, loop);
     const administrator = client("admin", administering);
-    this.#mortals = [
+    this.#killableClients = [
       ...configuration.producers.map((plan, at) => client(`producer-${at}`, producing(plan))),
       ...configuration.consumers.map((plan, at) => client(`consumer-${at}`, consuming(plan))),
     ];
-    this.clients = [administrator, ...this.#mortals, client("operator", accepting)];
+    this.clients = [administrator, ...this.#killableClients, client("operator", accepting)];
     this.groups = configuration.groups && new GroupWorkload(this, configuration.groups);
   }
 
@@ -117,7 +114,7 @@ export class Stage implements Disposable {
     this.world[Symbol.dispose]();
   }
 
-  /** Operations of clients that have come to their end. */
+  /** Completed client operations. */
   get operations(): number {
     return this.#operations;
   }
@@ -125,23 +122,22 @@ export class Stage implements Disposable {
   /** Records that were acknowledged. */
   get acknowledged(): number {
     const { events } = this.history;
-    while (this.#judged < events.length) this.#acknowledged += acknowledgedBy(events[this.#judged++] as HistoryEvent);
+    while (this.#countedEvents < events.length) this.#acknowledged += acknowledgedBy(events[this.#countedEvents++] as HistoryEvent);
     return this.#acknowledged;
   }
 
-  /** Whether some replica of this partition was damaged on purpose, and was not made anew since. */
+  /** Whether a replica of this partition holds injected corruption that is not yet repaired. */
   isDamaged(id: PartitionId): boolean {
     return this.#rot.isLeft(id);
   }
 
-  /** What faults are done to. */
   get faultContext(): FaultContext {
     return {
       world: this.world,
       history: this.history,
       servers: this.servers,
       sight: this.sight,
-      clients: [...this.#mortals, ...(this.groups?.members ?? [])],
+      clients: [...this.#killableClients, ...(this.groups?.members ?? [])],
       rot: this.#rot,
       losses: this.#losses,
       capacityBytes,
@@ -153,29 +149,31 @@ export class Stage implements Disposable {
     };
   }
 
-  /** Everything is as it should be when nothing is wrong. */
   async whole(withinMs: number): Promise<void> {
-    await this.becomes("whole", () => missingFrom(this.sight, (id) => this.isDamaged(id)), withinMs);
+    await this.becomes("healthy", () => missingFrom(this.sight, (id) => this.isDamaged(id)), withinMs);
   }
 
-  /** As `whole`; and whoever asks is told what is true from now on. */
+  /** Waits until the cluster is healthy, and from then on treats stale responses as violations. */
   async rest(withinMs: number): Promise<void> {
     await this.whole(withinMs);
     this.#isAtRest = true;
     this.history.add("nemesis", "info", { f: "rest" });
   }
 
-  /** Clients begin nothing new from now on. */
+  /** Tells the clients to stop starting operations. */
   end(): void {
     this.#isOver = true;
   }
 
-  /** An error of the product: the seed has failed. */
+  /** Records a violation, which fails the seed. */
   report(what: string): void {
     this.violations.push(`at ${this.world.nowMs.toFixed(3)} ms: ${what}`);
   }
 
-  /** Lets the world go on until `condition` holds. @throws {SimulationError} `problem`, when it takes too long. */
+  /**
+   * Runs until `condition` holds.
+   * @throws {SimulationError} with `problem` on timeout.
+   */
   async within(problem: string, condition: () => boolean): Promise<void> {
     const { world } = this;
     const deadlineMs = world.nowMs + finishMsMax;
@@ -183,7 +181,10 @@ export class Stage implements Disposable {
     if (!condition()) throw new SimulationError(world.seed, world.nowMs, problem);
   }
 
-  /** Lets the world go on until `missing` finds nothing any more; it is asked every now and then. @throws {SimulationError} with what is missing. */
+  /**
+   * Polls until `missing` returns undefined.
+   * @throws {SimulationError} with its last result on timeout.
+   */
   async becomes(what: string, missing: () => string | undefined, withinMs: number): Promise<void> {
     const { world } = this;
     const deadlineMs = world.nowMs + withinMs;
@@ -198,7 +199,7 @@ export class Stage implements Disposable {
       const partition = key.startsWith(topic.topicId) ? topic.partitions.get(Number(key.slice(topic.topicId.length + 1))) : undefined;
       if (partition !== undefined) return this.#losses.isPromised(topic, partition);
     }
-    // Of a topic that is deleted nobody asks any more.
+    // The topic was deleted.
     return false;
   }
 
@@ -211,7 +212,7 @@ export class Stage implements Disposable {
     });
   }
 
-  #look(ran: string | undefined): void {
+  #afterEvent(ran: string | undefined): void {
     for (const server of this.servers) server.watch();
     const server = ran === undefined ? undefined : this.#serversByName.get(ran);
     if (server !== undefined) this.invariants.look(server);
@@ -250,14 +251,17 @@ export class Stage implements Disposable {
       },
       committed: (key, offset) => {
         const { topic, topicId, partition } = this.topics.partitionOf(key);
-        // Which incarnation has answered is known only where there is one.
+        // For a recreated topic, it is unknown which incarnation acked.
         if (!topic.plan.isRemade) this.invariants.acknowledged({ topicId, partition }, offset);
       },
     };
   }
 }
 
-/** On how many disks a record of the topic is when it is acknowledged. @param hexId its id in hexadecimal digits. */
+/**
+ * How many disks must have fsynced a record before its ack.
+ * @param hexId the topic id in hex.
+ */
 function copiesOf(topics: Topics, hexId: string): number {
   const topic = topics.all.find(({ topicId }) => topicId !== undefined && Buffer.from(topicId, "base64url").toString("hex") === hexId);
   return topic?.plan.durability === "fsync" && !topic.plan.isAltered ? topic.plan.inSyncMin : 0;

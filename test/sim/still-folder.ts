@@ -1,5 +1,5 @@
-// The folder of one partition stands still on one disk, be it there or still to be made by a server that starts: that costs this partition, and
-// nothing else.
+// Stalls I/O in one partition directory, which may still have to be recreated at startup, and
+// checks that no other partition is affected.
 
 import { type PartitionId, partitionKey } from "@varve/model";
 import type { Random } from "@varve/sim";
@@ -8,28 +8,28 @@ import type { SupervisedServer } from "./server.ts";
 import type { Stage } from "./stage.ts";
 import { missingFrom } from "./wholeness.ts";
 
-/** Of all seeds: those that have it take longer. */
+/** Fraction of seeds that run this slow phase. */
 const share = 0.15;
-const stillMs = 60_000;
-/** Within it whoever has to start is up, and everything else is whole. */
+const stallMs = 60_000;
+/** Time allowed for the restart and for all other partitions to become healthy. */
 const othersMsMax = 20_000;
 
-/** To be called while the cluster is whole. */
+/** Requires a healthy cluster. */
 export async function standStill(stage: Stage): Promise<void> {
   const { world, sight } = stage;
   const random = world.random.stream("still folder");
   if (!random.chance(share)) return;
-  const held = random.pick(["changes", "all"] as const);
+  const scope = random.pick(["changes", "all"] as const);
   const isLost = random.chance(0.5);
-  const place = isLost ? loseLog({ ...stage.faultContext, random }) : someReplica(stage, random);
-  if (place === undefined) return;
-  const { server, key } = place;
-  world.trace.count(`still-folder.${isLost ? "lost" : held}`);
-  server.node.disk.stallDirectory(key, stillMs, held);
-  const endMs = world.nowMs + stillMs;
-  const isHeld = (id: PartitionId) => partitionKey(id) === key;
-  const missing = () => missingFrom(sight, (id) => stage.isDamaged(id), isHeld);
-  await stage.becomes(`whole but for ${key} on ${server.name}`, missing, othersMsMax);
+  const victim = isLost ? loseLog({ ...stage.faultContext, random }) : someReplica(stage, random);
+  if (victim === undefined) return;
+  const { server, key } = victim;
+  world.trace.count(`still-folder.${isLost ? "lost" : scope}`);
+  server.node.disk.stallDirectory(key, stallMs, scope);
+  const endMs = world.nowMs + stallMs;
+  const isStalled = (id: PartitionId) => partitionKey(id) === key;
+  const missing = () => missingFrom(sight, (id) => stage.isDamaged(id), isStalled);
+  await stage.becomes(`healthy except for ${key} on ${server.name}`, missing, othersMsMax);
   await world.runUntil(() => world.nowMs >= endMs);
 }
 

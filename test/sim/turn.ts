@@ -1,8 +1,7 @@
-// Turns for microtasks, many to one round of the platform's loop: between two immediates of one round Node lets all microtasks and
-// rejections have their turn, as it does between two rounds, and asks the operating system for nothing.
+// Drains the microtask queue cheaply. Node runs microtasks and rejection handlers between any two
+// immediates, so scheduling immediates in bulk saves the system calls of an event loop iteration.
 
-/** Immediates that are planned at once: so many turns cost one round of the loop. */
-const turnsPerRound = 64;
+const turnsPerIteration = 64;
 
 const waiting: (() => void)[] = [];
 let planned = 0;
@@ -12,8 +11,8 @@ export function turn(): Promise<void> {
   return new Promise((resolve) => {
     waiting.push(resolve);
     if (planned > 0) return;
-    planned = turnsPerRound;
-    for (let count = 0; count < turnsPerRound; count++) setImmediate(next);
+    planned = turnsPerIteration;
+    for (let count = 0; count < turnsPerIteration; count++) setImmediate(next);
   });
 }
 

@@ -1,5 +1,5 @@
-// What a cluster must come to once nothing is wrong any more (L1, L3): all servers up, one controller, the same metadata everywhere, every
-// partition led, every replica in sync; and with clients at rest every replica equal to its leader, byte for byte.
+// Checks recovery after the faults (L1, L3): all servers are up with current metadata, every
+// partition has a leader and a full ISR, and replicas are byte-identical once writes stop.
 
 import { type PartitionImage, SortedMap, type TopicImage } from "@varve/metadata";
 import { type PartitionId, partitionKey } from "@varve/model";
@@ -8,10 +8,13 @@ import { StoredBatches } from "./invariants/stored-batches.ts";
 import type { SupervisedServer } from "./server.ts";
 import type { Sight } from "./sight.ts";
 
-type Tells = (id: PartitionId) => boolean;
+type PartitionPredicate = (id: PartitionId) => boolean;
 
-/** The first thing that is missing, in words; undefined when the cluster is whole. @param isLeftOut which partitions are not looked at. */
-export function missingFrom(sight: Sight, isDamaged: Tells, isLeftOut: Tells = () => false): string | undefined {
+/**
+ * Describes the first problem; undefined if the cluster is healthy.
+ * @param isLeftOut partitions to skip.
+ */
+export function missingFrom(sight: Sight, isDamaged: PartitionPredicate, isLeftOut: PartitionPredicate = () => false): string | undefined {
   const down = sight.servers.find(({ view }) => view === undefined);
   if (down !== undefined) return `${down.name} is not up`;
   const { committed, activeController } = sight;
@@ -22,7 +25,7 @@ export function missingFrom(sight: Sight, isDamaged: Tells, isLeftOut: Tells = (
       ["broker", view?.broker?.metadata],
     ] as const) {
       if (metadata !== undefined && metadata.index < committed.index)
-        return `the ${part} of ${name} has come to index ${metadata.index} of ${committed.index}`;
+        return `the ${part} of ${name} is at index ${metadata.index} of ${committed.index}`;
     }
   }
   for (const topic of committed.image.topics.values()) {
@@ -38,7 +41,7 @@ export function missingFrom(sight: Sight, isDamaged: Tells, isLeftOut: Tells = (
 
 function missingReplica(sight: Sight, id: PartitionId, image: PartitionImage, isDamaged: boolean): string | undefined {
   const { leader, leaderEpoch, replicas, inSyncReplicas, eligibleReplicas, targetReplicas } = image;
-  if (leader === undefined) return `nobody leads it, of ${replicas}; eligible are ${eligibleReplicas.join() || "none"}`;
+  if (leader === undefined) return `no leader among ${replicas}; eligible are ${eligibleReplicas.join() || "none"}`;
   for (const nodeId of replicas) {
     const replica = replicaOf(sight.server(nodeId), id);
     const role = nodeId === leader ? "leader" : "follower";
@@ -48,15 +51,15 @@ function missingReplica(sight: Sight, id: PartitionId, image: PartitionImage, is
   }
   // A follower cannot copy what its leader cannot read.
   if (isDamaged) return undefined;
-  if (targetReplicas.length > 0) return `it still moves to ${targetReplicas}`;
+  if (targetReplicas.length > 0) return `still being reassigned to ${targetReplicas}`;
   const late = replicas.find((nodeId) => !inSyncReplicas.includes(nodeId));
   return late === undefined ? undefined : `node ${late} is not in sync`;
 }
 
-/** The first replica that is not as its leader is, in words. To be asked when nobody writes any more. */
+/** Describes the first replica that differs from its leader. Call after writes have stopped. */
 export function differenceBetweenReplicas(
   sight: Sight,
-  isDamaged: Tells,
+  isDamaged: PartitionPredicate,
   compactedEnd: (id: PartitionId) => number = () => 0,
 ): string | undefined {
   const topics = sight.committed?.image.topics ?? SortedMap.empty<string, TopicImage>();
@@ -66,7 +69,7 @@ export function differenceBetweenReplicas(
       if (leader === undefined || isDamaged(id)) continue;
       for (const nodeId of replicas) {
         const difference = differenceOf(sight.server(leader), sight.server(nodeId), id, compactedEnd(id));
-        if (difference !== undefined) return `${name}-${partition} on node ${nodeId} is not as on its leader ${leader}: ${difference}`;
+        if (difference !== undefined) return `${name}-${partition} on node ${nodeId} differs from leader ${leader}: ${difference}`;
       }
     }
   }
@@ -81,15 +84,15 @@ function differenceOf(
 ): string | undefined {
   const leader = replicaOf(leading, id);
   const follower = replicaOf(following, id);
-  if (leading === undefined || following === undefined || leader === undefined || follower === undefined) return "one of them is not there";
+  if (leading === undefined || following === undefined || leader === undefined || follower === undefined) return "a replica is missing";
   const { logEnd } = leader.log;
   if (follower.log.logEnd !== logEnd) return `it ends at ${follower.log.logEnd}, its leader's at ${logEnd}`;
   if (leader.highWatermark !== logEnd) return `the high watermark is ${leader.highWatermark}, and the log ends at ${logEnd}`;
-  // What acks=leader was answered for: a leader that is alone commits it a moment later, too.
+  // The leader is compared with itself only for the high watermark check above.
   if (leading === following) return undefined;
   if (follower.highWatermark !== logEnd) return `it knows the high watermark ${follower.highWatermark} of ${logEnd}`;
-  // Each deletes old segments by itself: what the younger one has is compared.
-  // Compacted ranges are compared record by record in invariants/compaction.ts.
+  // Replicas apply retention independently, so compare from the higher log start. Compacted ranges
+  // are compared record by record in invariants/compaction.ts.
   const start = Math.max(leader.log.logStart, follower.log.logStart, compactedEnd);
   const [some, others] = [leading, following].map(({ node }) => new StoredBatches(node.disk, partitionKey(id))) as [
     StoredBatches,

@@ -1,4 +1,4 @@
-// A process that runs the seeds that it is sent, one after the other, and answers with what came of each.
+// A worker process: runs each seed that its parent sends and replies with the outcome.
 
 import { runSeed, type SeedKind } from "./run-seed.ts";
 
@@ -10,5 +10,4 @@ export interface SeedOrder {
 process.on("message", ({ seed, kind }: SeedOrder) => {
   void runSeed(seed, kind).then(({ outcome }) => process.send?.(outcome));
 });
-// The parent is gone: nobody wants the answers.
 process.on("disconnect", () => process.exit(0));

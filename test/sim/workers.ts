@@ -1,18 +1,18 @@
-// Seeds over several processes, so that all cores have work and a seed that hangs or exhausts its memory takes nobody with it.
+// Runs seeds in worker processes, to use all cores and to contain hangs and out-of-memory crashes.
 
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { SeedKind, SeedOutcome } from "./run-seed.ts";
 import type { SeedOrder } from "./worker.ts";
 
-/** A seed takes seconds; one that takes so long does not end by itself. */
+/** A seed normally takes seconds, so this limit only catches hangs. */
 const seedMsMax = 300_000;
 /**
- * A process is replaced after so many seeds. Node keeps whatever waits for a signal made of several others until one of them speaks, and with it the
- * world of a process that died waiting: some 30 MB a seed.
+ * Workers are recycled because each seed leaks about 30 MB: Node retains the listeners of a
+ * composite AbortSignal until it aborts, and those of a killed simulated process retain its world.
  */
 const seedsPerProcessMax = 30;
-/** Most of what a seed makes is gone within milliseconds of the world: measured, a tenth of the time goes with a small nursery. */
+/** Most allocations are short-lived; the default young generation costs a tenth of the run time. */
 const execArgv = [...process.execArgv, "--max-semi-space-size=32"];
 
 export interface WorkersOptions {
@@ -22,13 +22,13 @@ export interface WorkersOptions {
   readonly done: (outcome: SeedOutcome) => void;
 }
 
-/** Resolves when every seed has an outcome; one whose process died or hung has a violation that says so. */
+/** Resolves when every seed has an outcome. A crashed or hung worker counts as a violation. */
 export async function runSeeds({ kind, seeds, jobs, done }: WorkersOptions): Promise<void> {
   const waiting = seeds.values();
   await Promise.all(Array.from({ length: Math.min(jobs, seeds.length) }, () => runNext(kind, waiting, done)));
 }
 
-/** Runs whatever seed is next until none is left. A process is kept: one that has just begun needs seconds for code that is compiled later on. */
+/** Runs seeds until none is left. The worker is reused because JIT warm-up takes seconds. */
 async function runNext(kind: SeedKind, waiting: Iterable<number>, done: (outcome: SeedOutcome) => void): Promise<void> {
   let child: ChildProcess | undefined;
   let seedsOfChild = 0;
@@ -42,7 +42,7 @@ async function runNext(kind: SeedKind, waiting: Iterable<number>, done: (outcome
       seedsOfChild = 0;
     }
     seedsOfChild += 1;
-    const outcome = await ask(child, { seed, kind });
+    const outcome = await runInWorker(child, { seed, kind });
     if (outcome.hash === "") {
       child.kill("SIGKILL");
       child = undefined;
@@ -52,11 +52,11 @@ async function runNext(kind: SeedKind, waiting: Iterable<number>, done: (outcome
   child?.disconnect();
 }
 
-function ask(child: ChildProcess, order: SeedOrder): Promise<SeedOutcome> {
+function runInWorker(child: ChildProcess, request: SeedOrder): Promise<SeedOutcome> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => settle(lost(order.seed, `the seed did not end within ${seedMsMax} ms`)), seedMsMax);
+    const timer = setTimeout(() => settle(failedOutcome(request.seed, `the seed did not end within ${seedMsMax} ms`)), seedMsMax);
     const exited = (code: number | null, signal: string | null) =>
-      settle(lost(order.seed, `its process ended with ${signal ?? `code ${code}`}`));
+      settle(failedOutcome(request.seed, `its process ended with ${signal ?? `code ${code}`}`));
     const settle = (outcome: SeedOutcome): void => {
       clearTimeout(timer);
       child.off("message", settle);
@@ -65,10 +65,10 @@ function ask(child: ChildProcess, order: SeedOrder): Promise<SeedOutcome> {
     };
     child.once("message", settle);
     child.once("exit", exited);
-    child.send(order);
+    child.send(request);
   });
 }
 
-function lost(seed: number, violation: string): SeedOutcome {
+function failedOutcome(seed: number, violation: string): SeedOutcome {
   return { seed, hash: "", violations: [violation], events: 0, virtualMs: 0, operations: 0, counts: {}, tail: [] };
 }

@@ -1,4 +1,4 @@
-// deploy/compose.yaml, brought up as it stands, and what can be done to its containers.
+// Runs deploy/compose.yaml unmodified and injects faults into its containers.
 
 import { join } from "node:path";
 import { DockerComposeEnvironment, RandomPortGenerator, type StartedDockerComposeEnvironment, Wait } from "testcontainers";
@@ -7,11 +7,11 @@ import type { Fault } from "./up-faults.ts";
 
 const folder = join(import.meta.dirname, "../../deploy");
 const nodeIds = [1, 2, 3];
-/** No statement about speed: it ends a start that hangs. */
+/** Only catches a start that hangs. */
 const healthyMsMax = 180_000;
 
 export class ComposeCluster {
-  /** Of the listeners for clients outside of the containers. */
+  /** Addresses for clients outside the containers. */
   readonly bootstrap: string;
   readonly #project: string;
   readonly #environment: StartedDockerComposeEnvironment;
@@ -30,7 +30,7 @@ export class ComposeCluster {
     const variables = Object.fromEntries(nodeIds.map((nodeId, at) => [`VARVE_PORT_${nodeId}`, String(ports[at])]));
     const described = new DockerComposeEnvironment(folder, "compose.yaml")
       .withProjectName(project)
-      // That they are healthy is awaited below: containers that do not come up would be gone here, with what they said.
+      // Health is awaited below. A failure here would remove the containers and their logs.
       .withDefaultWaitStrategy(Wait.forLogMessage(/./))
       .withEnvironment({ ...variables, VARVE_IMAGE: image });
     if (isComposeStandalone()) described.withClientOptions({ executable: { standalone: true, executablePath: "docker-compose" } });
@@ -44,12 +44,11 @@ export class ComposeCluster {
     }
   }
 
-  /** With its volumes. */
   async down(): Promise<void> {
     await this.#environment.down({ removeVolumes: true });
   }
 
-  /** The last lines of each node. */
+  /** The last log lines of each node. */
   async logs(): Promise<string> {
     const all = await Promise.all(
       nodeIds.map(async (nodeId) => `n${nodeId}:\n${await docker(["logs", "--tail", "40", this.#idOf(nodeId)])}`),
@@ -57,7 +56,7 @@ export class ComposeCluster {
     return all.join("\n");
   }
 
-  /** Killed as by a fault of the machine; made to stand still; cut off from the network, with every connection left hanging. */
+  /** SIGKILL, a pause, and a network disconnect that leaves connections hanging. */
   get faults(): readonly Fault[] {
     const network = `${this.#project}_default`;
     return [
@@ -97,7 +96,8 @@ export class ComposeCluster {
   }
 
   #idOf(nodeId: number): string {
-    // As testcontainers names them: of Compose 1 the whole name, of Compose 2 the part behind the project's.
+    // testcontainers uses the full name with Compose 1, and drops the project prefix with Compose
+    // 2.
     const name = isComposeOne() ? `${this.#project}_n${nodeId}_1` : `n${nodeId}-1`;
     return this.#environment.getContainer(name).getId();
   }

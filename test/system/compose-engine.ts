@@ -1,16 +1,20 @@
-// The container engine as its command line, and whether there is one. Who installs and starts it: .ci/run, or the person whose machine it is.
+// Detects and calls the Docker CLI. The engine must already be running; in CI, .ci/run starts it.
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 
-/** Why containers cannot be tested here, as a sentence; undefined when they can, or must: VARVE_TEST_DOCKER=require makes it a failure. */
+/** The reason to skip container tests, if any. VARVE_TEST_DOCKER=require prevents skipping. */
 export function whyNoEngine(): string | undefined {
   if (process.env.VARVE_TEST_DOCKER === "require") return undefined;
   const { status } = spawnSync("docker", ["info"], { stdio: "ignore" });
-  return status === 0 ? undefined : "no container engine answers here (`docker info` says why)";
+  return status === 0 ? undefined : "no container engine is reachable (`docker info` says why)";
 }
 
-/** Runs `docker` to its end. @returns its standard output. @throws with what it said when it fails. */
+/**
+ * Runs `docker`.
+ * @returns its stdout.
+ * @throws with its output if it fails.
+ */
 export async function docker(args: readonly string[], input?: NodeJS.ReadableStream): Promise<string> {
   const child = spawn("docker", args, { stdio: ["pipe", "pipe", "pipe"], env: environment() });
   let [out, err] = ["", ""];
@@ -20,7 +24,7 @@ export async function docker(args: readonly string[], input?: NodeJS.ReadableStr
   child.stderr.on("data", (piece: Buffer) => {
     err += piece.toString();
   });
-  // An engine that refuses early reads no further.
+  // Docker stops reading stdin if it fails early.
   child.stdin.on("error", () => undefined);
   if (input === undefined) child.stdin.end();
   else input.pipe(child.stdin);
@@ -29,7 +33,7 @@ export async function docker(args: readonly string[], input?: NodeJS.ReadableStr
   return out.trim();
 }
 
-/** Clients that build with BuildKit need a part of it that Debian's package lacks. */
+/** Disables BuildKit if buildx is missing, as it is in Debian's package. */
 function environment(): NodeJS.ProcessEnv {
   hasBuildKit ??= spawnSync("docker", ["buildx", "version"], { stdio: "ignore" }).status === 0;
   return hasBuildKit ? process.env : { ...process.env, DOCKER_BUILDKIT: "0" };
@@ -37,12 +41,12 @@ function environment(): NodeJS.ProcessEnv {
 
 let hasBuildKit: boolean | undefined;
 
-/** `docker-compose` where the client has no `docker compose`. */
+/** True if `docker compose` is missing, so `docker-compose` must be used. */
 export function isComposeStandalone(): boolean {
   return spawnSync("docker", ["compose", "version"], { stdio: "ignore" }).status !== 0;
 }
 
-/** Later versions come as `docker-compose`, too. */
+/** Checks the version, because Compose 2 can also be installed as `docker-compose`. */
 export function isComposeOne(): boolean {
   isOne ??= isComposeStandalone() && spawnSync("docker-compose", ["version", "--short"], { encoding: "utf8" }).stdout.startsWith("1.");
   return isOne;

@@ -1,5 +1,5 @@
-// The image that the compose file runs, built from deploy/Dockerfile: as a person builds it, or, where nothing can be pulled and a container
-// reaches no registry, from a bare system image (VARVE_TEST_BASE) with this clone's own Node and packages.
+// Builds the image from deploy/Dockerfile. If VARVE_TEST_BASE names a bare system image, the build
+// runs offline with this clone's Node and node_modules.
 
 import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -22,10 +22,10 @@ const context = [
   "packages",
   "node_modules",
 ];
-/** Of node_modules, what no build asks for: more than half of it. */
+/** Parts of node_modules that the build does not need; over half its size. */
 const leftOut = [".cache", ".pnpm/node@*", ".pnpm/typescript@*", ".pnpm/@typescript*", ".pnpm/@biomejs*", ".pnpm/vitest@*"];
 
-/** @returns its name. */
+/** @returns the image name. */
 export async function buildImage(): Promise<string> {
   const base = process.env.VARVE_TEST_BASE;
   if (base === undefined) {
@@ -38,7 +38,7 @@ export async function buildImage(): Promise<string> {
   return image;
 }
 
-/** In the place of the image with Node that would be pulled. */
+/** Builds a local substitute for the Node base image. */
 async function buildNodeImage(base: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "varve-image-"));
   const node = basename(process.execPath);
@@ -50,7 +50,7 @@ async function buildNodeImage(base: string): Promise<void> {
   }
 }
 
-/** What `tar` makes of some files, as it is made. */
+/** Streams a tar archive. */
 function archive(args: readonly string[]): NodeJS.ReadableStream {
   return spawn("tar", ["-c", ...args], { stdio: ["ignore", "pipe", "inherit"] }).stdout;
 }

@@ -1,5 +1,5 @@
-// The compose file of deploy/ as a cluster: clients outside of the containers send and read while nodes are killed, stand still and are cut off;
-// then everything is read, and the history judged. `npm test -- compose` runs it alone.
+// Runs clients against deploy/compose.yaml while nodes are killed, paused and disconnected, then
+// checks the history. Run it alone with `npm test -- compose`.
 
 import { ComposeCluster } from "./compose-cluster.ts";
 import { buildImage } from "./compose-image.ts";
@@ -10,7 +10,7 @@ const say = (line: string) => console.log(`compose: ${line}`);
 const anomaliesShown = 20;
 
 async function main(): Promise<number> {
-  // Its reaper is an image that would have to be pulled; what is started here is ended here.
+  // The Ryuk reaper would need an image pull. This test removes its own containers.
   process.env.TESTCONTAINERS_RYUK_DISABLED = "true";
   const beganMs = performance.now();
   const image = await buildImage();

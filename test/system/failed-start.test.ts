@@ -1,4 +1,4 @@
-// A start that fails near its end: what was opened before is closed again, and the directory is free for the next one.
+// A startup that fails late closes its resources and unlocks the data directory.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -47,7 +47,7 @@ function probes() {
   return { counted, open };
 }
 
-test("a broker whose start is given up while it registers closes its probes and lets go of its directory", async () => {
+test("a startup aborted during registration closes the probes and unlocks the directory", async () => {
   const { counted, open } = probes();
   const giveUp = new AbortController();
   const given = new Error("given up");
@@ -62,7 +62,7 @@ test("a broker whose start is given up while it registers closes its probes and 
   expect(counted).toEqual({ opened: 2, closed: 2 });
 });
 
-test("a server whose probes find their address taken does not start, and lets go of its directory", async () => {
+test("a startup whose probe address is in use fails and unlocks the directory", async () => {
   const taken = new Error("address in use");
   await expect(start(() => Promise.reject(taken))).rejects.toBe(taken);
   const { counted, open } = probes();

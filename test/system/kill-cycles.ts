@@ -1,6 +1,6 @@
-// Kills a real broker (-9) at random moments while requests are in flight, starts it again, and holds what it acknowledged against what it
-// has. Unanswered batches are sent again under their numbers, as an idempotent producer does: each must be there once.
-// `node test/system/kill-cycles.ts --cycles 200` is the long run; kill.test.ts runs a short one.
+// Repeatedly SIGKILLs a real broker with requests in flight, and resends unacked batches as an
+// idempotent producer does. Every acked record must be stored exactly once.
+// Usage: node test/system/kill-cycles.ts --cycles 200
 
 import type { ProduceResult } from "@varve/api";
 import { ClusterError, type Offset, type PartitionId, toOffset } from "@varve/model";
@@ -11,35 +11,35 @@ import { type ServerProcess, startServer } from "../cli/server-process.ts";
 import { countOf, parseFlags } from "../flags.ts";
 
 const partitionCount = 3;
-/** Requests in flight, over all partitions, whenever the broker is killed. */
+/** Minimum requests in flight at each kill, over all partitions. */
 export const inFlightMin = 32;
 const inFlightMax = 64;
 const recordsPerBatch = 4;
 const valueBytes = 700;
-/** The broker keeps the last five batches of a producer, so no more of one partition may be in doubt at once. */
-const unansweredPerProducerMax = 5;
-const producersPerPartition = Math.ceil(inFlightMax / partitionCount / unansweredPerProducerMax) + 1;
+/** The broker deduplicates only a producer's last five batches per partition. */
+const unackedPerProducerMax = 5;
+const producersPerPartition = Math.ceil(inFlightMax / partitionCount / unackedPerProducerMax) + 1;
 const callTimeoutMs = 30_000;
-/** The caller ends calls by itself. */
+/** `callTimeoutMs` bounds each call. */
 const unhurried = new AbortController().signal;
 
 export interface KillReport {
   cycles: number;
   acked: number;
-  unanswered: number;
-  /** Unanswered ones that the broker had stored all the same. */
+  unacked: number;
+  /** Unacked batches that the broker had stored before the kill. */
   recovered: number;
   lost: number;
   duplicated: number;
 }
 
-/** A producer of one partition: a producer id, and its batches that have no answer. */
+/** An idempotent producer for one partition. */
 interface Producer {
   readonly id: PartitionId;
   readonly producerId: number;
   nextSequence: number;
-  /** Sent and not answered, in order. */
-  unanswered: Batch[];
+  /** In send order. */
+  unacked: Batch[];
 }
 
 interface Batch {
@@ -50,13 +50,13 @@ interface Batch {
 }
 
 export async function killCycles(cycles: number, random: () => number, progress: (line: string) => void): Promise<KillReport> {
-  const report: KillReport = { cycles: 0, acked: 0, unanswered: 0, recovered: 0, lost: 0, duplicated: 0 };
+  const report: KillReport = { cycles: 0, acked: 0, unacked: 0, recovered: 0, lost: 0, duplicated: 0 };
   const server = await startServer();
   try {
     const run = await KillRun.begin(server, report);
     for (; report.cycles < cycles; report.cycles += 1) {
       await run.cycle(random);
-      if ((report.cycles + 1) % 20 === 0) progress(`${report.cycles + 1} cycles, ${report.acked} acked, ${report.unanswered} unanswered`);
+      if ((report.cycles + 1) % 20 === 0) progress(`${report.cycles + 1} cycles, ${report.acked} acked, ${report.unacked} unacked`);
     }
     await run.checkAll();
     return report;
@@ -72,7 +72,7 @@ class KillRun {
   #caller: GrpcCaller;
   #producers: Producer[] = [];
   #nextValue = 0;
-  /** Where the first record of each acknowledged batch must stand, by its value. */
+  /** The acked position of each record, by value. */
   readonly #acked = new Map<number, { readonly partition: number; readonly offset: number }>();
   #topicId: PartitionId["topicId"] | undefined;
 
@@ -91,26 +91,26 @@ class KillRun {
     run.#topicId = created.value.topicId;
     for (let number = 0; number < partitionCount * producersPerPartition; number += 1) {
       const { producerId } = await run.#caller.admin.initProducerId(unhurried);
-      run.#producers.push({ id: run.#partition(number % partitionCount), producerId, nextSequence: 0, unanswered: [] });
+      run.#producers.push({ id: run.#partition(number % partitionCount), producerId, nextSequence: 0, unacked: [] });
     }
     return run;
   }
 
-  /** Sends until enough is in flight and a random while longer, kills, restarts, sends again what was not answered, and reads it back. */
+  /** Produces for a random time, kills and restarts the broker, and resends the unacked batches. */
   async cycle(random: () => number): Promise<void> {
-    const doomed = await this.#produceUntilKilled(random);
-    this.#report.unanswered += doomed.length;
+    const inDoubt = await this.#produceUntilKilled(random);
+    this.#report.unacked += inDoubt.length;
     await this.#server.start();
     await this.#caller.close();
     this.#caller = this.#connect();
     const before = await this.#ends();
-    await this.#sendAgain(doomed);
-    for (const { baseOffset, producer } of doomed) {
+    await this.#sendAgain(inDoubt);
+    for (const { baseOffset, producer } of inDoubt) {
       if (baseOffset !== undefined && baseOffset < before[producer.id.partition]!) this.#report.recovered += 1;
     }
   }
 
-  /** Every acknowledged record stands at its offset, and no value stands twice. */
+  /** Counts the acked records that are missing, moved or duplicated. */
   async checkAll(): Promise<void> {
     const seen = new Map<number, number>();
     for (let partition = 0; partition < partitionCount; partition += 1) {
@@ -132,13 +132,12 @@ class KillRun {
       const call: ProduceCall = this.#caller.openProduce({ ready: () => pump(), closed: () => resolve() });
       const pump = () => {
         while (!isKilled && call.isReady && call.inFlight < inFlightMax) {
-          const producer = this.#producers.find(({ unanswered }) => unanswered.length < unansweredPerProducerMax);
+          const producer = this.#producers.find(({ unacked }) => unacked.length < unackedPerProducerMax);
           if (producer === undefined) return;
           this.#send(call, this.#batch(producer), pump);
         }
       };
       const kill = () => {
-        // What is in flight at this very moment is what the kill is about.
         if (call.inFlight < inFlightMin) return void setImmediate(kill);
         isKilled = true;
         killing = this.#server.kill();
@@ -147,7 +146,7 @@ class KillRun {
       pump();
     });
     await killing;
-    return this.#producers.flatMap(({ unanswered }) => unanswered);
+    return this.#producers.flatMap(({ unacked }) => unacked);
   }
 
   async #sendAgain(batches: readonly Batch[]): Promise<void> {
@@ -165,25 +164,25 @@ class KillRun {
       pump();
     });
     const open = batches.filter(({ baseOffset }) => baseOffset === undefined);
-    if (open.length > 0) throw new Error(`${open.length} batches were not taken by the broker after its restart`);
+    if (open.length > 0) throw new Error(`${open.length} batches were not acked by the broker after its restart`);
   }
 
   #send(call: ProduceCall, batch: Batch, then: () => void): void {
     const { producer } = batch;
-    if (!producer.unanswered.includes(batch)) producer.unanswered.push(batch);
-    // The transport's view of a batch must not be changed by it; the same bytes may go out twice.
+    if (!producer.unacked.includes(batch)) producer.unacked.push(batch);
+    // The transport must not modify these bytes: they may be resent.
     const entry = { id: producer.id, leaderEpoch: undefined, batch: batch.bytes };
     call.send({ acks: "all", timeoutMs: callTimeoutMs, entries: [entry] }, (outcome) => {
       if (outcome instanceof ClusterError) return;
-      this.#answered(batch, outcome[0]!);
+      this.#onResponse(batch, outcome[0]!);
       then();
     });
   }
 
-  #answered(batch: Batch, result: ProduceResult): void {
-    if (result.kind === "failed") throw new Error(`a batch was refused: ${result.failure.code}: ${result.failure.message}`);
+  #onResponse(batch: Batch, result: ProduceResult): void {
+    if (result.kind === "failed") throw new Error(`a batch was rejected: ${result.failure.code}: ${result.failure.message}`);
     batch.baseOffset = result.baseOffset;
-    batch.producer.unanswered = batch.producer.unanswered.filter((other) => other !== batch);
+    batch.producer.unacked = batch.producer.unacked.filter((other) => other !== batch);
     this.#report.acked += 1;
     for (let record = 0; record < recordsPerBatch; record += 1) {
       this.#acked.set(batch.firstValue + record, { partition: batch.producer.id.partition, offset: result.baseOffset + record });
@@ -254,9 +253,8 @@ class KillRun {
   }
 }
 
-/** The last line of a run. */
-export function summary({ cycles, acked, unanswered, recovered, lost, duplicated }: KillReport): string {
-  return `kill: ${cycles} cycles, ${acked} batches acknowledged, ${unanswered} unanswered (${recovered} of them stored), ${lost} lost, ${duplicated} duplicated`;
+export function summary({ cycles, acked, unacked, recovered, lost, duplicated }: KillReport): string {
+  return `kill: ${cycles} cycles, ${acked} batches acknowledged, ${unacked} unacked (${recovered} of them stored), ${lost} lost, ${duplicated} duplicated`;
 }
 
 if (import.meta.main) {

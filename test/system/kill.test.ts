@@ -1,12 +1,11 @@
-// A broker that is killed (-9) twenty times with requests in flight has everything that it acknowledged, once.
-// `node test/system/kill-cycles.ts --cycles 200` is the long run.
+// A short run of kill-cycles.ts.
 
 import { expect, test } from "vitest";
 import { inFlightMin, killCycles, summary } from "./kill-cycles.ts";
 
 const cycles = 20;
 
-test("nothing acknowledged is lost or doubled over twenty kills with at least 32 requests in flight", { timeout: 600_000 }, async () => {
+test("no acked record is lost or duplicated over twenty kills with at least 32 requests in flight", { timeout: 600_000 }, async () => {
   const report = await killCycles(cycles, Math.random, () => {});
   console.log(summary(report));
   expect(report).toMatchObject({ cycles, lost: 0, duplicated: 0 });

@@ -45,7 +45,7 @@ async function serve(change: (ports: Ports) => Ports, settings: Partial<ServerCo
   return client;
 }
 
-test("every acknowledged batch of a loaded run was written, and synced by a sync that began after the write, before the answer left", async () => {
+test("under load, every batch is written and then fsynced before its ack", async () => {
   const proof = new SyncProof(() => 1);
   const client = await serve((ports) => ({ ...ports, disk: proof.disk(ports.disk, "here"), network: proof.network(ports.network) }));
   await client.admin.createTopic({ name: "proven", partitions: 4 });
@@ -56,7 +56,7 @@ test("every acknowledged batch of a loaded run was written, and synced by a sync
   expect(proof.proven).toBeGreaterThan(100);
 });
 
-test("SIGTERM under a connected client ends the server with 0, after every write was answered once", async () => {
+test("SIGTERM with a connected client responds to every write once and exits with 0", async () => {
   const server = await startProcess();
   const client = await connect(server.address);
   await client.admin.createTopic({ name: "orders" });
@@ -67,7 +67,7 @@ test("SIGTERM under a connected client ends the server with 0, after every write
   expect(await server.stop()).toBe(0);
 });
 
-test("a second process on the same data directory is refused and says why", async () => {
+test("a second process on the same data directory fails with the reason", async () => {
   const server = await startProcess();
   disposals.push(() => server.stop());
   const args = [varve, "server", "--data-dir", server.folder, "--listener", "127.0.0.1:0", "--http-listener", ""];
@@ -81,7 +81,7 @@ test("a second process on the same data directory is refused and says why", asyn
   expect(said).toMatch(/in use|another process/);
 });
 
-test("another node's directory and a newer format are refused", async () => {
+test("another node's directory and a newer format are rejected", async () => {
   const server = await startProcess();
   await server.kill();
   disposals.push(() => rmSync(server.folder, { recursive: true, force: true }));
@@ -97,7 +97,7 @@ test("another node's directory and a newer format are refused", async () => {
   await server.kill();
 });
 
-test("a disk that fills up refuses writes before it is full, serves reads, and takes writes again when there is room", async () => {
+test("a nearly full disk rejects writes but serves reads, and writes resume when space is freed", async () => {
   const quota = new Quota(64_000_000);
   const settings = { "disk.free.bytes": 16_000_000, "journal.files": 2, "journal.file.bytes": 1_048_576 };
   const client = await serve((ports) => ({ ...ports, disk: quota.disk(ports.disk) }), settings);

@@ -1,25 +1,25 @@
-// Faults of a running cluster, one after the other, under load: each hits the node that leads a partition just then, others must lead on while it
-// lasts, and the node must be in sync again after it. Where the nodes are processes and where they are containers, the same rounds are played.
+// Injects faults into partition leaders under load, for both process and container clusters.
+// Another node must take over, and the victim must rejoin the ISR afterwards.
 
 import type { NodeId } from "@varve/model";
 import type { Load } from "./up-load.ts";
 
 export interface Fault {
-  /** What happens to the node, as in "killed". */
+  /** A past participle for the output, such as "killed". */
   readonly name: string;
-  /** The same in the history's words. */
+  /** The fault's name in the history. */
   readonly fault: string;
   readonly begin: (nodeId: NodeId) => Promise<void>;
   readonly end: (nodeId: NodeId) => Promise<void>;
 }
 
-/** No statements about speed: they end a run that hangs. */
+/** These timeouts only catch hangs. */
 const progressMsMax = 60_000;
 const healedMsMax = 90_000;
-/** How long a fault goes on after others have taken over. */
+/** How long a fault continues after failover. */
 const holdMs = 2_000;
 
-/** @throws when nobody takes over, or the node does not come back. */
+/** @throws if there is no failover, or the node does not rejoin the ISR. */
 export async function playFaults(load: Load, faults: readonly Fault[], say: (line: string) => void): Promise<void> {
   await load.progress(progressMsMax);
   for (const [round, { name, fault, begin, end }] of faults.entries()) {

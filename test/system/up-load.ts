@@ -1,5 +1,5 @@
-// Clients of a running cluster, over real sockets and in real time: some send, some read along, and at the end everything is read once more. What
-// they do becomes a history for test/workload/checker. What happens to the cluster meanwhile is somebody else's doing, who tells `fault`.
+// Produces and consumes against a real cluster, and records a history for test/workload/checker.
+// The caller injects the faults and records them with `fault`.
 
 import { type Consumer, type ConsumerRecord, connect, DeliveryError, type Producer, type Varve } from "@varve/client";
 import { ClusterError, type NodeId } from "@varve/model";
@@ -14,19 +14,19 @@ export interface LoadOptions {
   readonly topic?: string;
 }
 
-/** A key of the history is a partition. */
+/** History keys are the partition numbers. */
 const keys: readonly Key[] = [0, 1, 2];
 const producers = 2;
 const readers = 2;
 const recordsPerSendMax = 8;
 const paddingBytesMax = 2_000;
-/** As min.insync.replicas is when nobody sets it. */
+/** The default min.insync.replicas. */
 const inSyncMin = 2;
-/** Between two sends of a producer: the checker has to hold every record. */
+/** Throttles each producer, because the checker holds every record in memory. */
 const pauseMs = 15;
 const pollMs = 250;
-/** Longer than any fault lasts: then nothing is given up, and what is not acknowledged at the end is lost. */
-const patienceMs = 120_000;
+/** Longer than any fault, so every send must eventually be acked. */
+const timeoutMs = 120_000;
 const late = Symbol("late");
 
 export class Load {
@@ -35,7 +35,7 @@ export class Load {
   readonly #topic: string;
   readonly #history = new History(() => performance.now());
   readonly #wrong: string[] = [];
-  /** When the newest record that was acknowledged had been sent. */
+  /** The send time of each partition's latest acked record. */
   readonly #ackedOfMs = new Map<Key, number>();
   #acked = 0;
   #polls = 0;
@@ -50,9 +50,9 @@ export class Load {
     this.#topic = options.topic ?? "load";
   }
 
-  /** Makes the topic, and begins. */
+  /** Creates the topic and starts the clients. */
   static async begin(options: LoadOptions): Promise<Load> {
-    const load = new Load(await connect(options.bootstrap, { requestTimeoutMs: patienceMs }), options);
+    const load = new Load(await connect(options.bootstrap, { requestTimeoutMs: timeoutMs }), options);
     const topic = load.#topic;
     const rules = { topic, durability: "fsync", isUnclean: false, isRetained: false, predecessor: null } as const;
     const replicas = options.replicationFactor;
@@ -63,7 +63,7 @@ export class Load {
     });
     const loops = [...Array.from({ length: producers }, () => load.#produce()), ...Array.from({ length: readers }, () => load.#follow())];
     load.#clients = loops;
-    // Told by `end`; until then it must not end the process.
+    // Avoids an unhandled rejection; `end` rethrows the error.
     for (const loop of loops) loop.catch(() => undefined);
     return load;
   }
@@ -73,12 +73,14 @@ export class Load {
     return this.#acked;
   }
 
-  /** What clients have done so far, of any kind. */
   get operations(): number {
     return this.#acked + this.#polls;
   }
 
-  /** Resolves when every partition has acknowledged a record that was sent after this call. @returns after how long. */
+  /**
+   * Waits until every partition acks a record sent after this call.
+   * @returns the elapsed ms.
+   */
   async progress(withinMs: number): Promise<number> {
     const fromMs = performance.now();
     const isThrough = () => keys.every((key) => (this.#ackedOfMs.get(key) ?? 0) > fromMs);
@@ -110,7 +112,8 @@ export class Load {
   async healed(withinMs: number): Promise<void> {
     const untilMs = performance.now() + withinMs;
     for (;;) {
-      // A broker that was cut off may describe the time before. Asked where its partitions end, it learns first who leads them now.
+      // A broker that was isolated may have stale metadata. Listing offsets makes it catch up
+      // first.
       await this.#varve.admin.listOffsets(this.#topic, "latest");
       const { partitions } = await this.#varve.admin.describeTopic(this.#topic);
       const missing = partitions.filter(({ replicas, inSyncReplicas }) => inSyncReplicas.length < replicas.length);
@@ -120,12 +123,15 @@ export class Load {
     }
   }
 
-  /** @param fault in the history's words. */
+  /** Records a fault in the history. */
   fault(fault: string, nodeId: NodeId): void {
     this.#history.add("nemesis", "info", { f: "fault", fault, node: String(nodeId) });
   }
 
-  /** Once all replicas are in sync: ends the clients, reads everything, and judges. @returns what is wrong: nothing, when all is well. */
+  /**
+   * Stops the clients, reads everything and checks the history. All replicas must be in sync.
+   * @returns the violations.
+   */
   async end(): Promise<readonly string[]> {
     this.#isOver = true;
     await Promise.all(this.#clients);
@@ -138,9 +144,9 @@ export class Load {
 
   async #produce(): Promise<void> {
     const process = this.#nextProcess++;
-    // A connection of its own, as another program would have.
-    const varve = await connect(this.#options.bootstrap, { requestTimeoutMs: patienceMs });
-    const producer = varve.producer({ deliveryTimeoutMs: patienceMs, lingerMs: 1 });
+    // Each producer has its own connection, like a separate application.
+    const varve = await connect(this.#options.bootstrap, { requestTimeoutMs: timeoutMs });
+    const producer = varve.producer({ deliveryTimeoutMs: timeoutMs, lingerMs: 1 });
     while (!this.#isOver) {
       const count = 1 + (this.#nextValue % recordsPerSendMax);
       const planned: Send[] = Array.from({ length: count }, () => {
@@ -166,16 +172,16 @@ export class Load {
       return { ...send, offset: offset ?? null, outcome: "ok" };
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
-      // Whoever waits for longer than any fault lasts gets an answer.
+      // The delivery timeout outlasts every fault, so any failure is a violation.
       this.#wrong.push(`value ${send.value} could not be stored: ${error.code}: ${error.message}`);
       return { ...send, outcome: error instanceof DeliveryError && error.outcome === "unknown" ? "info" : "fail", error: error.code };
     }
   }
 
-  /** Reads along, from the start on. */
+  /** Tails the topic from its start. */
   async #follow(): Promise<void> {
     const process = this.#nextProcess++;
-    const varve = await connect(this.#options.bootstrap, { requestTimeoutMs: patienceMs });
+    const varve = await connect(this.#options.bootstrap, { requestTimeoutMs: timeoutMs });
     const consumer = varve.consume(this.#topic, { from: "earliest", until: "never" });
     await this.#operate(process, { f: "assign", value: keys, from: { kind: "earliest" } }, () => consumer.ready().then(() => undefined));
     let pending: ReturnType<Consumer["take"]> | undefined;
@@ -189,7 +195,7 @@ export class Load {
         return { f: "poll", isFinal: false, value: this.#polled(batch ?? []) };
       });
     }
-    // The one that was asked for last will not come.
+    // Closing the consumer may reject the outstanding `take`.
     pending?.catch(() => undefined);
     consumer.close();
     await varve.close();
@@ -216,7 +222,7 @@ export class Load {
     const reads = new Map<Key, Read[]>();
     for (const record of records) {
       const value = numberOf(record);
-      const difference = value === undefined ? "a record that nobody sent" : differenceOf(record, value, paddingBytesMax);
+      const difference = value === undefined ? "a record that was never sent" : differenceOf(record, value, paddingBytesMax);
       if (difference !== undefined) this.#wrong.push(`partition ${record.partition} at ${record.offset}: ${difference}`);
       if (value === undefined) continue;
       const read = reads.get(record.partition) ?? [];
@@ -226,7 +232,7 @@ export class Load {
     return [...reads].map(([key, read]) => ({ key, reads: read }));
   }
 
-  /** One operation of the history. `act` says what it came to, where that is more than was asked for. */
+  /** Records one operation. `act` returns it with its results, or undefined if it has none. */
   async #operate(process: number, operation: Operation, act: () => Promise<Operation | undefined>): Promise<void> {
     this.#history.add(process, "invoke", operation);
     const done = await act();

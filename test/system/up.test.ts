@@ -1,4 +1,4 @@
-// `varve up` as people use it, and its nodes under load while they are killed and made to stand still.
+// `varve up`: its lifecycle, and its nodes under load while they are killed and paused.
 
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -39,7 +39,7 @@ function isThere(pid: number): boolean {
   }
 }
 
-test("a cluster in the background is one, goes on with its data after a stop, and is gone after a reset", {
+test("a detached cluster keeps its data across a stop and loses it on reset", {
   timeout: 300_000,
 }, async () => {
   const up = ["up", "--detach", "--data-dir", folder, "--format", "json"];
@@ -91,7 +91,7 @@ test("up --detach restarts a cluster with a majority of its nodes, and fails wit
   expect(await upWithFailingNodes("3", 1)).toMatchObject({ code: 0, out: expect.stringContaining("2 of 3 nodes are up") });
 });
 
-test("nothing acknowledged is lost, doubled or out of order while leaders are killed and stand still", { timeout: 600_000 }, async () => {
+test("no acked record is lost, duplicated or reordered while leaders are killed and paused", { timeout: 600_000 }, async () => {
   const errors: string[] = [];
   const cluster = await LocalCluster.open({
     folder,

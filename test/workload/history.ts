@@ -1,25 +1,25 @@
-// What clients did and what came of it, as one list of events: the same format from the simulator and from real processes, so that
-// one checker judges both. Written as history.ndjson, an event per line. Shape after Jepsen's Kafka workload (correctness.md 3.1, 3.8).
+// The history of client operations and faults, modelled on Jepsen's Kafka workload. The simulator
+// and the system tests share this format and its checker.
 
 import type { Acks } from "@varve/api";
 
 /** One incarnation of one partition: a topic that is deleted and created again has new keys. */
 export type Key = number;
-/** What a record stands for: an integer that is sent at most once in the whole history. */
+/** Identifies a record; sent at most once per history. */
 export type Value = number;
 
-/** What is known of one record's send. "fail": it was never stored; "info": nobody knows. */
+/** "fail" means definitely not stored; "info" means unknown. */
 export type SendOutcome = "ok" | "fail" | "info";
 
 export interface Send {
   readonly key: Key;
   readonly value: Value;
-  /** Where it was stored, when the answer said so. Offsets stay below 2^53, so that JSON's numbers hold them. */
+  /** The acked offset, if any. Offsets stay below 2^53, so JSON numbers hold them. */
   readonly offset: number | null;
   readonly outcome: SendOutcome;
-  /** The producer chose the partition: while nobody knows the outcome, it may be in any one of the topic. */
+  /** The partitioner chose the partition, so an unacked value may be in any of them. */
   readonly isPlaced?: boolean;
-  /** The record's own time, where the topic keeps it. */
+  /** Set for CreateTime topics. */
   readonly timestampMs?: number;
   readonly error?: string;
 }
@@ -28,11 +28,11 @@ export type Read = readonly [offset: number, value: Value];
 
 export interface Polled {
   readonly key: Key;
-  /** In the order in which the consumer gave them. */
+  /** In delivery order. */
   readonly reads: readonly Read[];
 }
 
-/** Where a consumer was told to begin. */
+/** A consumer's requested start position. */
 export type From =
   | { readonly kind: "earliest" }
   | { readonly kind: "latest" }
@@ -43,19 +43,19 @@ export interface KeyRules {
   readonly key: Key;
   readonly topic: string;
   readonly partition: number;
-  /** When it came into being; unknown where a change of it had no answer. */
+  /** At the key's creation; "unknown" after a change with an unknown outcome. */
   readonly durability: "fsync" | "replicated" | "unknown";
-  /** How many brokers hold it. */
+  /** The replication factor. */
   readonly replicas: number;
-  /** How many of them hold what is acknowledged, at least. */
+  /** min.insync.replicas. */
   readonly inSyncMin: number;
-  /** A replica that may lack what was acknowledged may lead. */
+  /** Unclean leader election is enabled. */
   readonly isUnclean: boolean;
-  /** Old records may go by themselves. */
+  /** Retention may delete old records. */
   readonly isRetained: boolean;
   /** Retention goes by age, so it may empty the log. */
   readonly expiresByAge?: boolean;
-  /** The key that had this topic and partition before it was deleted. */
+  /** The same partition's key in the previous incarnation of the topic. */
   readonly predecessor: Key | null;
 }
 
@@ -64,35 +64,35 @@ export type Operation =
   | { readonly f: "create-topic"; readonly value: readonly KeyRules[] }
   | { readonly f: "delete-topic"; readonly value: readonly Key[] }
   | { readonly f: "alter-durability"; readonly value: readonly Key[]; readonly durability: "fsync" | "replicated" }
-  /** A new consumer of this process, for these keys alone; the one before it is gone. */
+  /** Replaces this process's consumer with one for these keys. */
   | { readonly f: "assign"; readonly value: readonly Key[]; readonly from: From }
-  /** The consumer steps over what a broker has reported as damaged: reading goes on at `resumeAt`. */
+  /** The consumer skips a corrupt range and continues at `resumeAt`. */
   | { readonly f: "skip"; readonly key: Key; readonly damagedFrom: number; readonly resumeAt: number }
-  /** Records handed to one producer, in this order, none waiting for the one before it. */
+  /** Records submitted to one producer in this order, without waiting for acks in between. */
   | { readonly f: "send"; readonly acks: Acks; readonly isIdempotent: boolean; readonly producer: number; readonly value: readonly Send[] }
   /** `isFinal`: part of reading everything from the start after all faults were healed. */
   | { readonly f: "poll"; readonly isFinal: boolean; readonly value: readonly Polled[] }
-  /** At the end of a final reader: where each log begins and ends. */
+  /** The bounds of each log. */
   | {
       readonly f: "list-offsets";
       readonly value: readonly { readonly key: Key; readonly logStart: number | null; readonly highWatermark: number | null }[];
     }
   | { readonly f: "delete-records"; readonly key: Key; readonly before: number; readonly logStart: number | null }
   /**
-   * A fault, and the node that it befell; `process` is "nemesis". Those that the checker weighs are "process-death", "power-cut" and
-   * "disk-lost".
+   * A fault and its victim; `process` is "nemesis". The checker counts "process-death", "power-cut"
+   * and "disk-lost" per node.
    */
   | { readonly f: "fault"; readonly fault: string; readonly node: string }
-  /** All faults are healed, and the cluster has come to rest: every partition is led, every replica in sync. `process` is "nemesis". */
+  /** The cluster has recovered: every partition has a leader and a full ISR. `process` is "nemesis". */
   | { readonly f: "rest" };
 
 export type EventType = "invoke" | "ok" | "fail" | "info";
 
 export type HistoryEvent = Operation & {
-  /** Its place in the history; also the order of time. */
+  /** Position in the history, which is in time order. */
   readonly index: number;
   readonly timeMs: number;
-  /** One operation at a time each; "nemesis" is who does the faults. */
+  /** Each process runs one operation at a time. "nemesis" is the fault injector. */
   readonly process: number | "nemesis";
   readonly type: EventType;
   readonly error?: string;
@@ -101,7 +101,6 @@ export type HistoryEvent = Operation & {
 export type OperationOf<F extends Operation["f"]> = Extract<Operation, { readonly f: F }>;
 export type EventOf<F extends Operation["f"]> = Extract<HistoryEvent, { readonly f: F }>;
 
-/** A history that is being made. */
 export class History {
   readonly #nowMs: () => number;
   readonly #events: HistoryEvent[] = [];

@@ -1,4 +1,4 @@
-// Shows that the checker finds each anomaly that it knows when one is planted.
+// The checker finds each anomaly when it is planted in a history.
 
 import { expect, test } from "vitest";
 import { type AnomalyType, anomalyTable } from "./checker/anomaly.ts";
@@ -255,14 +255,14 @@ test("an anomaly that the options allow does not count", () => {
   expect(check(events, { ...strict, allowed: ["watermark-fell"] }).isValid).toBe(true);
 });
 
-test("holes in the offsets are no gap where the options allow them, and a value between that is known is still missed", () => {
+test("hasHoles allows offset gaps, but not skipping a known value", () => {
   const holes = story().send(1, 1, "0:10 5:11").assign(3, [1]).poll(3, 1, "0:10 5:11").history.events;
   expect(check(holes, { ...strict, hasHoles: true }).isValid).toBe(true);
   const skip = story().send(1, 1, "0:10 2:11 5:12").assign(3, [1]).poll(3, 1, "0:10 5:12").history.events;
   expect(check(skip, { ...strict, hasHoles: true }).anomalies.map(({ type }) => type)).toContain("int-poll-skip");
 });
 
-test("a history in which too little happened, or nothing was read after the last fault, is void and says why", () => {
+test("a history with too few operations or no read after the last fault is inconclusive", () => {
   const records = (from: number, count: number) => Array.from({ length: count }, (_, at) => `${from + at}:${from + at}`).join(" ");
   const busy = () => story().send(1, 1, records(0, acknowledgedMin)).fault("power-cut");
   expect(whyVoid(busy().readAll(1, records(0, acknowledgedMin)).history.events)).toEqual([]);
@@ -281,7 +281,7 @@ test("a history in which too little happened, or nothing was read after the last
   ]);
 });
 
-test("what is no history is refused", () => {
+test("a malformed history is rejected", () => {
   const twice = story().send(1, 1, "0:10").send(2, 1, "1:10").history.events;
   expect(() => check(twice)).toThrow("value 10 was sent twice");
   const alone = new History(() => 0);
@@ -289,7 +289,7 @@ test("what is no history is refused", () => {
   expect(() => check(alone.events)).toThrow("event 0: completes no assign of process 1");
 });
 
-test("a history that was written and read again is the same", () => {
+test("a history round-trips through NDJSON", () => {
   const { events } = story().send(1, 1, "0:10 -:11").fault("power-cut").readAll(1, "0:10").history;
   expect(fromNdjson(toNdjson(events))).toEqual(events);
 });

@@ -1,5 +1,4 @@
-// The messages of the produce stream as protobufjs reads them, out of the contract's own .proto file: for those who watch a stream from
-// outside, with none of our code.
+// Decodes Produce messages straight from the .proto file, independently of Varve's own codec.
 
 import { fileURLToPath } from "node:url";
 import protobuf from "protobufjs";
@@ -9,7 +8,7 @@ const request = contract.lookupType("varve.v1.ProduceRequest");
 const response = contract.lookupType("varve.v1.ProduceResponse");
 
 export const produceMethod = "/varve.v1.Data/Produce";
-/** The number of acks "all". */
+/** The wire value of acks=all. */
 export const acksAll = 0;
 
 export interface RequestMessage {

@@ -1,4 +1,4 @@
-// Shows that the checker finds nothing in what a sound cluster may do.
+// The checker accepts the histories that a correct cluster may produce.
 
 import { expect, test } from "vitest";
 import { Story, sent, story } from "./story.ts";
@@ -168,7 +168,7 @@ const sound: Record<string, Story> = {
 };
 
 for (const [name, told] of Object.entries(sound)) {
-  test(`nothing is wrong with ${name}`, () => {
+  test(`accepts ${name}`, () => {
     expect(told.anomalies()).toEqual([]);
   });
 }

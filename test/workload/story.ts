@@ -1,10 +1,9 @@
-// Histories in a few words, for the tests of the checker.
+// A compact builder of histories for the checker's tests.
 
 import type { AnomalyType } from "./checker/anomaly.ts";
 import { check } from "./checker/check.ts";
 import { type EventType, type From, History, type Key, type KeyRules, type Operation, type Read, type Send } from "./history.ts";
 
-/** What `send` is told beyond the records. */
 export interface SendRules {
   readonly acks: "none" | "leader" | "all";
   readonly isIdempotent: boolean;
@@ -12,7 +11,7 @@ export interface SendRules {
   readonly timestampMs: number;
 }
 
-/** A history that is told step by step: each step is an operation that begins and ends at once, unless `begin` and `finish` are used. */
+/** Each step invokes and completes one operation. Use `begin` and `finish` to overlap operations. */
 export class Story {
   readonly history: History = new History(() => this.#now++);
   #now = 0;
@@ -22,7 +21,7 @@ export class Story {
     return this.step(0, { f: "create-topic", value: [{ key, ...usual, replicas: 1, inSyncMin: 1, isUnclean: false, ...rules }] });
   }
 
-  /** @param records as "0:10 1:11 -:12": value 10 at offset 0, value 11 at offset 1, value 12 nobody knows where. */
+  /** @param records `offset:value` pairs such as "0:10 1:11 -:12", where "-" is an unknown offset. */
   send(process: number, key: Key, records: string, rules: Partial<SendRules> = {}): this {
     return this.step(process, sent(process, key, records, rules));
   }
@@ -39,7 +38,7 @@ export class Story {
     return this.step(90, { f: "list-offsets", value: [{ key, logStart, highWatermark }] });
   }
 
-  /** A new consumer that reads everything from the start, and then asks where the log begins and ends. */
+  /** Adds a final read and the log's bounds. */
   readAll(key: Key, records: string, logStart = 0, highWatermark: number = readsOf(records).length + logStart): this {
     return this.assign(91, [key]).poll(91, key, records, true).bounds(key, logStart, highWatermark);
   }
@@ -49,7 +48,7 @@ export class Story {
     return this;
   }
 
-  /** All is healed, and the cluster has come to rest. */
+  /** Marks the cluster as recovered. */
   rest(): this {
     this.history.add("nemesis", "info", { f: "rest" });
     return this;
@@ -69,20 +68,20 @@ export class Story {
     return this;
   }
 
-  /** The types that the checker finds in it, in order of the alphabet. */
+  /** The anomaly types that the checker finds, sorted. */
   anomalies(): readonly AnomalyType[] {
     return [...new Set(check(this.history.events).anomalies.map(({ type }) => type))].sort();
   }
 }
 
-/** One idempotent producer's send; `producer` is the process. */
+/** A send operation; idempotent with acks=all by default. */
 export function sent(producer: number, key: Key, records: string, rules: Partial<SendRules> = {}): Operation {
   const { acks = "all", isIdempotent = true, outcome = "ok", ...rest } = rules;
   const value = pairsOf(records).map(([offset, value]): Send => ({ key, value, offset, outcome, ...rest }));
   return { f: "send", acks, isIdempotent, producer, value };
 }
 
-/** A story whose one topic exists. */
+/** Starts a history with one topic, whose key is 1. */
 export function story(): Story {
   return new Story().topic(1);
 }

@@ -1,6 +1,6 @@
-// Proof of fsync before ack (correctness.md 7.6), by watching the outside world of servers and nothing of their inside: for each batch
-// that is acknowledged, its bytes were written to some file on as many machines as its topic promises, and a sync of that file that began after the
-// write had ended before the answer left. Files' formats do not matter: the bytes of a batch are looked for in whatever is written.
+// Verifies fsync before ack by wrapping the disk and network ports. Before a batch is acked, enough
+// machines must have written it and then started and finished an fsync of that file. Writes are
+// searched for the batch's bytes, so file formats do not matter.
 
 import type {
   Disk,
@@ -14,15 +14,14 @@ import type {
 } from "@varve/runtime";
 import { acksAll, decodeAnswers, decodeRequest, produceMethod } from "./produce-messages.ts";
 
-/** What a broker leaves as it is in any batch: from the producer id on. Two batches of a history never have it in common. */
+/** The bytes from the producer id onwards identify a batch, and brokers never rewrite them. */
 const identityStart = 43;
 const identityBytes = 160;
 
-/** One batch on its way. */
 interface Watched {
   readonly topicId: string;
   readonly bytes: Buffer;
-  /** On how many machines it must be synced. */
+  /** How many machines must fsync the batch. */
   readonly copies: number;
   readonly syncedOn: Set<string>;
 }
@@ -35,28 +34,28 @@ interface Dirty {
 export class SyncProof {
   /** Batches acknowledged with acks=all whose sync was seen. */
   proven = 0;
-  /** Those whose sync was not seen. */
+  /** One entry per batch that was acked too early. */
   readonly violations: string[] = [];
   readonly #copiesOf: (topicId: string) => number;
   readonly #watched = new Map<string, Watched>();
-  /** Those of them of which not enough syncs were seen yet. */
+  /** Watched batches that still need more fsyncs. */
   readonly #unsynced = new Set<Watched>();
   /** By machine and path. */
   readonly #dirty = new Map<string, Map<string, Dirty>>();
 
-  /** @param copiesOf on how many machines a batch of this topic (hexadecimal id) is synced before it is answered; 0 where nothing is promised. */
+  /** @param copiesOf the fsynced copies required before an ack, by hex topic id; 0 skips the topic. */
   constructor(copiesOf: (topicId: string) => number) {
     this.#copiesOf = copiesOf;
   }
 
-  /** The disk of a machine, watched. */
+  /** Wraps a machine's disk to observe writes and fsyncs. */
   disk(disk: Disk, machine: string): Disk {
     return {
       open: async (path, mode) =>
         new WatchedFile(
           await disk.open(path, mode),
           (bytes) => this.#wrote(machine, path, bytes),
-          () => this.#began(machine, path),
+          () => this.#syncStarted(machine, path),
         ),
       rename: (from, to) => disk.rename(from, to),
       unlink: (path) => disk.unlink(path),
@@ -70,7 +69,7 @@ export class SyncProof {
     };
   }
 
-  /** The network of a server, watched. */
+  /** Wraps a server's network to observe Produce streams. */
   network(network: MessageNetwork): MessageNetwork {
     return {
       connect: (address, options) => network.connect(address, options),
@@ -79,7 +78,7 @@ export class SyncProof {
     };
   }
 
-  /** The power of a machine went: what no sync has covered may be gone. */
+  /** Forgets the machine's unsynced writes. */
   powerCut(machine: string): void {
     this.#dirty.delete(machine);
   }
@@ -90,7 +89,7 @@ export class SyncProof {
       method: stream.method,
       peer: stream.peer,
       write: (message) => {
-        this.#answers(message instanceof Uint8Array ? message : Buffer.concat(message), unanswered);
+        this.#onResponse(message instanceof Uint8Array ? message : Buffer.concat(message), unanswered);
         return stream.write(message);
       },
       pause: () => stream.pause(),
@@ -101,20 +100,20 @@ export class SyncProof {
     return {
       ...bound(events),
       message: (bytes) => {
-        this.#asked(bytes, unanswered);
+        this.#onRequest(bytes, unanswered);
         events.message(bytes);
       },
     };
   }
 
-  #asked(bytes: Uint8Array, unanswered: Map<number, readonly (Watched | undefined)[]>): void {
+  #onRequest(bytes: Uint8Array, unanswered: Map<number, readonly (Watched | undefined)[]>): void {
     const { correlation, acks, entries } = decodeRequest(bytes);
     if (acks !== acksAll) return;
     const batches = entries.map(({ topicId, batch }) => this.#watch(Buffer.from(topicId).toString("hex"), batch));
     unanswered.set(correlation, batches);
   }
 
-  /** @returns undefined when nothing is promised of it. */
+  /** @returns undefined if the topic does not require fsync. */
   #watch(topicId: string, batch: Uint8Array): Watched | undefined {
     const copies = this.#copiesOf(topicId);
     if (copies === 0) return undefined;
@@ -140,8 +139,11 @@ export class SyncProof {
     }
   }
 
-  /** A sync begins. @returns what to call when it has ended well. */
-  #began(machine: string, path: string): () => void {
+  /**
+   * Call when an fsync starts.
+   * @returns the function to call when it succeeds.
+   */
+  #syncStarted(machine: string, path: string): () => void {
     const covered = [...(this.#dirty.get(machine)?.get(path)?.batches ?? [])];
     return () => {
       for (const batch of covered) {
@@ -152,7 +154,7 @@ export class SyncProof {
     };
   }
 
-  #answers(message: Uint8Array, unanswered: Map<number, readonly (Watched | undefined)[]>): void {
+  #onResponse(message: Uint8Array, unanswered: Map<number, readonly (Watched | undefined)[]>): void {
     for (const { correlation, results } of decodeAnswers(message)) {
       const batches = unanswered.get(correlation) ?? [];
       unanswered.delete(correlation);

@@ -1,5 +1,5 @@
-// The client that administers: makes the topics, then changes and looks at them, one operation after the other. It alone knows which
-// incarnation of a topic exists.
+// The simulated admin client: creates the topics, then alters and describes them, one operation at
+// a time. It tracks which incarnation of each topic exists.
 
 import type { Varve } from "@varve/client";
 import { ClusterError, type Offset, type TopicId } from "@varve/model";
@@ -12,14 +12,14 @@ import { reach } from "./producing.ts";
 import { begin, complete } from "./shared.ts";
 import type { Topic } from "./topics.ts";
 
-/** A change without an answer may come late; so long after it nothing of it can be on its way any more. */
+/** A request that got no response can still take effect for this long. */
 const lateChangeMs = 30_000;
 const partitionsMax = 12;
-/** Of the operations on a topic that can be moved. */
+/** Fraction of operations on a movable topic that move a partition or its leader. */
 const movingShare = 0.15;
-/** Of the operations while there is somebody to be added. */
+/** Fraction of operations that add a controller, while one is waiting to join. */
 const joiningShare = 0.2;
-/** A topic that is deleted before there are faults, and must never be seen again. */
+/** Deleted before the faults start; it must never reappear. */
 const goneTopic = "gone";
 
 export const administering: ClientLoop = async (life) => {
@@ -44,7 +44,7 @@ class Administrator {
   readonly #life: ClientLife;
   readonly #varve: Varve;
   readonly #operator: Operator;
-  /** Who waits to be one of the controllers. */
+  /** Controllers waiting to join the quorum. */
   readonly #joiners: ReturnType<typeof joinersAmong>[number][];
 
   constructor(life: ClientLife, varve: Varve) {
@@ -58,7 +58,7 @@ class Administrator {
     return this.#joiners.length > 0;
   }
 
-  /** Makes the next one a controller, or tries to: it takes those that there are. */
+  /** Tries to add the next controller. This fails while the current quorum is unavailable. */
   async addController(): Promise<void> {
     const [next] = this.#joiners;
     if (next === undefined) return;
@@ -66,7 +66,7 @@ class Administrator {
     if (isAdded) this.#joiners.shift();
   }
 
-  /** One operation on some topic. */
+  /** Runs one random operation on a random topic. */
   async operate(): Promise<void> {
     const { shared, random } = this.#life;
     if (this.hasJoiners && random.chance(joiningShare)) return this.addController();
@@ -79,12 +79,11 @@ class Administrator {
     if (draw < 0.75) return this.#deleteRecords(topic);
     if (draw < 0.85) return topic.plan.isAltered && !topic.plan.isRemade ? this.#alterDurability(topic) : this.#alterOthers(topic);
     if (draw < 0.9) return this.#addPartitions(topic);
-    // Near the end a topic would come too late to be used again.
+    // A topic recreated near the end of the run would not be used again.
     if (topic.plan.isRemade && shared.world.nowMs < shared.configuration.span.busyMs * 0.8) return this.#delete(topic);
     return this.#listOffsets(topic);
   }
 
-  /** A topic whose making and end are answered. */
   async makeAndDelete(name: string): Promise<void> {
     const made = await this.#try(() => this.#varve.admin.createTopic({ name, partitions: 2 }));
     if (made.kind !== "done") return;
@@ -92,7 +91,7 @@ class Administrator {
     await this.#forgotten(made.value.topicId);
   }
 
-  /** Makes a topic and waits until it is there. */
+  /** Creates the topic, retrying until it exists. */
   async make(topic: Topic): Promise<void> {
     const { shared, process, ports } = this.#life;
     const { name, partitionCount, replicationFactor, config } = topic.plan;
@@ -114,7 +113,7 @@ class Administrator {
     }
   }
 
-  /** Deletes a topic and waits until it is gone. */
+  /** Deletes the topic, retrying until it is gone. */
   async #delete(topic: Topic): Promise<void> {
     const { shared, process, ports } = this.#life;
     const { name } = topic.plan;
@@ -135,7 +134,7 @@ class Administrator {
     if (isLate) await sleep(ports.clock, lateChangeMs);
   }
 
-  /** Resolves when no broker knows the topic any more: one that was cut off from the others may have answered for it until then. */
+  /** Waits until every broker has dropped the topic. An isolated broker may serve it until then. */
   async #forgotten(topicId: TopicId): Promise<void> {
     const { shared, ports } = this.#life;
     while (!shared.isForgotten(topicId)) await sleep(ports.clock, 100);
@@ -160,7 +159,7 @@ class Administrator {
     topic.durability = "unknown";
     await this.#change(operation, async () => {
       await this.#varve.admin.alterConfigs(topic.plan.name, { set: { durability } });
-      // A leader that is cut off answers as before until it hears of it.
+      // An isolated leader keeps the old durability until it receives the change.
       while (!this.#life.shared.isInForce(topic, durability)) await sleep(this.#life.ports.clock, 100);
       if (before !== "unknown") topic.durability = durability;
       return operation;
@@ -196,7 +195,7 @@ class Administrator {
     const { keys } = topic;
     const empty = keys.map((key) => ({ key, logStart: null, highWatermark: null }));
     await this.#change({ f: "list-offsets", value: empty }, async () => {
-      // The start first: it lies below the end however much later that is asked for.
+      // Read the start first, so that it cannot exceed the end.
       const starts = await this.#varve.admin.listOffsets(topic.plan.name, "earliest");
       const ends = await this.#varve.admin.listOffsets(topic.plan.name, "latest");
       const value = keys.map((key, at) => ({ key, logStart: starts[at]?.offset ?? null, highWatermark: ends[at]?.offset ?? null }));
@@ -229,7 +228,7 @@ class Administrator {
     await this.#uncounted(what, looks[what]);
   }
 
-  /** An operation of the history. `change` gives what it came to. */
+  /** Runs `change` and records it in the history. */
   async #change<Done extends Operation>(operation: Done, change: () => Promise<Done>): Promise<void> {
     const { shared, process } = this.#life;
     begin(shared, process, operation);
@@ -238,7 +237,10 @@ class Administrator {
     else complete(shared, process, "info", operation, outcome.code);
   }
 
-  /** An operation that the checker has no use for. @returns whether it was done. */
+  /**
+   * Runs an operation that the history checker ignores.
+   * @returns whether it succeeded.
+   */
   async #uncounted(what: string, act: () => Promise<unknown>): Promise<boolean> {
     const { shared } = this.#life;
     const outcome = await this.#try(act);

@@ -1,20 +1,20 @@
-// One client of a simulation: a node on which one process runs a loop of operations, life after life. What the loop does is its kind's.
+// A simulated client node. It runs a loop of operations and restarts the loop when it is killed.
 
 import type { ClientPorts } from "@varve/client";
 import type { Death, Random, SimNode, World } from "@varve/sim";
 import type { ClientNode } from "../faults/deeds.ts";
 import type { Shared } from "./shared.ts";
 
-/** What one life of a client is given. */
+/** The context of one incarnation of a client. */
 export interface ClientLife {
   readonly shared: Shared;
   readonly ports: ClientPorts;
-  /** Names this life in the history; no other life of any client has it. */
+  /** Identifies this incarnation in the history; unique across all clients. */
   readonly process: number;
   readonly random: Random;
 }
 
-/** Runs until the clients have nothing more to do. Resolves then, and never in a life that is cut short. */
+/** Resolves when the workload ends. Never resolves if the process is killed first. */
 export type ClientLoop = (life: ClientLife) => Promise<void>;
 
 export class SimClient implements ClientNode {
@@ -23,7 +23,7 @@ export class SimClient implements ClientNode {
   readonly #world: World;
   readonly #shared: Shared;
   readonly #loop: ClientLoop;
-  #lives = 0;
+  #incarnation = 0;
   #isDone = false;
 
   constructor(name: string, world: World, shared: Shared, loop: ClientLoop) {
@@ -34,22 +34,21 @@ export class SimClient implements ClientNode {
     this.#loop = loop;
   }
 
-  /** Its loop has come to its end. */
   get isDone(): boolean {
     return this.#isDone;
   }
 
   start(): void {
-    const life = ++this.#lives;
+    const incarnation = ++this.#incarnation;
     const ports = this.node.boot();
     const process = this.#shared.nextProcess();
-    const random = this.#world.random.stream(`client/${this.name}/${life}`);
+    const random = this.#world.random.stream(`client/${this.name}/${incarnation}`);
     this.#loop({ shared: this.#shared, ports, process, random }).then(
       () => {
-        if (life === this.#lives) this.#isDone = true;
+        if (incarnation === this.#incarnation) this.#isDone = true;
       },
       (error: unknown) =>
-        this.#shared.report(`client ${this.name} ended: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`),
+        this.#shared.report(`client ${this.name} failed: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`),
     );
   }
 

@@ -1,4 +1,5 @@
-// A client that reads: one consumer at a time, for some partitions of one topic, polled again and again, and assigned anew now and then.
+// The simulated consumer: polls some partitions of one topic and occasionally changes its
+// assignment.
 
 import { type Consumer, DamagedRecordsError, type ErrorCode, type Varve } from "@varve/client";
 import { ClusterError } from "@varve/model";
@@ -11,9 +12,8 @@ import { checkDamage, noteSkip, Reads } from "./reading.ts";
 import { begin, complete } from "./shared.ts";
 import type { Topic } from "./topics.ts";
 
-/** How far back a consumer from a time begins, at most. */
+/** Maximum age of the timestamp that a consumer starts from. */
 const lookBackMsMax = 120_000;
-/** A poll ends when it has so many records. */
 const recordsPerPollMax = 500;
 const late = Symbol("late");
 
@@ -32,12 +32,11 @@ export function consuming(plan: ConsumerPlan): ClientLoop {
   };
 }
 
-/** A consumer and what it is for. */
 interface Assigned {
   readonly consumer: Consumer;
   readonly topic: Topic;
   readonly keys: readonly Key[];
-  /** Kept from poll to poll: what comes late is not lost. */
+  /** Carried across polls, so that a batch arriving after a poll's timeout is not dropped. */
   pending: ReturnType<Consumer["take"]> | undefined;
 }
 
@@ -45,7 +44,7 @@ class Reader {
   readonly #life: ClientLife;
   readonly #varve: Varve;
   readonly #plan: ConsumerPlan;
-  /** The highest offset seen of each key, to have offsets to begin at. */
+  /** The highest offset read per key; random start offsets are drawn up to it. */
   readonly #seen = new Map<Key, number>();
   #assigned: Assigned | undefined;
 
@@ -59,12 +58,12 @@ class Reader {
     return this.#assigned !== undefined;
   }
 
-  /** A new consumer, or the old one sent elsewhere. */
+  /** Creates a new consumer, or seeks the current one. */
   async assign(): Promise<void> {
     const { shared, process, random } = this.#life;
     const before = this.#assigned;
     const maySeek = before !== undefined && before.pending === undefined && before.keys.length === 1 && random.chance(0.5);
-    // A seek asks for its topic by name: once that is another one, what is read then are other keys.
+    // A seek resolves the topic by name, so after recreation it would read different keys.
     const sought = maySeek && before.topic.keys.includes(before.keys[0] as Key) ? before : undefined;
     const topic = sought?.topic ?? random.pick(shared.topics.all);
     const keys = sought?.keys ?? this.#drawKeys(topic);
@@ -82,7 +81,7 @@ class Reader {
         this.#assigned = { consumer: this.#consumer(topic, keys, place), topic, keys, pending: undefined };
         await this.#assigned.consumer.ready();
       }
-      // Which incarnation it reads is known only when there was no other one meanwhile.
+      // If the topic was recreated meanwhile, it is unknown which incarnation the consumer reads.
       if (topic.incarnation !== incarnation || !isThere) this.#drop();
       complete(shared, process, "ok", operation);
     } catch (error) {
@@ -92,7 +91,6 @@ class Reader {
     }
   }
 
-  /** Reads what comes within the time of a poll. */
   async poll(): Promise<void> {
     const { shared, process, ports, random } = this.#life;
     const assigned = this.#assigned;
@@ -134,7 +132,7 @@ class Reader {
     await assigned.consumer.seek({ topic: error.topic, partition: error.partition }, error.resumeAt);
   }
 
-  /** The consumer has ended with an error; some of them are errors of the product. */
+  /** Drops the failed consumer, and reports a violation if a live topic appeared to be missing. */
   #failed(topic: Topic, error: ClusterError): void {
     const { shared } = this.#life;
     shared.world.trace.count(`reader.${error.code}`);

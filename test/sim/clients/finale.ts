@@ -1,5 +1,4 @@
-// The last reader: reads everything from the start to the end once all faults are healed, record by record, and asks where each log
-// begins and ends.
+// After the faults are healed, reads every topic from start to end and records each log's bounds.
 
 import type { Varve } from "@varve/client";
 import { ClusterError } from "@varve/model";
@@ -37,7 +36,7 @@ async function readAll(life: ClientLife, varve: Varve, topic: Topic): Promise<vo
   await listBounds(life, varve, topic);
 }
 
-/** @returns false when retention has overtaken it: what it has read is no final reading then. */
+/** @returns false if retention overtook the reader, in which case the read must be repeated. */
 async function readFromStart(life: ClientLife, varve: Varve, topic: Topic): Promise<boolean> {
   const { shared, process } = life;
   const { name } = topic.plan;

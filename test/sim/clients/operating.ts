@@ -1,5 +1,5 @@
-// What an operator does to a cluster while it is used: gives partitions back to their first replicas, moves them to other brokers, and accepts a
-// loss where nobody can lead any more. It speaks to a broker past the SDK, which is for applications.
+// Operator actions under load: preferred leader elections, reassignments and unclean elections.
+// They call the admin RPCs directly, bypassing the SDK.
 
 import { ClusterError, type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
@@ -8,10 +8,10 @@ import type { ClientLife, ClientLoop } from "./client.ts";
 import type { Topic } from "./topics.ts";
 
 const callTimeoutMs = 5_000;
-/** Between two looks at what nobody leads. Whoever can lead does by the second. */
+/** Interval between checks for leaderless partitions; long enough for any clean election. */
 const lookMs = 5_000;
 
-/** Who is called when a partition stays without a leader: says yes to the loss, as `varve partition elect --unclean --yes` does. */
+/** Does what `varve partition elect --unclean --yes` does for partitions that stay leaderless. */
 export const accepting: ClientLoop = async (life) => {
   const { shared, ports } = life;
   const operator = new Operator(life);
@@ -35,7 +35,7 @@ export class Operator {
     this.#brokers = servers.filter(({ config }) => config.roles.includes("broker")).map(({ config }) => config["node.id"]);
   }
 
-  /** Whether there is anybody to move a partition to, and nobody relies on who leads. */
+  /** True if the topic is replicated and the checks do not yet assume stable leaders. */
   mayMove({ plan }: Topic): boolean {
     return this.#brokers.length > 1 && plan.replicationFactor > 1 && this.#life.shared.mayBeStale();
   }

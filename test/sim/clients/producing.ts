@@ -1,5 +1,4 @@
-// A client that sends: one producer with the settings of its plan, one operation after the other, the records of an operation without
-// waiting for each other.
+// The simulated producer: runs one send operation at a time, each with several records in flight.
 
 import { connect, DeliveryError, type Producer, type ProducerOptions, type Receipt, type Varve } from "@varve/client";
 import { ClusterError } from "@varve/model";
@@ -12,9 +11,9 @@ import type { ClientLife, ClientLoop } from "./client.ts";
 import { begin, complete } from "./shared.ts";
 import type { Topic } from "./topics.ts";
 
-/** Pause before a producer that has failed is replaced. */
+/** Backoff before replacing a failed producer. */
 const replaceMs = 500;
-/** A record's time strays so far from the clock's. */
+/** Maximum jitter of record timestamps. */
 const timestampNoiseMs = 20;
 
 export function producing(plan: ProducerPlan): ClientLoop {
@@ -32,7 +31,6 @@ export function producing(plan: ProducerPlan): ClientLoop {
   };
 }
 
-/** Connects, however long it takes. */
 export async function reach({ ports, shared }: ClientLife, requestTimeoutMs = 5_000): Promise<Varve> {
   for (;;) {
     try {
@@ -59,7 +57,7 @@ class Sender {
     this.#number = life.shared.nextProducer();
   }
 
-  /** One operation. */
+  /** Sends a random number of records as one history operation. */
   async send(): Promise<void> {
     const { shared, process, random, ports } = this.#life;
     const { acks, isIdempotent, recordsMax, choosesPartition } = this.#plan;
@@ -89,13 +87,13 @@ class Sender {
     if (this.#producer.bufferedBytes !== 0) shared.report(`a closed producer holds ${this.#producer.bufferedBytes} bytes`);
   }
 
-  /** Hands the records over in their order; what comes of them is awaited later. */
+  /** Submits the records in order, without waiting for their outcomes. */
   async #handAll(topic: Topic, planned: readonly Send[]): Promise<readonly Promise<Send>[]> {
     const { topicId, keys } = topic;
     const outcomes: Promise<Send>[] = [];
     for (const send of planned) {
       const isPosted = this.#life.random.chance(0.5);
-      // A producer that has failed says so again in `#hand`.
+      // A failed producer raises the same error again in `#submit`.
       if (isPosted) await this.#producer.ready().catch(ignoreClusterError);
       const keyOf = (partition: number) => (topic.topicId === topicId ? topic.keys : keys)[partition];
       outcomes.push(this.#outcomeOf(send, keyOf, () => this.#hand(topic.plan.name, send, isPosted)));
@@ -107,7 +105,7 @@ class Sender {
     try {
       const receipt = await hand();
       const key = keyOf(receipt.partition);
-      // Without an answer nobody knows; and a partition that was added just now has no key yet.
+      // The outcome stays unknown with acks=none, or if a newly added partition has no key yet.
       if (this.#plan.acks === "none" || key === undefined) return send;
       if (this.#plan.acks === "all" && receipt.offset !== undefined) this.#life.shared.committed(key, receipt.offset);
       return { ...send, key, offset: receipt.offset ?? null, outcome: "ok" };
@@ -118,7 +116,7 @@ class Sender {
     }
   }
 
-  /** By a promise, or by the fast path with its back-pressure. */
+  /** Submits through `post`, the callback API, if `isPosted`; otherwise through `send`. */
   #hand(topic: string, send: Send, isPosted: boolean): Promise<Receipt> {
     const { shared } = this.#life;
     const record = {
@@ -132,7 +130,7 @@ class Sender {
     });
   }
 
-  /** The producer can send nothing any more: another one takes its place. */
+  /** Replaces a producer that has failed permanently. */
   async #replace(): Promise<void> {
     const { shared, ports } = this.#life;
     shared.world.trace.count("producer.replaced");

@@ -1,5 +1,4 @@
-// What every reader of a simulation does with the records that it is given: finds out which value each stands for, and compares every byte
-// with what was sent.
+// Maps consumed records to history values and compares every byte with what was sent.
 
 import type { ConsumerRecord, DamagedRecordsError } from "@varve/client";
 import type { Key, Polled, Read } from "../../workload/history.ts";
@@ -8,7 +7,7 @@ import { paddingBytesMaxOf } from "../configuration.ts";
 import { begin, complete, type Shared } from "./shared.ts";
 import type { Topic } from "./topics.ts";
 
-/** The reads of one operation, key by key. */
+/** The reads of one operation, grouped by key. */
 export class Reads {
   readonly #shared: Shared;
   readonly #keyOf: (topic: string, partition: number) => Key;
@@ -24,7 +23,7 @@ export class Reads {
     return this.#count;
   }
 
-  /** A key of which nothing may come. */
+  /** Includes the key in the result even if no record arrives for it. */
   expect(key: Key): void {
     if (!this.#reads.has(key)) this.#reads.set(key, []);
   }
@@ -33,12 +32,12 @@ export class Reads {
     const { topic, partition, offset, timestamp } = record;
     const value = numberOf(record);
     const where = `${topic}-${partition} at ${offset}`;
-    if (value === undefined) return this.#shared.report(`${where}: a record that nobody sent`);
+    if (value === undefined) return this.#shared.report(`${where}: a record that was never sent`);
     const difference = differenceOf(record, value, paddingBytesMaxOf(this.#shared.configuration, value));
     if (difference !== undefined) this.#shared.report(`${where}: ${difference}`);
     const sentMs = this.#shared.timestamps.get(value);
     if (sentMs !== undefined && sentMs !== timestamp)
-      this.#shared.report(`${where}: value ${value} has the time ${timestamp}, ${sentMs} was sent`);
+      this.#shared.report(`${where}: value ${value} has timestamp ${timestamp}, ${sentMs} was sent`);
     const key = this.#keyOf(topic, partition);
     this.expect(key);
     this.#reads.get(key)?.push([offset, value]);
@@ -50,14 +49,14 @@ export class Reads {
   }
 }
 
-/** Whether there was anything to damage; if not, the report of damage is itself the error. */
+/** Reports a violation unless corruption was injected into the partition. */
 export function checkDamage(shared: Shared, topic: Topic, error: DamagedRecordsError): void {
   shared.world.trace.count("reader.damaged");
   if (topic.topicId !== undefined && shared.isDamaged(topic.topicId, error.partition)) return;
-  shared.report(`${error.topic}-${error.partition}: damage is reported where no bit was turned: ${error.message}`);
+  shared.report(`${error.topic}-${error.partition}: corruption was reported but none was injected: ${error.message}`);
 }
 
-/** The reader steps over damage. */
+/** Records in the history that the consumer skipped a corrupt range. */
 export function noteSkip(shared: Shared, process: number, key: Key, error: DamagedRecordsError): void {
   const operation = { f: "skip", key, damagedFrom: error.from, resumeAt: error.resumeAt } as const;
   begin(shared, process, operation);

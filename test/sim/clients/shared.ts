@@ -1,5 +1,4 @@
-// What the clients of one simulation share: the history, the numbers that are given out once, the topics as far as they are known to exist,
-// and whether it is time to come to an end.
+// State shared by all clients of a simulation: the history, id counters and known topics.
 
 import type { PartitionId, TopicConfig, TopicId } from "@varve/model";
 import type { World } from "@varve/sim";
@@ -12,34 +11,34 @@ export interface Shared {
   readonly history: History;
   readonly configuration: Configuration;
   readonly topics: Topics;
-  /** The time that each record was sent with, where its topic keeps it. */
+  /** The timestamp of each value sent to a CreateTime topic. */
   readonly timestamps: Map<Value, number>;
-  /** Whether bits of this partition have turned on the disk. */
+  /** Whether corruption was ever injected into this partition. */
   isDamaged(topicId: TopicId, partition: number): boolean;
-  /** Whether a broker may answer as it was before others took over from it, or before a topic was made. */
+  /** Whether a broker may still respond from stale metadata. */
   mayBeStale(): boolean;
-  /** Whether no broker that serves knows this topic. */
+  /** Whether every running broker has dropped the topic. */
   isForgotten(topicId: TopicId): boolean;
-  /** Whether all brokers that serve know that this is the topic's durability. */
+  /** Whether every running broker has applied this durability setting. */
   isInForce(topic: Topic, durability: TopicConfig["durability"]): boolean;
-  /** Those that nobody leads although all servers are up and nothing is wrong any more, and of which nothing is promised. */
+  /** Partitions still leaderless after healing, whose faults exceeded their durability guarantee. */
   lostPartitions(): readonly PartitionId[];
-  /** An error of the product: the seed has failed. */
+  /** Records a violation, which fails the seed. */
   report(what: string): void;
   nextProcess(): number;
   nextProducer(): number;
   nextValue(): number;
-  /** A topic is about to be made or deleted. */
+  /** Call before creating or deleting a topic; triggers any fault waiting for that moment. */
   topicChanges(): void;
-  /** Clients begin no new operation any more. */
+  /** True once clients must stop starting operations. */
   isOver(): boolean;
-  /** An operation has come to its end. */
+  /** Counts a completed operation. */
   count(): void;
   /** A record was acknowledged with acks=all, at this offset. */
   committed(key: Key, offset: number): void;
 }
 
-/** Notes what an operation came to. */
+/** Records an operation's outcome in the history. */
 export function complete(shared: Shared, process: number, type: "ok" | "fail" | "info", operation: Operation, error?: unknown): void {
   const text = error === undefined ? undefined : error instanceof Error ? `${error.name}: ${error.message}` : String(error);
   shared.history.add(process, type, operation, text);

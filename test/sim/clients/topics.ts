@@ -1,4 +1,4 @@
-// The topics of a simulation by what its administrator knows of them: incarnation after incarnation, with the key of each partition.
+// Tracks the incarnations of the simulated topics and gives each partition a history key.
 
 import type { TopicId } from "@varve/model";
 import type { Key, KeyRules } from "../../workload/history.ts";
@@ -6,22 +6,21 @@ import type { TopicPlan } from "../configuration.ts";
 
 export interface Topic {
   readonly plan: TopicPlan;
-  /** Undefined before it was made for the first time. */
+  /** Undefined until the topic is first created. */
   topicId: TopicId | undefined;
-  /** By partition, of the present incarnation or, while there is none, the last one. */
+  /** The keys of the latest incarnation, indexed by partition. */
   keys: readonly Key[];
-  /** As far as the administrator has changed it; unknown from a change without an answer on. */
+  /** Becomes "unknown" for good after a change with an unknown outcome. */
   durability: KeyRules["durability"];
-  /** Counts the attempts to make it: what was read across one may be of either incarnation. */
+  /** Incremented before each creation. A read that spans one may see either incarnation. */
   incarnation: number;
-  /** Whether it exists, as far as anybody knows. */
   isThere: boolean;
 }
 
 export class Topics {
   readonly all: readonly Topic[];
   readonly #byKey = new Map<Key, { readonly topic: Topic; readonly topicId: TopicId; readonly partition: number }>();
-  /** By partition, also of incarnations before the last: one that is added later has had a predecessor, too. */
+  /** Spans all incarnations, because a partition added later may also have a predecessor. */
   readonly #newestKeys = new Map<Topic, Key[]>();
   #keys = 0;
 
@@ -33,14 +32,16 @@ export class Topics {
     return this.all.every(({ topicId }) => topicId !== undefined);
   }
 
-  /** Which partition of which incarnation a key names. */
   partitionOf(key: Key): { readonly topic: Topic; readonly topicId: TopicId; readonly partition: number } {
     const found = this.#byKey.get(key);
     if (found === undefined) throw new Error(`no key ${key}`);
     return found;
   }
 
-  /** The topic exists with this id and so many partitions. @returns the keys that are new. */
+  /**
+   * Records the topic's id and partition count.
+   * @returns the rules of the newly assigned keys.
+   */
   found(topic: Topic, topicId: TopicId, partitionCount: number): readonly KeyRules[] {
     const known = topic.topicId === topicId ? topic.keys : [];
     const newest = this.#newestKeys.get(topic) ?? [];

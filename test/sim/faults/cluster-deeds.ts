@@ -1,4 +1,4 @@
-// What can be done to several servers at once, or to one because of what it is to the others. Networks that fall apart are in cuts.ts.
+// Faults that hit several servers, or choose a server by its role. See also network-partitions.ts.
 
 import type { Death } from "@varve/sim";
 import type { SupervisedServer } from "../server.ts";
@@ -6,14 +6,14 @@ import { cuts } from "./cuts.ts";
 import type { Aimed, Deed, FaultContext } from "./deeds.ts";
 import type { ClusterFaultKind } from "./kinds.ts";
 
-/** Of one stage of a story in which a part of the cluster goes on without the others. */
+/** Duration of each phase of `swapMajority`. */
 const stageMsMin = 2_000;
 const stageMsMean = 3_000;
-/** Between the ends of two servers that are restarted in turn. */
+/** Interval between the stops of a rolling restart. */
 const turnMs = 3_000;
 const longPauseMsMax = 10_000;
 const topicChangeEffectsMax = 40;
-/** Within so many effects on its disk a leader dies that has just been elected. */
+/** A newly elected leader crashes within this many disk operations. */
 const electionEffectsMax = 30;
 
 const deaths: readonly Death[] = ["process", "power"];
@@ -52,14 +52,14 @@ export const clusterDeeds: Readonly<Record<ClusterFaultKind, Deed>> = {
       },
       takeIn: () => {},
     }),
-  // Of a controller it would be its vote, too, which nobody may lose and keep his name.
+  // Spares controllers: Raft is unsafe if a voter forgets its vote.
   "disk-lost": ({ servers, sight, losses, random }) => {
     const victims = servers.filter((server) => !server.isController && losses.mayLoseDisk(server.nodeId, sight.committed?.image));
     if (victims.length > 0) random.pick(victims).loseDisk();
   },
 };
 
-/** All at the same moment. */
+/** Cuts the power of `count` servers simultaneously. */
 function cutPower({ servers, random }: FaultContext, count: number): void {
   for (const server of random.shuffle([...servers]).slice(0, count)) server.kill("power");
 }
@@ -70,9 +70,9 @@ interface Exclusion {
 }
 
 /**
- * One power cut that must not split the cluster: a minority is left out while the others write; then one of those others loses its power, the rest
- * of them is left out in turn, and those who know nothing of it go on with the one that has come back. Source: correctness.md 3.7, pause-kill and
- * part-kill.
+ * Jepsen's pause-kill and part-kill. A minority is excluded while the majority writes. Then one
+ * majority node loses power and rejoins the stale minority, while the rest are excluded in turn. No
+ * acked write may be lost.
  */
 function handOver(context: Aimed, { leaveOut, takeIn }: Exclusion): void {
   const { world, server: crasher, servers, random, next } = context;

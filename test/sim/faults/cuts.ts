@@ -1,15 +1,14 @@
-// Networks that fall apart: which servers hear each other, and for how long. Clients may stand on either side, or hear everyone. Source of the
-// shapes: correctness.md 3.7 and 4.7.
+// Network partition faults.
 
 import { type Aimed, type Deed, type FaultContext, later } from "./deeds.ts";
 
-/** How often the clients are divided with the servers; else they reach all of them. */
+/** Probability that clients are partitioned too; otherwise they reach every server. */
 const dividesClients = 0.5;
 /** Mean time between two steps of a swizzle. */
 const swizzleStepMs = 500;
 const swizzledMax = 4;
 
-/** Nothing gets through between the groups, until it is mended. */
+/** Blocks all traffic between the groups for a random time. */
 function divide(context: FaultContext, groups: readonly (readonly string[])[]): void {
   const { world, clients, random } = context;
   const divided = groups.map((group) => [...group]);
@@ -33,7 +32,7 @@ function split(context: FaultContext): void {
   divide(context, [names.slice(0, size), names.slice(size)]);
 }
 
-/** Every server hears a majority, and no two the same one: those on the other side of the circle are out of reach. */
+/** Each server reaches only its neighbours on a ring, so each sees a different majority. */
 function ring(context: FaultContext): void {
   const { world, servers, random } = context;
   const names = random.shuffle(servers.map(({ name }) => name));
@@ -41,7 +40,7 @@ function ring(context: FaultContext): void {
   const pairs = names.flatMap((name, at) =>
     names.flatMap((other, otherAt) => (otherAt - at > reach && at + names.length - otherAt > reach ? [[name, other] as const] : [])),
   );
-  // Of three, two that do not hear each other: the third is between them.
+  // With three servers, cut one link and leave the third server as a bridge.
   if (pairs.length === 0) pairs.push([names[0]!, names[1]!]);
   for (const [name, other] of pairs) world.network.cut(name, other);
   later(context, () => {
@@ -49,7 +48,7 @@ function ring(context: FaultContext): void {
   });
 }
 
-/** It speaks and does not hear, or hears and cannot speak. */
+/** A one-way partition: the server can either only send or only receive. */
 function deafen(context: Aimed): void {
   const { world, server, servers, random } = context;
   const others = servers.filter((other) => other !== server);
@@ -60,7 +59,7 @@ function deafen(context: Aimed): void {
   });
 }
 
-/** Some servers fall silent one after the other, and come back in another order. */
+/** Disconnects servers one by one, then reconnects them in a different order. */
 function swizzle({ world, servers, random, next }: Aimed): void {
   const victims = random.shuffle([...servers]).slice(0, random.integer(1, Math.min(swizzledMax, servers.length)));
   const others = (name: string) => servers.filter((server) => server.name !== name);

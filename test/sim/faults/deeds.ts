@@ -1,5 +1,4 @@
-// What can be done to one server, whether it is alone or not, and to clients: each fault as a deed, with what undoes it. When they happen is
-// schedule.ts's business; what takes several servers is in cluster-deeds.ts.
+// Faults that hit one server or client. schedule.ts decides when they happen.
 
 import type { Death, Random, SimNode, World } from "@varve/sim";
 import type { History } from "../../workload/history.ts";
@@ -17,11 +16,11 @@ export interface FaultContext {
   readonly clients: readonly ClientNode[];
   readonly rot: Rot;
   readonly losses: Losses;
-  /** The disk's size when it is not full. */
+  /** The disk capacity to restore after a fault. */
   readonly capacityBytes: number;
-  /** How many files its processes may have open when nothing is wrong. */
+  /** The open file limit to restore after a fault. */
   readonly openFilesMax: number;
-  /** Does something when a topic is about to be made or deleted, once; replaces what was planned before. */
+  /** Runs `act` once, just before the next topic creation or deletion. Replaces any pending action. */
   readonly atTopicChange: (act: () => void) => void;
   readonly random: Random;
 }
@@ -29,20 +28,20 @@ export interface FaultContext {
 export interface ClientNode {
   readonly name: string;
   readonly node: SimNode;
-  /** The process dies, and another one takes its place. */
+  /** Kills and restarts the client process. */
   replace(death?: Death): void;
 }
 
 export interface Aimed extends FaultContext {
-  /** Whom the fault is meant for, where it is meant for one. */
+  /** The victim, for faults that need one. */
   readonly server: SupervisedServer;
-  /** Does something later, unless all is to be healed by then. */
+  /** Schedules `act`, which is skipped if the fault phase has ended by then. */
   readonly next: (delayMs: number, act: () => void) => void;
 }
 
 export type Deed = (context: Aimed) => void;
 
-/** Effects of the disk within which a planned death comes: a few rounds of the journal, or a part of a recovery. */
+/** A scheduled crash comes within this many disk operations: a few group commits. */
 const effectsAheadMax = 120;
 const topicChangeEffectsMax = 40;
 const recoveryEffectsMax = 60;
@@ -149,7 +148,7 @@ export const serverDeeds: Readonly<Record<ServerFaultKind, Deed>> = {
   "derived-bit-flip": ({ rot, server }) => rot.flipDerived(server),
 };
 
-/** Undoes a fault after a while. */
+/** Schedules `undo` after a random delay. */
 export function later({ world, random }: FaultContext, undo: () => void): void {
   world.after(random.exponential(8_000), undo);
 }

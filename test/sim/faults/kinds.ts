@@ -1,7 +1,7 @@
-// What can be done to a world on purpose, by name. Faults that happen by themselves (late packets, slow syncs, drifting clocks) are drawn
-// as `WorldFaults` in configuration.ts.
+// The names of the injected faults. Background faults (packet delay, slow fsync, clock drift) are
+// drawn as `WorldFaults` in configuration.ts.
 
-/** To one server, whether it is alone or not, and to clients. */
+/** Faults that hit one server or client. */
 export const serverFaultKinds = [
   "process-death",
   "power-cut",
@@ -31,7 +31,7 @@ export const serverFaultKinds = [
   "derived-bit-flip",
 ] as const;
 
-/** To several servers at once, or to one because of what it is to the others. */
+/** Faults that hit several servers, or choose a server by its role. */
 export const clusterFaultKinds = [
   "minority-power-cut",
   "majority-power-cut",
@@ -55,7 +55,7 @@ export const clusterFaultKinds = [
   "disk-lost",
 ] as const;
 
-/** Data that one server loses and others have. */
+/** Faults that delete one server's copy of replicated data. */
 export const lostDataFaultKinds = ["segment-lost", "log-lost", "controller-lost"] as const;
 
 export type ServerFaultKind = (typeof serverFaultKinds)[number];

@@ -1,11 +1,11 @@
-// Data that is gone from one server's disk without a word, where others have it: the server must find out by itself, and get it back from them.
+// Silently deletes replicated data from one server, which must detect the loss and repair it.
 
 import { partitionKey } from "@varve/model";
 import type { SupervisedServer } from "../server.ts";
 import type { Aimed, Deed, FaultContext } from "./deeds.ts";
 import type { LostDataFaultKind } from "./kinds.ts";
 
-/** What becomes of one controller in a seed at most: a second one beside it would be a majority of three. */
+/** Limits a seed to one lost controller: two would be a majority of three. */
 const controllerLost = "controller.fault.lost";
 
 export const lostDataDeeds: Readonly<Record<LostDataFaultKind, Deed>> = {
@@ -14,7 +14,10 @@ export const lostDataDeeds: Readonly<Record<LostDataFaultKind, Deed>> = {
   "controller-lost": (context) => loseController(context),
 };
 
-/** The folder of a partition, while the process is down. @returns whose it was, and its name; undefined when none may go. */
+/**
+ * Kills a server and deletes one of its partition directories.
+ * @returns the victim, or undefined if no log can be deleted safely.
+ */
 export function loseLog({
   servers,
   sight,
@@ -41,12 +44,12 @@ export function loseLog({
   return { server, key };
 }
 
-/** All that a controller has written, and with it its term and its vote. */
+/** Destroys a controller's stored state, including its term and vote. */
 function loseController({ world, servers, sight, losses, random }: Aimed): void {
   const controllers = servers.filter(({ isController }) => isController);
-  // Each of the others has something on its disk: one that has nothing yet could not tell, either.
-  const isWhole = ({ view }: SupervisedServer) => (view?.controller?.index ?? 0) > 0;
-  if (world.trace.counts.has(controllerLost) || controllers.length < 3 || !controllers.every(isWhole)) return;
+  // Every controller must hold entries, or the victim's peers could not reveal the loss.
+  const hasEntries = ({ view }: SupervisedServer) => (view?.controller?.index ?? 0) > 0;
+  if (world.trace.counts.has(controllerLost) || controllers.length < 3 || !controllers.every(hasEntries)) return;
   const victim = random.pick(controllers);
   const { node, nodeId } = victim;
   world.trace.count(controllerLost);

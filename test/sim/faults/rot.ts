@@ -1,25 +1,24 @@
-// Bits that turn, and sectors that cannot be read any more, on the disk of a running broker, where it can be said what is legal: in
-// segments that were closed long ago, hence lie below the mark, and in what can be made anew from them. The broker must find the former, never
-// serve them, and go on with the rest; of the latter nobody may see anything. Of each partition one replica is damaged at most: the others are
-// what is left of it.
+// Injects corruption into at most one replica per partition. In a closed segment below the recovery
+// point, the broker must detect it and keep serving the other records. In an index or producer
+// snapshot, it must be invisible to clients.
 
 import type { PartitionId, TopicId } from "@varve/model";
 import { partitionKey } from "@varve/model";
 import type { Random, SimDisk, SimNode, World } from "@varve/sim";
 import type { SupervisedServer } from "../server.ts";
 
-/** A segment is left alone until nothing was written to it for so long while the broker was up: by then its mark is durable. */
+/** After this much uptime without a write, a segment is below the durable recovery point. */
 const quietMs = 20_000;
-/** Of so many orders that wait for such a segment, another one is nothing more. */
+/** Maximum injections waiting for an eligible segment; further ones are dropped. */
 const waitingMax = 3;
-/** How often it is a sector instead of a bit, and how often a block that belongs elsewhere. */
+/** Fractions of bad sectors and misdirected writes. The rest are bit flips. */
 const sectorShare = 0.3;
 const blockShare = 0.2;
 const blockBytes = 512;
-/** What is derived from a segment's batches. */
+/** Files that can be rebuilt from a segment's batches. */
 const derivedSuffixes = ["index", "timeindex", "snapshot"] as const;
 
-/** What stands under a name on a disk. */
+/** A directory entry on the simulated disk. */
 type Entry = NonNullable<ReturnType<SimNode["disk"]["root"]["get"]>>;
 
 export class Rot {
@@ -27,11 +26,11 @@ export class Rot {
   readonly #random: Random;
   readonly #untilMs: number;
   readonly #writtenMs = new Map<SupervisedServer, Map<string, number>>();
-  /** By the partition's folder: on which server's disk, and what the folder was then. */
+  /** By partition directory: the victim, and the directory entry at the time of injection. */
   readonly #damaged = new Map<string, { readonly server: SupervisedServer; readonly entry: Entry | undefined }>();
   #waiting = 0;
 
-  /** @param untilMs nothing is damaged any more from then on. */
+  /** @param untilMs when waiting injections stop retrying. */
   constructor(world: World, servers: readonly SupervisedServer[], random: Random, untilMs: number) {
     this.#world = world;
     this.#random = random;
@@ -45,12 +44,12 @@ export class Rot {
     }
   }
 
-  /** Whether a bit of this partition has turned. */
+  /** Whether this partition was ever corrupted. */
   has(topicId: TopicId, partition: number): boolean {
     return this.#damaged.has(partitionKey({ topicId, partition } satisfies PartitionId));
   }
 
-  /** Whether the log that was damaged is still the one that is there: whoever has others to copy from begins it anew. */
+  /** Whether the corrupt log is still in place. Repair replaces its directory. */
   isLeft(id: PartitionId): boolean {
     const folder = partitionKey(id);
     const damaged = this.#damaged.get(folder);
@@ -61,17 +60,17 @@ export class Rot {
     return this.#damaged.size > 0;
   }
 
-  /** Turns a bit of some closed segment, if there is one, takes a sector of it away, or puts a block of it over a later one. */
+  /** Injects a bit flip, a bad sector or a misdirected write into a closed segment. */
   flip(server: SupervisedServer): void {
     this.#whenQuiet(server, () => this.#damage(server));
   }
 
-  /** Turns a bit of what was derived from some closed segment, if there is one. */
+  /** Flips a bit in an index or producer snapshot of a closed segment. */
   flipDerived(server: SupervisedServer): void {
     this.#whenQuiet(server, () => this.#damageDerived(server));
   }
 
-  /** Takes some closed segment away, if there is one. */
+  /** Deletes a closed segment. */
   loseSegment(server: SupervisedServer): void {
     this.#whenQuiet(server, () => {
       const segments = this.#damageableSegments(server);
@@ -84,7 +83,10 @@ export class Rot {
     });
   }
 
-  /** Takes all of a partition away from a server that is down. @returns false when another replica of it is damaged, or there is nothing. */
+  /**
+   * Deletes a partition directory of a stopped server.
+   * @returns false if it does not exist or another replica was already corrupted.
+   */
   loseLog(server: SupervisedServer, folder: string): boolean {
     const { disk } = server.node;
     if ((this.#damaged.get(folder)?.server ?? server) !== server || disk.root.get(folder) === undefined) return false;
@@ -97,7 +99,7 @@ export class Rot {
     this.#damaged.set(folder, { server, entry: server.node.disk.root.get(folder) });
   }
 
-  /** Now, or later when the server has been up for long enough; damage comes with use and with time, not with other faults. */
+  /** Retries `act` until the server has been up long enough and `act` finds a target. */
   #whenQuiet(server: SupervisedServer, act: () => boolean): void {
     if (this.#waiting >= waitingMax) return;
     if (server.upForMs >= quietMs && act()) return;
@@ -109,7 +111,7 @@ export class Rot {
     });
   }
 
-  /** @returns whether there was something to damage. */
+  /** @returns false if no segment is eligible. */
   #damage(server: SupervisedServer): boolean {
     const segments = this.#damageableSegments(server);
     if (segments.length === 0) return false;
@@ -120,7 +122,8 @@ export class Rot {
     const draw = this.#random.fraction();
     if (draw < sectorShare) disk.markBadSector(path, this.#random.below(bytes));
     else if (draw < sectorShare + blockShare && bytes > blockBytes) {
-      // Of the same file: a batch says at which offset it stands, not in which partition.
+      // Copy within the file: a batch names its offset but not its partition, so a block from
+      // another file could be undetectable.
       const from = this.#random.below(Math.ceil(bytes / blockBytes) - 1) * blockBytes;
       const to = this.#random.integer(from / blockBytes + 1, Math.ceil(bytes / blockBytes) - 1) * blockBytes;
       disk.overwrite(path, to, disk.contents(path).subarray(from, from + blockBytes), "disk.fault.misdirected");
@@ -167,7 +170,7 @@ export class Rot {
   }
 }
 
-/** Not even a power cut brings it back. */
+/** Removes the entry durably, so that a power cut does not restore it. */
 function remove(disk: SimDisk, folder: SimDisk["root"], name: string): void {
   folder.set(disk.nextSequence(), name, undefined);
   folder.sync(disk.nextSequence());

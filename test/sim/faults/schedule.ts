@@ -1,4 +1,4 @@
-// When faults happen: one after the other at drawn pauses until the time is over; then everything is healed.
+// Injects faults at random intervals during the fault phase, then heals them all.
 
 import { noFaults, simulationStartMs } from "@varve/sim";
 import type { Configuration } from "../configuration.ts";
@@ -8,7 +8,7 @@ import { lostDataDeeds } from "./lost-data.ts";
 
 const deeds = { ...serverDeeds, ...clusterDeeds, ...lostDataDeeds };
 
-/** Plans the faults of a seed. `healed` is called when there will be none any more. */
+/** Schedules a seed's faults, and calls `healed` once they have ended. */
 export function scheduleFaults(context: FaultContext, { faults, span }: Configuration, healed: () => void): void {
   const { world, random, servers, history } = context;
   const during = (delayMs: number, act: () => void) => {
@@ -25,15 +25,15 @@ export function scheduleFaults(context: FaultContext, { faults, span }: Configur
         world.trace.event(world.nowMs, "fault", "", kind);
         world.trace.count(`fault.${kind}`);
         const server = random.pick(servers);
-        history.add("nemesis", "info", { f: "fault", fault: `deed: ${kind}`, node: server.name });
+        history.add("nemesis", "info", { f: "fault", fault: `injected: ${kind}`, node: server.name });
         deeds[kind]({ ...context, server, next: during });
       }
       next();
     });
   };
   world.after(span.faultsFromMs, () => {
-    // Whatever goes wrong by itself from now on has no event of its own.
-    history.add("nemesis", "info", { f: "fault", fault: "weather", node: "" });
+    // One event stands for all background faults, which are not recorded individually.
+    history.add("nemesis", "info", { f: "fault", fault: "background", node: "" });
     world.setFaults(faults.world);
     next();
   });
@@ -43,7 +43,7 @@ export function scheduleFaults(context: FaultContext, { faults, span }: Configur
   });
 }
 
-/** Disks and a network that do nothing wrong; clocks that show the right time and run at the right rate. */
+/** Restores healthy disks, network and clocks. */
 function heal({ world, servers, sight, clients, capacityBytes, openFilesMax, atTopicChange }: FaultContext): void {
   world.setFaults(noFaults);
   world.network.healAll();
@@ -53,7 +53,7 @@ function heal({ world, servers, sight, clients, capacityBytes, openFilesMax, atT
     const { disk } = server.node;
     disk.capacityBytes = capacityBytes;
     disk.openFilesMax = openFilesMax;
-    // Takes the place of a failure that has not come yet, and never comes itself.
+    // Cancels a pending fsync failure by replacing it with one that never matches.
     disk.failNextSync("no such file");
     server.spare();
     if (disk.hasStopped) server.kill("power");

@@ -1,4 +1,4 @@
-// Shows that each invariant is broken by what it forbids, told as what servers would show, and by nothing that a sound cluster does.
+// Each invariant check rejects a fake cluster state that violates it and accepts legal ones.
 
 import { emptyImage, replayAll, snapshotRecords } from "@varve/metadata";
 import { BatchBuilder, stampBatch } from "@varve/record";
@@ -45,7 +45,7 @@ describe("leadership", () => {
   const commit = (broken: Parameters<typeof imageOf>[0], config?: Parameters<typeof imageOf>[1]) =>
     new LeadershipInvariants().committed(emptyImage, imageOf(broken, config));
 
-  test("P1 and P10: legal sets are legal, each other one is named", () => {
+  test("P1 and P10: a malformed ISR or ELR is reported", () => {
     expect(() => commit({})).not.toThrow();
     expect(() => commit({ inSyncReplicas: [1], eligibleReplicas: [2] })).not.toThrow();
     expect(() => commit({ leader: undefined, inSyncReplicas: [], eligibleReplicas: [1, 2] })).not.toThrow();
@@ -55,14 +55,14 @@ describe("leadership", () => {
     expect(() => commit({ inSyncReplicas: [1, 2], eligibleReplicas: [3] })).toThrow(/^P10 .* 3 are eligible although 1,2 are in sync/);
   });
 
-  test("P10: a broker that is fenced is in no set, also where the partition has not changed", () => {
+  test("P10: a fenced broker is in no ISR, even of an unchanged partition", () => {
     const before = imageOf();
     const broker = before.brokers.get(2)!;
     const after = { ...before, brokers: before.brokers.set(2, { ...broker, isFenced: true }) };
     expect(() => new LeadershipInvariants().committed(before, after)).toThrow(/^P10 .* broker 2 is fenced and in sync/);
   });
 
-  test("P2: an epoch has one leader, in one life, and no replica goes back to an older one", () => {
+  test("P2: an epoch has one leader incarnation, and epochs never decrease", () => {
     const invariants = new LeadershipInvariants();
     const leads = stateOf(10, { role: "leader" });
     invariants.changed(changeOf(1, leads));
@@ -84,7 +84,7 @@ describe("bounds of replicas", () => {
     return invariants;
   }
 
-  test("P5: the high watermark rises over what all in sync have on their disks, and over nothing else", () => {
+  test("P5: the high watermark covers only records that the whole ISR has stored", () => {
     expect(committedTo10().committedEnd(id)).toBe(10);
     const rise = (replica: ReturnType<typeof stateOf>, of = image) => {
       const invariants = new ReplicaBoundsInvariants(new Losses());
@@ -96,7 +96,7 @@ describe("bounds of replicas", () => {
     expect(() => rise(stateOf(10, { durableEnd: 4 }), imageOf({}, { durability: "replicated" }))).not.toThrow();
   });
 
-  test("P6: nothing is acknowledged before all in sync have it, and no leader lacks what was committed", () => {
+  test("P6: an ack waits for the whole ISR, and the leader has every committed record", () => {
     const invariants = committedTo10();
     const replicas = { 1: stateOf(12), 2: stateOf(12), 3: stateOf(12, { durableEnd: 11 }) };
     expect(() => invariants.acknowledged(id, 10, around(image, replicas))).not.toThrow();
@@ -109,14 +109,14 @@ describe("bounds of replicas", () => {
     expect(() => invariants.changed(changeOf(2, short), around(elected))).toThrow(/^P6 .* ends at 8, and 11 was committed/);
   });
 
-  test("P8: a replica cuts off what it does not know to be committed, and no more", () => {
+  test("P8: a replica does not truncate below its high watermark", () => {
     const before = stateOf(12, { highWatermark: 10 });
     expect(() => committedTo10().changed(changeOf(3, stateOf(10), before), around(image))).not.toThrow();
     const cut = stateOf(9, { highWatermark: 9 });
-    expect(() => committedTo10().changed(changeOf(3, cut, before), around(image))).toThrow(/^P8 .* cut to 9, .* 10 was committed/);
+    expect(() => committedTo10().changed(changeOf(3, cut, before), around(image))).toThrow(/^P8 .* truncated to 9, .* 10 was committed/);
   });
 
-  test("P9: who lacks something committed is neither in sync nor eligible", () => {
+  test("P9: a replica that lacks committed records is in neither the ISR nor the ELR", () => {
     const late = { 3: stateOf(9) };
     expect(() => committedTo10().committed(id, around(imageOf({ inSyncReplicas: [1, 2] }), late))).not.toThrow();
     expect(() => committedTo10().committed(id, around(image, late))).toThrow(/^P9 .* node 3: it may lead, and its log ends at 9/);
@@ -132,7 +132,7 @@ describe("bounds of replicas", () => {
     expect(falls("leader")).toThrow(/^P15 .* from 5 to 4/);
   });
 
-  test("nothing is promised once as many nodes have lost their copies as had one", () => {
+  test("the guarantee ends once min.insync.replicas nodes have lost data", () => {
     const short = () => around(imageOf({}, { durability: "replicated" }), { 3: stateOf(9) });
     const losses = new Losses();
     losses.noteDeath(1, "power");
@@ -160,7 +160,7 @@ describe("logs", () => {
     return { next: (end: number) => ((left[0]?.lastOffset ?? end) < end ? left.shift() : undefined) };
   };
 
-  test("P3 and P4: replicas agree on what is committed; what lies behind it is their own, and so is what others have deleted", () => {
+  test("P3 and P4: replicas match on committed batches, but may differ in uncommitted or deleted ones", () => {
     const invariants = new LogMatchingInvariants();
     const read = (nodeId: number, stored: ReturnType<typeof log>, end: number, rule: "P3" | "P4" = "P4") =>
       invariants.read({ nodeId, id, stored, end, rule });
@@ -169,10 +169,10 @@ describe("logs", () => {
     expect(() => read(2, log(batch(15, 4), batch(20, 5), batch(25, 6)), 30)).not.toThrow();
     expect(() => read(3, log(batch(5, 2), batch(10, 77)), 15, "P3")).toThrow(/^P3 .* node 3 holds \[10, 14\] .* checksum 77/);
     expect(() => read(3, log(batch(5, 2, 4)), 15)).toThrow(/^P4 .* of epoch 4/);
-    expect(() => read(3, log(batch(7, 2)), 15)).toThrow(/^P4 .* another cut of batches was committed there/);
+    expect(() => read(3, log(batch(7, 2)), 15)).toThrow(/^P4 .* a batch with other boundaries was committed there/);
   });
 
-  test("stored batches are read on through all segments, up to an end, past segments that go, as they are on the disk", async () => {
+  test("the batch cursor crosses segments, stops at its limit and skips deleted segments", async () => {
     const machine = diskOnly({ seed: 1, turn });
     const segment = (...baseOffsets: readonly number[]) => Buffer.concat(baseOffsets.map(storedBatch));
     await machine.run(async ({ disk }) => {

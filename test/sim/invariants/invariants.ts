@@ -1,5 +1,5 @@
-// Holds the servers of a seed to the invariants: after every event the node whose code ran, every so often what is dear to look at. What each
-// family checks, and by which id, stands at the top of its file.
+// Runs the invariant checks (see table.ts): the cheap ones after every server event, and the log
+// comparisons periodically.
 
 import type { MetadataImage } from "@varve/metadata";
 import { emptyImage } from "@varve/metadata";
@@ -18,14 +18,14 @@ import { isSame, type ReplicaState, stateOf, surroundingsOf } from "./replicas.t
 import { StoredBatches } from "./stored-batches.ts";
 import { broken } from "./table.ts";
 
-/** Between two looks into the logs, in events of servers. */
+/** Server events between two log comparisons. */
 const eventsPerReading = 1_000;
 
-/** A replica in one life of its node, as it was seen last. */
-interface Known {
+/** The last observed state of a replica in one incarnation of its node. */
+interface TrackedReplica {
   state: ReplicaState;
   readonly stored: StoredBatches;
-  /** Up to where its batches were read. */
+  /** The offset up to which its batches have been compared. */
   readTo: number;
   /** Undefined unless the topic is compacted. */
   readonly history: CompactedHistory | undefined;
@@ -41,13 +41,13 @@ export class Invariants {
   readonly #leadership = new LeadershipInvariants();
   readonly #bounds: ReplicaBoundsInvariants;
   readonly #logs = new LogMatchingInvariants();
-  /** By the log of the view, which lives as long as its process. */
-  readonly #replicas = new WeakMap<object, Known>();
+  /** Keyed by the log object, so a restarted process gets new entries. */
+  readonly #replicas = new WeakMap<object, TrackedReplica>();
   readonly #histories = new Map<string, CompactedHistory>();
   #image: MetadataImage = emptyImage;
   #events = 0;
 
-  /** @param isDamaged whether bits of a partition have turned on purpose: its files are not read then. */
+  /** @param isDamaged true for deliberately corrupted partitions, whose files are not compared. */
   constructor(sight: Sight, losses: Losses, isDamaged: (id: PartitionId) => boolean) {
     this.#sight = sight;
     this.#losses = losses;
@@ -55,7 +55,10 @@ export class Invariants {
     this.#bounds = new ReplicaBoundsInvariants(losses);
   }
 
-  /** To be called after every event in which the server's code has run. @throws {Error} the first one that does not hold. */
+  /**
+   * Call after every event that ran the server's code.
+   * @throws {Error} on the first violation.
+   */
   look(server: SupervisedServer): void {
     const { view } = server;
     if (view === undefined) return;
@@ -66,7 +69,7 @@ export class Invariants {
     if (++this.#events % eventsPerReading === 0) this.readLogs();
   }
 
-  /** A client was told that this record is committed. */
+  /** Call when a client receives an acks=all ack. */
   acknowledged(id: PartitionId, offset: number): void {
     this.#bounds.acknowledged(id, offset, this.#surroundings(id));
   }
@@ -81,7 +84,7 @@ export class Invariants {
     return this.#histories.get(partitionKey(id))?.compactedEnd ?? 0;
   }
 
-  /** P3, P4 and C1 to C3, of what has changed in the logs. The final call rereads all compacted logs. */
+  /** Checks P3, P4 and C1 to C3 on new log data. The final call rereads all compacted logs. */
   readLogs({ isFinal = false } = {}): void {
     for (const { view } of this.#sight.servers) {
       for (const { id, highWatermark, log } of view?.broker?.partitions() ?? []) {
@@ -138,7 +141,7 @@ export class Invariants {
     this.#bounds.changed(change, this.#surroundings(id));
   }
 
-  #trackCompaction({ highWatermark, log }: PartitionView, known: Known, history: CompactedHistory): void {
+  #trackCompaction({ highWatermark, log }: PartitionView, known: TrackedReplica, history: CompactedHistory): void {
     const end = Math.min(highWatermark, log.logEnd);
     if (end > history.end) history.append(readRange(known.stored, history.end, end));
     history.compactedEnd = Math.max(history.compactedEnd, log.cleaning.targetOffset);

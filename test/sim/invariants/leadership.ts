@@ -1,5 +1,5 @@
-// P1: the leader is in the in-sync set. P2: at most one leader for each partition and epoch, and epochs never fall. P10: the in-sync and the
-// eligible replicas are legal. P1 and P10 are about what is committed, P2 is about what brokers do.
+// P1: the leader is in the ISR. P2: each partition has at most one leader per epoch, and epochs
+// never decrease. P10: the ISR and ELR are well-formed.
 
 import { effectiveMinInSync, type MetadataImage } from "@varve/metadata";
 import { type PartitionId, partitionKey } from "@varve/model";
@@ -8,16 +8,16 @@ import type { ReplicaChange } from "./replicas.ts";
 import { broken } from "./table.ts";
 
 export class LeadershipInvariants {
-  /** By partition and epoch: which life of which node. */
+  /** The leading node and incarnation, by partition and epoch. */
   readonly #leaders = new Map<string, string>();
 
-  /** P1 and P10, of all that another entry has changed. */
+  /** Checks P1 and P10 on a committed metadata change. */
   committed(before: MetadataImage, after: MetadataImage): void {
     for (const changed of partitionsThatChanged(before, after)) checkSets(after, changed);
     for (const [, { id, isFenced }] of after.brokers) if (isFenced && before.brokers.get(id)?.isFenced !== true) checkFenced(after, id);
   }
 
-  /** P2. */
+  /** Checks P2 on a broker's local change. */
   changed({ id, nodeId, incarnation, before, after }: ReplicaChange): void {
     const isKnown = before !== undefined && before.role !== "idle" && after.role !== "idle";
     if (isKnown && after.leaderEpoch < before.leaderEpoch) {
@@ -25,10 +25,10 @@ export class LeadershipInvariants {
     }
     if (after.role !== "leader" || (before?.role === "leader" && before.leaderEpoch === after.leaderEpoch)) return;
     const key = `${partitionKey(id)} ${after.leaderEpoch}`;
-    const life = `node ${nodeId} (${incarnation})`;
-    const leader = this.#leaders.get(key) ?? life;
-    if (leader !== life) broken("P2", `${partitionKey(id)}: ${leader} and ${life} lead in epoch ${after.leaderEpoch}`);
-    this.#leaders.set(key, life);
+    const claimant = `node ${nodeId} (${incarnation})`;
+    const leader = this.#leaders.get(key) ?? claimant;
+    if (leader !== claimant) broken("P2", `${partitionKey(id)}: ${leader} and ${claimant} lead in epoch ${after.leaderEpoch}`);
+    this.#leaders.set(key, claimant);
   }
 }
 
@@ -36,8 +36,8 @@ function checkSets(image: MetadataImage, { id, topic, partition }: ChangedPartit
   const { replicas, inSyncReplicas, eligibleReplicas, leader } = partition;
   const where = whereIs(id, topic.name);
   if (leader !== undefined && !inSyncReplicas.includes(leader)) broken("P1", `${where}: ${leader} leads, ${inSyncReplicas} are in sync`);
-  const stranger = [...inSyncReplicas, ...eligibleReplicas].find((nodeId) => !replicas.includes(nodeId));
-  if (stranger !== undefined) broken("P10", `${where}: ${stranger} is none of its replicas ${replicas}`);
+  const nonReplica = [...inSyncReplicas, ...eligibleReplicas].find((nodeId) => !replicas.includes(nodeId));
+  if (nonReplica !== undefined) broken("P10", `${where}: ${nonReplica} is none of its replicas ${replicas}`);
   const twice = inSyncReplicas.find((nodeId) => eligibleReplicas.includes(nodeId));
   if (twice !== undefined) broken("P10", `${where}: ${twice} is in sync and eligible`);
   const enough = effectiveMinInSync(topic.config["min.insync.replicas"], partition);
@@ -48,7 +48,7 @@ function checkSets(image: MetadataImage, { id, topic, partition }: ChangedPartit
   if (fenced !== undefined) broken("P10", `${where}: broker ${fenced} is fenced, or not registered, and in sync`);
 }
 
-/** A broker that was fenced has left every set, also those that did not change. */
+/** A fenced broker must be out of every ISR, including those of unchanged partitions. */
 function checkFenced(image: MetadataImage, nodeId: number): void {
   for (const [topicId, { name, partitions }] of image.topics) {
     for (const [partition, { inSyncReplicas }] of partitions) {

@@ -1,21 +1,20 @@
-// P4: replicas hold the same batches up to the lesser of their high watermarks. P3: whoever is in sync holds them up to the true one. Each batch is
-// compared with the one that was committed there first; every replica is read on from where it was left, and from its start in each new life.
+// P4: replicas match up to the lower of their high watermarks. P3: ISR members match up to the true
+// high watermark. Each batch is compared with the first one seen committed at its offset.
 
 import { type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import type { StoredBatch, StoredBatches } from "./stored-batches.ts";
 import { broken, type InvariantId } from "./table.ts";
 
-/** What was committed of one partition, as far as it was read: replicas delete old segments each for itself, so there may be holes. */
+/** The committed batches seen so far. Gaps are possible, as replicas apply retention independently. */
 class CommittedLog {
   readonly #batches = new Map<number, StoredBatch>();
   readonly #ranges: { readonly start: number; end: number }[] = [];
 
-  /** The batch that begins there. */
   get(baseOffset: number): StoredBatch | undefined {
     return this.#batches.get(baseOffset);
   }
 
-  /** @returns false when others were committed at some of its offsets. */
+  /** @returns false if the batch overlaps a committed one. */
   add(batch: StoredBatch): boolean {
     const { baseOffset: start, lastOffset } = batch;
     const end = lastOffset + 1;
@@ -28,12 +27,12 @@ class CommittedLog {
   }
 }
 
-/** One replica in one life of its node. */
+/** One replica in one incarnation of its node. */
 export interface ReadReplica {
   readonly nodeId: NodeId;
   readonly id: PartitionId;
   readonly stored: Pick<StoredBatches, "next">;
-  /** Up to where it must hold what the others do, and by which rule. */
+  /** `rule` requires the replica to match the others below this offset. */
   readonly end: number;
   readonly rule: InvariantId & ("P3" | "P4");
 }
@@ -41,7 +40,7 @@ export interface ReadReplica {
 export class LogMatchingInvariants {
   readonly #logs = new Map<string, CommittedLog>();
 
-  /** Reads what is new below `end`. */
+  /** Compares the batches below `end` that have not been read yet. */
   read({ id, nodeId, stored, end, rule }: ReadReplica): void {
     const key = partitionKey(id);
     const log = this.#logs.get(key) ?? new CommittedLog();
@@ -49,7 +48,7 @@ export class LogMatchingInvariants {
     for (let batch = stored.next(end); batch !== undefined; batch = stored.next(end)) {
       const known = log.get(batch.baseOffset);
       if (known === undefined ? log.add(batch) : isSame(known, batch)) continue;
-      broken(rule, `${key} on node ${nodeId} holds ${inWords(batch)}, and ${inWords(known)} was committed there`);
+      broken(rule, `${key} on node ${nodeId} holds ${describeBatch(batch)}, and ${describeBatch(known)} was committed there`);
     }
   }
 }
@@ -63,7 +62,7 @@ function isSame(one: StoredBatch, other: StoredBatch): boolean {
   );
 }
 
-function inWords(batch: StoredBatch | undefined): string {
-  if (batch === undefined) return "another cut of batches";
+function describeBatch(batch: StoredBatch | undefined): string {
+  if (batch === undefined) return "a batch with other boundaries";
   return `[${batch.baseOffset}, ${batch.lastOffset}] of epoch ${batch.leaderEpoch} with checksum ${batch.crc}`;
 }

@@ -1,5 +1,5 @@
-// I1: at most one leader per term. I9: what a broker has applied is committed, and at equal index all images are equal, whatever way led to
-// them; with a snapshot on the way that is I11, too.
+// I1: at most one leader per term. I9: brokers apply only committed metadata, and images at the
+// same index are equal. That also covers I11 when an image comes from a snapshot.
 
 import { type MetadataImage, SortedMap } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
@@ -17,13 +17,13 @@ interface First {
 export class MetadataInvariants {
   readonly #leaders = new Map<number, NodeId>();
   readonly #firsts = new Map<number, First>();
-  /** What each part of each node showed last: most looks find nothing new. */
+  /** The last view of each controller and broker, to skip unchanged ones. */
   readonly #controllers = new Map<NodeId, MetadataView>();
   readonly #brokers = new Map<NodeId, MetadataView>();
-  /** Topics and brokers change one at a time; the text of the others is known. */
+  /** Cached per topic and broker, since successive images share most of them. */
   readonly #hashes = new WeakMap<object, number>();
 
-  /** @param committed the index of the newest entry that any controller has committed; infinite while that is not known. */
+  /** @param committed the highest index committed by any controller; Infinity if unknown. */
   look({ nodeId, controller, broker }: ServerView, committed: number): void {
     if (controller !== undefined) {
       if (controller.isActive) this.#leads(nodeId, controller.term);
@@ -81,7 +81,7 @@ export class MetadataInvariants {
   }
 }
 
-/** Equal values give equal texts, in whatever order their fields were set: a record that was decided has another one than its bytes give. */
+/** Canonical JSON. Keys are sorted because decided and decoded records order them differently. */
 function textOf(value: unknown): string {
   const inOrder = (_: string, held: unknown) => {
     if (held instanceof SortedMap) return [...held];
@@ -103,5 +103,5 @@ function differenceOf(one: MetadataImage, other: MetadataImage): string {
     const extra = others.find((text) => !some.includes(text));
     if (missing !== undefined || extra !== undefined) return `${name} has ${missing ?? "nothing"} and ${extra ?? "nothing"}`;
   }
-  return "in the order of something";
+  return "only in ordering";
 }

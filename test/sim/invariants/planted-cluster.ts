@@ -1,4 +1,4 @@
-// Clusters that are told instead of run, for the tests of the invariants: metadata out of records, and what servers would show of themselves.
+// Builds fake metadata images and server views for testing the invariant checks.
 
 import {
   type BrokerRecord,
@@ -18,13 +18,16 @@ const uuid = (last: number) => uuidToText(Uint8Array.from({ length: 16 }, (_, at
 export const topicId: TopicId = toTopicId(uuid(99));
 export const id: PartitionId = { topicId, partition: 0 };
 
-/** Three replicas in sync, led by the first, as far as nothing else is said. */
+/** Defaults to three in-sync replicas, led by broker 1. */
 export function partitionOf(state: Partial<PartitionState> = {}): PartitionImage {
   const sets = { replicas: [1, 2, 3], inSyncReplicas: [1, 2, 3], eligibleReplicas: [], targetReplicas: [] };
   return { ...sets, leader: 1, leaderEpoch: 5, partitionEpoch: 9, ...state };
 }
 
-/** Brokers 1 to 3 and a topic with one partition. @param broken put into the image past `replay`, which would refuse it. */
+/**
+ * Brokers 1 to 3 and a topic with one partition.
+ * @param broken partition state to set directly, bypassing the validation in `replay`.
+ */
 export function imageOf(broken: Partial<PartitionState> = {}, config: Readonly<Record<string, string>> = {}): MetadataImage {
   const brokers = [1, 2, 3].map(
     (brokerId): BrokerRecord => ({
@@ -52,7 +55,7 @@ export function imageOf(broken: Partial<PartitionState> = {}, config: Readonly<R
   return { ...image, topics: image.topics.set(topicId, { ...topic, partitions: topic.partitions.set(0, partitionOf(broken)) }) };
 }
 
-/** A replica whose log begins at 0 and is synced, as far as nothing else is said. */
+/** Defaults to a fully fsynced follower whose log starts at 0. */
 export function stateOf(logEnd: number, state: Partial<ReplicaState> = {}): ReplicaState {
   return { role: "follower", leaderEpoch: 5, logStart: 0, logEnd, durableEnd: logEnd, highWatermark: logEnd, ...state };
 }
@@ -61,7 +64,7 @@ export function changeOf(nodeId: NodeId, after: ReplicaState, before?: ReplicaSt
   return { nodeId, incarnation: uuid(nodeId), id, before, after };
 }
 
-/** @param replicas of the nodes that serve. */
+/** @param replicas the replica state on each running node. */
 export function around(image: MetadataImage, replicas: Readonly<Record<NodeId, ReplicaState>> = {}): Surroundings {
   const topic = image.topics.get(topicId);
   return {

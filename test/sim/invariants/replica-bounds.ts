@@ -1,6 +1,4 @@
-// Where replicas begin and end. P5: the true high watermark never falls, and rises only over what all of the in-sync set have. P6: nothing that was
-// acknowledged is missing from the leader. P8: no replica cuts below the high watermark that it knows. P9: whoever may lead has everything that is
-// committed. P15: the log start never falls.
+// Checks the invariants on replica offsets: P5, P6, P8, P9 and P15 in table.ts.
 
 import type { TopicImage } from "@varve/metadata";
 import { type NodeId, type PartitionId, partitionKey } from "@varve/model";
@@ -17,28 +15,27 @@ export class ReplicaBoundsInvariants {
     this.#losses = losses;
   }
 
-  /** Everything below it was committed once. */
   committedEnd(id: PartitionId): number {
     return this.#committedEnds.get(partitionKey(id)) ?? 0;
   }
 
-  /** P5, P6, P8, P9 and P15, of one replica. */
+  /** Checks one replica after it changed. */
   changed({ id, nodeId, before, after }: ReplicaChange, around: Surroundings): void {
     const { topic, partition } = around;
-    // A follower that begins anew takes whole batches, also one of which the first records are deleted.
+    // Leaders only: a reset follower copies whole batches, which may start below the log start.
     if (before?.role === "leader" && after.logStart < before.logStart) {
       broken("P15", `${whereIs(id, nodeId)}: the log start falls from ${before.logStart} to ${after.logStart}`);
     }
     if (topic === undefined || partition === undefined || !this.#losses.isPromised(topic, partition)) return;
     const hadRecords = before !== undefined && before.logEnd > before.logStart;
     if (hadRecords && after.logEnd < Math.min(before.highWatermark, before.logEnd)) {
-      broken("P8", `${whereIs(id, nodeId)}: cut to ${after.logEnd}, and it knows that ${before.highWatermark} was committed`);
+      broken("P8", `${whereIs(id, nodeId)}: truncated to ${after.logEnd}, and it knows that ${before.highWatermark} was committed`);
     }
     if (after.role === "leader") this.#leads(id, nodeId, after, around);
     if (before === undefined || after.logEnd < before.logEnd) this.#mayLead(id, nodeId, after.logEnd, around);
   }
 
-  /** P9, of everyone who may lead a partition from now on. */
+  /** Checks P9 for every ISR and ELR member after a metadata change. */
   committed(id: PartitionId, around: Surroundings): void {
     const { topic, partition } = around;
     if (topic === undefined || partition === undefined || !this.#losses.isPromised(topic, partition)) return;
@@ -48,7 +45,7 @@ export class ReplicaBoundsInvariants {
     }
   }
 
-  /** P6, of a record that a client was told to be committed. Who told it may be gone, or lead no more. */
+  /** Checks P6 for an acked record. The acking broker may no longer be the leader. */
   acknowledged(id: PartitionId, offset: number, around: Surroundings): void {
     const { topic, partition } = around;
     if (topic === undefined || partition === undefined || !this.#losses.isPromised(topic, partition)) return;
@@ -69,7 +66,7 @@ export class ReplicaBoundsInvariants {
     }
   }
 
-  /** Who is in sync and has not secured everything below `end`, in words. */
+  /** Describes an ISR member that has not stored everything below `end`, if any. */
   #lateMember(end: number, topic: TopicImage, { partition, replicaOn }: Surroundings): string | undefined {
     const isSynced = this.#losses.isSynced(topic);
     for (const member of partition?.inSyncReplicas ?? []) {

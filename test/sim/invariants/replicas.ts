@@ -1,10 +1,9 @@
-// What the invariants of partitions are told: every change of a replica, one by one, with what the cluster has committed at that moment.
+// The inputs of the partition invariants: replica state changes and their cluster context.
 
 import type { MetadataImage, PartitionImage, TopicImage } from "@varve/metadata";
 import type { NodeId, PartitionId } from "@varve/model";
 import type { PartitionView, ServerView } from "@varve/server";
 
-/** What changes of a replica. */
 export interface ReplicaState {
   readonly role: PartitionView["role"];
   readonly leaderEpoch: number;
@@ -18,17 +17,17 @@ export interface ReplicaChange {
   readonly nodeId: NodeId;
   readonly incarnation: string;
   readonly id: PartitionId;
-  /** Undefined when the process shows it for the first time. */
+  /** Undefined when the replica is first seen in this incarnation. */
   readonly before: ReplicaState | undefined;
   readonly after: ReplicaState;
 }
 
-/** The cluster as a change finds it. */
+/** The state of the partition across the cluster at the time of a change. */
 export interface Surroundings {
-  /** As committed; undefined when the topic is not there, or not any more. */
+  /** From the committed metadata; undefined if the topic does not exist. */
   readonly topic: TopicImage | undefined;
   readonly partition: PartitionImage | undefined;
-  /** The replica of the same partition on another node that serves. */
+  /** Undefined if the node is down or has no replica. */
   replicaOn(nodeId: NodeId): PartitionView | undefined;
 }
 

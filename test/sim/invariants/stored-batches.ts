@@ -1,11 +1,10 @@
-// The batches of one replica as its segment files hold them at this moment, read past the broker: neither it nor its disk notices. Format:
-// docs/formats/segment.md.
+// Reads a replica's segment files (docs/formats/segment.md) without affecting the simulation.
 
 import { batchHeaderBytes, readBatchHeader } from "@varve/record";
 import { DiskError } from "@varve/runtime";
 import type { SimDisk } from "@varve/sim";
 
-/** What makes a batch this one: the checksum covers everything but its offsets and epoch. */
+/** Identifies a batch. The CRC does not cover its base offset or leader epoch. */
 export interface StoredBatch {
   readonly baseOffset: number;
   readonly lastOffset: number;
@@ -14,7 +13,7 @@ export interface StoredBatch {
   readonly sizeBytes: number;
 }
 
-/** Reads on where it stopped. */
+/** A cursor over the batches in a partition directory. */
 export class StoredBatches {
   readonly #disk: SimDisk;
   readonly #folder: string;
@@ -23,7 +22,6 @@ export class StoredBatches {
   #segment = "";
   #position = 0;
 
-  /** @param folder of the partition. */
   constructor(disk: SimDisk, folder: string) {
     this.#disk = disk;
     this.#folder = folder;
@@ -31,13 +29,13 @@ export class StoredBatches {
 
   /** Moves to the batch that holds `offset`. Needed after compaction, which replaces files. */
   seek(offset: number): void {
-    const names = this.#look(() => this.#disk.directory(this.#folder).names()) ?? [];
+    const names = this.#ifExists(() => this.#disk.directory(this.#folder).names()) ?? [];
     this.#segment = names.findLast((name) => name.endsWith(".log") && Number.parseInt(name, 10) <= offset) ?? "";
     this.#position = 0;
     while (this.next(offset) !== undefined);
   }
 
-  /** The next batch, when it ends below `end`; undefined while there is none. */
+  /** Returns the next batch if there is one and it ends below `end`. */
   next(end: number): StoredBatch | undefined {
     for (;;) {
       const batch = this.#read();
@@ -50,7 +48,7 @@ export class StoredBatches {
     }
   }
 
-  /** Every byte of the batch that `next` gave last. */
+  /** The bytes of the batch that `next` last returned. */
   bytesOf({ sizeBytes }: StoredBatch): Uint8Array {
     const bytes = new Uint8Array(sizeBytes);
     this.#disk.file(`${this.#folder}/${this.#segment}`).read(bytes, this.#position - sizeBytes);
@@ -59,14 +57,14 @@ export class StoredBatches {
 
   #read(): StoredBatch | undefined {
     if (this.#segment === "") return undefined;
-    const file = this.#look(() => this.#disk.file(`${this.#folder}/${this.#segment}`));
+    const file = this.#ifExists(() => this.#disk.file(`${this.#folder}/${this.#segment}`));
     if (file === undefined || file.read(this.#header, this.#position) < batchHeaderBytes) return undefined;
     return readBatchHeader(this.#header);
   }
 
-  /** Old segments go from the front while they are read; then the oldest that is left is next. */
+  /** If retention has deleted the current segment, continues with the oldest remaining one. */
   #enterNextSegment(): boolean {
-    const names = this.#look(() => this.#disk.directory(this.#folder).names()) ?? [];
+    const names = this.#ifExists(() => this.#disk.directory(this.#folder).names()) ?? [];
     const next = names.find((name) => name.endsWith(".log") && name > this.#segment);
     if (next === undefined) return false;
     this.#segment = next;
@@ -74,9 +72,9 @@ export class StoredBatches {
     return true;
   }
 
-  #look<Found>(look: () => Found): Found | undefined {
+  #ifExists<Found>(read: () => Found): Found | undefined {
     try {
-      return look();
+      return read();
     } catch (error) {
       if (error instanceof DiskError && error.kind === "not-found") return undefined;
       throw error;

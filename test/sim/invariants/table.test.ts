@@ -1,4 +1,4 @@
-// Holds the table of invariants to the repository: what it names is there. And says what is open.
+// Checks the invariant table against the repository.
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -8,12 +8,12 @@ import { type Invariant, invariantTable } from "./table.ts";
 const root = join(import.meta.dirname, "../../..");
 const rows = Object.entries<Invariant>(invariantTable);
 
-test("every check and every planted bug that the table of invariants names is there", () => {
+test("every file and planted bug in the table exists", () => {
   const files = rows.flatMap(([, { checkedBy, provenBy }]) => [...checkedBy, ...provenBy.map((bug) => `test/sim/bugs/${bug}.patch`)]);
   expect(files.filter((file) => !existsSync(join(root, file)))).toEqual([]);
 });
 
-test("an invariant that nobody checks says what it waits for; those without a planted bug are printed", () => {
+test("an unchecked invariant names the feature that it waits for", () => {
   expect(rows.filter(([, { checkedBy, waitsFor }]) => (checkedBy.length === 0) !== (waitsFor !== undefined)).map(([id]) => id)).toEqual([]);
   const waiting = Map.groupBy(
     rows.filter(([, row]) => row.waitsFor !== undefined),

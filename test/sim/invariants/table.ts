@@ -1,13 +1,13 @@
-// The invariants of correctness.md, section 2, by their ids: what each says, where it is checked, and which planted bug has shown that the check
-// finds something. A row without a check or without a bug is open; table.test.ts prints those.
+// Every invariant by id, with the files that check it and the planted bugs that prove the check
+// works. table.test.ts prints the rows that lack a planted bug.
 
 export interface Invariant {
   readonly says: string;
-  /** Files of the repository that check it. */
+  /** Paths from the repository root. */
   readonly checkedBy: readonly string[];
-  /** Names of patches in test/sim/bugs, without their ending. */
+  /** Patch names in test/sim/bugs, without the extension. */
   readonly provenBy: readonly string[];
-  /** Why nobody checks it, where nobody can. */
+  /** The missing feature, if the invariant cannot be checked yet. */
   readonly waitsFor?: string;
 }
 
@@ -15,7 +15,7 @@ const metadata = "test/sim/invariants/metadata.ts";
 const leadership = "test/sim/invariants/leadership.ts";
 const bounds = "test/sim/invariants/replica-bounds.ts";
 const logs = "test/sim/invariants/log-matching.ts";
-const whole = "test/sim/wholeness.ts";
+const health = "test/sim/health.ts";
 const raft = "packages/raft/test/quorum.ts";
 const histories = "test/workload/checker/check.ts";
 const logHistories = "packages/log/test/history/driver.ts";
@@ -31,19 +31,19 @@ export const invariantTable = {
     checkedBy: [raft],
     provenBy: ["51-vote-forgotten-on-stepping-down", "65-two-votes-in-one-term"],
   },
-  I3: { says: "A node's term never falls.", checkedBy: [raft], provenBy: [] },
+  I3: { says: "A node's term never decreases.", checkedBy: [raft], provenBy: [] },
   I4: {
     says: "Two logs with the same index and term are identical up to there.",
     checkedBy: [raft],
     provenBy: ["60-previous-term-not-checked"],
   },
   I5: {
-    says: "A leader only appends to its own log; nobody truncates at or below the commit index.",
+    says: "A leader only appends to its own log; no node truncates at or below the commit index.",
     checkedBy: [raft],
     provenBy: ["61-delayed-append-truncates-log"],
   },
   I6: {
-    says: "The commit index never falls; only entries of the current term are committed by counting.",
+    says: "The commit index never decreases; only entries of the current term are committed by counting.",
     checkedBy: [raft],
     provenBy: ["50-old-term-committed-by-counting", "58-heartbeat-commits-beyond-match"],
   },
@@ -57,7 +57,7 @@ export const invariantTable = {
     checkedBy: [raft],
     provenBy: ["52-leader-counts-unsynced-entries", "64-truncated-entry-counts-as-durable"],
   },
-  I9: { says: "What is applied is committed, and equal wherever the index is.", checkedBy: [metadata], provenBy: [] },
+  I9: { says: "Only committed metadata is applied, and images at the same index are equal.", checkedBy: [metadata], provenBy: [] },
   I10: {
     says: "The quorums of successive configurations intersect.",
     checkedBy: [raft],
@@ -73,21 +73,21 @@ export const invariantTable = {
     checkedBy: [raft],
     provenBy: ["54-read-before-first-commit"],
   },
-  P1: { says: "The leader is in the in-sync set.", checkedBy: [leadership], provenBy: [] },
-  P2: { says: "At most one leader for each partition and epoch; epochs never fall.", checkedBy: [leadership], provenBy: [] },
+  P1: { says: "The leader is in the ISR.", checkedBy: [leadership], provenBy: [] },
+  P2: { says: "At most one leader for each partition and epoch; epochs never decrease.", checkedBy: [leadership], provenBy: [] },
   P3: {
-    says: "What lies below the high watermark is identical on all replicas of the true in-sync set.",
+    says: "Records below the high watermark are identical on all replicas of the true ISR.",
     checkedBy: [logs],
     provenBy: [],
   },
   P4: { says: "Two replicas are identical up to the lesser of their high watermarks.", checkedBy: [logs], provenBy: [] },
   P5: {
-    says: "The true high watermark never falls, and all of the in-sync set have what is below it.",
+    says: "The true high watermark never decreases, and all of the ISR has what is below it.",
     checkedBy: [bounds, histories],
     provenBy: ["31-high-watermark-at-log-end"],
   },
   P6: { says: "No acknowledged record is missing from the leader.", checkedBy: [bounds, histories], provenBy: ["30-early-ack"] },
-  P7: { says: "What was consumed at an offset stays there.", checkedBy: [histories], provenBy: ["31-high-watermark-at-log-end"] },
+  P7: { says: "A consumed record keeps its offset.", checkedBy: [histories], provenBy: ["31-high-watermark-at-log-end"] },
   P8: { says: "No replica truncates below the high watermark that it knows.", checkedBy: [bounds], provenBy: [] },
   P9: {
     says: "After an unclean restart a replica of a topic that is not synced neither leads nor is in sync before it has caught up.",
@@ -101,14 +101,14 @@ export const invariantTable = {
   },
   P11: { says: "The last stable offset is at most the high watermark.", checkedBy: [], provenBy: [], waitsFor: transactions },
   P12: {
-    says: "A producer's accepted sequences are contiguous; a repeated batch is answered with its offset.",
+    says: "A producer's accepted sequences are contiguous; a duplicate batch is acked with its original offset.",
     checkedBy: [histories, logHistories],
     provenBy: ["33-lost-producer-state", "36-deduplication-window-too-small"],
   },
   P13: { says: "No append of an older producer epoch.", checkedBy: [], provenBy: [], waitsFor: transactions },
-  P14: { says: "A transaction is whole or not there.", checkedBy: [], provenBy: [], waitsFor: transactions },
+  P14: { says: "Transactions are atomic.", checkedBy: [], provenBy: [], waitsFor: transactions },
   P15: {
-    says: "The log start never falls; retention takes nothing at or above the high watermark.",
+    says: "The log start never decreases; retention takes nothing at or above the high watermark.",
     checkedBy: [bounds, histories],
     provenBy: ["35-retention-deletes-active-segment"],
   },
@@ -125,28 +125,28 @@ export const invariantTable = {
   C2: { says: "A deleted key never comes back.", checkedBy: [compaction], provenBy: ["114-tombstone-expires-before-replicas-clean"] },
   C3: { says: "Compaction does not change the records that it keeps.", checkedBy: [compaction], provenBy: [] },
   S1: {
-    says: "What was acknowledged can be read after any crash.",
+    says: "Acked records can be read after any crash.",
     checkedBy: [histories],
     provenBy: ["06-durable-end-at-completion", "12-serving-before-checkpoint"],
   },
-  S2: { says: "Nothing with a wrong checksum is served.", checkedBy: ["test/sim/clients/reading.ts"], provenBy: ["32-wrong-crc-range"] },
+  S2: { says: "Nothing with a wrong checksum is served.", checkedBy: ["test/sim/clients/reads.ts"], provenBy: ["32-wrong-crc-range"] },
   S3: {
-    says: "Recovery may die half-way, and is the same then.",
+    says: "A crash during recovery does not change its result.",
     checkedBy: [logHistories],
     provenBy: ["11-recovered-tail-not-rewritten", "13-recovery-trusts-unsynced-commit"],
   },
-  S4: { says: "Indexes and producer snapshots can be made anew, and are the same then.", checkedBy: [logHistories], provenBy: [] },
-  L1: { says: "Every partition has a leader soon after the faults.", checkedBy: [whole], provenBy: [] },
-  L2: { says: "Every partition takes writes then.", checkedBy: ["test/sim/healed.ts"], provenBy: [] },
-  L3: { says: "Everything acknowledged reaches every replica.", checkedBy: [whole], provenBy: [] },
+  S4: { says: "Rebuilt indexes and producer snapshots equal the originals.", checkedBy: [logHistories], provenBy: [] },
+  L1: { says: "Every partition has a leader soon after the faults.", checkedBy: [health], provenBy: [] },
+  L2: { says: "Every partition accepts writes after the faults.", checkedBy: ["test/sim/sends-after-recovery.ts"], provenBy: [] },
+  L3: { says: "Everything acknowledged reaches every replica.", checkedBy: [health], provenBy: [] },
   L4: { says: "Groups converge.", checkedBy: [groupWorkload], provenBy: [] },
   L5: { says: "No transaction is stuck.", checkedBy: [], provenBy: [], waitsFor: transactions },
-  L6: { says: "With nobody there, nothing is held.", checkedBy: ["test/sim/play.ts"], provenBy: [] },
+  L6: { says: "Servers hold no resources for disconnected clients.", checkedBy: ["test/sim/phases.ts"], provenBy: [] },
 } as const satisfies Readonly<Record<string, Invariant>>;
 
 export type InvariantId = keyof typeof invariantTable;
 
-/** @throws always: the run ends with it. */
+/** Fails the run with a violation. */
 export function broken(id: InvariantId, what: string): never {
   throw new Error(describeViolation(id, what));
 }

@@ -1,4 +1,4 @@
-// A network that changes under streams which are open: what was agreed when they began still holds.
+// Open streams keep their negotiated window when the network's settings change.
 
 import { healthyNetwork, noFaults } from "@varve/sim";
 import { expect, test } from "vitest";

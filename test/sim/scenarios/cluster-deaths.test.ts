@@ -1,4 +1,4 @@
-// What a record that three brokers have acknowledged has to live through, told fault by fault.
+// Acked records survive crashes and network partitions in a three-broker cluster.
 
 import { expect, test } from "vitest";
 import type { SupervisedServer } from "../server.ts";
@@ -23,7 +23,7 @@ async function sendAll({ world, varve, sight }: SmallCluster): Promise<Supervise
   return sight.someLeader(world.random.stream("leader")) as SupervisedServer;
 }
 
-test("when the leader's process has died, another broker leads within a second, with everything that was acknowledged", async () => {
+test("after a leader crash, another broker leads within a second with every acked record", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     await inSmallCluster(seed, 3, async (small) => {
       const { world, varve } = small;
@@ -35,7 +35,7 @@ test("when the leader's process has died, another broker leads within a second, 
   }
 });
 
-test("a broker that lost its memory of acknowledged records does not lead, also when the topic has changed to fsync since", async () => {
+test("a broker that lost acked records does not lead, even after the topic changes to fsync", async () => {
   const inMemory = { ...topic, config: { ...topic.config, durability: "replicated" } } as const;
   for (let seed = 1; seed <= 4; seed++) {
     await inSmallCluster(seed, 7, async (small) => {
@@ -58,7 +58,7 @@ test("a broker that lost its memory of acknowledged records does not lead, also 
   }
 });
 
-test("when all lose their power at once, everything that was acknowledged is there again", async () => {
+test("acked records survive a power cut on all nodes", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     await inSmallCluster(seed, 3, async (small) => {
       await sendAll(small);
@@ -70,7 +70,7 @@ test("when all lose their power at once, everything that was acknowledged is the
   }
 });
 
-test("a leader that is cut off from the others acknowledges nothing; they go on, and what it took alone is gone when it comes back", async () => {
+test("an isolated leader acks nothing and truncates its uncommitted records when it returns", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     await inSmallCluster(seed, 3, async (small) => {
       const { world, servers, varve } = small;
@@ -85,7 +85,7 @@ test("a leader that is cut off from the others acknowledges nothing; they go on,
   }
 });
 
-test("one of three alone takes no writes, and takes them again once another one is back", async () => {
+test("one broker of three accepts no writes until a second one returns", async () => {
   await inSmallCluster(1, 3, async (small) => {
     const { world, servers, varve } = small;
     await sendAll(small);

@@ -1,9 +1,9 @@
-// A machine that held a controller is lost, and another one takes its place: as an operator does it, while clients go on.
+// An operator replaces a lost controller while clients keep running.
 
 import { expect, test } from "vitest";
 import { inSmallCluster } from "./small-world.ts";
 
-test("a lost controller makes room for a new one, and brokers whose settings never heard of it follow where it leads", async () => {
+test("brokers follow a replacement controller that is not in their settings", async () => {
   const story: Parameters<typeof inSmallCluster>[2] = async ({ world, servers, joiners, varve, complaints }) => {
     const { admin } = varve;
     await world.run(admin.createTopic({ name: "t", partitions: 3, replicationFactor: 2 }), 60_000);

@@ -1,11 +1,11 @@
-// Damage to what was stored long ago: it is told of, stepped over, and stands in nobody's way.
+// Corruption in old segments is reported and can be skipped.
 
 import type { DamagedRecordsError } from "@varve/client";
 import { expect, test } from "vitest";
 import { inSmallWorld } from "./small-world.ts";
 
 // Seed 61242: a look-up by time that met damage was refused, and clients asked again for ever.
-test("a consumer that begins at a time is told of damage on the way there, and reads on behind it", async () => {
+test("a consumer starting from a timestamp is notified of corruption and continues past it", async () => {
   await inSmallWorld(1, async ({ world, broker, server, varve }) => {
     const { topicId } = await world.run(varve.admin.createTopic({ name: "t" }));
     for (let number = 0; number < 40; number++) {

@@ -1,4 +1,4 @@
-// What a record that was acknowledged has to live through, told death by death.
+// Acked records survive crashes of a single broker.
 
 import type { Death } from "@varve/sim";
 import { expect, test } from "vitest";
@@ -21,7 +21,7 @@ const deaths: readonly (readonly [string, readonly Death[]])[] = [
   ["the death of the process and then a power cut, with nothing in between", ["process", "power"]],
 ];
 
-test.each(deaths)("acknowledged records are there, once and in order, after %s", async (_, ends) => {
+test.each(deaths)("acked records are stored once and in order after %s", async (_, ends) => {
   for (let seed = 1; seed <= 5; seed++) {
     await inSmallWorld(seed, async (small) => {
       const { world, server, varve, complaints } = small;
@@ -35,7 +35,7 @@ test.each(deaths)("acknowledged records are there, once and in order, after %s",
   }
 });
 
-test("acknowledged records are there after deaths at each of the first effects of a recovery", async () => {
+test("acked records survive a crash at each early disk operation of recovery", async () => {
   for (let effectsAhead = 1; effectsAhead <= 40; effectsAhead += 3) {
     await inSmallWorld(effectsAhead, async (small) => {
       const { world, server, varve } = small;
@@ -52,7 +52,7 @@ test("acknowledged records are there after deaths at each of the first effects o
   }
 });
 
-test("a record that was under way when the power went is stored once, wherever the power went", async () => {
+test("an in-flight record is stored once, whenever the power fails", async () => {
   for (let seed = 1; seed <= 20; seed++) {
     await inSmallWorld(seed, async (small) => {
       const { world, server, varve } = small;

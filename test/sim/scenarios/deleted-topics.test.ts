@@ -1,4 +1,4 @@
-// That nothing is left of a deleted topic, wherever its logs have been.
+// Deleting a topic also removes its logs from former replicas.
 
 import { expect, test } from "vitest";
 import { inSmallCluster } from "./small-world.ts";

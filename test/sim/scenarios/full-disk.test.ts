@@ -1,4 +1,4 @@
-// A disk that another program fills to the last byte: controllers end, their next start waits, and all come back when there is room.
+// Another program fills the disk: controllers exit, and their restart waits for free space.
 
 import { startServer } from "@varve/server";
 import { expect, test } from "vitest";
@@ -6,7 +6,7 @@ import { inSmallCluster, inSmallWorld, settings } from "./small-world.ts";
 
 const waits = "the disk is full; waiting for free space before starting";
 
-test("controllers that a full disk has ended wait for room, and come back with everything that was acknowledged", async () => {
+test("controllers stopped by a full disk wait for space and recover every acked record", async () => {
   await inSmallCluster(1, 3, async ({ world, servers, varve, complaints, rest }) => {
     await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3 }), 60_000);
     for (const value of ["a", "b", "c"]) await world.run(varve.send("t", { value }), 60_000);
@@ -27,7 +27,7 @@ test("controllers that a full disk has ended wait for room, and come back with e
   });
 });
 
-test("a start waits with a byte less than 1 MiB free, and with 1 MiB goes on, so that a topic can be deleted", async () => {
+test("startup waits until 1 MiB is free, and then a topic can be deleted", async () => {
   await inSmallWorld(1, async ({ world, broker, server, varve, complaints }) => {
     await world.run(varve.admin.createTopic({ name: "t" }));
     server.kill("process");
@@ -41,7 +41,7 @@ test("a start waits with a byte less than 1 MiB free, and with 1 MiB goes on, so
   });
 });
 
-test("a start that waits for room ends at once when it is told to, and has written nothing", async () => {
+test("a startup that is waiting for space aborts promptly without writing", async () => {
   await inSmallWorld(1, async ({ world }) => {
     const { ports, disk } = world.node("full", { capacityBytes: 0 });
     const stop = new AbortController();

@@ -1,4 +1,4 @@
-// What clients see of a server that is stopped in order: as little as can be.
+// A controlled shutdown barely affects clients.
 
 import { healthyNetwork, noFaults, type World, type WorldFaults } from "@varve/sim";
 import { expect, test } from "vitest";
@@ -31,7 +31,7 @@ function settle(world: World): Promise<void> {
   return world.runFor(500);
 }
 
-test("writes go on without a pause while a server stops in order, the active controller too", async () => {
+test("writes continue during a controlled shutdown, even of the active controller", async () => {
   for (let seed = 1; seed <= 30; seed++) {
     const story = async (small: SmallCluster) => {
       const { world, servers, varve } = small;

@@ -1,4 +1,4 @@
-// A disk that refuses for a while what it takes later: the server goes on, and leaves nothing behind.
+// A server survives transient disk errors and leaves no stray files.
 
 import { expect, test } from "vitest";
 import type { SupervisedServer } from "../server.ts";
@@ -30,7 +30,7 @@ test("a record larger than a journal file is acknowledged late, and the server s
 });
 
 // Seed 30026: the folder of a partition that was being added stayed when the topic was deleted before the next try.
-test("a topic that is deleted while a partition of it cannot be made leaves no folder", async () => {
+test("deleting a topic whose partition cannot be created leaves no directory", async () => {
   await inSmallWorld(1, async ({ world, broker, varve }) => {
     await world.run(varve.admin.createTopic({ name: "t" }));
     const before = broker.disk.root.names().length;
@@ -52,7 +52,7 @@ const config = { "min.insync.replicas": 2, "segment.bytes": 16_384, "max.message
 /** A dozen of them fill more than one segment. */
 const value = "x".repeat(2_000);
 
-test("a leader that can open no file gives way to those who can, for what it holds and for new topics, and leads again later", async () => {
+test("a broker that cannot open files hands over old and new partitions, and leads again later", async () => {
   await inSmallCluster(1, 3, async ({ world, varve, sight, complaints }) => {
     await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3, config }), 60_000);
     await world.run(varve.send("t", { value }), 60_000);
@@ -73,7 +73,7 @@ test("a leader that can open no file gives way to those who can, for what it hol
   });
 });
 
-test("while no broker can open a file, every partition is led, and leaderships go round less and less often", async () => {
+test("while no broker can open files, partitions keep a leader and handovers back off", async () => {
   await inSmallCluster(1, 3, async ({ world, servers, varve, sight, complaints }) => {
     await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3, config }), 60_000);
     const openFilesMax = servers.map(({ node }) => node.disk.openFilesMax);

@@ -1,4 +1,4 @@
-// One of three nodes loses something of what it has on its disk. Nobody does anything about it, and soon all of it is there again.
+// One of three nodes loses data and repairs it without an operator.
 
 import { partitionKey, type TopicId } from "@varve/model";
 import { expect, test } from "vitest";
@@ -63,13 +63,13 @@ async function restart({ world }: SmallCluster, server: SupervisedServer): Promi
 }
 
 for (const who of ["follower", "leader"] as const) {
-  test(`bits that have flipped in a segment of a ${who}`, () =>
+  test(`flipped bits in a ${who}'s segment`, () =>
     repaired(1, (told) => {
       const [first, second] = segmentsOf(told[who], told.folder);
       for (const path of [first!, second!]) told[who].node.disk.flipBit(path, 5_000);
     }));
 
-  test(`a segment of a ${who} that is gone`, () =>
+  test(`a missing segment on a ${who}`, () =>
     repaired(2, async (told) => {
       const server = told[who];
       const [, second] = segmentsOf(server, told.folder);
@@ -79,7 +79,7 @@ for (const who of ["follower", "leader"] as const) {
       await restart(told, server);
     }));
 
-  test(`a bad sector at the end of a ${who}'s log that nobody writes to`, () =>
+  test(`a bad sector at the end of a ${who}'s idle log`, () =>
     repaired(8, async (told) => {
       const { world, servers, sight, folder } = told;
       // So that nobody has the newest batches in memory.
@@ -96,7 +96,7 @@ for (const who of ["follower", "leader"] as const) {
     }));
 }
 
-test("the newest segment of a follower, cut short", () =>
+test("a truncated active segment on a follower", () =>
   repaired(3, async (told) => {
     const { follower, folder } = told;
     const path = segmentsOf(follower, folder).at(-1)!;
@@ -107,7 +107,7 @@ test("the newest segment of a follower, cut short", () =>
     await restart(told, follower);
   }));
 
-test("all that a follower has of a partition", () =>
+test("a missing partition directory on a follower", () =>
   repaired(4, async (told) => {
     const { follower, folder } = told;
     follower.kill("power");
@@ -130,7 +130,7 @@ test("the whole disk of a node that is a controller, too", () =>
     await restart(told, told.leader);
   }));
 
-test("the metadata of a controller, and what it knew of its promises", () =>
+test("a controller's metadata log and Raft state", () =>
   repaired(7, async (told) => {
     const server = told.sight.activeController as SupervisedServer;
     server.kill("process");

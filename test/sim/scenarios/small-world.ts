@@ -1,4 +1,4 @@
-// Servers and a client in a world of their own, for stories that are told step by step.
+// Fixtures for scripted scenarios: supervised servers and one client, with invariant checks on.
 
 import { type ClientPorts, connect, type Varve } from "@varve/client";
 import { defaults, type ServerConfig, serverConfigTable } from "@varve/model";
@@ -14,7 +14,7 @@ import { Sight } from "../sight.ts";
 import { turn } from "../turn.ts";
 import { missingFrom } from "../wholeness.ts";
 
-/** A ring of the usual size is hundreds of megabytes of zeros in memory. */
+/** A journal of the default size would take hundreds of megabytes of memory. */
 const smallJournal: Partial<ServerConfig> = { "journal.files": 2, "journal.file.bytes": 262_144 };
 export const settings: ServerConfig = { ...defaults(serverConfigTable), "data.dir": "", "http.listener": "", ...smallJournal };
 const clusterId = "dmFydmUtc21hbGwtd29ybA";
@@ -23,15 +23,15 @@ export interface SmallCluster {
   readonly world: World;
   /** Named n1, n2, …; each is a broker and a controller. */
   readonly servers: readonly SupervisedServer[];
-  /** Further ones, which nobody has started: controllers that are to be added. */
+  /** Extra controllers, not yet started or added to the quorum. */
   readonly joiners: readonly SupervisedServer[];
   readonly sight: Sight;
   readonly varve: Varve;
-  /** The client's own: for its clock. */
+  /** The client's ports. */
   readonly ports: ClientPorts;
-  /** What went wrong with the servers. */
+  /** Unexpected server failures. */
   readonly complaints: readonly string[];
-  /** Resolves when the cluster is whole: all up, all in sync. */
+  /** Resolves when all servers are up and all replicas are in sync. */
   rest(): Promise<void>;
 }
 
@@ -40,38 +40,38 @@ export interface SmallWorld extends Omit<SmallCluster, "servers"> {
   readonly server: SupervisedServer;
 }
 
-/** Runs `story` with a server that is up and a client that has reached it. */
+/** Runs `scenario` with one running server and a connected client. */
 export async function inSmallWorld(
   seed: number,
-  story: (small: SmallWorld) => Promise<void>,
+  scenario: (small: SmallWorld) => Promise<void>,
   faults: WorldFaults = noFaults,
 ): Promise<void> {
   const plan: ServerPlan = { name: "broker", config: { ...settings, listener: ["broker:7070"] } };
   await inPlannedCluster(seed, [plan], faults, async ({ servers, ...small }) => {
     const server = servers[0] as SupervisedServer;
-    await story({ ...small, server, broker: server.node });
+    await scenario({ ...small, server, broker: server.node });
   });
 }
 
-/** Runs `story` with so many servers that are one cluster, whole, and a client that has reached it. */
+/** Runs `scenario` with a healthy cluster and a connected client. */
 export async function inSmallCluster(
   seed: number,
   serverCount: number,
-  story: (small: SmallCluster) => Promise<void>,
+  scenario: (small: SmallCluster) => Promise<void>,
   faults: WorldFaults = noFaults,
   joinerCount = 0,
 ): Promise<void> {
   const shape = Array.from({ length: serverCount + joinerCount }, () => bothRoles);
   const plans = planServers(shape, clusterId, () => settings, joinerCount);
-  await inPlannedCluster(seed, plans, faults, story, joinerCount);
+  await inPlannedCluster(seed, plans, faults, scenario, joinerCount);
 }
 
-/** Runs `story` with servers of any roles and settings. */
+/** Runs `scenario` with servers of any roles and settings. */
 export async function inPlannedCluster(
   seed: number,
   plans: readonly ServerPlan[],
   faults: WorldFaults,
-  story: (small: SmallCluster) => Promise<void>,
+  scenario: (small: SmallCluster) => Promise<void>,
   joinerCount = 0,
 ): Promise<void> {
   const complaints: string[] = [];
@@ -115,5 +115,5 @@ export async function inPlannedCluster(
   await rest();
   const { ports } = world.node("client");
   const varve = await world.run(connect(bootstrapOf(plans), { ports }));
-  await story({ world, servers, joiners, sight, varve, ports, complaints, rest });
+  await scenario({ world, servers, joiners, sight, varve, ports, complaints, rest });
 }

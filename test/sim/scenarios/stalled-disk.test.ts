@@ -1,10 +1,10 @@
-// A disk that stands still without failing, which no process notices by itself.
+// A disk stalls without returning errors.
 
 import { expect, test } from "vitest";
 import type { SupervisedServer } from "../server.ts";
 import { inSmallCluster } from "./small-world.ts";
 
-test("when the leader's disk stands still, others lead on, and writes wait no longer than until it is out of sync", async () => {
+test("when the leader's disk stalls, another replica takes over and writes resume", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     await inSmallCluster(seed, 3, async ({ world, varve, sight, complaints }) => {
       const topic = { name: "t", replicationFactor: 3, config: { "min.insync.replicas": 2 } } as const;

@@ -1,4 +1,4 @@
-// A disk that stands still in the folder of one partition, while the journal and all other folders are as quick as ever.
+// I/O stalls in one partition directory while the rest of the disk stays fast.
 
 import { type PartitionId, partitionKey } from "@varve/model";
 import { expect, test } from "vitest";
@@ -16,7 +16,7 @@ function stallFolder({ node }: SupervisedServer, id: PartitionId): void {
   node.disk.stallDirectory(partitionKey(id), foreverMs);
 }
 
-test("while one broker cannot remove an old log, the partitions of a new topic are made and led there at once", async () => {
+test("a stalled log deletion does not delay a new topic on the same broker", async () => {
   await inSmallCluster(1, 3, async ({ world, servers, varve, complaints }) => {
     const { topicId } = await world.run(varve.admin.createTopic({ name: "old", replicationFactor: 3, config }), 60_000);
     await world.run(varve.send("old", { value: "x" }), 60_000);
@@ -30,7 +30,7 @@ test("while one broker cannot remove an old log, the partitions of a new topic a
   });
 });
 
-test("a leader that stands still in the folder of one partition gives way to those who can write", async () => {
+test("a leader with a stalled partition directory hands over leadership", async () => {
   await inSmallCluster(1, 3, async ({ world, varve, sight, complaints }) => {
     const { topicId } = await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3, config: smallSegments }), 60_000);
     await world.run(varve.send("t", { value }), 60_000);

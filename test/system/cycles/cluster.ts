@@ -1,4 +1,4 @@
-// A cluster whose nodes are processes on machines of their own: see network.ts.
+// A cluster of real processes, each in its own network namespace.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -17,7 +17,7 @@ export class NamespacedCluster {
   readonly brokers: readonly NodeId[] = [1, 2, 3];
   readonly controllers: readonly NodeId[];
   readonly supervisor: Supervisor;
-  /** What nodes wrote that is no warning. */
+  /** The nodes' error-level log lines. */
   readonly errors: string[] = [];
   readonly #network: Network;
   readonly #folder = mkdtempSync(join(tmpdir(), "varve-cycles-"));
@@ -48,12 +48,12 @@ export class NamespacedCluster {
     await this.supervisor.whenServing(unhurried, nodes);
   }
 
-  /** No message of `nodeId` reaches any other node; clients hear it. */
+  /** Drops packets from `nodeId` to the other nodes. Client traffic is unaffected. */
   mute(nodeId: NodeId): void {
     for (const other of this.nodes) if (other !== nodeId) this.#network.drop(nodeId, other);
   }
 
-  /** `nodeId` hears no other node; it hears clients. */
+  /** Drops packets from the other nodes to `nodeId`. Client traffic is unaffected. */
   deafen(nodeId: NodeId): void {
     for (const other of this.nodes) if (other !== nodeId) this.#network.drop(other, nodeId);
   }

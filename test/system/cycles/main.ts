@@ -1,5 +1,6 @@
-// Real processes on a network of their own, faults one after the other, four clients that never stop, and the checker over what they have seen:
-// `node test/system/cycles/main.ts --cycles 100`. Root's rights, `ip`, `iptables` and `unshare` are needed. It ends with 1 when anything is wrong.
+// Runs fault cycles against real processes under load and checks the history; exits with 1 on a
+// violation. Needs root, `ip`, `iptables` and `unshare`.
+// Usage: node test/system/cycles/main.ts --cycles 100
 
 import process from "node:process";
 import type { NodeId } from "@varve/model";
@@ -9,12 +10,12 @@ import { NamespacedCluster } from "./cluster.ts";
 import { inOwnNetwork } from "./network.ts";
 import { TopicChanges } from "./topic-changes.ts";
 
-/** Cycles that one history holds: the checker has all of its records in memory. */
+/** Bounded because the checker holds a whole history in memory. */
 const cyclesPerHistory = 10;
 const cycleMsMin = 10_000;
-/** A fault lasts between these: shorter and longer than the session time-out. */
+/** Covers faults both shorter and longer than the session timeout. */
 const [faultMsMin, faultMsMax] = [2_000, 9_000];
-/** No statements about speed: they end a run that hangs. */
+/** These timeouts only catch hangs. */
 const progressMsMax = 60_000;
 const healedMsMax = 120_000;
 const operationsPerSecondMin = 100;
@@ -22,7 +23,6 @@ const operationsPerSecondMin = 100;
 type Target = "leader" | "follower" | "controller" | "controllers" | "all";
 type Kind = "killed" | "paused" | "cut off" | "deaf" | "mute";
 
-/** What befalls whom, in order. */
 const plan: readonly { readonly target: Target; readonly kind: Kind }[] = [
   ...(["killed", "paused", "cut off", "deaf", "mute"] as const).flatMap((kind) =>
     (["leader", "follower", "controller", "controllers"] as const).map((target) => ({ target, kind })),
@@ -48,7 +48,7 @@ async function targetsOf(target: Target, cluster: NamespacedCluster, load: Load,
     case "controller":
       return [await load.controller()];
     case "controllers": {
-      // The active one, and another: no majority is left.
+      // Two of three controllers, so the quorum is lost.
       const active = await load.controller();
       return [active, cluster.controllers.find((nodeId) => nodeId !== active)!];
     }
@@ -57,7 +57,7 @@ async function targetsOf(target: Target, cluster: NamespacedCluster, load: Load,
   }
 }
 
-async function begin(kind: Kind, cluster: NamespacedCluster, nodes: readonly NodeId[]): Promise<void> {
+async function inject(kind: Kind, cluster: NamespacedCluster, nodes: readonly NodeId[]): Promise<void> {
   if (kind === "killed") await Promise.all(nodes.map((nodeId) => cluster.supervisor.kill(nodeId)));
   for (const nodeId of nodes) {
     if (kind === "paused") cluster.supervisor.pause(nodeId);
@@ -66,41 +66,47 @@ async function begin(kind: Kind, cluster: NamespacedCluster, nodes: readonly Nod
   }
 }
 
-async function end(kind: Kind, cluster: NamespacedCluster, nodes: readonly NodeId[]): Promise<void> {
+async function heal(kind: Kind, cluster: NamespacedCluster, nodes: readonly NodeId[]): Promise<void> {
   if (kind === "killed") return cluster.start(nodes);
   if (kind === "paused") for (const nodeId of nodes) cluster.supervisor.resume(nodeId);
   else cluster.healNetwork();
 }
 
-/** @returns what is wrong. */
+/**
+ * Injects and heals one fault.
+ * @returns the violations.
+ */
 async function cycle(number: number, cluster: NamespacedCluster, load: Load): Promise<readonly string[]> {
   const { target, kind } = plan[number % plan.length]!;
   const nodes = await targetsOf(target, cluster, load, number % 3);
   const beganMs = performance.now();
   const operationsBefore = load.operations;
   for (const nodeId of nodes) load.fault(faultNames[kind], nodeId);
-  await begin(kind, cluster, nodes);
+  await inject(kind, cluster, nodes);
   await sleep(faultMsMin + Math.random() * (faultMsMax - faultMsMin));
   const meanwhile = load.operations - operationsBefore;
   const endedMs = performance.now();
-  await end(kind, cluster, nodes);
+  await heal(kind, cluster, nodes);
   const gapMs = await load.progress(progressMsMax);
   await load.healed(healedMsMax);
   const healedMs = performance.now();
   const brokenMs = healedMs - beganMs;
-  // Where nobody can answer while the fault lasts, what is judged is what came after it: half of a cycle at least is whole.
+  // Keep at least half of each cycle healthy, since some faults stop all progress.
   await sleep(Math.max(cycleMsMin - brokenMs, brokenMs));
   const tookMs = performance.now() - beganMs;
   const rate = ((load.operations - operationsBefore) / tookMs) * 1_000;
   say(
     `${String(number + 1).padStart(3)} ${target} (${nodes.join(", ")}) ${kind} for ${seconds(endedMs - beganMs)}: ${meanwhile} operations meanwhile, ` +
-      `written to ${seconds(gapMs)} and whole ${seconds(healedMs - endedMs)} after it, ${Math.round(rate)} operations/s over ${seconds(tookMs)}`,
+      `written to ${seconds(gapMs)} and healthy ${seconds(healedMs - endedMs)} after it, ${Math.round(rate)} operations/s over ${seconds(tookMs)}`,
   );
   return rate < operationsPerSecondMin ? [`cycle ${number + 1}: ${Math.round(rate)} operations a second are too few to show anything`] : [];
 }
 
-/** @returns what is wrong. */
-async function play(first: number, count: number, areRolesApart: boolean): Promise<readonly string[]> {
+/**
+ * Runs `count` cycles on a new cluster.
+ * @returns the violations.
+ */
+async function runCycles(first: number, count: number, areRolesApart: boolean): Promise<readonly string[]> {
   const cluster = new NamespacedCluster(areRolesApart);
   try {
     await cluster.start();
@@ -110,7 +116,7 @@ async function play(first: number, count: number, areRolesApart: boolean): Promi
     for (let number = first; number < first + count; number += 1) wrong.push(...(await cycle(number, cluster, load)));
     wrong.push(...(await changes.end()), ...(await load.end()), ...cluster.errors);
     acked += load.acked;
-    say(`    ${load.acked} records acknowledged, ${changes.answered} changes of topics answered, ${wrong.length} things wrong`);
+    say(`    ${load.acked} records acknowledged, ${changes.answered} topic changes completed, ${wrong.length} violations`);
     return wrong;
   } finally {
     await cluster.stop();
@@ -125,14 +131,14 @@ async function main(): Promise<number> {
   const [cycles, first] = [countOf("cycles", values.cycles), countOf("first", values.first)];
   const wrong: string[] = [];
   for (let done = 0; done < cycles; done += cyclesPerHistory) {
-    // Every other history with controllers and brokers apart.
+    // Alternate between combined and separate roles.
     const areRolesApart = (done / cyclesPerHistory) % 2 === 1;
-    say(areRolesApart ? "--- three brokers, three controllers" : "--- three nodes that are both");
-    const found = await play(first + done, Math.min(cyclesPerHistory, cycles - done), areRolesApart);
+    say(areRolesApart ? "--- three brokers, three controllers" : "--- three combined nodes");
+    const found = await runCycles(first + done, Math.min(cyclesPerHistory, cycles - done), areRolesApart);
     for (const what of found.slice(0, 20)) say(what);
     wrong.push(...found);
   }
-  say(`cycles: ${cycles} played, ${acked} records acknowledged, ${wrong.length} things wrong`);
+  say(`cycles: ${cycles} played, ${acked} records acknowledged, ${wrong.length} violations`);
   return wrong.length === 0 ? 0 : 1;
 }
 

@@ -1,5 +1,5 @@
-// Machines of a small network, each a network namespace on one bridge, whose ways can be cut in one direction. `inOwnNetwork` runs a program where
-// all of it is invisible to the machine: nothing here touches the machine's own network.
+// Network namespaces on one bridge, with one-way packet drops. `inOwnNetwork` keeps all of it apart
+// from the host's network.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import process from "node:process";
@@ -8,10 +8,13 @@ const subnet = "10.77.0";
 const bridge = "between";
 const insideVariable = "VARVE_TEST_INSIDE";
 
-/** Runs this program again in a network of its own, unless it is there already. @returns its exit code; undefined inside. */
+/**
+ * Re-executes this program in a private network namespace.
+ * @returns its exit code, or undefined if already inside.
+ */
 export function inOwnNetwork(): number | undefined {
   if (process.env[insideVariable] === "1") return undefined;
-  // The mounts are its own too: names of namespaces are gone with it.
+  // A private mount namespace makes the named network namespaces disappear on exit.
   const args = ["--net", "--mount", "--propagation", "private", process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   const { status } = spawnSync("unshare", args, { stdio: "inherit", env: { ...process.env, [insideVariable]: "1" } });
   return status ?? 1;
@@ -20,7 +23,10 @@ export function inOwnNetwork(): number | undefined {
 export class Network {
   readonly #machines: readonly number[];
 
-  /** @param machines their numbers, from 1 to 250. Root's rights are needed. */
+  /**
+   * Requires root.
+   * @param machines host numbers, from 1 to 250.
+   */
   constructor(machines: readonly number[]) {
     this.#machines = machines;
     ip("link", "set", "lo", "up");
@@ -41,12 +47,12 @@ export class Network {
     return `${subnet}.${machine}`;
   }
 
-  /** What runs a program on that machine, before the program's own name. */
+  /** The `ip` arguments that run a command on the machine. */
   programOn(machine: number): readonly string[] {
     return ["netns", "exec", this.#nameOf(machine)];
   }
 
-  /** Nothing of what `from` sends reaches `to` any more; no connection breaks by itself. */
+  /** Silently drops all packets from `from` to `to`, without resetting connections. */
   drop(from: number, to: number): void {
     ip(...this.programOn(to), "iptables", "-A", "INPUT", "-s", this.addressOf(from), "-j", "DROP");
   }
@@ -57,7 +63,7 @@ export class Network {
 
   close(): void {
     for (const machine of this.#machines) {
-      // The kernel takes a namespace down later, and the next network wants this name at once.
+      // The kernel removes namespaces asynchronously, and the next network reuses this link name.
       ip("link", "del", `to-${machine}`);
       ip("netns", "del", this.#nameOf(machine));
     }

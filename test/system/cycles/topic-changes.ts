@@ -1,16 +1,16 @@
-// Somebody who makes and deletes topics all the time, and at the end compares what there is with what the cluster has answered.
+// Continuously creates and deletes topics, then compares the final topic list with the responses.
 
 import { ChangeError, connect, type Varve } from "@varve/client";
 
 const pauseMs = 100;
-/** A topic lives for so many changes. */
+/** The oldest topic is deleted when more than this many exist. */
 const aliveMax = 5;
 const prefix = "changing-";
 
 export class TopicChanges {
-  /** Answered or refused. */
+  /** Changes with a known outcome, successful or not. */
   answered = 0;
-  /** Whose fate nobody knows: they may be there. */
+  /** Topics that may or may not exist. */
   readonly #doubtful = new Set<string>();
   readonly #alive: string[] = [];
   readonly #varve: Varve;
@@ -20,7 +20,7 @@ export class TopicChanges {
   private constructor(varve: Varve) {
     this.#varve = varve;
     this.#loop = this.#change();
-    // Told by `end`.
+    // `end` rethrows the error.
     this.#loop.catch(() => undefined);
   }
 
@@ -28,18 +28,21 @@ export class TopicChanges {
     return new TopicChanges(await connect(bootstrap));
   }
 
-  /** Once the cluster is well. @returns what is wrong. */
+  /**
+   * Call once the cluster is healthy.
+   * @returns the violations.
+   */
   async end(): Promise<readonly string[]> {
     this.#isOver = true;
     await this.#loop;
     const listed = await this.#varve.admin.listTopics();
     await this.#varve.close();
     const names = new Set(listed.map(({ name }) => name).filter((name) => name.startsWith(prefix)));
-    const missing = this.#alive.filter((name) => !names.has(name)).map((name) => `topic ${name} was made, and is not there`);
+    const missing = this.#alive.filter((name) => !names.has(name)).map((name) => `topic ${name} was created but is missing`);
     const known = new Set([...this.#alive, ...this.#doubtful]);
     return [
       ...missing,
-      ...[...names].filter((name) => !known.has(name)).map((name) => `topic ${name} was deleted or refused, and is there`),
+      ...[...names].filter((name) => !known.has(name)).map((name) => `topic ${name} was deleted or rejected but exists`),
     ];
   }
 
@@ -57,7 +60,7 @@ export class TopicChanges {
     }
   }
 
-  /** @returns whether it was done; undefined when nobody knows. */
+  /** @returns whether the change succeeded; undefined if the outcome is unknown. */
   async #try(name: string, change: () => Promise<unknown>): Promise<boolean | undefined> {
     try {
       await change();

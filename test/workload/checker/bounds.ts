@@ -1,17 +1,17 @@
-// Checks of where logs begin and end, as brokers tell it: high watermark and log start.
+// Checks the high watermarks and log start offsets that brokers report.
 
 import type { Key } from "../history.ts";
 import type { Report } from "./anomaly.ts";
 import { callsOf, type Prepared, type SentValue } from "./prepare.ts";
 
-/** What somebody was told about one log. */
+/** One observation of a log's bounds. */
 export interface Bound {
   readonly key: Key;
   readonly invoked: number;
   readonly completed: number;
   readonly logStart: number | null;
   readonly highWatermark: number | null;
-  /** The log start is what somebody asked for, and was promised. */
+  /** The log start comes from an acked delete-records request, so it must survive failover. */
   readonly isAsked: boolean;
 }
 
@@ -35,7 +35,7 @@ export function checkBounds(prepared: Prepared, report: Report): void {
         report("log-start-rose", key, `retention has left nothing of [0, ${highWatermark})`);
       }
       if (logStart !== null && rules?.isRetained === false && logStart > askedFor) {
-        report("log-start-rose", key, `the log starts at ${logStart}, and nobody asked for more than ${askedFor}`);
+        report("log-start-rose", key, `the log starts at ${logStart}, but deletion was only requested up to ${askedFor}`);
       }
     }
     checkAgainstAcks(prepared, bounds, ackedByKey.get(key) ?? [], report);
@@ -52,7 +52,7 @@ export function boundsOf(prepared: Prepared): readonly Bound[] {
   return [...listed, ...deleted].sort((one, other) => one.invoked - other.invoked);
 }
 
-/** The highest log start that anybody asked for. */
+/** The highest offset of any delete-records request that may have succeeded. */
 export function askedStart(prepared: Prepared, key: Key): number {
   const asked = callsOf(prepared, "delete-records").filter(({ operation, type }) => operation.key === key && type !== "fail");
   return Math.max(0, ...asked.map(({ operation }) => operation.before));
@@ -60,8 +60,8 @@ export function askedStart(prepared: Prepared, key: Key): number {
 
 function compare(prepared: Prepared, earlier: Bound, later: Bound, report: Report): void {
   const { key } = later;
-  // A leader that others have taken over from may still say where the log began; and what retention took, or a deletion that was not answered yet,
-  // may have been known to a leader alone that is gone.
+  // A deposed leader may report an old log start. Also, an advance by retention or an unacked
+  // deletion may be lost in a failover.
   const isKept = !prepared.mayBeStale(key, earlier.isAsked ? later.invoked : earlier.invoked, later.completed);
   if (isKept && earlier.logStart !== null && later.logStart !== null && later.logStart < earlier.logStart) {
     report("log-start-fell", key, `from ${earlier.logStart} to ${later.logStart}`);
@@ -76,7 +76,7 @@ function checkAgainstAcks(prepared: Prepared, bounds: readonly Bound[], acked: r
   for (const { key, invoked, completed, highWatermark } of bounds) {
     if (highWatermark === null) continue;
     for (const send of acked) {
-      // What acks=leader answers may not have been committed yet.
+      // A record acked with acks=leader may not be committed yet.
       if (send.acks !== "all" || send.completed > invoked || (send.offset as number) < highWatermark) continue;
       if (prepared.undoings.happened(send.undoneBy, send.invoked, completed)) continue;
       report("watermark-below-acked", key, `it is ${highWatermark}, and value ${send.value} was acknowledged at ${send.offset}`);

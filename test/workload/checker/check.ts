@@ -1,4 +1,4 @@
-// The verdict over a history: a pure function of its events. What each anomaly means stands in anomaly.ts.
+// The history checker: a pure function from events to anomalies, which anomaly.ts describes.
 
 import type { HistoryEvent } from "../history.ts";
 import type { Anomaly, AnomalyType } from "./anomaly.ts";
@@ -11,9 +11,9 @@ import { checkOffsets, checkReads } from "./values.ts";
 import { versionsOf } from "./versions.ts";
 
 export interface CheckOptions {
-  /** Whether offsets may be missing for good: with transactions or compaction. */
+  /** Whether offset gaps are legal, as with transactions or compaction. */
   readonly hasHoles: boolean;
-  /** Anomalies that do not count; "int-send-skip" never does. */
+  /** Anomalies to ignore. "int-send-skip" is always ignored. */
   readonly allowed: readonly AnomalyType[];
 }
 
@@ -21,14 +21,14 @@ export const strict: CheckOptions = { hasHoles: false, allowed: [] };
 
 export interface Verdict {
   readonly isValid: boolean;
-  /** Those that count. */
+  /** Excludes the allowed anomalies. */
   readonly anomalies: readonly Anomaly[];
 }
 
 /** How many anomalies of one type are kept; a broken cluster makes thousands of them. */
 const anomaliesPerTypeMax = 10;
 
-/** @throws when the events are no history. */
+/** @throws if the history is malformed. */
 export function check(events: readonly HistoryEvent[], options: CheckOptions = strict): Verdict {
   const prepared = prepare(events);
   const versions = versionsOf(prepared);

@@ -1,4 +1,4 @@
-// Checks of what must be there: acknowledged and consumed values, up to what a death may undo and a deletion may take.
+// Checks that acked and consumed values survive, unless a fault or a deletion explains their loss.
 
 import type { Key } from "../history.ts";
 import type { Report } from "./anomaly.ts";
@@ -6,14 +6,14 @@ import { askedStart } from "./bounds.ts";
 import { callsOf, type KeyState, type Prepared, type SentValue } from "./prepare.ts";
 import type { Versions } from "./versions.ts";
 
-/** What the final readers have read of one key, and where its log began and ended then. */
+/** The contents and bounds of one key's log at the final read. */
 interface FinalLog {
   readonly rules: KeyState;
   readonly valueAt: ReadonlyMap<number, number>;
   readonly values: ReadonlySet<number>;
   readonly logStart: number;
   readonly highWatermark: number | undefined;
-  /** Ranges that a broker has reported as damaged, and readers stepped over. */
+  /** Corrupt ranges that consumers skipped. */
   readonly damaged: readonly { readonly from: number; readonly to: number }[];
 }
 
@@ -49,8 +49,9 @@ export function finalLogs(prepared: Prepared): ReadonlyMap<Key, FinalLog> {
 }
 
 /**
- * lost-write by Jepsen's bound: below the last value that was read from the start on, everything that was stored must have been read. Where
- * a death may undo what was read, its offset may be another value's afterwards: who has read there goes on behind it.
+ * lost-write, as in Jepsen: every stored value below the highest one read from the start must have
+ * been read. If a crash may truncate the log, a value is exempt when consumers had already passed
+ * its reused offset.
  */
 export function checkLostWrites(prepared: Prepared, versions: Versions, report: Report): void {
   const finals = finalLogs(prepared);
@@ -104,8 +105,8 @@ export function checkFinalLogs(prepared: Prepared, report: Report): void {
 }
 
 /**
- * A death takes an end of the log and nothing from its middle. What came later counts as there at its own offset alone: a send
- * that was tried again may have stored its value before what is gone as well.
+ * A crash may lose only a suffix of the log. A later value counts only at its acked offset, because
+ * a retry may also have stored it before the lost one.
  */
 function checkHoles(prepared: Prepared, log: FinalLog, acked: readonly SentValue[], lost: readonly SentValue[], report: Report): void {
   for (const gone of lost) {

@@ -1,4 +1,4 @@
-// Checks of order: what one consumer reads, what one producer sends, and what comes after what was acknowledged, key by key.
+// Checks per-key ordering: within a consumer, within a producer, and relative to earlier acks.
 
 import type { Key, Value } from "../history.ts";
 import type { Report } from "./anomaly.ts";
@@ -13,16 +13,17 @@ export function checkPollOrder(prepared: Prepared, versions: Versions, hasHoles:
       const before = last.get(read.key);
       last.set(read.key, read);
       if (before === undefined) continue;
-      const resumedAt = resumePoint(consumer, before, read);
+      const isSkipped = isGapSkipped(consumer, before, read);
       const where = () => `after value ${before.value} at ${before.offset} came value ${read.value} at ${read.offset}`;
-      if (!hasHoles && read.offset !== before.offset + 1 && !resumedAt) report("offset-gap", read.key, where());
+      if (!hasHoles && read.offset !== before.offset + 1 && !isSkipped) report("offset-gap", read.key, where());
       const isInside = before.poll === read.poll;
-      // What a death may have undone since is in no order with what stands there now.
+      // A read that a crash may have invalidated has no order relative to the surviving log.
       if (prepared.undoings.happened(read.undoneBy, read.invoked, Number.POSITIVE_INFINITY)) continue;
-      // A producer that is not idempotent may have stored one value twice; only its first place counts in the order of values.
+      // A non-idempotent producer may store a value twice, and the version order has only the
+      // first.
       if (!isOnce(prepared, before.value) || !isOnce(prepared, read.value)) continue;
       const step = distance(versions, read.key, before.value, read.value);
-      if (step > 1 && !resumedAt) report(isInside ? "int-poll-skip" : "poll-skip", read.key, where());
+      if (step > 1 && !isSkipped) report(isInside ? "int-poll-skip" : "poll-skip", read.key, where());
       if (step < 1) report(isInside ? "int-nonmonotonic-poll" : "nonmonotonic-poll", read.key, where());
     }
   }
@@ -32,8 +33,8 @@ function isOnce(prepared: Prepared, value: Value): boolean {
   return prepared.sends.get(value)?.isIdempotent ?? true;
 }
 
-/** Whether the consumer stepped over damage between the two, once or several times in a row, as far as it was told to and no further. */
-function resumePoint(consumer: Consumer, before: ReadValue, read: ReadValue): boolean {
+/** Whether consecutive skips of corrupt ranges exactly cover the gap between the two reads. */
+function isGapSkipped(consumer: Consumer, before: ReadValue, read: ReadValue): boolean {
   let offset = before.offset + 1;
   for (let skip = skipAt(consumer, read.key, offset); skip !== undefined; skip = skipAt(consumer, read.key, offset)) offset = skip.resumeAt;
   return offset > before.offset + 1 && offset === read.offset;
@@ -62,7 +63,7 @@ export function checkSendOrder(prepared: Prepared, versions: Versions, report: R
   }
 }
 
-/** append-below-acked: a log grows at its end alone, whoever writes. */
+/** append-below-acked: a send lands above every offset acked before it was invoked. */
 export function checkAppendOrder(prepared: Prepared, report: Report): void {
   const lasting = [...prepared.sends.values()].filter((send) => isLasting(prepared, send));
   for (const [key, sends] of Map.groupBy(lasting, (send) => send.key)) {
@@ -83,13 +84,13 @@ export function checkAppendOrder(prepared: Prepared, report: Report): void {
   }
 }
 
-/** Whether it was acknowledged at an offset of this very log, and nothing can have undone it. */
+/** Whether the value was acked in this incarnation of the topic and no fault can have lost it. */
 function isLasting(prepared: Prepared, { key, offset, outcome, undoneBy, invoked, completed }: SentValue): boolean {
   if (outcome !== "ok" || offset === null || completed > (prepared.keys.get(key)?.deleteInvoked ?? 0)) return false;
   return !prepared.undoings.happened(undoneBy, invoked, Number.POSITIVE_INFINITY);
 }
 
-/** How many known values further `to` stands than `from`; 1 when one of them is not known. */
+/** The distance between two values in the version order; 1 if either is unknown. */
 function distance(versions: Versions, key: Key, from: Value, to: Value): number {
   const version = versions.settled.get(key);
   const [start, end] = [version?.index(from), version?.index(to)];

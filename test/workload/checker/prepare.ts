@@ -1,14 +1,14 @@
-// A history as the checks want it: each operation whole, each send and each read on its own, and what could have undone it.
-// It judges nothing.
+// Indexes a history for the checks: pairs invocations with completions, flattens sends and reads,
+// and attaches to each the condition under which it may be lost.
 
 import type { Acks } from "@varve/api";
 import type { From, HistoryEvent, Key, KeyRules, Operation, OperationOf, SendOutcome, Value } from "../history.ts";
 import { type Promised, type Undoer, Undoings, undoerOfAnswer, undoerOfCommitted, unrest } from "./undoers.ts";
 
-/** What is promised of a key that nobody has declared. */
-const alone: Promised = { replicas: 1, inSyncMin: 1, isUnclean: false };
+/** The rules assumed for an undeclared key. */
+const singleReplica: Promised = { replicas: 1, inSyncMin: 1, isUnclean: false };
 
-/** Places in the history: `invoked` < `completed`; Infinity when it never completed. */
+/** History indexes. `completed` is Infinity if the operation never completed. */
 export interface Span {
   readonly invoked: number;
   readonly completed: number;
@@ -32,9 +32,9 @@ export interface SentValue extends Span {
   readonly acks: Acks;
   readonly isIdempotent: boolean;
   readonly producer: number;
-  /** Numbers the calls of the history; equal for values of one send. */
+  /** Index of the call; shared by the values of one send. */
   readonly call: number;
-  /** What can undo the acknowledgement, when there was one. */
+  /** The faults that may legally lose the value after its ack. */
   readonly undoneBy: Undoer;
 }
 
@@ -51,26 +51,26 @@ export interface ReadValue {
   readonly key: Key;
   readonly offset: number;
   readonly value: Value;
-  /** When it may have been fetched first: the consumer's assignment. */
+  /** The consumer's assignment, which is the earliest that the value can have been prefetched. */
   readonly invoked: number;
   readonly completed: number;
   readonly isOk: boolean;
   readonly isFinal: boolean;
-  /** Numbers the polls of a consumer. */
+  /** Index of the poll within its consumer. */
   readonly poll: number;
   readonly undoneBy: Undoer;
 }
 
 export interface KeyState extends KeyRules {
-  /** When its topic existed at the latest. */
+  /** When the topic's creation completed. */
   readonly created: number;
-  /** When somebody first asked to delete it; Infinity when nobody did. */
+  /** When its deletion was first requested; Infinity if never. */
   readonly deleteInvoked: number;
-  /** When it was gone for sure. */
+  /** When its deletion was acked; Infinity if never. */
   readonly deleted: number;
-  /** It was synced before each answer, all the time. */
+  /** The topic had durability=fsync throughout. */
   readonly isAlwaysDurable: boolean;
-  /** What can undo what is committed there. */
+  /** The faults that may legally lose committed records. */
   readonly undoneBy: Undoer;
 }
 
@@ -81,7 +81,7 @@ export interface Prepared {
   readonly consumers: readonly Consumer[];
   readonly reads: readonly ReadValue[];
   readonly undoings: Undoings;
-  /** Whether a broker may have answered in this time as it was before others took over from it. */
+  /** Whether a deposed leader may have responded in this interval. */
   mayBeStale(key: Key, after: number, before: number): boolean;
 }
 
@@ -89,7 +89,7 @@ export function callsOf<F extends Operation["f"]>(prepared: Pick<Prepared, "call
   return prepared.calls.filter((call): call is CallOf<F> => call.operation.f === f);
 }
 
-/** @throws when the history is not one: a completion without an invocation, a value that was sent twice, a key that was declared twice. */
+/** @throws on a completion without an invocation, a value sent twice or a key declared twice. */
 export function prepare(events: readonly HistoryEvent[]): Prepared {
   const calls = pair(events);
   const keys = keysOf(calls);
@@ -112,18 +112,18 @@ function pair(events: readonly HistoryEvent[]): readonly Call[] {
   const calls: Call[] = [];
   for (const event of events) {
     if (event.process === "nemesis") continue;
-    const begun = open.get(event.process);
+    const started = open.get(event.process);
     if (event.type === "invoke") {
-      if (begun !== undefined) throw new Error(`event ${event.index}: process ${event.process} has an operation under way`);
+      if (started !== undefined) throw new Error(`event ${event.index}: process ${event.process} has an operation under way`);
       open.set(event.process, event);
     } else {
-      if (begun?.f !== event.f) throw new Error(`event ${event.index}: completes no ${event.f} of process ${event.process}`);
+      if (started?.f !== event.f) throw new Error(`event ${event.index}: completes no ${event.f} of process ${event.process}`);
       open.delete(event.process);
-      calls.push({ process: event.process, invoked: begun.index, completed: event.index, type: event.type, operation: event });
+      calls.push({ process: event.process, invoked: started.index, completed: event.index, type: event.type, operation: event });
     }
   }
-  for (const begun of open.values()) {
-    calls.push({ process: begun.process, invoked: begun.index, completed: Number.POSITIVE_INFINITY, type: "info", operation: begun });
+  for (const started of open.values()) {
+    calls.push({ process: started.process, invoked: started.index, completed: Number.POSITIVE_INFINITY, type: "info", operation: started });
   }
   return calls.sort((one, other) => one.invoked - other.invoked);
 }
@@ -151,7 +151,7 @@ function keysOf(calls: readonly Call[]): Map<Key, KeyState> {
   return keys;
 }
 
-/** What the topic's durability surely was from `invoked` to `completed`; undefined when it may have changed. */
+/** The topic's durability throughout `span`; undefined if it may have changed. */
 function durabilityDuring(
   alterations: readonly CallOf<"alter-durability">[],
   rules: KeyState,
@@ -162,7 +162,7 @@ function durabilityDuring(
   for (const call of alterations) {
     if (!call.operation.value.includes(rules.key) || call.type === "fail" || call.invoked > span.completed) continue;
     if (call.type === "ok" && call.completed < span.invoked) sure = call.operation.durability;
-    // One without an answer may take effect at any time after; one under way, during the span.
+    // A concurrent change, or one with an unknown outcome, may take effect during the span.
     else if (call.operation.durability !== sure) return undefined;
   }
   return sure;
@@ -187,7 +187,7 @@ function sendsOf(calls: readonly Call[], keys: ReadonlyMap<Key, KeyState>): Map<
         call: number,
         invoked: call.invoked,
         completed: call.completed,
-        undoneBy: undoerOfAnswer(operation.acks, durability, rules ?? alone),
+        undoneBy: undoerOfAnswer(operation.acks, durability, rules ?? singleReplica),
       });
     }
   }
@@ -202,16 +202,16 @@ function consumersOf(calls: readonly Call[], keys: ReadonlyMap<Key, KeyState>): 
     const consumer = current.get(process);
     if (operation.f === "assign") {
       const { value, from } = operation;
-      const begun: Growing = { process, invoked, completed, keys: value, from, reads: [], skips: [], polls: 0 };
-      current.set(process, begun);
-      consumers.push(begun);
+      const started: Growing = { process, invoked, completed, keys: value, from, reads: [], skips: [], polls: 0 };
+      current.set(process, started);
+      consumers.push(started);
     } else if (operation.f === "skip") consumer?.skips.push(operation);
     else if (operation.f === "poll" && completed !== Number.POSITIVE_INFINITY) {
       if (consumer === undefined) throw new Error(`event ${invoked}: process ${process} polls without an assignment`);
       consumer.completed = completed;
       const poll = consumer.polls++;
       for (const { key, reads } of operation.value) {
-        const undoneBy = keys.get(key)?.undoneBy ?? undoerOfCommitted(false, alone);
+        const undoneBy = keys.get(key)?.undoneBy ?? undoerOfCommitted(false, singleReplica);
         for (const [offset, value] of reads) {
           const span = { invoked: consumer.invoked, completed };
           consumer.reads.push({ key, offset, value, ...span, isOk: type === "ok", isFinal: operation.isFinal, poll, undoneBy });

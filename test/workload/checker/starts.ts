@@ -1,11 +1,11 @@
-// Checks of where a consumer begins to read, against where it was told to: earliest, latest, an offset, a time.
+// Checks that a consumer starts at the requested position: earliest, latest, offset or timestamp.
 
 import type { Key, OperationOf } from "../history.ts";
 import type { Report } from "./anomaly.ts";
 import { askedStart, type Bound, boundsOf } from "./bounds.ts";
 import { type Consumer, callsOf, type Prepared, type ReadValue, type SentValue } from "./prepare.ts";
 
-/** wrong-start: of the first value that each consumer read of each key, unless a broker may have told it the log's start out of old knowledge. */
+/** wrong-start: checks each consumer's first read of each key, unless the log start may be stale. */
 export function checkStarts(prepared: Prepared, report: Report): void {
   const boundsByKey = Map.groupBy(boundsOf(prepared), ({ key }) => key);
   const damage = callsOf(prepared, "skip").map(({ operation }) => operation);
@@ -31,18 +31,18 @@ export function checkStarts(prepared: Prepared, report: Report): void {
   }
 }
 
-/** Whether what was told of the log's bounds says anything about them while this consumer began. */
+/** Whether the observed bounds constrain this consumer's start. */
 function stillHolds(prepared: Prepared, bound: Bound, { invoked }: Consumer, { key, completed }: ReadValue): boolean {
   return bound.isAsked || !prepared.mayBeStale(key, Math.min(bound.invoked, invoked), Math.max(bound.completed, completed));
 }
 
-/** Whether a value stands at an offset that is known, and that no reader has found damaged: a search by time cannot see the others. */
+/** Whether the value has a known offset outside corrupt ranges, so a timestamp lookup can find it. */
 function isReadable(damage: readonly OperationOf<"skip">[], { key, offset }: SentValue): boolean {
   if (offset === null) return false;
   return !damage.some((skip) => skip.key === key && offset >= skip.damagedFrom && offset < skip.resumeAt);
 }
 
-/** What was acknowledged before the consumer began, and cannot have been lost since. */
+/** Values acked before the consumer started that cannot have been lost since. */
 function settledBefore(
   prepared: Prepared,
   ackedByKey: ReadonlyMap<Key, readonly SentValue[]>,
@@ -73,7 +73,7 @@ function problemOf(
     return passed === undefined ? undefined : `${passed.offset} had been acknowledged before`;
   }
   const { timestampMs } = from;
-  // Where nobody asked for the log start later, it may have been anywhere up to what was asked to be deleted.
+  // Without a later observation, the log start may be as high as any requested deletion.
   const keyStart =
     startAfter ?? (prepared.keys.get(first.key)?.isRetained === false ? askedStart(prepared, first.key) : Number.POSITIVE_INFINITY);
   const found = acked.filter(
@@ -81,7 +81,7 @@ function problemOf(
   );
   if (found.length === 0) return undefined;
   const passed = found.find(({ offset }) => (offset as number) < first.offset);
-  if (passed !== undefined) return `value ${passed.value} at ${passed.offset} bears the time ${passed.timestampMs}`;
+  if (passed !== undefined) return `value ${passed.value} at ${passed.offset} has timestamp ${passed.timestampMs}`;
   const time = prepared.sends.get(first.value)?.timestampMs;
-  return time !== undefined && time < timestampMs ? `it bears the time ${time}` : undefined;
+  return time !== undefined && time < timestampMs ? `it has timestamp ${time}` : undefined;
 }

@@ -1,55 +1,53 @@
-// What may undo a promise, by the rules of the topic that it was given for; and when such things happened. A promise that nothing of the kind has
-// befallen stands.
+// Defines which faults may legally lose an acked record, and finds them in a history.
 
 import type { Acks } from "@varve/api";
 import type { HistoryEvent, KeyRules } from "../history.ts";
 
 /**
- * Disks that were lost, power cuts, deaths of any kind: of so many different nodes, since fewer leave a copy. Or unrest: whatever lets another
- * replica lead, from a fault on until the cluster has come to rest.
+ * Loss is legal once the fault `by` has hit `nodes` distinct nodes; fewer leave a copy.
+ * "instability" is any period from a fault until recovery, during which the leader may change.
  */
 export interface Undoer {
-  readonly by: "disk-lost" | "power-cut" | "any-death" | "unrest";
+  readonly by: "disk-lost" | "power-cut" | "any-death" | "instability";
   readonly nodes: number;
 }
 
-/** What a topic asks of its brokers. */
 export type Promised = Pick<KeyRules, "replicas" | "inSyncMin" | "isUnclean">;
 
-/** What others are told while it lasts may be old. */
-export const unrest: Undoer = { by: "unrest", nodes: 1 };
+/** Responses may also be stale during such a period. */
+export const unrest: Undoer = { by: "instability", nodes: 1 };
 const anyDeath: Undoer = { by: "any-death", nodes: 1 };
 const powerCut: Undoer = { by: "power-cut", nodes: 1 };
 
-/** Of what is committed. @param isSynced whether it was on the disks before anybody heard of it. */
+/** @param isSynced whether records were fsynced before they were committed. */
 export function undoerOfCommitted(isSynced: boolean, { replicas, inSyncMin, isUnclean }: Promised): Undoer {
   if (isUnclean) return unrest;
   if (isSynced) return { by: "disk-lost", nodes: inSyncMin };
-  // A replica that died cannot say whether its memory had been written: with others around it counts as one that has lost it.
+  // A crashed replica cannot tell whether its page cache survived, so its peers assume it did not.
   return replicas === 1 ? powerCut : { by: "any-death", nodes: inSyncMin };
 }
 
-/** Of what was answered. @param durability undefined when it may have been either. */
+/** @param durability undefined if it may have been either. */
 export function undoerOfAnswer(acks: Acks, durability: "fsync" | "replicated" | undefined, promised: Promised): Undoer {
   if (acks === "all") return undoerOfCommitted(durability === "fsync", promised);
   if (promised.replicas > 1) return unrest;
-  // In a durable topic what was answered before its round is cut back to the round when the process dies.
+  // With durability=fsync, recovery truncates records that were acked before their group commit.
   return durability === "replicated" ? powerCut : anyDeath;
 }
 
-type Counted = Exclude<Undoer["by"], "unrest">;
+type Counted = Exclude<Undoer["by"], "instability">;
 
 interface Befallen {
   readonly index: number;
   readonly node: string;
 }
 
-/** When promises were undone. Places are indexes of the history. */
+/** Answers when loss conditions were met. All positions are history indexes. */
 export class Undoings {
   readonly #befallen: Readonly<Record<Counted, readonly Befallen[]>>;
-  /** From the first fault to the next rest; the first one from the beginning, since a cluster begins with elections. */
+  /** Periods from a fault to the next "rest" event. The initial elections count as one. */
   readonly #unrest: readonly { readonly from: number; readonly to: number }[];
-  /** For each event: where enough nodes have been befallen, counted from there on. */
+  /** Per condition and starting fault: the index at which enough nodes have been hit. */
   readonly #reached = new Map<string, readonly number[]>();
 
   constructor(events: readonly HistoryEvent[]) {
@@ -63,25 +61,25 @@ export class Undoings {
     this.#unrest = unrestOf(events);
   }
 
-  /** Whether such a thing happened in the open interval. */
+  /** Whether the condition was met within the open interval. */
   happened(undoer: Undoer, after: number, before: number): boolean {
-    if (undoer.by === "unrest") return this.#unrest.some(({ from, to }) => from < before && to > after);
+    if (undoer.by === "instability") return this.#unrest.some(({ from, to }) => from < before && to > after);
     const first = firstAbove(this.#befallen[undoer.by], after);
     return (this.#reachedBy(undoer.by, undoer.nodes)[first] ?? Number.POSITIVE_INFINITY) < before;
   }
 
-  /** Numbers the times between such things: between two places with one number none happened. */
-  lifeAt(undoer: Undoer, place: number): number {
-    if (undoer.by === "unrest") return this.#unrest.filter(({ from }) => from < place).length;
+  /** Numbers the periods between possible losses, and returns the one that contains `position`. */
+  lifeAt(undoer: Undoer, position: number): number {
+    if (undoer.by === "instability") return this.#unrest.filter(({ from }) => from < position).length;
     const events = this.#befallen[undoer.by];
     const reached = this.#reachedBy(undoer.by, undoer.nodes);
-    let life = 0;
-    for (let at = 0; at < events.length; life++) {
+    let era = 0;
+    for (let at = 0; at < events.length; era++) {
       const end = reached[at] ?? Number.POSITIVE_INFINITY;
-      if (end >= place) break;
+      if (end >= position) break;
       at = firstAbove(events, end);
     }
-    return life;
+    return era;
   }
 
   #reachedBy(by: Counted, nodes: number): readonly number[] {
@@ -114,12 +112,12 @@ function unrestOf(events: readonly HistoryEvent[]): readonly { readonly from: nu
   return periods;
 }
 
-/** Where the first event stands that comes after `place`; their count when none does. */
-function firstAbove(events: readonly Befallen[], place: number): number {
+/** The array index of the first event after `position`, or the array's length. */
+function firstAbove(events: readonly Befallen[], position: number): number {
   let [from, to] = [0, events.length];
   while (from < to) {
     const middle = (from + to) >> 1;
-    if ((events[middle] as Befallen).index > place) to = middle;
+    if ((events[middle] as Befallen).index > position) to = middle;
     else from = middle + 1;
   }
   return from;

@@ -1,4 +1,4 @@
-// Checks of single values: one value per offset, one offset per value, nothing read that was not sent, nothing back that was deleted.
+// Checks that values and offsets map one to one, and that no unsent or deleted value is read.
 
 import type { Key } from "../history.ts";
 import type { Report } from "./anomaly.ts";
@@ -14,7 +14,7 @@ export function checkOffsets(prepared: Prepared, versions: Versions, report: Rep
     }
     for (const [value, offsets] of version.values) {
       const isOnce = prepared.sends.get(value)?.isIdempotent ?? true;
-      if (offsets.size > 1 && isOnce) report("duplicate", key, `value ${value} stands at ${[...offsets].join(" and ")}`);
+      if (offsets.size > 1 && isOnce) report("duplicate", key, `value ${value} appears at ${[...offsets].join(" and ")}`);
     }
   }
 }
@@ -34,7 +34,7 @@ export function checkReads(prepared: Prepared, report: Report): void {
       report(
         "unexpected-read",
         key,
-        `value ${value} at ${offset}, which ${send === undefined ? "nobody sent" : `was sent to key ${send.key}`}`,
+        `value ${value} at ${offset}, which ${send === undefined ? "was never sent" : `was sent to key ${send.key}`}`,
       );
       continue;
     }
@@ -44,7 +44,7 @@ export function checkReads(prepared: Prepared, report: Report): void {
     if (send.key !== key && isSameOrSuccessor(prepared, key, send.key)) {
       const before = prepared.keys.get(send.key);
       const settledBefore = send.completed < (before?.deleteInvoked ?? 0);
-      // One that may be stored twice may be stored in both, as long as its producer was still trying.
+      // A non-idempotent retry may store the value in both incarnations of the topic.
       const wasThere = send.isIdempotent && readIn.get(value)?.has(send.key) === true;
       if (wasThere || settledBefore) report("resurrected", key, `value ${value} of the deleted key ${send.key} at ${offset}`);
     }

@@ -1,11 +1,11 @@
-// What stands at which offset, put together from all that was seen: the version order of each key (correctness.md 3.3).
-// What nothing could undo goes into one log per key; what a death may have undone is compared only with what was seen in the same life.
+// Builds each key's version order (which value is at which offset) from all acks and reads.
+// Observations that a fault may have invalidated are compared only within their era.
 
 import type { Key, Value } from "../history.ts";
 import type { Prepared } from "./prepare.ts";
 import type { Undoer } from "./undoers.ts";
 
-/** What was seen of one key's log. */
+/** The observed contents of one key's log. */
 export class Version {
   readonly #values = new Map<number, Set<Value>>();
   readonly #offsets = new Map<Value, Set<number>>();
@@ -25,7 +25,7 @@ export class Version {
     return this.#offsets;
   }
 
-  /** Position of a value when the offsets that nobody knows are left out: of its first offset; undefined when it was never seen. */
+  /** The rank of the value's first offset among the observed offsets; undefined if never seen. */
   index(value: Value): number | undefined {
     this.#dense ??= this.#rank();
     return this.#dense.get(value);
@@ -42,9 +42,9 @@ export class Version {
 }
 
 export interface Versions {
-  /** What nothing has undone: one log per key. */
+  /** Observations that no fault can have invalidated. */
   readonly settled: ReadonlyMap<Key, Version>;
-  /** What may have been undone since, by key and life. */
+  /** The other observations, grouped by key and era. */
   readonly passing: readonly { readonly key: Key; readonly version: Version }[];
 }
 
@@ -66,9 +66,9 @@ export function versionsOf(prepared: Prepared): Versions {
       settled.set(key, version);
       version.see(offset, value);
     } else if (!prepared.undoings.happened(undoneBy, invoked, completed)) {
-      const life = `${key} ${undoneBy.by} ${undoneBy.nodes} ${prepared.undoings.lifeAt(undoneBy, invoked)}`;
-      const { version } = passing.get(life) ?? { version: new Version() };
-      passing.set(life, { key, version });
+      const era = `${key} ${undoneBy.by} ${undoneBy.nodes} ${prepared.undoings.lifeAt(undoneBy, invoked)}`;
+      const { version } = passing.get(era) ?? { version: new Version() };
+      passing.set(era, { key, version });
       version.see(offset, value);
     }
   }
@@ -77,7 +77,7 @@ export function versionsOf(prepared: Prepared): Versions {
 
 function* allSeen(prepared: Prepared): Iterable<Seen> {
   for (const send of prepared.sends.values()) {
-    // An answer for a topic that was deleted meanwhile may speak of its successor.
+    // If the topic was deleted meanwhile, the ack may come from its next incarnation.
     const isSure = send.completed < (prepared.keys.get(send.key)?.deleteInvoked ?? 0);
     if (send.outcome === "ok" && send.offset !== null && isSure) yield { ...send, offset: send.offset };
   }

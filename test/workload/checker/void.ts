@@ -1,12 +1,12 @@
-// Whether a history shows anything at all: one in which little happened, or nothing was looked at once it was over, has no anomalies either.
+// Detects histories that pass only because too little happened in them.
 
 import type { HistoryEvent, Operation } from "../history.ts";
 
-/** Records that were acknowledged, at least. */
+/** Minimum acked records per history. */
 export const acknowledgedMin = 1_000;
 const needed: readonly Operation["f"][] = ["create-topic", "assign", "send", "poll", "list-offsets"];
 
-/** Why the history is void, in words; empty when it is not. */
+/** Returns the reasons; empty if the history is conclusive. */
 export function whyVoid(events: readonly HistoryEvent[]): readonly string[] {
   const done = events.filter(({ type, process }) => type === "ok" && process !== "nemesis");
   const missing = needed.filter((f) => !done.some((event) => event.f === f)).map((f) => `no ${f} has succeeded`);
@@ -17,7 +17,7 @@ export function whyVoid(events: readonly HistoryEvent[]): readonly string[] {
   return [...missing, ...few, ...(isSeen ? [] : ["nothing was read after the last fault"])];
 }
 
-/** Records that the completion of a send says to be stored. */
+/** The number of records acked in this event. */
 export function acknowledgedBy(event: HistoryEvent): number {
   if (event.f !== "send" || event.type === "invoke") return 0;
   return event.value.filter(({ outcome }) => outcome === "ok").length;
