@@ -11,14 +11,14 @@ import {
   drawTopic,
   type FaultPlan,
   type ServerPlan,
-  type Span,
+  type Timing,
   type TopicPlan,
 } from "./configuration.ts";
 import { clusterFaultKinds, lostDataFaultKinds, serverFaultKinds } from "./faults/kinds.ts";
 import { drawGroupSettings, drawGroupsPlan } from "./groups/plan.ts";
 import { bootstrapOf, bothRoles, planServers, type Roles } from "./server-plans.ts";
 
-const span: Span = { busyMs: 75_000, faultsFromMs: 6_000, faultsUntilMs: 46_000, restMs: 15_000 };
+const timing: Timing = { busyMs: 75_000, faultsFromMs: 6_000, faultsUntilMs: 46_000, graceMs: 15_000 };
 const pace = { producerPausesMs: [150, 400], consumerPausesMs: [150, 400] };
 const replicasMax = 3;
 
@@ -42,10 +42,10 @@ export function drawClusterConfiguration(random: Random): Configuration {
   return {
     servers,
     bootstrap: bootstrapOf(servers),
-    span,
+    timing,
     paddingBytesMax: random.pick([0, 20, 200, 2_000]),
     largeBytesMax: random.pick([0, 0, 0, 100_000]),
-    topics: topics.map((topic, at) => ({ ...topic, name: `t${at}`, isRemade: at > 0 && random.chance(0.15) })),
+    topics: topics.map((topic, at) => ({ ...topic, name: `t${at}`, isRecreated: at > 0 && random.chance(0.15) })),
     producers: drawProducers(random.stream("producers"), random.integer(2, 3), pace),
     consumers: draw(random.stream("consumers"), random.integer(1, 3), (own) => drawConsumer(own, pace)),
     groups: drawGroupsPlan(random.stream("groups")),

@@ -15,13 +15,13 @@ export interface ServerPlan {
 }
 
 /** The phases of a run, in simulated time. */
-export interface Span {
+export interface Timing {
   /** Minimum duration of the client workload. */
   readonly busyMs: number;
   readonly faultsFromMs: number;
   readonly faultsUntilMs: number;
   /** Grace period after the faults, during which pending timeouts may still fail operations. */
-  readonly restMs: number;
+  readonly graceMs: number;
 }
 
 export interface TopicPlan {
@@ -38,7 +38,7 @@ export interface TopicPlan {
   readonly isRetained: boolean;
   readonly isLogAppendTime: boolean;
   /** Whether the topic is deleted and recreated during the run. */
-  readonly isRemade: boolean;
+  readonly isRecreated: boolean;
 }
 
 export interface FaultPlan {
@@ -53,7 +53,7 @@ export interface FaultPlan {
 export interface Configuration {
   readonly servers: readonly ServerPlan[];
   readonly bootstrap: readonly string[];
-  readonly span: Span;
+  readonly timing: Timing;
   readonly paddingBytesMax: number;
   /** Padding limit of the occasional large record, which can exceed the smallest journal file. */
   readonly largeBytesMax: number;
@@ -75,7 +75,7 @@ export function paddingBytesMaxOf({ paddingBytesMax, largeBytesMax }: Configurat
   return value % recordsPerLarge === 0 ? Math.max(paddingBytesMax, largeBytesMax) : paddingBytesMax;
 }
 
-const span: Span = { busyMs: 300_000, faultsFromMs: 5_000, faultsUntilMs: 155_000, restMs: 40_000 };
+const timing: Timing = { busyMs: 300_000, faultsFromMs: 5_000, faultsUntilMs: 155_000, graceMs: 40_000 };
 const pace = { producerPausesMs: [800, 2_000], consumerPausesMs: [600, 2_000] };
 const address = "broker:7070";
 
@@ -84,7 +84,7 @@ export function drawConfiguration(random: Random): Configuration {
   return {
     servers: [{ name: "broker", config: { ...drawServer(random.stream("server")), listener: [address] } }],
     bootstrap: [address],
-    span,
+    timing,
     paddingBytesMax: random.pick([0, 20, 200, 2_000, 6_000]),
     largeBytesMax: random.pick([0, 0, 0, 200_000]),
     topics,
@@ -117,7 +117,7 @@ export function drawServer(random: Random): ServerConfig {
 
 function drawTopics(random: Random): readonly TopicPlan[] {
   const topics = draw(random, random.integer(1, 4), (own) => drawTopic(own));
-  return topics.map((topic, at) => ({ ...topic, name: `t${at}`, isRemade: at > 0 && random.chance(0.3) }));
+  return topics.map((topic, at) => ({ ...topic, name: `t${at}`, isRecreated: at > 0 && random.chance(0.3) }));
 }
 
 /** Draws a single-replica topic. The caller names it. */
@@ -145,7 +145,7 @@ export function drawTopic(random: Random): TopicPlan {
     isAltered: random.chance(0.2),
     isRetained,
     isLogAppendTime,
-    isRemade: false,
+    isRecreated: false,
   };
 }
 

@@ -13,7 +13,7 @@ import { runSeeds } from "./workers.ts";
 /** One seed in this many runs twice, to check determinism. */
 const seedsPerRepeat = 100;
 const usage = "npm run sim -- [--seeds N] [--cluster] [--first-seed N] [--jobs N] [--trace], or --bugs [part of a name …]";
-const traceFolder = "node_modules/.cache/varve-sim";
+const traceDirectory = "node_modules/.cache/varve-sim";
 
 async function main(): Promise<number> {
   const { values, positionals } = parseFlags(usage, {
@@ -44,8 +44,8 @@ async function main(): Promise<number> {
 
 async function trace(seed: number, kind: SeedKind): Promise<number> {
   const { outcome, configuration, history, serverLog } = await runSeed(seed, kind);
-  mkdirSync(traceFolder, { recursive: true });
-  const historyFile = `${traceFolder}/${kind}-${seed}.history.ndjson`;
+  mkdirSync(traceDirectory, { recursive: true });
+  const historyFile = `${traceDirectory}/${kind}-${seed}.history.ndjson`;
   writeFileSync(historyFile, toNdjson(history));
   const lines = [
     ...outcome.tail,

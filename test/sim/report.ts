@@ -10,16 +10,16 @@ const tailLines = 40;
 export class Report {
   readonly #kind: SeedKind;
   readonly #startedMs: number;
-  readonly #say: (text: string) => void;
+  readonly #print: (text: string) => void;
   readonly #outcomes = new Map<number, SeedOutcome>();
   #failures = 0;
   readonly #counts = new Map<string, number>();
   #repeats = 0;
 
-  constructor(kind: SeedKind, startedMs: number, say: (text: string) => void) {
+  constructor(kind: SeedKind, startedMs: number, print: (text: string) => void) {
     this.#kind = kind;
     this.#startedMs = startedMs;
-    this.#say = say;
+    this.#print = print;
   }
 
   add(outcome: SeedOutcome): void {
@@ -81,6 +81,6 @@ export class Report {
     this.#failures++;
     const options = this.#kind === "cluster" ? "--cluster " : "";
     const text = [`seed ${seed} FAILED; again: npm run sim -- ${options}--first-seed ${seed} --trace`, ...lines.map((line) => `  ${line}`)];
-    this.#say(`${text.join("\n")}\n`);
+    this.#print(`${text.join("\n")}\n`);
   }
 }

@@ -2,13 +2,13 @@
 
 import { Random, SimulationError } from "@varve/sim";
 import { check } from "../workload/checker/check.ts";
-import { whyVoid } from "../workload/checker/void.ts";
+import { whyInconclusive } from "../workload/checker/inconclusive.ts";
 import type { HistoryEvent } from "../workload/history.ts";
 import { drawClusterConfiguration } from "./cluster-configuration.ts";
 import { type Configuration, drawConfiguration } from "./configuration.ts";
-import { sendsThatFailedHealed } from "./healed.ts";
-import { play } from "./play.ts";
-import { Stage } from "./stage.ts";
+import { runPhases } from "./phases.ts";
+import { failedSendsAfterRecovery } from "./sends-after-recovery.ts";
+import { Simulation } from "./simulation.ts";
 
 export type SeedKind = "broker" | "cluster";
 
@@ -38,11 +38,11 @@ export interface SeedRecord {
 
 export async function runSeed(seed: number, kind: SeedKind): Promise<SeedRecord> {
   const configuration = drawers[kind](new Random(seed, "configuration"));
-  using stage = new Stage(seed, configuration);
-  const { world, violations } = stage;
+  using sim = new Simulation(seed, configuration);
+  const { world, violations } = sim;
   try {
-    await play(stage);
-    violations.push(...verdict(stage));
+    await runPhases(sim);
+    violations.push(...verdict(sim));
   } catch (error) {
     violations.push(error instanceof SimulationError ? describe(error) : `the simulation itself failed: ${describe(error)}`);
   }
@@ -53,27 +53,33 @@ export async function runSeed(seed: number, kind: SeedKind): Promise<SeedRecord>
     violations,
     events: world.scheduler.steps,
     virtualMs: world.nowMs,
-    operations: stage.operations,
+    operations: sim.operations,
     counts: Object.fromEntries(trace.counts),
     tail: violations.length === 0 ? [] : trace.tail(),
   };
-  const serverLog = stage.servers.map(({ name, node }) => `${name}\n${node.logBook.text()}`).join("\n");
-  return { outcome, configuration, history: stage.history.events, serverLog };
+  const serverLog = sim.servers.map(({ name, node }) => `${name}\n${node.logBook.text()}`).join("\n");
+  return { outcome, configuration, history: sim.history.events, serverLog };
 }
 
 /** Collects the violations in the history, the fsync proof and the server logs. */
-function verdict({ world, servers, history, topics, proof, excuses }: Stage): readonly string[] {
+function verdict({ world, servers, history, topics, proof, expectedFailures }: Simulation): readonly string[] {
   const anomalies = check(history.events).anomalies.map(({ type, key, what }) => `${type}: key ${key}: ${what}`);
-  const complaints: string[] = [];
+  const serverErrors: string[] = [];
   for (const { name, node } of servers) {
     for (const line of node.logBook.lines) {
       const { level, message, timeMs } = line;
       if (level !== "error") world.trace.count(`log: ${message}`);
-      else if (!excuses.mayComplain(line)) complaints.push(`at ${timeMs.toFixed(3)} ms ${name} logged an error: ${message}`);
+      else if (!expectedFailures.mayLogError(line)) serverErrors.push(`at ${timeMs.toFixed(3)} ms ${name} logged an error: ${message}`);
     }
   }
-  const inconclusive = whyVoid(history.events).map((why) => `the history is inconclusive: ${why}`);
-  return [...anomalies, ...(proof?.violations ?? []), ...complaints, ...sendsThatFailedHealed(history.events, topics), ...inconclusive];
+  const inconclusive = whyInconclusive(history.events).map((why) => `the history is inconclusive: ${why}`);
+  return [
+    ...anomalies,
+    ...(proof?.violations ?? []),
+    ...serverErrors,
+    ...failedSendsAfterRecovery(history.events, topics),
+    ...inconclusive,
+  ];
 }
 
 function describe(error: unknown): string {

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { serverFaultKinds } from "./faults/kinds.ts";
 import { missingPaths } from "./paths.ts";
-import { operationsMin } from "./play.ts";
+import { operationsMin } from "./phases.ts";
 import { Report } from "./report.ts";
 import { runSeed, type SeedOutcome } from "./run-seed.ts";
 
@@ -20,7 +20,7 @@ test("a seed has at least a thousand operations, lasts five virtual minutes, and
   const { outcome, history, configuration } = await runSeed(13, "broker");
   expect(outcome.violations).toEqual([]);
   expect(outcome.operations).toBeGreaterThanOrEqual(operationsMin);
-  expect(outcome.virtualMs).toBeGreaterThanOrEqual(configuration.span.busyMs);
+  expect(outcome.virtualMs).toBeGreaterThanOrEqual(configuration.timing.busyMs);
   expect(history.some((event) => event.f === "poll" && event.isFinal && event.value.some(({ reads }) => reads.length > 0))).toBe(true);
 });
 

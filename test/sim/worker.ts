@@ -2,12 +2,12 @@
 
 import { runSeed, type SeedKind } from "./run-seed.ts";
 
-export interface SeedOrder {
+export interface SeedRequest {
   readonly seed: number;
   readonly kind: SeedKind;
 }
 
-process.on("message", ({ seed, kind }: SeedOrder) => {
+process.on("message", ({ seed, kind }: SeedRequest) => {
   void runSeed(seed, kind).then(({ outcome }) => process.send?.(outcome));
 });
 process.on("disconnect", () => process.exit(0));

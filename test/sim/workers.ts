@@ -3,7 +3,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { SeedKind, SeedOutcome } from "./run-seed.ts";
-import type { SeedOrder } from "./worker.ts";
+import type { SeedRequest } from "./worker.ts";
 
 /** A seed normally takes seconds, so this limit only catches hangs. */
 const seedMsMax = 300_000;
@@ -52,7 +52,7 @@ async function runNext(kind: SeedKind, waiting: Iterable<number>, done: (outcome
   child?.disconnect();
 }
 
-function runInWorker(child: ChildProcess, request: SeedOrder): Promise<SeedOutcome> {
+function runInWorker(child: ChildProcess, request: SeedRequest): Promise<SeedOutcome> {
   return new Promise((resolve) => {
     const timer = setTimeout(() => settle(failedOutcome(request.seed, `the seed did not end within ${seedMsMax} ms`)), seedMsMax);
     const exited = (code: number | null, signal: string | null) =>

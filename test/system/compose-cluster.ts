@@ -3,9 +3,9 @@
 import { join } from "node:path";
 import { DockerComposeEnvironment, RandomPortGenerator, type StartedDockerComposeEnvironment, Wait } from "testcontainers";
 import { docker, isComposeOne, isComposeStandalone } from "./compose-engine.ts";
-import type { Fault } from "./up-faults.ts";
+import type { Fault } from "./leader-faults.ts";
 
-const folder = join(import.meta.dirname, "../../deploy");
+const directory = join(import.meta.dirname, "../../deploy");
 const nodeIds = [1, 2, 3];
 /** Only catches a start that hangs. */
 const healthyMsMax = 180_000;
@@ -28,7 +28,7 @@ export class ComposeCluster {
     const ports = await Promise.all(nodeIds.map(() => generator.generatePort()));
     const project = `varve-test-${process.pid}`;
     const variables = Object.fromEntries(nodeIds.map((nodeId, at) => [`VARVE_PORT_${nodeId}`, String(ports[at])]));
-    const described = new DockerComposeEnvironment(folder, "compose.yaml")
+    const described = new DockerComposeEnvironment(directory, "compose.yaml")
       .withProjectName(project)
       // Health is awaited below. A failure here would remove the containers and their logs.
       .withDefaultWaitStrategy(Wait.forLogMessage(/./))
@@ -63,20 +63,20 @@ export class ComposeCluster {
       {
         name: "killed",
         fault: "process-death",
-        begin: (nodeId) => this.#do("kill", nodeId),
-        end: (nodeId) => this.#do("start", nodeId),
+        inject: (nodeId) => this.#do("kill", nodeId),
+        heal: (nodeId) => this.#do("start", nodeId),
       },
       {
         name: "paused",
         fault: "stall",
-        begin: (nodeId) => this.#do("pause", nodeId),
-        end: (nodeId) => this.#do("unpause", nodeId),
+        inject: (nodeId) => this.#do("pause", nodeId),
+        heal: (nodeId) => this.#do("unpause", nodeId),
       },
       {
         name: "disconnected",
         fault: "cut-off",
-        begin: async (nodeId) => void (await docker(["network", "disconnect", network, this.#idOf(nodeId)])),
-        end: async (nodeId) => void (await docker(["network", "connect", "--alias", `n${nodeId}`, network, this.#idOf(nodeId)])),
+        inject: async (nodeId) => void (await docker(["network", "disconnect", network, this.#idOf(nodeId)])),
+        heal: async (nodeId) => void (await docker(["network", "connect", "--alias", `n${nodeId}`, network, this.#idOf(nodeId)])),
       },
     ];
   }

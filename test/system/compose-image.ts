@@ -40,13 +40,13 @@ export async function buildImage(): Promise<string> {
 
 /** Builds a local substitute for the Node base image. */
 async function buildNodeImage(base: string): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), "varve-image-"));
+  const directory = mkdtempSync(join(tmpdir(), "varve-image-"));
   const node = basename(process.execPath);
   try {
-    writeFileSync(join(folder, "Dockerfile"), `FROM ${base}\nCOPY ${node} /usr/local/bin/node\n`);
-    await docker(["build", "--tag", nodeImage, "-"], archive(["-C", folder, "Dockerfile", "-C", dirname(process.execPath), node]));
+    writeFileSync(join(directory, "Dockerfile"), `FROM ${base}\nCOPY ${node} /usr/local/bin/node\n`);
+    await docker(["build", "--tag", nodeImage, "-"], archive(["-C", directory, "Dockerfile", "-C", dirname(process.execPath), node]));
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

@@ -21,7 +21,7 @@ const unackedPerProducerMax = 5;
 const producersPerPartition = Math.ceil(inFlightMax / partitionCount / unackedPerProducerMax) + 1;
 const callTimeoutMs = 30_000;
 /** `callTimeoutMs` bounds each call. */
-const unhurried = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
 export interface KillReport {
   cycles: number;
@@ -53,7 +53,7 @@ export async function killCycles(cycles: number, random: () => number, progress:
   const report: KillReport = { cycles: 0, acked: 0, unacked: 0, recovered: 0, lost: 0, duplicated: 0 };
   const server = await startServer();
   try {
-    const run = await KillRun.begin(server, report);
+    const run = await KillRun.start(server, report);
     for (; report.cycles < cycles; report.cycles += 1) {
       await run.cycle(random);
       if ((report.cycles + 1) % 20 === 0) progress(`${report.cycles + 1} cycles, ${report.acked} acked, ${report.unacked} unacked`);
@@ -83,14 +83,14 @@ class KillRun {
     this.#caller = this.#connect();
   }
 
-  static async begin(server: ServerProcess, report: KillReport): Promise<KillRun> {
+  static async start(server: ServerProcess, report: KillReport): Promise<KillRun> {
     const run = new KillRun(server, report, await loadGrpcNetwork());
     const topic = { name: "killed", partitionCount, replicationFactor: 1, config: new Map([["segment.bytes", "1MiB"]]) };
-    const [created] = await run.#caller.admin.createTopics([topic], false, unhurried);
+    const [created] = await run.#caller.admin.createTopics([topic], false, neverAborted);
     if (created?.kind !== "ok") throw new Error(`no topic: ${created?.failure.message}`);
     run.#topicId = created.value.topicId;
     for (let number = 0; number < partitionCount * producersPerPartition; number += 1) {
-      const { producerId } = await run.#caller.admin.initProducerId(unhurried);
+      const { producerId } = await run.#caller.admin.initProducerId(neverAborted);
       run.#producers.push({ id: run.#partition(number % partitionCount), producerId, nextSequence: 0, unacked: [] });
     }
     return run;
@@ -207,7 +207,7 @@ class KillRun {
       position: { kind: "latest" } as const,
       leaderEpoch: undefined,
     }));
-    const listed = await this.#caller.admin.listOffsets(entries, unhurried);
+    const listed = await this.#caller.admin.listOffsets(entries, neverAborted);
     return listed.map((outcome) => {
       if (outcome.kind === "failed") throw new Error(outcome.failure.message);
       return outcome.value.offset!;

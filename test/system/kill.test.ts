@@ -9,6 +9,6 @@ test("no acked record is lost or duplicated over twenty kills with at least 32 r
   const report = await killCycles(cycles, Math.random, () => {});
   console.log(summary(report));
   expect(report).toMatchObject({ cycles, lost: 0, duplicated: 0 });
-  expect(report.unanswered).toBeGreaterThanOrEqual(cycles * inFlightMin);
-  expect(report.acked).toBeGreaterThan(report.unanswered);
+  expect(report.unacked).toBeGreaterThanOrEqual(cycles * inFlightMin);
+  expect(report.acked).toBeGreaterThan(report.unacked);
 });

@@ -7,11 +7,11 @@ import { LocalCluster } from "@varve/cli";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { json, runCommand } from "../cli/command.ts";
 import { bareEnvironment, varve } from "../cli/server-process.ts";
-import { playFaults } from "./up-faults.ts";
-import { Load } from "./up-load.ts";
+import { injectFaults } from "./leader-faults.ts";
+import { Load } from "./load.ts";
 
 const brokers = 3;
-const unhurried = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 const stopMsMax = 60_000;
 let folder = "";
 
@@ -96,27 +96,27 @@ test("no acked record is lost, duplicated or reordered while leaders are killed 
   const cluster = await LocalCluster.open({
     folder,
     brokers,
-    areRolesApart: false,
+    hasSeparateRoles: false,
     port: 0,
     program: { file: process.execPath, args: [varve], environment: { ...bareEnvironment(), VARVE_LOG_LEVEL: "error" } },
     isPretty: false,
     tell: (nodeId, event) => {
       if (event.kind === "line") errors.push(`node ${nodeId}: ${event.text}`);
     },
-    say: (line) => errors.push(line),
+    print: (line) => errors.push(line),
   });
   const { supervisor } = cluster;
   try {
     supervisor.start();
-    await supervisor.whenServing(unhurried);
-    const load = await Load.begin({ bootstrap: cluster.bootstrap, replicationFactor: brokers });
+    await supervisor.whenServing(neverAborted);
+    const load = await Load.start({ bootstrap: cluster.bootstrap, replicationFactor: brokers });
     const killed = {
       name: "killed",
       fault: "process-death",
       begin: (nodeId: number) => supervisor.kill(nodeId),
       end: async (nodeId: number) => {
         supervisor.start([nodeId]);
-        await supervisor.whenServing(unhurried);
+        await supervisor.whenServing(neverAborted);
       },
     };
     const paused = {
@@ -125,7 +125,7 @@ test("no acked record is lost, duplicated or reordered while leaders are killed 
       begin: async (nodeId: number) => supervisor.pause(nodeId),
       end: async (nodeId: number) => supervisor.resume(nodeId),
     };
-    await playFaults(load, [killed, paused, killed], (line) => console.log(line));
+    await injectFaults(load, [killed, paused, killed], (line) => console.log(line));
     expect(await load.end()).toEqual([]);
     expect(load.acked).toBeGreaterThan(0);
   } finally {

@@ -3,15 +3,15 @@
 import { expect, test } from "vitest";
 import { type AnomalyType, anomalyTable } from "./checker/anomaly.ts";
 import { check, strict } from "./checker/check.ts";
-import { acknowledgedMin, whyVoid } from "./checker/void.ts";
+import { acknowledgedMin, whyInconclusive } from "./checker/inconclusive.ts";
 import { fromNdjson, History, toNdjson } from "./history.ts";
-import { Story, sent, story } from "./story.ts";
+import { HistoryBuilder, sent, withTopic } from "./history-builder.ts";
 
-const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], told: Story])[] = [
+const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], told: HistoryBuilder])[] = [
   [
     "one offset that gives two values",
     ["inconsistent-offsets"],
-    story()
+    withTopic()
       .send(1, 1, "0:10")
       .step(2, sent(2, 1, "-:20", { outcome: "info" }), "info")
       .assign(3, [1])
@@ -22,75 +22,81 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
   [
     "an acknowledgement of an offset at which another value is read",
     ["inconsistent-offsets", "lost-write"],
-    story()
+    withTopic()
       .send(1, 1, "0:10")
       .step(2, sent(2, 1, "-:20", { outcome: "info" }), "info")
       .assign(3, [1])
       .poll(3, 1, "0:20"),
   ],
-  ["a value at two offsets", ["duplicate", "int-nonmonotonic-poll"], story().send(1, 1, "0:10").readAll(1, "0:10 1:10")],
+  ["a value at two offsets", ["duplicate", "int-nonmonotonic-poll"], withTopic().send(1, 1, "0:10").readAll(1, "0:10 1:10")],
   [
     "an acknowledged value below one that was read",
     ["lost-write", "offset-gap", "int-poll-skip"],
-    story().send(1, 1, "0:10 1:11 2:12").assign(3, [1]).poll(3, 1, "0:10 2:12"),
+    withTopic().send(1, 1, "0:10 1:11 2:12").assign(3, [1]).poll(3, 1, "0:10 2:12"),
   ],
   [
-    "a read of what failed",
+    "a read of a failed send",
     ["G1a"],
-    story()
+    withTopic()
       .step(1, sent(1, 1, "-:10", { outcome: "fail" }), "fail")
       .readAll(1, "0:10"),
   ],
   [
     "a value that is read before it is sent",
     ["precommitted-read"],
-    story().assign(3, [1]).poll(3, 1, "0:10").send(1, 1, "0:10").readAll(1, "0:10"),
+    withTopic().assign(3, [1]).poll(3, 1, "0:10").send(1, 1, "0:10").readAll(1, "0:10"),
   ],
   [
     "a value before one of another producer that had been acknowledged",
     ["append-below-acked"],
-    story().send(1, 1, "1:10").send(2, 1, "0:20").readAll(1, "0:20 1:10"),
+    withTopic().send(1, 1, "1:10").send(2, 1, "0:20").readAll(1, "0:20 1:10"),
   ],
   [
     "a poll that goes back",
     ["offset-gap", "int-nonmonotonic-poll"],
-    story().send(1, 1, "0:10 1:11").assign(3, [1]).poll(3, 1, "0:10 1:11 0:10"),
+    withTopic().send(1, 1, "0:10 1:11").assign(3, [1]).poll(3, 1, "0:10 1:11 0:10"),
   ],
   [
     "a poll that leaves values out after the one before it",
     ["offset-gap", "poll-skip"],
-    story().send(1, 1, "0:10 1:11 2:12").assign(2, [1]).poll(2, 1, "0:10 1:11 2:12").assign(3, [1]).poll(3, 1, "0:10").poll(3, 1, "2:12"),
+    withTopic()
+      .send(1, 1, "0:10 1:11 2:12")
+      .assign(2, [1])
+      .poll(2, 1, "0:10 1:11 2:12")
+      .assign(3, [1])
+      .poll(3, 1, "0:10")
+      .poll(3, 1, "2:12"),
   ],
   [
     "a poll that repeats what the one before it gave",
     ["offset-gap", "nonmonotonic-poll"],
-    story().send(1, 1, "0:10").assign(3, [1]).poll(3, 1, "0:10").poll(3, 1, "0:10"),
+    withTopic().send(1, 1, "0:10").assign(3, [1]).poll(3, 1, "0:10").poll(3, 1, "0:10"),
   ],
-  ["one send in the wrong order", ["int-nonmonotonic-send"], story().send(1, 1, "1:10 0:11").readAll(1, "0:11 1:10")],
+  ["one send in the wrong order", ["int-nonmonotonic-send"], withTopic().send(1, 1, "1:10 0:11").readAll(1, "0:11 1:10")],
   [
     "two sends of one producer in the wrong order",
     ["append-below-acked", "nonmonotonic-send"],
-    story().send(1, 1, "1:10").send(1, 1, "0:11").readAll(1, "0:11 1:10"),
+    withTopic().send(1, 1, "1:10").send(1, 1, "0:11").readAll(1, "0:11 1:10"),
   ],
   [
     "an acknowledged value that is not there at the end",
     ["unseen", "watermark-below-acked"],
-    story().send(1, 1, "0:10").readAll(1, "").topic(2),
+    withTopic().send(1, 1, "0:10").readAll(1, "").topic(2),
   ],
   [
     "an acknowledged value that a power cut took from a durable topic",
     ["unseen", "watermark-below-acked"],
-    story().send(1, 1, "0:10").fault("power-cut").readAll(1, ""),
+    withTopic().send(1, 1, "0:10").fault("power-cut").readAll(1, ""),
   ],
   [
-    "acks=all of a replicated topic, lost with the process alone",
+    "acks=all of a replicated topic, lost in a process crash",
     ["unseen", "watermark-below-acked"],
-    new Story().topic(1, { durability: "replicated" }).send(1, 1, "0:10").fault("process-death").readAll(1, ""),
+    new HistoryBuilder().topic(1, { durability: "replicated" }).send(1, 1, "0:10").fault("process-death").readAll(1, ""),
   ],
   [
     "acks=all of a replicated topic, lost with one of the two that had it, which died twice",
     ["unseen", "watermark-below-acked"],
-    new Story()
+    new HistoryBuilder()
       .topic(1, { durability: "replicated", replicas: 3, inSyncMin: 2 })
       .send(1, 1, "0:10")
       .fault("power-cut", "n1")
@@ -101,27 +107,27 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
   [
     "acks=all of a durable topic, lost with one disk of the two that had it",
     ["unseen", "watermark-below-acked"],
-    new Story().topic(1, { replicas: 3, inSyncMin: 2 }).send(1, 1, "0:10").fault("disk-lost", "n1").rest().readAll(1, ""),
+    new HistoryBuilder().topic(1, { replicas: 3, inSyncMin: 2 }).send(1, 1, "0:10").fault("disk-lost", "n1").rest().readAll(1, ""),
   ],
   [
     "acks=leader of three replicas, lost while nothing happened to them",
     ["unseen"],
-    new Story().topic(1, { replicas: 3, inSyncMin: 2 }).rest().send(1, 1, "0:10", { acks: "leader" }).readAll(1, ""),
+    new HistoryBuilder().topic(1, { replicas: 3, inSyncMin: 2 }).rest().send(1, 1, "0:10", { acks: "leader" }).readAll(1, ""),
   ],
-  ["acks=leader, lost with nobody's death", ["unseen"], story().send(1, 1, "0:10", { acks: "leader" }).readAll(1, "")],
-  ["a value that nobody sent", ["unexpected-read"], story().readAll(1, "0:66")],
+  ["acks=leader, lost with nobody's death", ["unseen"], withTopic().send(1, 1, "0:10", { acks: "leader" }).readAll(1, "")],
+  ["a value that nobody sent", ["unexpected-read"], withTopic().readAll(1, "0:66")],
   [
     "a value in a partition that it was not sent to",
     ["unexpected-read"],
-    story()
+    withTopic()
       .topic(2)
       .step(1, sent(1, 1, "-:10", { outcome: "info" }), "info")
       .readAll(2, "0:10"),
   ],
   [
-    "a value without an answer that was read and then lost",
+    "a value with an unknown outcome that was read and then lost",
     ["lost-consumed"],
-    story()
+    withTopic()
       .step(1, sent(1, 1, "-:10", { outcome: "info" }), "info")
       .assign(2, [1])
       .poll(2, 1, "0:10")
@@ -129,9 +135,9 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
       .readAll(1, ""),
   ],
   [
-    "a hole where a death should have taken the end",
+    "a hole, where a crash may only lose a suffix",
     ["hole-below-acked"],
-    new Story()
+    new HistoryBuilder()
       .topic(1, { durability: "replicated" })
       .send(1, 1, "0:10")
       .send(1, 1, "1:11")
@@ -142,12 +148,12 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
   [
     "a record below a log start that had been raised",
     ["resurrected", "wrong-start"],
-    story().send(1, 1, "0:10").step(3, { f: "delete-records", key: 1, before: 1, logStart: 1 }).assign(4, [1]).poll(4, 1, "0:10"),
+    withTopic().send(1, 1, "0:10").step(3, { f: "delete-records", key: 1, before: 1, logStart: 1 }).assign(4, [1]).poll(4, 1, "0:10"),
   ],
   [
     "a record of a deleted topic in the one of the same name",
     ["resurrected"],
-    story()
+    withTopic()
       .send(1, 1, "0:10")
       .step(0, { f: "delete-topic", value: [1] })
       .topic(2, { predecessor: 1 })
@@ -156,7 +162,7 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
   [
     "a deleted topic that is still read",
     ["resurrected"],
-    story()
+    withTopic()
       .send(1, 1, "0:10")
       .step(0, { f: "delete-topic", value: [1] })
       .assign(4, [1])
@@ -165,27 +171,32 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
   [
     "offsets that jump although no value is known in between",
     ["offset-gap"],
-    story().send(1, 1, "0:10 5:11").assign(3, [1]).poll(3, 1, "0:10 5:11"),
+    withTopic().send(1, 1, "0:10 5:11").assign(3, [1]).poll(3, 1, "0:10 5:11"),
   ],
   [
-    "a consumer that begins behind the offset that it asked for",
+    "a consumer that starts after the offset that it asked for",
     ["wrong-start"],
-    story().send(1, 1, "0:10 1:11").assign(2, [1]).poll(2, 1, "0:10 1:11").assign(3, [1], { kind: "offset", offset: 0 }).poll(3, 1, "1:11"),
+    withTopic()
+      .send(1, 1, "0:10 1:11")
+      .assign(2, [1])
+      .poll(2, 1, "0:10 1:11")
+      .assign(3, [1], { kind: "offset", offset: 0 })
+      .poll(3, 1, "1:11"),
   ],
   [
-    "a consumer from the start that begins behind it",
+    "a consumer from the start that starts after it",
     ["wrong-start"],
-    story().send(1, 1, "0:10 1:11").assign(2, [1]).poll(2, 1, "0:10 1:11").assign(3, [1]).poll(3, 1, "1:11").bounds(1, 0, 2),
+    withTopic().send(1, 1, "0:10 1:11").assign(2, [1]).poll(2, 1, "0:10 1:11").assign(3, [1]).poll(3, 1, "1:11").bounds(1, 0, 2),
   ],
   [
     "a consumer from the end that is given what was acknowledged before",
     ["wrong-start"],
-    story().send(1, 1, "0:10").assign(3, [1], { kind: "latest" }).poll(3, 1, "0:10"),
+    withTopic().send(1, 1, "0:10").assign(3, [1], { kind: "latest" }).poll(3, 1, "0:10"),
   ],
   [
     "a consumer from a time that passes over a record of that time",
     ["wrong-start"],
-    story()
+    withTopic()
       .send(1, 1, "0:10", { timestampMs: 100 })
       .send(1, 1, "1:11", { timestampMs: 200 })
       .assign(2, [1])
@@ -196,47 +207,51 @@ const planted: readonly (readonly [what: string, finds: readonly AnomalyType[], 
   [
     "a consumer from a time that is given an older record",
     ["wrong-start"],
-    story()
+    withTopic()
       .send(1, 1, "0:10", { timestampMs: 100 })
       .send(1, 1, "1:11", { timestampMs: 200 })
       .assign(3, [1], { kind: "timestamp", timestampMs: 150 })
       .poll(3, 1, "0:10 1:11"),
   ],
   [
-    "a leader that others have taken over from, which still says where the log ended",
+    "a deposed leader, which reports an old high watermark",
     ["watermark-below-acked"],
-    new Story().topic(1, { replicas: 3, inSyncMin: 2 }).send(1, 1, "0:10").fault("isolate").send(1, 1, "1:11").bounds(1, 0, 1),
+    new HistoryBuilder().topic(1, { replicas: 3, inSyncMin: 2 }).send(1, 1, "0:10").fault("isolate").send(1, 1, "1:11").bounds(1, 0, 1),
   ],
   [
-    "a consumer from the end of a leader that others have taken over from",
+    "a consumer from the end of a deposed leader",
     ["wrong-start"],
-    new Story()
+    new HistoryBuilder()
       .topic(1, { replicas: 3, inSyncMin: 2 })
       .fault("isolate")
       .send(1, 1, "0:10")
       .assign(3, [1], { kind: "latest" })
       .poll(3, 1, "0:10"),
   ],
-  ["an end that was not read", ["final-gap"], story().send(1, 1, "0:10").readAll(1, "0:10", 0, 2)],
-  ["a high watermark that falls", ["watermark-fell"], story().bounds(1, 0, 3).bounds(1, 0, 2)],
+  ["an end that was not read", ["final-gap"], withTopic().send(1, 1, "0:10").readAll(1, "0:10", 0, 2)],
+  ["a high watermark that falls", ["watermark-fell"], withTopic().bounds(1, 0, 3).bounds(1, 0, 2)],
   [
-    "a high watermark that a dead process takes with it, in a replicated topic",
+    "a high watermark that falls after a process crash, in a replicated topic",
     ["watermark-fell"],
-    new Story().topic(1, { durability: "replicated" }).bounds(1, 0, 3).fault("process-death").bounds(1, 0, 2),
+    new HistoryBuilder().topic(1, { durability: "replicated" }).bounds(1, 0, 3).fault("process-death").bounds(1, 0, 2),
   ],
   [
-    "a high watermark of three replicas that falls, and stays there when they are at rest again",
+    "a high watermark of three replicas that falls, and stays there after recovery",
     ["watermark-fell"],
-    new Story().topic(1, { replicas: 3, inSyncMin: 2 }).bounds(1, 0, 3).fault("isolate").rest().bounds(1, 0, 2),
+    new HistoryBuilder().topic(1, { replicas: 3, inSyncMin: 2 }).bounds(1, 0, 3).fault("isolate").rest().bounds(1, 0, 2),
   ],
-  ["a high watermark below what was acknowledged", ["watermark-below-acked"], story().send(1, 1, "0:10 1:11").bounds(1, 0, 1)],
-  ["a log start that falls", ["log-start-fell"], story().step(3, { f: "delete-records", key: 1, before: 2, logStart: 2 }).bounds(1, 1, 3)],
+  ["a high watermark below what was acknowledged", ["watermark-below-acked"], withTopic().send(1, 1, "0:10 1:11").bounds(1, 0, 1)],
+  [
+    "a log start that falls",
+    ["log-start-fell"],
+    withTopic().step(3, { f: "delete-records", key: 1, before: 2, logStart: 2 }).bounds(1, 1, 3),
+  ],
   [
     "retention that leaves nothing",
     ["log-start-rose"],
-    new Story().topic(1, { isRetained: true }).send(1, 1, "0:10 1:11").bounds(1, 0, 2).bounds(1, 2, 2),
+    new HistoryBuilder().topic(1, { isRetained: true }).send(1, 1, "0:10 1:11").bounds(1, 0, 2).bounds(1, 2, 2),
   ],
-  ["a log start that rises by itself", ["log-start-rose"], story().bounds(1, 1, 3)],
+  ["a log start that rises by itself", ["log-start-rose"], withTopic().bounds(1, 1, 3)],
 ];
 
 for (const [what, finds, told] of planted) {
@@ -251,38 +266,38 @@ test("each anomaly of the table but the one that is always allowed is planted ab
 });
 
 test("an anomaly that the options allow does not count", () => {
-  const { events } = story().bounds(1, 0, 3).bounds(1, 0, 2).history;
+  const { events } = withTopic().bounds(1, 0, 3).bounds(1, 0, 2).history;
   expect(check(events, { ...strict, allowed: ["watermark-fell"] }).isValid).toBe(true);
 });
 
 test("hasHoles allows offset gaps, but not skipping a known value", () => {
-  const holes = story().send(1, 1, "0:10 5:11").assign(3, [1]).poll(3, 1, "0:10 5:11").history.events;
+  const holes = withTopic().send(1, 1, "0:10 5:11").assign(3, [1]).poll(3, 1, "0:10 5:11").history.events;
   expect(check(holes, { ...strict, hasHoles: true }).isValid).toBe(true);
-  const skip = story().send(1, 1, "0:10 2:11 5:12").assign(3, [1]).poll(3, 1, "0:10 5:12").history.events;
+  const skip = withTopic().send(1, 1, "0:10 2:11 5:12").assign(3, [1]).poll(3, 1, "0:10 5:12").history.events;
   expect(check(skip, { ...strict, hasHoles: true }).anomalies.map(({ type }) => type)).toContain("int-poll-skip");
 });
 
 test("a history with too few operations or no read after the last fault is inconclusive", () => {
   const records = (from: number, count: number) => Array.from({ length: count }, (_, at) => `${from + at}:${from + at}`).join(" ");
-  const busy = () => story().send(1, 1, records(0, acknowledgedMin)).fault("power-cut");
-  expect(whyVoid(busy().readAll(1, records(0, acknowledgedMin)).history.events)).toEqual([]);
-  expect(whyVoid(busy().assign(2, [1]).poll(2, 1, "").bounds(1, 0, acknowledgedMin).history.events)).toEqual([
+  const busy = () => withTopic().send(1, 1, records(0, acknowledgedMin)).fault("power-cut");
+  expect(whyInconclusive(busy().readAll(1, records(0, acknowledgedMin)).history.events)).toEqual([]);
+  expect(whyInconclusive(busy().assign(2, [1]).poll(2, 1, "").bounds(1, 0, acknowledgedMin).history.events)).toEqual([
     "nothing was read after the last fault",
   ]);
   expect(
-    whyVoid(
-      story()
+    whyInconclusive(
+      withTopic()
         .send(1, 1, records(0, acknowledgedMin - 1))
         .readAll(1, "0:0").history.events,
     ),
   ).toEqual([`${acknowledgedMin - 1} records were acknowledged, ${acknowledgedMin} are needed`]);
-  expect(whyVoid(story().send(1, 1, records(0, acknowledgedMin)).assign(2, [1]).poll(2, 1, "0:0").history.events)).toEqual([
+  expect(whyInconclusive(withTopic().send(1, 1, records(0, acknowledgedMin)).assign(2, [1]).poll(2, 1, "0:0").history.events)).toEqual([
     "no list-offsets has succeeded",
   ]);
 });
 
 test("a malformed history is rejected", () => {
-  const twice = story().send(1, 1, "0:10").send(2, 1, "1:10").history.events;
+  const twice = withTopic().send(1, 1, "0:10").send(2, 1, "1:10").history.events;
   expect(() => check(twice)).toThrow("value 10 was sent twice");
   const alone = new History(() => 0);
   alone.add(1, "ok", { f: "assign", value: [], from: { kind: "earliest" } });
@@ -290,6 +305,6 @@ test("a malformed history is rejected", () => {
 });
 
 test("a history round-trips through NDJSON", () => {
-  const { events } = story().send(1, 1, "0:10 -:11").fault("power-cut").readAll(1, "0:10").history;
+  const { events } = withTopic().send(1, 1, "0:10 -:11").fault("power-cut").readAll(1, "0:10").history;
   expect(fromNdjson(toNdjson(events))).toEqual(events);
 });

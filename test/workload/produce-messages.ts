@@ -17,7 +17,7 @@ export interface RequestMessage {
   readonly entries: readonly { readonly topicId: Uint8Array; readonly partition: number; readonly batch: Uint8Array }[];
 }
 
-export interface AnswerMessage {
+export interface AckMessage {
   readonly correlation: number;
   readonly results: readonly { readonly errorCode: number }[];
 }
@@ -26,6 +26,6 @@ export function decodeRequest(bytes: Uint8Array): RequestMessage {
   return request.decode(bytes) as unknown as RequestMessage;
 }
 
-export function decodeAnswers(bytes: Uint8Array): readonly AnswerMessage[] {
-  return (response.decode(bytes) as unknown as { readonly answers: readonly AnswerMessage[] }).answers;
+export function decodeAcks(bytes: Uint8Array): readonly AckMessage[] {
+  return (response.decode(bytes) as unknown as { readonly answers: readonly AckMessage[] }).answers;
 }

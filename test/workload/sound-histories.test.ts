@@ -1,39 +1,39 @@
 // The checker accepts the histories that a correct cluster may produce.
 
 import { expect, test } from "vitest";
-import { Story, sent, story } from "./story.ts";
+import { HistoryBuilder, sent, withTopic } from "./history-builder.ts";
 
-const sound: Record<string, Story> = {
-  "nothing at all": new Story(),
-  "records that are sent, read while they come, and read again at the end": story()
+const sound: Record<string, HistoryBuilder> = {
+  "nothing at all": new HistoryBuilder(),
+  "records that are sent, read while they come, and read again at the end": withTopic()
     .send(1, 1, "0:10 1:11")
     .assign(2, [1])
     .poll(2, 1, "0:10")
     .send(1, 1, "2:12")
     .poll(2, 1, "1:11 2:12")
     .readAll(1, "0:10 1:11 2:12"),
-  "a send without an answer whose record is there": story()
+  "a send with an unknown outcome whose record is there": withTopic()
     .step(1, sent(1, 1, "-:10", { outcome: "info" }), "info")
     .readAll(1, "0:10"),
-  "a send without an answer whose record is not there": story()
+  "a send with an unknown outcome whose record is not there": withTopic()
     .step(1, sent(1, 1, "-:10", { outcome: "info" }), "info")
     .readAll(1, ""),
-  "a failed send that left nothing": story()
+  "a failed send that left nothing": withTopic()
     .step(1, sent(1, 1, "-:10", { outcome: "fail" }), "fail")
     .readAll(1, ""),
-  "two sends of one producer between which another one's record stands": story()
+  "two sends of one producer between which another one's record stands": withTopic()
     .begin(1, sent(1, 1, "0:10 2:11"))
     .send(2, 1, "1:20")
     .finish(1, sent(1, 1, "0:10 2:11"))
     .readAll(1, "0:10 1:20 2:11"),
-  "a record twice, of a producer that is not idempotent": story().send(1, 1, "1:10", { isIdempotent: false }).readAll(1, "0:10 1:10"),
-  "acks=leader of a durable topic, lost with the process": story()
+  "a record twice, of a producer that is not idempotent": withTopic().send(1, 1, "1:10", { isIdempotent: false }).readAll(1, "0:10 1:10"),
+  "acks=leader of a durable topic, lost in a process crash": withTopic()
     .send(1, 1, "0:10")
     .send(1, 1, "1:11", { acks: "leader" })
     .fault("process-death")
     .send(2, 1, "1:20")
     .readAll(1, "0:10 1:20"),
-  "the end of a replicated topic, read and then lost with the power, and its offsets given to others": new Story()
+  "the end of a replicated topic, read and then lost in a power cut, and its offsets given to others": new HistoryBuilder()
     .topic(1, { durability: "replicated" })
     .send(1, 1, "0:10 1:11 2:12")
     .assign(2, [1])
@@ -41,7 +41,7 @@ const sound: Record<string, Story> = {
     .fault("power-cut")
     .send(3, 1, "1:30")
     .readAll(1, "0:10 1:30"),
-  "the end of a replicated topic, read and then lost with the power, whose reader goes on behind what took its offsets": new Story()
+  "the end of a replicated topic, read and then lost in a power cut, whose reader continues past the reused offsets": new HistoryBuilder()
     .topic(1, { durability: "replicated" })
     .assign(2, [1])
     .send(1, 1, "0:10 1:11")
@@ -50,7 +50,7 @@ const sound: Record<string, Story> = {
     .send(3, 1, "1:30 2:31")
     .poll(2, 1, "2:31")
     .step(0, { f: "delete-topic", value: [1] }),
-  "the end of a replicated topic, read while another one's record stood in it that the power took": new Story()
+  "the end of a replicated topic, read while it held a record that a power cut later lost": new HistoryBuilder()
     .topic(1, { durability: "replicated" })
     .assign(2, [1])
     .begin(1, sent(1, 1, "-:10"))
@@ -60,22 +60,19 @@ const sound: Record<string, Story> = {
     .finish(1, sent(1, 1, "0:10"))
     .finish(3, sent(3, 1, "1:30"))
     .readAll(1, "0:10 1:30"),
-  "the end of a replicated topic, lost with a record that a send tried twice had also stored before it": new Story()
+  "the end of a replicated topic, lost with a record that a send tried twice had also stored before it": new HistoryBuilder()
     .topic(1, { durability: "replicated" })
     .begin(1, sent(1, 1, "-:10", { isIdempotent: false }))
     .send(2, 1, "1:20")
     .finish(1, sent(1, 1, "2:10", { isIdempotent: false }))
     .fault("power-cut")
     .readAll(1, "0:10"),
-  "records below a log start that was raised on request": story()
+  "records below a log start that was raised on request": withTopic()
     .send(1, 1, "0:10 1:11")
     .step(3, { f: "delete-records", key: 1, before: 1, logStart: 1 })
     .readAll(1, "1:11", 1, 2),
-  "old records that go by themselves where retention says so": new Story()
-    .topic(1, { isRetained: true })
-    .send(1, 1, "0:10 1:11")
-    .readAll(1, "1:11", 1, 2),
-  "damage that is reported and stepped over": story()
+  "records deleted by retention": new HistoryBuilder().topic(1, { isRetained: true }).send(1, 1, "0:10 1:11").readAll(1, "1:11", 1, 2),
+  "corruption that is reported and skipped": withTopic()
     .send(1, 1, "0:10 1:11 2:12")
     .assign(2, [1])
     .poll(2, 1, "0:10")
@@ -86,14 +83,14 @@ const sound: Record<string, Story> = {
     .step(91, { f: "skip", key: 1, damagedFrom: 1, resumeAt: 2 })
     .poll(91, 1, "2:12", true)
     .bounds(1, 0, 3),
-  "damage right behind damage": story()
+  "adjacent corrupt ranges": withTopic()
     .send(1, 1, "0:10 1:11 2:12 3:13")
     .assign(2, [1])
     .poll(2, 1, "0:10")
     .step(2, { f: "skip", key: 1, damagedFrom: 1, resumeAt: 2 })
     .step(2, { f: "skip", key: 1, damagedFrom: 2, resumeAt: 3 })
     .poll(2, 1, "3:13"),
-  "a consumer from a time that is borne by nothing but what is damaged": story()
+  "a consumer from a timestamp that only corrupt records have": withTopic()
     .send(1, 1, "0:10", { timestampMs: 200 })
     .send(1, 1, "1:11", { timestampMs: 100 })
     .send(1, 1, "2:12", { timestampMs: 300 })
@@ -103,7 +100,7 @@ const sound: Record<string, Story> = {
     .step(91, { f: "skip", key: 1, damagedFrom: 0, resumeAt: 1 })
     .poll(91, 1, "1:11 2:12", true)
     .bounds(1, 0, 3),
-  "consumers from the end, an offset and a time": story()
+  "consumers from the end, an offset and a time": withTopic()
     .send(1, 1, "0:10", { timestampMs: 100 })
     .send(1, 1, "1:11", { timestampMs: 200 })
     .assign(2, [1], { kind: "latest" })
@@ -113,27 +110,27 @@ const sound: Record<string, Story> = {
     .poll(2, 1, "2:12")
     .poll(3, 1, "1:11 2:12")
     .poll(4, 1, "1:11 2:12"),
-  "a topic that is deleted and made again while a send is under way, which the new one stores": story()
+  "a topic that is deleted and recreated while a send is in flight, which the new one stores": withTopic()
     .begin(1, sent(1, 1, "-:10"))
     .step(0, { f: "delete-topic", value: [1] })
     .topic(2, { predecessor: 1 })
     .finish(1, sent(1, 1, "0:10"))
     .readAll(2, "0:10"),
-  "acks=all of a replicated topic, lost with both nodes that had it": new Story()
+  "acks=all of a replicated topic, lost with both nodes that had it": new HistoryBuilder()
     .topic(1, { durability: "replicated", replicas: 3, inSyncMin: 2 })
     .send(1, 1, "0:10")
     .fault("power-cut", "n1")
     .fault("process-death", "n2")
     .rest()
     .readAll(1, ""),
-  "acks=all of a durable topic, lost with both disks that had it": new Story()
+  "acks=all of a durable topic, lost with both disks that had it": new HistoryBuilder()
     .topic(1, { replicas: 3, inSyncMin: 2 })
     .send(1, 1, "0:10")
     .fault("disk-lost", "n1")
     .fault("disk-lost", "n2")
     .rest()
     .readAll(1, ""),
-  "acks=leader of three replicas, lost when another one leads, which gives its offset to the next": new Story()
+  "acks=leader of three replicas, lost when another one leads, which gives its offset to the next": new HistoryBuilder()
     .topic(1, { replicas: 3, inSyncMin: 2 })
     .rest()
     .send(1, 1, "0:10", { acks: "leader" })
@@ -141,14 +138,14 @@ const sound: Record<string, Story> = {
     .send(1, 1, "0:11")
     .rest()
     .readAll(1, "0:11"),
-  "acks=all of a topic that anybody may lead, lost while its replicas were cut off": new Story()
+  "acks=all of a topic with unclean elections, lost while its replicas were cut off": new HistoryBuilder()
     .topic(1, { replicas: 3, inSyncMin: 2, isUnclean: true })
     .rest()
     .send(1, 1, "0:10")
     .fault("isolate")
     .rest()
     .readAll(1, ""),
-  "a leader that others have taken over from, which still shows where the log began, and its records": new Story()
+  "a deposed leader, which still serves deleted records": new HistoryBuilder()
     .topic(1, { replicas: 3, inSyncMin: 2 })
     .rest()
     .send(1, 1, "0:10")
@@ -160,7 +157,7 @@ const sound: Record<string, Story> = {
     .poll(2, 1, "0:10")
     .rest()
     .readAll(1, "1:11 2:12", 1, 3),
-  "acks=all of a topic that was turned to replicated, lost with the power": story()
+  "acks=all of a topic that was turned to replicated, lost in a power cut": withTopic()
     .step(0, { f: "alter-durability", value: [1], durability: "replicated" })
     .send(1, 1, "0:10")
     .fault("power-cut")

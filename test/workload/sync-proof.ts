@@ -12,7 +12,7 @@ import type {
   StreamEvents,
   StreamStatus,
 } from "@varve/runtime";
-import { acksAll, decodeAnswers, decodeRequest, produceMethod } from "./produce-messages.ts";
+import { acksAll, decodeAcks, decodeRequest, produceMethod } from "./produce-messages.ts";
 
 /** The bytes from the producer id onwards identify a batch, and brokers never rewrite them. */
 const identityStart = 43;
@@ -84,12 +84,12 @@ export class SyncProof {
   }
 
   #produceStream(stream: IncomingStream, accept: (stream: IncomingStream) => StreamEvents | StreamStatus): StreamEvents | StreamStatus {
-    const unanswered = new Map<number, readonly (Watched | undefined)[]>();
+    const unacked = new Map<number, readonly (Watched | undefined)[]>();
     const events = accept({
       method: stream.method,
       peer: stream.peer,
       write: (message) => {
-        this.#onResponse(message instanceof Uint8Array ? message : Buffer.concat(message), unanswered);
+        this.#onResponse(message instanceof Uint8Array ? message : Buffer.concat(message), unacked);
         return stream.write(message);
       },
       pause: () => stream.pause(),
@@ -100,17 +100,17 @@ export class SyncProof {
     return {
       ...bound(events),
       message: (bytes) => {
-        this.#onRequest(bytes, unanswered);
+        this.#onRequest(bytes, unacked);
         events.message(bytes);
       },
     };
   }
 
-  #onRequest(bytes: Uint8Array, unanswered: Map<number, readonly (Watched | undefined)[]>): void {
+  #onRequest(bytes: Uint8Array, unacked: Map<number, readonly (Watched | undefined)[]>): void {
     const { correlation, acks, entries } = decodeRequest(bytes);
     if (acks !== acksAll) return;
     const batches = entries.map(({ topicId, batch }) => this.#watch(Buffer.from(topicId).toString("hex"), batch));
-    unanswered.set(correlation, batches);
+    unacked.set(correlation, batches);
   }
 
   /** @returns undefined if the topic does not require fsync. */
@@ -154,10 +154,10 @@ export class SyncProof {
     };
   }
 
-  #onResponse(message: Uint8Array, unanswered: Map<number, readonly (Watched | undefined)[]>): void {
-    for (const { correlation, results } of decodeAnswers(message)) {
-      const batches = unanswered.get(correlation) ?? [];
-      unanswered.delete(correlation);
+  #onResponse(message: Uint8Array, unacked: Map<number, readonly (Watched | undefined)[]>): void {
+    for (const { correlation, results } of decodeAcks(message)) {
+      const batches = unacked.get(correlation) ?? [];
+      unacked.delete(correlation);
       for (const [at, batch] of batches.entries()) {
         if (batch === undefined || (results[at]?.errorCode ?? 0) !== 0) continue;
         const { topicId, copies, syncedOn } = batch;

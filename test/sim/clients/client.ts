@@ -2,12 +2,12 @@
 
 import type { ClientPorts } from "@varve/client";
 import type { Death, Random, SimNode, World } from "@varve/sim";
-import type { ClientNode } from "../faults/deeds.ts";
-import type { Shared } from "./shared.ts";
+import type { ClientNode } from "../faults/server-faults.ts";
+import type { SharedState } from "./shared-state.ts";
 
 /** The context of one incarnation of a client. */
-export interface ClientLife {
-  readonly shared: Shared;
+export interface ClientContext {
+  readonly shared: SharedState;
   readonly ports: ClientPorts;
   /** Identifies this incarnation in the history; unique across all clients. */
   readonly process: number;
@@ -15,18 +15,18 @@ export interface ClientLife {
 }
 
 /** Resolves when the workload ends. Never resolves if the process is killed first. */
-export type ClientLoop = (life: ClientLife) => Promise<void>;
+export type ClientLoop = (context: ClientContext) => Promise<void>;
 
 export class SimClient implements ClientNode {
   readonly name: string;
   readonly node: SimNode;
   readonly #world: World;
-  readonly #shared: Shared;
+  readonly #shared: SharedState;
   readonly #loop: ClientLoop;
   #incarnation = 0;
   #isDone = false;
 
-  constructor(name: string, world: World, shared: Shared, loop: ClientLoop) {
+  constructor(name: string, world: World, shared: SharedState, loop: ClientLoop) {
     this.name = name;
     this.node = world.node(name);
     this.#world = world;

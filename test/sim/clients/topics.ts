@@ -14,7 +14,7 @@ export interface Topic {
   durability: KeyRules["durability"];
   /** Incremented before each creation. A read that spans one may see either incarnation. */
   incarnation: number;
-  isThere: boolean;
+  exists: boolean;
 }
 
 export class Topics {
@@ -25,10 +25,10 @@ export class Topics {
   #keys = 0;
 
   constructor(plans: readonly TopicPlan[]) {
-    this.all = plans.map((plan) => ({ plan, topicId: undefined, keys: [], durability: plan.durability, incarnation: 0, isThere: false }));
+    this.all = plans.map((plan) => ({ plan, topicId: undefined, keys: [], durability: plan.durability, incarnation: 0, exists: false }));
   }
 
-  get haveBeenMade(): boolean {
+  get haveBeenCreated(): boolean {
     return this.all.every(({ topicId }) => topicId !== undefined);
   }
 
@@ -42,7 +42,7 @@ export class Topics {
    * Records the topic's id and partition count.
    * @returns the rules of the newly assigned keys.
    */
-  found(topic: Topic, topicId: TopicId, partitionCount: number): readonly KeyRules[] {
+  register(topic: Topic, topicId: TopicId, partitionCount: number): readonly KeyRules[] {
     const known = topic.topicId === topicId ? topic.keys : [];
     const newest = this.#newestKeys.get(topic) ?? [];
     this.#newestKeys.set(topic, newest);
@@ -52,14 +52,14 @@ export class Topics {
       const { name, isRetained, replicationFactor: replicas, inSyncMin } = topic.plan;
       const { durability } = topic;
       this.#byKey.set(key, { topic, topicId, partition });
-      const promised = { durability, replicas, inSyncMin, isUnclean: false };
+      const replication = { durability, replicas, inSyncMin, isUnclean: false };
       const expiresByAge = topic.plan.config.get("retention.ms") !== "-1";
-      rules.push({ key, topic: name, partition, ...promised, isRetained, expiresByAge, predecessor: newest[partition] ?? null });
+      rules.push({ key, topic: name, partition, ...replication, isRetained, expiresByAge, predecessor: newest[partition] ?? null });
       newest[partition] = key;
     }
     topic.topicId = topicId;
     topic.keys = [...known, ...rules.map(({ key }) => key)];
-    topic.isThere = true;
+    topic.exists = true;
     return rules;
   }
 }

@@ -1,15 +1,15 @@
 // Silently deletes replicated data from one server, which must detect the loss and repair it.
 
 import { partitionKey } from "@varve/model";
-import type { SupervisedServer } from "../server.ts";
-import type { Aimed, Deed, FaultContext } from "./deeds.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
 import type { LostDataFaultKind } from "./kinds.ts";
+import type { Fault, FaultContext, TargetedContext } from "./server-faults.ts";
 
 /** Limits a seed to one lost controller: two would be a majority of three. */
 const controllerLost = "controller.fault.lost";
 
-export const lostDataDeeds: Readonly<Record<LostDataFaultKind, Deed>> = {
-  "segment-lost": ({ rot, server }) => rot.loseSegment(server),
+export const lostDataFaults: Readonly<Record<LostDataFaultKind, Fault>> = {
+  "segment-lost": ({ corruption, server }) => corruption.loseSegment(server),
   "log-lost": (context) => void loseLog(context),
   "controller-lost": (context) => loseController(context),
 };
@@ -20,13 +20,13 @@ export const lostDataDeeds: Readonly<Record<LostDataFaultKind, Deed>> = {
  */
 export function loseLog({
   servers,
-  sight,
+  observer,
   losses,
-  rot,
+  corruption,
   history,
   random,
 }: FaultContext): { readonly server: SupervisedServer; readonly key: string } | undefined {
-  const image = sight.committed?.image;
+  const image = observer.committed?.image;
   const victims = servers.filter(({ nodeId }) => losses.mayLoseDisk(nodeId, image));
   if (image === undefined || victims.length === 0) return undefined;
   const server = random.pick(victims);
@@ -38,14 +38,14 @@ export function loseLog({
   if (held.length === 0) return undefined;
   server.kill("process");
   const key = random.pick(held);
-  if (!rot.loseLog(server, key)) return undefined;
-  losses.noteDiskLost(server.nodeId);
+  if (!corruption.loseLog(server, key)) return undefined;
+  losses.recordDiskLost(server.nodeId);
   history.add("nemesis", "info", { f: "fault", fault: "disk-lost", node: server.name });
   return { server, key };
 }
 
 /** Destroys a controller's stored state, including its term and vote. */
-function loseController({ world, servers, sight, losses, random }: Aimed): void {
+function loseController({ world, servers, observer, losses, random }: TargetedContext): void {
   const controllers = servers.filter(({ isController }) => isController);
   // Every controller must hold entries, or the victim's peers could not reveal the loss.
   const hasEntries = ({ view }: SupervisedServer) => (view?.controller?.index ?? 0) > 0;
@@ -53,7 +53,7 @@ function loseController({ world, servers, sight, losses, random }: Aimed): void 
   const victim = random.pick(controllers);
   const { node, nodeId } = victim;
   world.trace.count(controllerLost);
-  if (losses.mayLoseDisk(nodeId, sight.committed?.image) && random.chance(0.5)) return victim.loseDisk();
+  if (losses.mayLoseDisk(nodeId, observer.committed?.image) && random.chance(0.5)) return victim.loseDisk();
   victim.kill("process");
   if (random.chance(0.5)) {
     node.stores.corrupt("controller/store");

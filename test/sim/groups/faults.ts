@@ -2,9 +2,9 @@
 // seed's other faults.
 
 import { offsetsTopicName } from "@varve/model";
-import { isolate } from "../faults/cuts.ts";
-import { type ClientNode, type FaultContext, later } from "../faults/deeds.ts";
-import type { SupervisedServer } from "../server.ts";
+import { isolate } from "../faults/network-partitions.ts";
+import { type ClientNode, type FaultContext, undoLater } from "../faults/server-faults.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
 
 export const groupFaults = {
   "member-kill": (_, member) => member.replace(),
@@ -16,15 +16,16 @@ export const groupFaults = {
     // A member cut off from its coordinator alone can still fetch.
     const unreachable = random.chance(0.5) ? servers : [someCoordinator(context)];
     for (const { name } of unreachable) world.network.cut(member.name, name);
-    later(context, () => {
+    undoLater(context, () => {
       for (const { name } of unreachable) world.network.heal(member.name, name);
     });
   },
-  "coordinator-crash": (context) => someCoordinator(context).doom(context.random.integer(1, 60), context.random.pick(["process", "power"])),
+  "coordinator-crash": (context) =>
+    someCoordinator(context).scheduleCrash(context.random.integer(1, 60), context.random.pick(["process", "power"])),
   "coordinator-isolated": (context) => isolate(context, someCoordinator(context).name),
   // Long enough for the other replicas to compact a tombstone twice.
-  "broker-outage": ({ servers, sight, random }) => {
-    if (servers.every(({ isUp }) => isUp)) sight.someFollower(random)?.kill("process", 15_000);
+  "broker-outage": ({ servers, observer, random }) => {
+    if (servers.every(({ isUp }) => isUp)) observer.someFollower(random)?.kill("process", 15_000);
   },
 } as const satisfies Record<string, (context: FaultContext, member: ClientNode) => void>;
 
@@ -32,8 +33,8 @@ export type GroupFaultKind = keyof typeof groupFaults;
 export const groupFaultKinds = Object.keys(groupFaults) as readonly GroupFaultKind[];
 
 /** Falls back to any server while the offsets topic has no leader. */
-function someCoordinator({ sight, servers, random }: FaultContext): SupervisedServer {
-  const leaders = [...(sight.topic(offsetsTopicName)?.partitions.values() ?? [])].map(({ leader }) => leader);
+function someCoordinator({ observer, servers, random }: FaultContext): SupervisedServer {
+  const leaders = [...(observer.topic(offsetsTopicName)?.partitions.values() ?? [])].map(({ leader }) => leader);
   const coordinators = servers.filter(({ nodeId }) => leaders.includes(nodeId));
   return random.pick(coordinators.length > 0 ? coordinators : servers);
 }

@@ -3,7 +3,7 @@
 
 import { type ConsumerRecord, DamagedRecordsError, type TopicPartition, type Varve } from "@varve/client";
 import { sleep } from "@varve/runtime";
-import type { ClientLife } from "../clients/client.ts";
+import type { ClientContext } from "../clients/client.ts";
 import type { GroupChecker, Member, Ownership } from "./group-checker.ts";
 import { eventsTopic, groupTopics, type MemberPlan } from "./plan.ts";
 
@@ -25,14 +25,14 @@ export class GroupMember {
   }
 
   /** Joins, and resolves after leaving: at a random time during the faults, or when `isOver`. */
-  async participate(life: ClientLife, varve: Varve, isOver: () => boolean): Promise<void> {
-    const { shared, ports, random } = life;
+  async participate(context: ClientContext, varve: Varve, isOver: () => boolean): Promise<void> {
+    const { shared, ports, random } = context;
     // Left behind if the previous process was killed.
     for (const owner of this.#owned.values()) if (owner.state === "owned") owner.state = "lost";
     this.#owned = new Map();
     const drawnMs = shared.world.nowMs + random.exponential(this.#plan.stayMs);
-    const leaveAtMs = drawnMs < shared.configuration.span.faultsUntilMs ? drawnMs : Number.POSITIVE_INFINITY;
-    const { done, close } = this.#join(life, varve);
+    const leaveAtMs = drawnMs < shared.configuration.timing.faultsUntilMs ? drawnMs : Number.POSITIVE_INFINITY;
+    const { done, close } = this.#join(context, varve);
     try {
       while (!isOver() && shared.world.nowMs < leaveAtMs) await Promise.race([done, sleep(ports.clock, pollMs)]);
     } catch (error) {
@@ -43,9 +43,9 @@ export class GroupMember {
     await done;
   }
 
-  #join(life: ClientLife, varve: Varve): { readonly done: Promise<void>; readonly close: () => void } {
+  #join(context: ClientContext, varve: Varve): { readonly done: Promise<void>; readonly close: () => void } {
     const { style, subscription, isStatic, stayMs: _, ...settings } = this.#plan;
-    const { world } = life.shared;
+    const { world } = context.shared;
     const owned = this.#owned;
     const instanceId = isStatic ? this.#name : undefined;
     const release = (state: Ownership["state"]) => (partitions: readonly TopicPartition[]) => {
@@ -66,7 +66,7 @@ export class GroupMember {
     const deliver = (record: ConsumerRecord) => this.#checker.delivered(nameOf(record), record.offset, owned.get(nameOf(record)));
     const work = async (finish: () => void) => {
       // Slow records keep work in progress across commits, revocations and kills.
-      if (life.random.chance(0.15)) await sleep(life.ports.clock, life.random.exponential(400));
+      if (context.random.chance(0.15)) await sleep(context.ports.clock, context.random.exponential(400));
       finish();
     };
     const handle = (record: ConsumerRecord) => work(deliver(record));

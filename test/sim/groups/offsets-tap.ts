@@ -4,19 +4,23 @@
 import { toTopicId, uuidToText } from "@varve/model";
 import { groupMethods } from "@varve/proto";
 import type { MessageNetwork, StreamStatus } from "@varve/runtime";
-import type { Sight } from "../sight.ts";
+import type { ClusterObserver } from "../cluster-observer.ts";
 import type { GroupChecker } from "./group-checker.ts";
 
 const { CommitOffsets, FetchOffsets } = groupMethods;
 
 /** Takes a unary request and returns the observer of its result. */
-type Observer = (request: Uint8Array) => (response: Uint8Array | undefined, status: StreamStatus) => void;
+type Tap = (request: Uint8Array) => (response: Uint8Array | undefined, status: StreamStatus) => void;
 
-export function tapOffsets(network: MessageNetwork, sight: Sight, checkers: ReadonlyMap<string, GroupChecker>): MessageNetwork {
+export function tapOffsets(
+  network: MessageNetwork,
+  observer: ClusterObserver,
+  checkers: ReadonlyMap<string, GroupChecker>,
+): MessageNetwork {
   const nameOf = (topicId: Uint8Array, partition: number) =>
-    `${sight.committed?.image.topics.get(toTopicId(uuidToText(topicId)))?.name}-${partition}`;
+    `${observer.committed?.image.topics.get(toTopicId(uuidToText(topicId)))?.name}-${partition}`;
 
-  const commit: Observer = (request) => {
+  const commit: Tap = (request) => {
     const { groupId, member, offsets } = CommitOffsets.request.decode(request);
     const checker = checkers.get(groupId)!;
     const pending = offsets.map(({ topicId, partition, offset }) => checker.committing(nameOf(topicId, partition), offset, member!));
@@ -28,7 +32,7 @@ export function tapOffsets(network: MessageNetwork, sight: Sight, checkers: Read
     };
   };
 
-  const fetch: Observer = (request) => {
+  const fetch: Tap = (request) => {
     const { groupId, partitions } = FetchOffsets.request.decode(request);
     const names = partitions?.topics.flatMap((topic) => topic.partitions.map((partition) => nameOf(topic.topicId, partition)));
     const check = checkers.get(groupId)!.fetching(names);
@@ -42,7 +46,7 @@ export function tapOffsets(network: MessageNetwork, sight: Sight, checkers: Read
   return observeCalls(network, { [CommitOffsets.path]: commit, [FetchOffsets.path]: fetch });
 }
 
-function observeCalls(network: MessageNetwork, observers: Readonly<Record<string, Observer>>): MessageNetwork {
+function observeCalls(network: MessageNetwork, taps: Readonly<Record<string, Tap>>): MessageNetwork {
   return {
     listen: (options, accept) => network.listen(options, accept),
     connect(address, options) {
@@ -51,9 +55,9 @@ function observeCalls(network: MessageNetwork, observers: Readonly<Record<string
         address,
         close: () => connection.close(),
         open(method, events) {
-          const observer = observers[method];
-          if (observer === undefined) return connection.open(method, events);
-          let settle: ReturnType<Observer> | undefined;
+          const tap = taps[method];
+          if (tap === undefined) return connection.open(method, events);
+          let settle: ReturnType<Tap> | undefined;
           let response: Uint8Array | undefined;
           const stream = connection.open(method, {
             message(bytes) {
@@ -69,7 +73,7 @@ function observeCalls(network: MessageNetwork, observers: Readonly<Record<string
           });
           return {
             write(message) {
-              settle = observer(message instanceof Uint8Array ? message : Buffer.concat(message));
+              settle = tap(message instanceof Uint8Array ? message : Buffer.concat(message));
               return stream.write(message);
             },
             pause: () => stream.pause(),

@@ -5,11 +5,11 @@ import type { Varve } from "@varve/client";
 import { ClusterError, offsetsTopicName, toOffset } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { grpcCaller } from "@varve/transport-grpc";
-import { type ClientLife, SimClient } from "../clients/client.ts";
-import { Operator } from "../clients/operating.ts";
-import { reach } from "../clients/producing.ts";
+import { type ClientContext, SimClient } from "../clients/client.ts";
+import { Operator } from "../clients/operator.ts";
+import { connectWithRetry } from "../clients/producer.ts";
 import { describeViolation } from "../invariants/table.ts";
-import type { Stage } from "../stage.ts";
+import type { Simulation } from "../simulation.ts";
 import { groupFaults } from "./faults.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { GroupMember } from "./member.ts";
@@ -27,34 +27,34 @@ const eventPartitionsMax = 4;
 
 export class GroupWorkload {
   readonly members: readonly SimClient[];
-  readonly #stage: Stage;
+  readonly #sim: Simulation;
   readonly #plan: GroupsPlan;
   readonly #writer: Writer;
   readonly #checkers = new Map<string, GroupChecker>();
   readonly #drivers: readonly SimClient[];
   #isOver = false;
 
-  constructor(stage: Stage, plan: GroupsPlan) {
-    this.#stage = stage;
+  constructor(sim: Simulation, plan: GroupsPlan) {
+    this.#sim = sim;
     this.#plan = plan;
     this.#writer = new Writer(plan);
     this.members = plan.members.map((memberPlan, at) => {
       const name = `member-${at}`;
       const checker = this.#checkers.getOrInsertComputed(memberPlan.group, (group) => this.#createChecker(group));
       const member = new GroupMember(name, memberPlan, checker);
-      return this.#client(name, (life, varve) => this.#participate(life, varve, member));
+      return this.#client(name, (context, varve) => this.#participate(context, varve, member));
     });
     this.#drivers = [
-      this.#client("group-writer", (life, varve) => this.#write(life, varve)),
-      this.#client("group-operator", (life, varve) => this.#operate(life, varve)),
+      this.#client("group-writer", (context, varve) => this.#write(context, varve)),
+      this.#client("group-operator", (context, varve) => this.#operate(context, varve)),
     ];
   }
 
   start(): void {
     for (const client of [...this.#drivers, ...this.members]) client.start();
-    const { world, configuration, faultContext } = this.#stage;
+    const { world, configuration, faultContext } = this.#sim;
     const { faults, faultIntervalMs } = this.#plan;
-    const { faultsFromMs, faultsUntilMs } = configuration.span;
+    const { faultsFromMs, faultsUntilMs } = configuration.timing;
     const random = world.random.stream("group faults");
     if (faults.length === 0) return;
     for (let atMs = faultsFromMs + 1; atMs < faultsUntilMs; atMs += random.exponential(faultIntervalMs)) {
@@ -69,23 +69,23 @@ export class GroupWorkload {
 
   /** CG3 and L4, for a healed cluster. Stops the workload. */
   async converge(): Promise<void> {
-    const stage = this.#stage;
-    await stage.within("the groups' writer or operator did not stop", () => this.#drivers.every(({ isDone }) => isDone));
-    await stage.becomes("converged", () => this.#whyNotConverged(), convergeMsMax);
-    stage.world.trace.count("group.converged");
+    const sim = this.#sim;
+    await sim.waitFor("the groups' writer or operator did not stop", () => this.#drivers.every(({ isDone }) => isDone));
+    await sim.pollUntil("converged", () => this.#whyNotConverged(), convergeMsMax);
+    sim.world.trace.count("group.converged");
     this.#isOver = true;
-    await stage.within("a group member did not close", () => this.members.every(({ isDone }) => isDone));
+    await sim.waitFor("a group member did not close", () => this.members.every(({ isDone }) => isDone));
   }
 
   /** Reads the committed offsets and the compacted topic after the last restart. */
   async audit(): Promise<void> {
-    const auditor = this.#client("group-auditor", async (life, varve) => {
+    const auditor = this.#client("group-auditor", async (context, varve) => {
       // The tap checks the responses.
-      for (const group of this.#checkers.keys()) await this.#retry(life, () => varve.admin.groups.offsets(group));
-      await this.#retry(life, () => this.#writer.verifyTable(life, varve));
+      for (const group of this.#checkers.keys()) await this.#retry(context, () => varve.admin.groups.offsets(group));
+      await this.#retry(context, () => this.#writer.verifyTable(context, varve));
     });
     auditor.start();
-    await this.#stage.within("committed offsets or the compacted topic cannot be read", () => auditor.isDone);
+    await this.#sim.waitFor("committed offsets or the compacted topic cannot be read", () => auditor.isDone);
   }
 
   #whyNotConverged(): string | undefined {
@@ -93,7 +93,7 @@ export class GroupWorkload {
       for (const { name, id } of this.#partitions(groupTopics)) {
         const owners = checker.ownersOf(name).length;
         if (owners !== 1) return describeViolation("CG3", `${name} has ${owners} owners in ${group}`);
-        const [committed, end] = [checker.committed(name), this.#stage.invariants.committedEnd(id)];
+        const [committed, end] = [checker.committed(name), this.#sim.invariants.committedEnd(id)];
         // A manual commit needs a record, and compaction may have removed the last ones.
         const isManual = this.#plan.members.some((member) => member.group === group && member.style === "commit-manual");
         let reached = committed;
@@ -104,34 +104,34 @@ export class GroupWorkload {
     return undefined;
   }
 
-  async #participate(life: ClientLife, varve: Varve, member: GroupMember): Promise<void> {
+  async #participate(context: ClientContext, varve: Varve, member: GroupMember): Promise<void> {
     const isOver = () => this.#isOver;
     while (!isOver()) {
-      await sleep(life.ports.clock, life.random.exponential(rejoinMs));
-      await this.#attempt("member", () => member.participate(life, varve, isOver));
+      await sleep(context.ports.clock, context.random.exponential(rejoinMs));
+      await this.#attempt("member", () => member.participate(context, varve, isOver));
     }
   }
 
-  async #write(life: ClientLife, varve: Varve): Promise<void> {
+  async #write(context: ClientContext, varve: Varve): Promise<void> {
     for (const name of groupTopics) {
       const config = { "min.insync.replicas": 2, ...(name === tableTopic ? this.#plan.tableConfig : {}) };
       const topic = { name, partitions: name === tableTopic ? 1 : 2, replicationFactor: 3, config };
-      await this.#retry(life, async () => this.#stage.sight.topic(name) ?? varve.admin.createTopic(topic));
+      await this.#retry(context, async () => this.#sim.observer.topic(name) ?? varve.admin.createTopic(topic));
     }
-    const { world, configuration } = this.#stage;
-    while (world.nowMs < configuration.span.faultsUntilMs + healedWritesMs) {
-      await sleep(life.ports.clock, life.random.exponential(writeIntervalMs));
-      await this.#attempt("write", () => this.#writer.write(life, varve));
+    const { world, configuration } = this.#sim;
+    while (world.nowMs < configuration.timing.faultsUntilMs + healedWritesMs) {
+      await sleep(context.ports.clock, context.random.exponential(writeIntervalMs));
+      await this.#attempt("write", () => this.#writer.write(context, varve));
     }
   }
 
-  async #operate(life: ClientLife, varve: Varve): Promise<void> {
-    const { ports, random } = life;
-    const { world, sight, configuration } = this.#stage;
-    const operator = new Operator(life);
-    while (world.nowMs < configuration.span.faultsUntilMs) {
+  async #operate(context: ClientContext, varve: Varve): Promise<void> {
+    const { ports, random } = context;
+    const { world, observer, configuration } = this.#sim;
+    const operator = new Operator(context);
+    while (world.nowMs < configuration.timing.faultsUntilMs) {
       await sleep(ports.clock, random.exponential(operateIntervalMs));
-      if (sight.topic(tableTopic) === undefined) continue;
+      if (observer.topic(tableTopic) === undefined) continue;
       const group = random.pick([...this.#checkers.keys()]);
       const partitionCount = this.#partitions([eventsTopic]).length;
       const draw = random.fraction();
@@ -139,12 +139,12 @@ export class GroupWorkload {
       else if (draw < 0.17 && partitionCount < eventPartitionsMax) {
         await this.#attempt("add-partition", () => varve.admin.createPartitions(eventsTopic, partitionCount + 1));
       } else if (draw < 0.6) await this.#attempt("fetch-offsets", () => varve.admin.groups.offsets(group));
-      else await this.#attempt("stale-commit", () => this.#commitAsFormerOwner(life, group));
+      else await this.#attempt("stale-commit", () => this.#commitAsFormerOwner(context, group));
     }
   }
 
   /** Acts as a request delayed across a rebalance. The SDK rarely sends one: it fences itself first. */
-  async #commitAsFormerOwner({ ports, random, shared }: ClientLife, groupId: string): Promise<void> {
+  async #commitAsFormerOwner({ ports, random, shared }: ClientContext, groupId: string): Promise<void> {
     const { name, id } = random.pick(this.#partitions(groupTopics));
     const member = this.#checkers.get(groupId)!.formerOwnersOf(name).at(-1);
     if (member === undefined) return;
@@ -159,7 +159,7 @@ export class GroupWorkload {
 
   #partitions(topicNames: readonly string[]) {
     return topicNames
-      .flatMap((name) => this.#stage.sight.topic(name) ?? [])
+      .flatMap((name) => this.#sim.observer.topic(name) ?? [])
       .flatMap(({ name, topicId, partitions }) =>
         [...partitions].map(([partition]) => ({ name: `${name}-${partition}`, id: { topicId, partition } })),
       );
@@ -168,21 +168,21 @@ export class GroupWorkload {
   #createChecker(group: string): GroupChecker {
     return new GroupChecker({
       mustDeliver: (partition, offset) => this.#writer.mustDeliver(partition, offset),
-      report: (violation) => this.#stage.report(`group ${group}: ${violation}`),
-      count: (path) => this.#stage.world.trace.count(`group.${path}`),
+      report: (violation) => this.#sim.report(`group ${group}: ${violation}`),
+      count: (path) => this.#sim.world.trace.count(`group.${path}`),
     });
   }
 
-  #client(name: string, loop: (life: ClientLife, varve: Varve) => Promise<void>): SimClient {
-    const { world, shared, sight } = this.#stage;
+  #client(name: string, loop: (context: ClientContext, varve: Varve) => Promise<void>): SimClient {
+    const { world, shared, observer } = this.#sim;
     return new SimClient(name, world, shared, async ({ ports, ...rest }) => {
-      const life = { ...rest, ports: { ...ports, network: tapOffsets(ports.network, sight, this.#checkers) } };
-      await using varve = await reach(life);
-      await loop(life, varve);
+      const context = { ...rest, ports: { ...ports, network: tapOffsets(ports.network, observer, this.#checkers) } };
+      await using varve = await connectWithRetry(context);
+      await loop(context, varve);
     });
   }
 
-  async #retry({ ports }: ClientLife, operation: () => Promise<unknown>): Promise<void> {
+  async #retry({ ports }: ClientContext, operation: () => Promise<unknown>): Promise<void> {
     while (!(await this.#attempt("required", operation))) await sleep(ports.clock, 500);
   }
 
@@ -195,8 +195,8 @@ export class GroupWorkload {
       if (!(error instanceof ClusterError)) throw error;
       outcome = error.code;
     }
-    this.#stage.world.trace.count(`group.${name}.${outcome}`);
-    this.#stage.shared.count();
+    this.#sim.world.trace.count(`group.${name}.${outcome}`);
+    this.#sim.shared.countOperation();
     return outcome === "ok";
   }
 }

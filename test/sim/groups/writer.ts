@@ -1,7 +1,7 @@
 // Writes keyed records and tombstones to the groups' topics, and remembers what readers must see.
 
 import type { ConsumerRecord, Varve } from "@varve/client";
-import type { ClientLife } from "../clients/client.ts";
+import type { ClientContext } from "../clients/client.ts";
 import { describeViolation } from "../invariants/table.ts";
 import { eventsTopic, type GroupsPlan, tableTopic } from "./plan.ts";
 
@@ -24,7 +24,7 @@ export class Writer {
   }
 
   /** Sends a few records to one of the topics. */
-  async write({ random }: ClientLife, varve: Varve): Promise<void> {
+  async write({ random }: ClientContext, varve: Varve): Promise<void> {
     const { keyCount, codec } = this.#plan;
     const topic = random.pick([eventsTopic, tableTopic]);
     const sends = Array.from({ length: random.integer(1, 6) }, async () => {
@@ -46,7 +46,7 @@ export class Writer {
   }
 
   /** Reads the compacted topic from its start and compares each key with its last acked write. */
-  async verifyTable({ shared }: ClientLife, varve: Varve): Promise<void> {
+  async verifyTable({ shared }: ClientContext, varve: Varve): Promise<void> {
     const latest = new Map<string, ConsumerRecord>();
     for await (const record of varve.consume(tableTopic, { from: "earliest", until: "end" })) {
       latest.set(new TextDecoder().decode(record.key!), record);

@@ -4,7 +4,7 @@
 import { readRecords } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import type { StoredBatches } from "./stored-batches.ts";
-import { broken } from "./table.ts";
+import { failInvariant } from "./table.ts";
 
 export interface KeyedRecord {
   readonly offset: number;
@@ -63,17 +63,18 @@ export class CompactedHistory {
   check(replica: string, { start, end, records }: RecordRange): boolean {
     const held = new Map<string, number>();
     for (const record of records) {
-      if (!isSame(record, this.#byOffset.get(record.offset))) broken("C3", `${replica}: offset ${record.offset} is not as committed`);
+      if (!isSame(record, this.#byOffset.get(record.offset)))
+        failInvariant("C3", `${replica}: offset ${record.offset} is not as committed`);
       held.set(record.key, record.offset);
     }
     let hasDroppedTombstone = false;
     for (const { key, offset, value } of this.#latest.values()) {
       if (offset < start || offset >= end || held.get(key) === offset) continue;
       const name = JSON.stringify(key);
-      if (value !== null) broken("C1", `${replica} lacks offset ${offset}, the latest value of ${name}`);
+      if (value !== null) failInvariant("C1", `${replica} lacks offset ${offset}, the latest value of ${name}`);
       const older = this.#byOffset.get(held.get(key) ?? -1);
       if (older !== undefined && older.value !== null)
-        broken("C2", `${replica} holds ${name} at ${older.offset} without its tombstone at ${offset}`);
+        failInvariant("C2", `${replica} holds ${name} at ${older.offset} without its tombstone at ${offset}`);
       hasDroppedTombstone = true;
     }
     return hasDroppedTombstone;

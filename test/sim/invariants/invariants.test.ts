@@ -5,12 +5,12 @@ import { BatchBuilder, stampBatch } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { diskOnly } from "@varve/sim";
 import { describe, expect, test } from "vitest";
-import { Losses } from "../losses.ts";
+import { LossTracker } from "../loss-tracker.ts";
 import { turn } from "../turn.ts";
+import { changeOf, contextOf, id, imageOf, partitionOf, stateOf, topicId, viewOf } from "./fake-cluster.ts";
 import { LeadershipInvariants } from "./leadership.ts";
 import { LogMatchingInvariants } from "./log-matching.ts";
 import { MetadataInvariants } from "./metadata.ts";
-import { around, changeOf, id, imageOf, partitionOf, stateOf, topicId, viewOf } from "./planted-cluster.ts";
 import { ReplicaBoundsInvariants } from "./replica-bounds.ts";
 import { type StoredBatch, StoredBatches } from "./stored-batches.ts";
 
@@ -19,25 +19,25 @@ describe("metadata", () => {
 
   test("I1: two nodes may lead in different terms, and not in one", () => {
     const invariants = new MetadataInvariants();
-    invariants.look(viewOf(1, { image, index: 7 }, 3, true), 7);
-    invariants.look(viewOf(2, { image, index: 7 }, 4, true), 7);
-    expect(() => invariants.look(viewOf(3, { image, index: 7 }, 4, true), 7)).toThrow(/^I1 .* nodes 2 and 3 lead in term 4/);
+    invariants.observe(viewOf(1, { image, index: 7 }, 3, true), 7);
+    invariants.observe(viewOf(2, { image, index: 7 }, 4, true), 7);
+    expect(() => invariants.observe(viewOf(3, { image, index: 7 }, 4, true), 7)).toThrow(/^I1 .* nodes 2 and 3 lead in term 4/);
   });
 
   test("I9: images at one index are equal, whether they came by entries or by a snapshot", () => {
     const invariants = new MetadataInvariants();
-    invariants.look(viewOf(1, { image, index: 7 }, 3, true), 7);
+    invariants.observe(viewOf(1, { image, index: 7 }, 3, true), 7);
     const copy = replayAll(emptyImage, snapshotRecords(image));
-    invariants.look(viewOf(2, { image: copy, index: 7 }, 3, false), 7);
+    invariants.observe(viewOf(2, { image: copy, index: 7 }, 3, false), 7);
     const other = imageOf({ leaderEpoch: 6 });
-    expect(() => invariants.look(viewOf(3, { image: other, index: 7 }, 3, false), 7)).toThrow(
+    expect(() => invariants.observe(viewOf(3, { image: other, index: 7 }, 3, false), 7)).toThrow(
       /^I9 .* at index 7 nodes 1 and 3 differ: topics has/,
     );
   });
 
   test("I9: a broker applies nothing that is not committed", () => {
     const ahead = viewOf(1, { image, index: 7 }, 3, true, { image, index: 8 });
-    expect(() => new MetadataInvariants().look(ahead, 7)).toThrow(/^I9 .* broker 1 has applied 8, and 7 is committed/);
+    expect(() => new MetadataInvariants().observe(ahead, 7)).toThrow(/^I9 .* broker 1 has applied 8, and 7 is committed/);
   });
 });
 
@@ -78,17 +78,17 @@ describe("bounds of replicas", () => {
   const leads = (logEnd: number, highWatermark = logEnd) => stateOf(logEnd, { role: "leader", highWatermark });
 
   /** Everything below 10 was committed by node 1. */
-  function committedTo10(losses = new Losses(), of = image): ReplicaBoundsInvariants {
+  function committedTo10(losses = new LossTracker(), of = image): ReplicaBoundsInvariants {
     const invariants = new ReplicaBoundsInvariants(losses);
-    invariants.changed(changeOf(1, leads(10)), around(of, { 1: leads(10), 2: stateOf(10), 3: stateOf(12) }));
+    invariants.changed(changeOf(1, leads(10)), contextOf(of, { 1: leads(10), 2: stateOf(10), 3: stateOf(12) }));
     return invariants;
   }
 
   test("P5: the high watermark covers only records that the whole ISR has stored", () => {
     expect(committedTo10().committedEnd(id)).toBe(10);
     const rise = (replica: ReturnType<typeof stateOf>, of = image) => {
-      const invariants = new ReplicaBoundsInvariants(new Losses());
-      invariants.changed(changeOf(1, leads(10)), around(of, { 1: leads(10), 2: replica }));
+      const invariants = new ReplicaBoundsInvariants(new LossTracker());
+      invariants.changed(changeOf(1, leads(10)), contextOf(of, { 1: leads(10), 2: replica }));
     };
     expect(() => rise(stateOf(9))).toThrow(/^P5 .* rises to 10, node 2 is in sync and has 9/);
     expect(() => rise(stateOf(10, { durableEnd: 4 }))).toThrow(/^P5 .* has 4/);
@@ -99,55 +99,55 @@ describe("bounds of replicas", () => {
   test("P6: an ack waits for the whole ISR, and the leader has every committed record", () => {
     const invariants = committedTo10();
     const replicas = { 1: stateOf(12), 2: stateOf(12), 3: stateOf(12, { durableEnd: 11 }) };
-    expect(() => invariants.acknowledged(id, 10, around(image, replicas))).not.toThrow();
+    expect(() => invariants.acknowledged(id, 10, contextOf(image, replicas))).not.toThrow();
     expect(invariants.committedEnd(id)).toBe(11);
-    expect(() => invariants.acknowledged(id, 11, around(image, replicas))).toThrow(
+    expect(() => invariants.acknowledged(id, 11, contextOf(image, replicas))).toThrow(
       /^P6 .* 11 was acknowledged, node 3 is in sync and has 11/,
     );
     const elected = imageOf({ leader: 2, leaderEpoch: 6, inSyncReplicas: [2, 3] });
     const short = stateOf(8, { role: "leader", leaderEpoch: 6, highWatermark: 3 });
-    expect(() => invariants.changed(changeOf(2, short), around(elected))).toThrow(/^P6 .* ends at 8, and 11 was committed/);
+    expect(() => invariants.changed(changeOf(2, short), contextOf(elected))).toThrow(/^P6 .* ends at 8, and 11 was committed/);
   });
 
   test("P8: a replica does not truncate below its high watermark", () => {
     const before = stateOf(12, { highWatermark: 10 });
-    expect(() => committedTo10().changed(changeOf(3, stateOf(10), before), around(image))).not.toThrow();
+    expect(() => committedTo10().changed(changeOf(3, stateOf(10), before), contextOf(image))).not.toThrow();
     const cut = stateOf(9, { highWatermark: 9 });
-    expect(() => committedTo10().changed(changeOf(3, cut, before), around(image))).toThrow(/^P8 .* truncated to 9, .* 10 was committed/);
+    expect(() => committedTo10().changed(changeOf(3, cut, before), contextOf(image))).toThrow(/^P8 .* truncated to 9, .* 10 was committed/);
   });
 
   test("P9: a replica that lacks committed records is in neither the ISR nor the ELR", () => {
     const late = { 3: stateOf(9) };
-    expect(() => committedTo10().committed(id, around(imageOf({ inSyncReplicas: [1, 2] }), late))).not.toThrow();
-    expect(() => committedTo10().committed(id, around(image, late))).toThrow(/^P9 .* node 3: it may lead, and its log ends at 9/);
+    expect(() => committedTo10().committed(id, contextOf(imageOf({ inSyncReplicas: [1, 2] }), late))).not.toThrow();
+    expect(() => committedTo10().committed(id, contextOf(image, late))).toThrow(/^P9 .* node 3: it may lead, and its log ends at 9/);
     const eligible = imageOf({ inSyncReplicas: [1], eligibleReplicas: [3] });
-    expect(() => committedTo10().committed(id, around(eligible, late))).toThrow(/^P9 /);
-    expect(() => committedTo10().changed(changeOf(3, stateOf(9)), around(image))).toThrow(/^P9 /);
+    expect(() => committedTo10().committed(id, contextOf(eligible, late))).toThrow(/^P9 /);
+    expect(() => committedTo10().changed(changeOf(3, stateOf(9)), contextOf(image))).toThrow(/^P9 /);
   });
 
   test("P15: the log start of a leader does not fall", () => {
     const falls = (role: "leader" | "follower") => () =>
-      committedTo10().changed(changeOf(1, stateOf(12, { role, logStart: 4 }), stateOf(12, { role, logStart: 5 })), around(image));
+      committedTo10().changed(changeOf(1, stateOf(12, { role, logStart: 4 }), stateOf(12, { role, logStart: 5 })), contextOf(image));
     expect(falls("follower")).not.toThrow();
     expect(falls("leader")).toThrow(/^P15 .* from 5 to 4/);
   });
 
   test("the guarantee ends once min.insync.replicas nodes have lost data", () => {
-    const short = () => around(imageOf({}, { durability: "replicated" }), { 3: stateOf(9) });
-    const losses = new Losses();
-    losses.noteDeath(1, "power");
-    losses.noteDeath(1, "power");
+    const short = () => contextOf(imageOf({}, { durability: "replicated" }), { 3: stateOf(9) });
+    const losses = new LossTracker();
+    losses.recordCrash(1, "power");
+    losses.recordCrash(1, "power");
     expect(() => committedTo10(losses, imageOf({}, { durability: "replicated" })).committed(id, short())).toThrow(/^P9 /);
     const judged = committedTo10(losses, imageOf({}, { durability: "replicated" }));
-    losses.noteDeath(2, "process");
+    losses.recordCrash(2, "process");
     expect(() => judged.committed(id, short())).not.toThrow();
-    expect(() => committedTo10(losses).committed(id, around(image, { 3: stateOf(9) }))).toThrow(/^P9 /);
+    expect(() => committedTo10(losses).committed(id, contextOf(image, { 3: stateOf(9) }))).toThrow(/^P9 /);
     expect(losses.mayLoseDisk(1, image)).toBe(true);
-    losses.noteDiskLost(1);
+    losses.recordDiskLost(1);
     expect([losses.mayLoseDisk(1, image), losses.mayLoseDisk(2, image)]).toEqual([true, false]);
-    expect(losses.isPromised(image.topics.get(topicId)!, partitionOf())).toBe(true);
-    losses.noteDiskLost(2);
-    expect(losses.isPromised(image.topics.get(topicId)!, partitionOf())).toBe(false);
+    expect(losses.isGuaranteed(image.topics.get(topicId)!, partitionOf())).toBe(true);
+    losses.recordDiskLost(2);
+    expect(losses.isGuaranteed(image.topics.get(topicId)!, partitionOf())).toBe(false);
   });
 });
 

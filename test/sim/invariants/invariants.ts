@@ -6,17 +6,17 @@ import { emptyImage } from "@varve/metadata";
 import { offsetsTopicName, type PartitionId, partitionKey } from "@varve/model";
 import type { PartitionView, ServerView } from "@varve/server";
 import { partitionsThatChanged } from "../changed-partitions.ts";
-import type { Losses } from "../losses.ts";
-import type { SupervisedServer } from "../server.ts";
-import type { Sight } from "../sight.ts";
+import type { ClusterObserver } from "../cluster-observer.ts";
+import type { LossTracker } from "../loss-tracker.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
 import { CompactedHistory, readRange } from "./compaction.ts";
 import { LeadershipInvariants } from "./leadership.ts";
 import { LogMatchingInvariants } from "./log-matching.ts";
 import { MetadataInvariants } from "./metadata.ts";
 import { ReplicaBoundsInvariants } from "./replica-bounds.ts";
-import { isSame, type ReplicaState, stateOf, surroundingsOf } from "./replicas.ts";
+import { isSame, partitionContextOf, type ReplicaState, stateOf } from "./replicas.ts";
 import { StoredBatches } from "./stored-batches.ts";
-import { broken } from "./table.ts";
+import { failInvariant } from "./table.ts";
 
 /** Server events between two log comparisons. */
 const eventsPerReading = 1_000;
@@ -34,9 +34,9 @@ interface TrackedReplica {
 }
 
 export class Invariants {
-  readonly #sight: Sight;
-  readonly #losses: Losses;
-  readonly #isDamaged: (id: PartitionId) => boolean;
+  readonly #observer: ClusterObserver;
+  readonly #losses: LossTracker;
+  readonly #isCorrupt: (id: PartitionId) => boolean;
   readonly #metadata = new MetadataInvariants();
   readonly #leadership = new LeadershipInvariants();
   readonly #bounds: ReplicaBoundsInvariants;
@@ -47,11 +47,11 @@ export class Invariants {
   #image: MetadataImage = emptyImage;
   #events = 0;
 
-  /** @param isDamaged true for deliberately corrupted partitions, whose files are not compared. */
-  constructor(sight: Sight, losses: Losses, isDamaged: (id: PartitionId) => boolean) {
-    this.#sight = sight;
+  /** @param isCorrupt true for deliberately corrupted partitions, whose files are not compared. */
+  constructor(observer: ClusterObserver, losses: LossTracker, isCorrupt: (id: PartitionId) => boolean) {
+    this.#observer = observer;
     this.#losses = losses;
-    this.#isDamaged = isDamaged;
+    this.#isCorrupt = isCorrupt;
     this.#bounds = new ReplicaBoundsInvariants(losses);
   }
 
@@ -59,19 +59,19 @@ export class Invariants {
    * Call after every event that ran the server's code.
    * @throws {Error} on the first violation.
    */
-  look(server: SupervisedServer): void {
+  observe(server: SupervisedServer): void {
     const { view } = server;
     if (view === undefined) return;
-    if (this.#sight.look(view)) this.#commit();
-    const isCommittedSeen = !this.#sight.servers.some(({ isHidden, isController }) => isHidden && isController);
-    this.#metadata.look(view, isCommittedSeen ? (this.#sight.committed?.index ?? 0) : Number.POSITIVE_INFINITY);
-    for (const replica of view.broker?.partitions() ?? []) this.#lookAt(server, view, replica);
+    if (this.#observer.observe(view)) this.#commit();
+    const isCommittedSeen = !this.#observer.servers.some(({ isStarting, isController }) => isStarting && isController);
+    this.#metadata.observe(view, isCommittedSeen ? (this.#observer.committed?.index ?? 0) : Number.POSITIVE_INFINITY);
+    for (const replica of view.broker?.partitions() ?? []) this.#checkReplica(server, view, replica);
     if (++this.#events % eventsPerReading === 0) this.readLogs();
   }
 
   /** Call when a client receives an acks=all ack. */
   acknowledged(id: PartitionId, offset: number): void {
-    this.#bounds.acknowledged(id, offset, this.#surroundings(id));
+    this.#bounds.acknowledged(id, offset, this.#contextOf(id));
   }
 
   /** The highest high watermark that the partition has had. */
@@ -86,12 +86,12 @@ export class Invariants {
 
   /** Checks P3, P4 and C1 to C3 on new log data. The final call rereads all compacted logs. */
   readLogs({ isFinal = false } = {}): void {
-    for (const { view } of this.#sight.servers) {
+    for (const { view } of this.#observer.servers) {
       for (const { id, highWatermark, log } of view?.broker?.partitions() ?? []) {
-        const { topic, partition } = this.#surroundings(id);
+        const { topic, partition } = this.#contextOf(id);
         const known = this.#replicas.get(log);
         if (known === undefined || topic === undefined || partition === undefined) continue;
-        if (!this.#losses.isPromised(topic, partition) || this.#isDamaged(id)) continue;
+        if (!this.#losses.isGuaranteed(topic, partition) || this.#isCorrupt(id)) continue;
         const { nodeId } = view as ServerView;
         const isInSync = partition.inSyncReplicas.includes(nodeId);
         const end = isInSync ? this.#bounds.committedEnd(id) : Math.min(highWatermark, log.logEnd);
@@ -101,10 +101,10 @@ export class Invariants {
             const range = readRange(known.stored, log.logStart, Math.min(end, known.history.end));
             const name = `${topic.name}-${id.partition} on node ${nodeId}`;
             if (isFinal && (range.start > 0 || range.end < end))
-              broken("C1", `${name} holds only ${range.start} to ${range.end} of ${end}`);
-            if (known.history.check(name, range)) this.#sight.count("compaction.tombstone-dropped");
+              failInvariant("C1", `${name} holds only ${range.start} to ${range.end} of ${end}`);
+            if (known.history.check(name, range)) this.#observer.count("compaction.tombstone-dropped");
             if (range.records.length < range.end - range.start)
-              this.#sight.count(topic.name === offsetsTopicName ? "compaction.offsets" : "compaction.table");
+              this.#observer.count(topic.name === offsetsTopicName ? "compaction.offsets" : "compaction.table");
             known.checkedAt = cleanedOffset;
           }
           known.stored.seek(Math.max(known.readTo, known.history.compactedEnd));
@@ -118,14 +118,14 @@ export class Invariants {
 
   #commit(): void {
     const before = this.#image;
-    this.#image = this.#sight.committed?.image ?? before;
+    this.#image = this.#observer.committed?.image ?? before;
     this.#leadership.committed(before, this.#image);
     for (const change of this.#image.topics.changesSince(before.topics))
-      if (change.kind !== "removed") this.#losses.noteTopic(change.after);
-    for (const { id } of partitionsThatChanged(before, this.#image)) this.#bounds.committed(id, this.#surroundings(id));
+      if (change.kind !== "removed") this.#losses.recordTopic(change.after);
+    for (const { id } of partitionsThatChanged(before, this.#image)) this.#bounds.committed(id, this.#contextOf(id));
   }
 
-  #lookAt(server: SupervisedServer, { nodeId, incarnation, broker }: ServerView, replica: PartitionView): void {
+  #checkReplica(server: SupervisedServer, { nodeId, incarnation, broker }: ServerView, replica: PartitionView): void {
     const { id, log } = replica;
     const known = this.#replicas.get(log);
     if (known?.history !== undefined) this.#trackCompaction(replica, known, known.history);
@@ -138,7 +138,7 @@ export class Invariants {
       this.#replicas.set(log, { state: change.after, stored, readTo: 0, history, checkedAt: -1 });
     } else known.state = change.after;
     this.#leadership.changed(change);
-    this.#bounds.changed(change, this.#surroundings(id));
+    this.#bounds.changed(change, this.#contextOf(id));
   }
 
   #trackCompaction({ highWatermark, log }: PartitionView, known: TrackedReplica, history: CompactedHistory): void {
@@ -146,12 +146,12 @@ export class Invariants {
     if (end > history.end) history.append(readRange(known.stored, history.end, end));
     history.compactedEnd = Math.max(history.compactedEnd, log.cleaning.targetOffset);
     if (known.state.logEnd < Math.min(log.logEnd, history.compactedEnd)) {
-      this.#sight.count("compaction.copied");
+      this.#observer.count("compaction.copied");
       known.checkedAt = -1;
     }
   }
 
-  #surroundings(id: PartitionId): ReturnType<typeof surroundingsOf> {
-    return surroundingsOf(this.#image, id, (nodeId) => this.#sight.viewOf(nodeId));
+  #contextOf(id: PartitionId): ReturnType<typeof partitionContextOf> {
+    return partitionContextOf(this.#image, id, (nodeId) => this.#observer.viewOf(nodeId));
   }
 }

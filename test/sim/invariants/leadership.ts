@@ -5,7 +5,7 @@ import { effectiveMinInSync, type MetadataImage } from "@varve/metadata";
 import { type PartitionId, partitionKey } from "@varve/model";
 import { type ChangedPartition, partitionsThatChanged } from "../changed-partitions.ts";
 import type { ReplicaChange } from "./replicas.ts";
-import { broken } from "./table.ts";
+import { failInvariant } from "./table.ts";
 
 export class LeadershipInvariants {
   /** The leading node and incarnation, by partition and epoch. */
@@ -21,13 +21,13 @@ export class LeadershipInvariants {
   changed({ id, nodeId, incarnation, before, after }: ReplicaChange): void {
     const isKnown = before !== undefined && before.role !== "idle" && after.role !== "idle";
     if (isKnown && after.leaderEpoch < before.leaderEpoch) {
-      broken("P2", `${partitionKey(id)} on node ${nodeId}: epoch ${after.leaderEpoch} follows ${before.leaderEpoch}`);
+      failInvariant("P2", `${partitionKey(id)} on node ${nodeId}: epoch ${after.leaderEpoch} follows ${before.leaderEpoch}`);
     }
     if (after.role !== "leader" || (before?.role === "leader" && before.leaderEpoch === after.leaderEpoch)) return;
     const key = `${partitionKey(id)} ${after.leaderEpoch}`;
     const claimant = `node ${nodeId} (${incarnation})`;
     const leader = this.#leaders.get(key) ?? claimant;
-    if (leader !== claimant) broken("P2", `${partitionKey(id)}: ${leader} and ${claimant} lead in epoch ${after.leaderEpoch}`);
+    if (leader !== claimant) failInvariant("P2", `${partitionKey(id)}: ${leader} and ${claimant} lead in epoch ${after.leaderEpoch}`);
     this.#leaders.set(key, claimant);
   }
 }
@@ -35,17 +35,18 @@ export class LeadershipInvariants {
 function checkSets(image: MetadataImage, { id, topic, partition }: ChangedPartition): void {
   const { replicas, inSyncReplicas, eligibleReplicas, leader } = partition;
   const where = whereIs(id, topic.name);
-  if (leader !== undefined && !inSyncReplicas.includes(leader)) broken("P1", `${where}: ${leader} leads, ${inSyncReplicas} are in sync`);
+  if (leader !== undefined && !inSyncReplicas.includes(leader))
+    failInvariant("P1", `${where}: ${leader} leads, ${inSyncReplicas} are in sync`);
   const nonReplica = [...inSyncReplicas, ...eligibleReplicas].find((nodeId) => !replicas.includes(nodeId));
-  if (nonReplica !== undefined) broken("P10", `${where}: ${nonReplica} is none of its replicas ${replicas}`);
+  if (nonReplica !== undefined) failInvariant("P10", `${where}: ${nonReplica} is none of its replicas ${replicas}`);
   const twice = inSyncReplicas.find((nodeId) => eligibleReplicas.includes(nodeId));
-  if (twice !== undefined) broken("P10", `${where}: ${twice} is in sync and eligible`);
+  if (twice !== undefined) failInvariant("P10", `${where}: ${twice} is in sync and eligible`);
   const enough = effectiveMinInSync(topic.config["min.insync.replicas"], partition);
   if (eligibleReplicas.length > 0 && inSyncReplicas.length >= enough) {
-    broken("P10", `${where}: ${eligibleReplicas} are eligible although ${inSyncReplicas} are in sync, and ${enough} are enough`);
+    failInvariant("P10", `${where}: ${eligibleReplicas} are eligible although ${inSyncReplicas} are in sync, and ${enough} are enough`);
   }
   const fenced = inSyncReplicas.find((nodeId) => image.brokers.get(nodeId)?.isFenced !== false);
-  if (fenced !== undefined) broken("P10", `${where}: broker ${fenced} is fenced, or not registered, and in sync`);
+  if (fenced !== undefined) failInvariant("P10", `${where}: broker ${fenced} is fenced, or not registered, and in sync`);
 }
 
 /** A fenced broker must be out of every ISR, including those of unchanged partitions. */
@@ -53,7 +54,7 @@ function checkFenced(image: MetadataImage, nodeId: number): void {
   for (const [topicId, { name, partitions }] of image.topics) {
     for (const [partition, { inSyncReplicas }] of partitions) {
       if (inSyncReplicas.includes(nodeId))
-        broken("P10", `${whereIs({ topicId, partition }, name)}: broker ${nodeId} is fenced and in sync`);
+        failInvariant("P10", `${whereIs({ topicId, partition }, name)}: broker ${nodeId} is fenced and in sync`);
     }
   }
 }

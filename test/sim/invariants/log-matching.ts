@@ -3,7 +3,7 @@
 
 import { type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import type { StoredBatch, StoredBatches } from "./stored-batches.ts";
-import { broken, type InvariantId } from "./table.ts";
+import { failInvariant, type InvariantId } from "./table.ts";
 
 /** The committed batches seen so far. Gaps are possible, as replicas apply retention independently. */
 class CommittedLog {
@@ -48,7 +48,7 @@ export class LogMatchingInvariants {
     for (let batch = stored.next(end); batch !== undefined; batch = stored.next(end)) {
       const known = log.get(batch.baseOffset);
       if (known === undefined ? log.add(batch) : isSame(known, batch)) continue;
-      broken(rule, `${key} on node ${nodeId} holds ${describeBatch(batch)}, and ${describeBatch(known)} was committed there`);
+      failInvariant(rule, `${key} on node ${nodeId} holds ${describeBatch(batch)}, and ${describeBatch(known)} was committed there`);
     }
   }
 }

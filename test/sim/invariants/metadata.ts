@@ -5,7 +5,7 @@ import { type MetadataImage, SortedMap } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 import type { MetadataView, ServerView } from "@varve/server";
 import { hashText } from "@varve/sim";
-import { broken } from "./table.ts";
+import { failInvariant } from "./table.ts";
 
 /** The image that was seen first at an index. */
 interface First {
@@ -24,20 +24,20 @@ export class MetadataInvariants {
   readonly #hashes = new WeakMap<object, number>();
 
   /** @param committed the highest index committed by any controller; Infinity if unknown. */
-  look({ nodeId, controller, broker }: ServerView, committed: number): void {
+  observe({ nodeId, controller, broker }: ServerView, committed: number): void {
     if (controller !== undefined) {
-      if (controller.isActive) this.#leads(nodeId, controller.term);
+      if (controller.isActive) this.#checkLeader(nodeId, controller.term);
       this.#compare(this.#controllers, nodeId, controller);
     }
     if (broker === undefined) return;
     if (broker.metadata.index > committed)
-      broken("I9", `broker ${nodeId} has applied ${broker.metadata.index}, and ${committed} is committed`);
+      failInvariant("I9", `broker ${nodeId} has applied ${broker.metadata.index}, and ${committed} is committed`);
     this.#compare(this.#brokers, nodeId, broker.metadata);
   }
 
-  #leads(nodeId: NodeId, term: number): void {
+  #checkLeader(nodeId: NodeId, term: number): void {
     const leader = this.#leaders.get(term) ?? nodeId;
-    if (leader !== nodeId) broken("I1", `nodes ${leader} and ${nodeId} lead in term ${term}`);
+    if (leader !== nodeId) failInvariant("I1", `nodes ${leader} and ${nodeId} lead in term ${term}`);
     this.#leaders.set(term, nodeId);
   }
 
@@ -50,7 +50,7 @@ export class MetadataInvariants {
     const hash = this.#hashOf(image);
     if (first === undefined) this.#firsts.set(index, { image, hash, nodeId });
     else if (first.hash !== hash) {
-      broken("I9", `at index ${index} nodes ${first.nodeId} and ${nodeId} differ: ${differenceOf(first.image, image)}`);
+      failInvariant("I9", `at index ${index} nodes ${first.nodeId} and ${nodeId} differ: ${differenceOf(first.image, image)}`);
     }
   }
 

@@ -2,16 +2,16 @@
 
 import type { TopicImage } from "@varve/metadata";
 import { type NodeId, type PartitionId, partitionKey } from "@varve/model";
-import type { Losses } from "../losses.ts";
-import type { ReplicaChange, ReplicaState, Surroundings } from "./replicas.ts";
-import { broken } from "./table.ts";
+import type { LossTracker } from "../loss-tracker.ts";
+import type { PartitionContext, ReplicaChange, ReplicaState } from "./replicas.ts";
+import { failInvariant } from "./table.ts";
 
 export class ReplicaBoundsInvariants {
-  readonly #losses: Losses;
+  readonly #losses: LossTracker;
   /** The true high watermark: the highest that any leader ever had. */
   readonly #committedEnds = new Map<string, number>();
 
-  constructor(losses: Losses) {
+  constructor(losses: LossTracker) {
     this.#losses = losses;
   }
 
@@ -20,54 +20,54 @@ export class ReplicaBoundsInvariants {
   }
 
   /** Checks one replica after it changed. */
-  changed({ id, nodeId, before, after }: ReplicaChange, around: Surroundings): void {
-    const { topic, partition } = around;
+  changed({ id, nodeId, before, after }: ReplicaChange, context: PartitionContext): void {
+    const { topic, partition } = context;
     // Leaders only: a reset follower copies whole batches, which may start below the log start.
     if (before?.role === "leader" && after.logStart < before.logStart) {
-      broken("P15", `${whereIs(id, nodeId)}: the log start falls from ${before.logStart} to ${after.logStart}`);
+      failInvariant("P15", `${whereIs(id, nodeId)}: the log start falls from ${before.logStart} to ${after.logStart}`);
     }
-    if (topic === undefined || partition === undefined || !this.#losses.isPromised(topic, partition)) return;
+    if (topic === undefined || partition === undefined || !this.#losses.isGuaranteed(topic, partition)) return;
     const hadRecords = before !== undefined && before.logEnd > before.logStart;
     if (hadRecords && after.logEnd < Math.min(before.highWatermark, before.logEnd)) {
-      broken("P8", `${whereIs(id, nodeId)}: truncated to ${after.logEnd}, and it knows that ${before.highWatermark} was committed`);
+      failInvariant("P8", `${whereIs(id, nodeId)}: truncated to ${after.logEnd}, and it knows that ${before.highWatermark} was committed`);
     }
-    if (after.role === "leader") this.#leads(id, nodeId, after, around);
-    if (before === undefined || after.logEnd < before.logEnd) this.#mayLead(id, nodeId, after.logEnd, around);
+    if (after.role === "leader") this.#checkLeader(id, nodeId, after, context);
+    if (before === undefined || after.logEnd < before.logEnd) this.#checkCandidate(id, nodeId, after.logEnd, context);
   }
 
   /** Checks P9 for every ISR and ELR member after a metadata change. */
-  committed(id: PartitionId, around: Surroundings): void {
-    const { topic, partition } = around;
-    if (topic === undefined || partition === undefined || !this.#losses.isPromised(topic, partition)) return;
+  committed(id: PartitionId, context: PartitionContext): void {
+    const { topic, partition } = context;
+    if (topic === undefined || partition === undefined || !this.#losses.isGuaranteed(topic, partition)) return;
     for (const nodeId of [...partition.inSyncReplicas, ...partition.eligibleReplicas]) {
-      const replica = around.replicaOn(nodeId);
-      if (replica !== undefined) this.#mayLead(id, nodeId, replica.log.logEnd, around);
+      const replica = context.replicaOn(nodeId);
+      if (replica !== undefined) this.#checkCandidate(id, nodeId, replica.log.logEnd, context);
     }
   }
 
   /** Checks P6 for an acked record. The acking broker may no longer be the leader. */
-  acknowledged(id: PartitionId, offset: number, around: Surroundings): void {
-    const { topic, partition } = around;
-    if (topic === undefined || partition === undefined || !this.#losses.isPromised(topic, partition)) return;
-    const late = this.#lateMember(offset + 1, topic, around);
-    if (late !== undefined) broken("P6", `${partitionKey(id)}: ${offset} was acknowledged, ${late}`);
+  acknowledged(id: PartitionId, offset: number, context: PartitionContext): void {
+    const { topic, partition } = context;
+    if (topic === undefined || partition === undefined || !this.#losses.isGuaranteed(topic, partition)) return;
+    const late = this.#laggingMember(offset + 1, topic, context);
+    if (late !== undefined) failInvariant("P6", `${partitionKey(id)}: ${offset} was acknowledged, ${late}`);
     if (offset >= this.committedEnd(id)) this.#committedEnds.set(partitionKey(id), offset + 1);
   }
 
-  #leads(id: PartitionId, nodeId: NodeId, { highWatermark, leaderEpoch, logEnd }: ReplicaState, around: Surroundings): void {
-    const { topic, partition } = around;
+  #checkLeader(id: PartitionId, nodeId: NodeId, { highWatermark, leaderEpoch, logEnd }: ReplicaState, context: PartitionContext): void {
+    const { topic, partition } = context;
     const end = this.committedEnd(id);
     if (highWatermark > end) {
-      const late = topic === undefined ? undefined : this.#lateMember(highWatermark, topic, around);
-      if (late !== undefined) broken("P5", `${whereIs(id, nodeId)}: the high watermark rises to ${highWatermark}, ${late}`);
+      const late = topic === undefined ? undefined : this.#laggingMember(highWatermark, topic, context);
+      if (late !== undefined) failInvariant("P5", `${whereIs(id, nodeId)}: the high watermark rises to ${highWatermark}, ${late}`);
       this.#committedEnds.set(partitionKey(id), highWatermark);
     } else if (partition?.leader === nodeId && partition.leaderEpoch === leaderEpoch && logEnd < end) {
-      broken("P6", `${whereIs(id, nodeId)}: it leads with a log that ends at ${logEnd}, and ${end} was committed`);
+      failInvariant("P6", `${whereIs(id, nodeId)}: it leads with a log that ends at ${logEnd}, and ${end} was committed`);
     }
   }
 
   /** Describes an ISR member that has not stored everything below `end`, if any. */
-  #lateMember(end: number, topic: TopicImage, { partition, replicaOn }: Surroundings): string | undefined {
+  #laggingMember(end: number, topic: TopicImage, { partition, replicaOn }: PartitionContext): string | undefined {
     const isSynced = this.#losses.isSynced(topic);
     for (const member of partition?.inSyncReplicas ?? []) {
       const log = replicaOn(member)?.log;
@@ -77,11 +77,11 @@ export class ReplicaBoundsInvariants {
     return undefined;
   }
 
-  #mayLead(id: PartitionId, nodeId: NodeId, logEnd: number, { partition }: Surroundings): void {
+  #checkCandidate(id: PartitionId, nodeId: NodeId, logEnd: number, { partition }: PartitionContext): void {
     const end = this.committedEnd(id);
     if (logEnd >= end) return;
     if (partition?.inSyncReplicas.includes(nodeId) !== true && partition?.eligibleReplicas.includes(nodeId) !== true) return;
-    broken("P9", `${whereIs(id, nodeId)}: it may lead, and its log ends at ${logEnd}, and ${end} was committed`);
+    failInvariant("P9", `${whereIs(id, nodeId)}: it may lead, and its log ends at ${logEnd}, and ${end} was committed`);
   }
 }
 

@@ -23,7 +23,7 @@ export interface ReplicaChange {
 }
 
 /** The state of the partition across the cluster at the time of a change. */
-export interface Surroundings {
+export interface PartitionContext {
   /** From the committed metadata; undefined if the topic does not exist. */
   readonly topic: TopicImage | undefined;
   readonly partition: PartitionImage | undefined;
@@ -46,11 +46,11 @@ export function isSame(state: ReplicaState, { role, leaderEpoch = 0, highWaterma
   );
 }
 
-export function surroundingsOf(
+export function partitionContextOf(
   image: MetadataImage | undefined,
   id: PartitionId,
   viewOf: (nodeId: NodeId) => ServerView | undefined,
-): Surroundings {
+): PartitionContext {
   const topic = image?.topics.get(id.topicId);
   return {
     topic,

@@ -16,20 +16,20 @@ export interface StoredBatch {
 /** A cursor over the batches in a partition directory. */
 export class StoredBatches {
   readonly #disk: SimDisk;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #header = new Uint8Array(batchHeaderBytes);
   /** Name of the segment file that is being read; "" before the first. */
   #segment = "";
   #position = 0;
 
-  constructor(disk: SimDisk, folder: string) {
+  constructor(disk: SimDisk, directory: string) {
     this.#disk = disk;
-    this.#folder = folder;
+    this.#directory = directory;
   }
 
   /** Moves to the batch that holds `offset`. Needed after compaction, which replaces files. */
   seek(offset: number): void {
-    const names = this.#ifExists(() => this.#disk.directory(this.#folder).names()) ?? [];
+    const names = this.#ifExists(() => this.#disk.directory(this.#directory).names()) ?? [];
     this.#segment = names.findLast((name) => name.endsWith(".log") && Number.parseInt(name, 10) <= offset) ?? "";
     this.#position = 0;
     while (this.next(offset) !== undefined);
@@ -51,20 +51,20 @@ export class StoredBatches {
   /** The bytes of the batch that `next` last returned. */
   bytesOf({ sizeBytes }: StoredBatch): Uint8Array {
     const bytes = new Uint8Array(sizeBytes);
-    this.#disk.file(`${this.#folder}/${this.#segment}`).read(bytes, this.#position - sizeBytes);
+    this.#disk.file(`${this.#directory}/${this.#segment}`).read(bytes, this.#position - sizeBytes);
     return bytes;
   }
 
   #read(): StoredBatch | undefined {
     if (this.#segment === "") return undefined;
-    const file = this.#ifExists(() => this.#disk.file(`${this.#folder}/${this.#segment}`));
+    const file = this.#ifExists(() => this.#disk.file(`${this.#directory}/${this.#segment}`));
     if (file === undefined || file.read(this.#header, this.#position) < batchHeaderBytes) return undefined;
     return readBatchHeader(this.#header);
   }
 
   /** If retention has deleted the current segment, continues with the oldest remaining one. */
   #enterNextSegment(): boolean {
-    const names = this.#ifExists(() => this.#disk.directory(this.#folder).names()) ?? [];
+    const names = this.#ifExists(() => this.#disk.directory(this.#directory).names()) ?? [];
     const next = names.find((name) => name.endsWith(".log") && name > this.#segment);
     if (next === undefined) return false;
     this.#segment = next;

@@ -21,5 +21,7 @@ test("an unchecked invariant names the feature that it waits for", () => {
   );
   for (const [what, ids] of waiting) console.log(`invariants that wait for ${what}: ${ids.map(([id]) => id).join(" ")}`);
   const unproven = rows.filter(([, { checkedBy, provenBy }]) => checkedBy.length > 0 && provenBy.length === 0);
-  console.log(`invariants that no planted bug has broken yet:\n${unproven.map(([id, { says }]) => `  ${id}: ${says}`).join("\n")}`);
+  console.log(
+    `invariants that no planted bug has broken yet:\n${unproven.map(([id, { statement }]) => `  ${id}: ${statement}`).join("\n")}`,
+  );
 });

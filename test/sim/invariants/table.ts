@@ -2,7 +2,7 @@
 // works. table.test.ts prints the rows that lack a planted bug.
 
 export interface Invariant {
-  readonly says: string;
+  readonly statement: string;
   /** Paths from the repository root. */
   readonly checkedBy: readonly string[];
   /** Patch names in test/sim/bugs, without the extension. */
@@ -25,132 +25,137 @@ const compaction = "test/sim/invariants/compaction.ts";
 const transactions = "transactions";
 
 export const invariantTable = {
-  I1: { says: "At most one leader per term.", checkedBy: [metadata, raft], provenBy: ["59-half-counts-as-majority"] },
+  I1: { statement: "At most one leader per term.", checkedBy: [metadata, raft], provenBy: ["59-half-counts-as-majority"] },
   I2: {
-    says: "Term and vote are durable before any message of that term leaves; two votes in one term are never cast.",
+    statement: "Term and vote are durable before any message of that term leaves; two votes in one term are never cast.",
     checkedBy: [raft],
     provenBy: ["51-vote-forgotten-on-stepping-down", "65-two-votes-in-one-term"],
   },
-  I3: { says: "A node's term never decreases.", checkedBy: [raft], provenBy: [] },
+  I3: { statement: "A node's term never decreases.", checkedBy: [raft], provenBy: [] },
   I4: {
-    says: "Two logs with the same index and term are identical up to there.",
+    statement: "Two logs with the same index and term are identical up to there.",
     checkedBy: [raft],
     provenBy: ["60-previous-term-not-checked"],
   },
   I5: {
-    says: "A leader only appends to its own log; no node truncates at or below the commit index.",
+    statement: "A leader only appends to its own log; no node truncates at or below the commit index.",
     checkedBy: [raft],
     provenBy: ["61-delayed-append-truncates-log"],
   },
   I6: {
-    says: "The commit index never decreases; only entries of the current term are committed by counting.",
+    statement: "The commit index never decreases; only entries of the current term are committed by counting.",
     checkedBy: [raft],
     provenBy: ["50-old-term-committed-by-counting", "58-heartbeat-commits-beyond-match"],
   },
   I7: {
-    says: "Every committed entry is in the log of every later leader.",
+    statement: "Every committed entry is in the log of every later leader.",
     checkedBy: [raft],
     provenBy: ["53-weak-up-to-date-check"],
   },
   I8: {
-    says: "The commit index never exceeds what is durable on a quorum.",
+    statement: "The commit index never exceeds what is durable on a quorum.",
     checkedBy: [raft],
     provenBy: ["52-leader-counts-unsynced-entries", "64-truncated-entry-counts-as-durable"],
   },
-  I9: { says: "Only committed metadata is applied, and images at the same index are equal.", checkedBy: [metadata], provenBy: [] },
+  I9: { statement: "Only committed metadata is applied, and images at the same index are equal.", checkedBy: [metadata], provenBy: [] },
   I10: {
-    says: "The quorums of successive configurations intersect.",
+    statement: "The quorums of successive configurations intersect.",
     checkedBy: [raft],
     provenBy: ["55-concurrent-membership-changes", "56-truncated-configuration-kept"],
   },
   I11: {
-    says: "No gap between snapshot and log, and a snapshot is what replaying the log gives.",
+    statement: "No gap between snapshot and log, and a snapshot is what replaying the log gives.",
     checkedBy: [raft, metadata],
     provenBy: ["57-uncommitted-configuration-in-snapshot"],
   },
   I12: {
-    says: "A linearizable read is never older than a write that was completed before it.",
+    statement: "A linearizable read is never older than a write that was completed before it.",
     checkedBy: [raft],
     provenBy: ["54-read-before-first-commit"],
   },
-  P1: { says: "The leader is in the ISR.", checkedBy: [leadership], provenBy: [] },
-  P2: { says: "At most one leader for each partition and epoch; epochs never decrease.", checkedBy: [leadership], provenBy: [] },
+  P1: { statement: "The leader is in the ISR.", checkedBy: [leadership], provenBy: [] },
+  P2: { statement: "At most one leader for each partition and epoch; epochs never decrease.", checkedBy: [leadership], provenBy: [] },
   P3: {
-    says: "Records below the high watermark are identical on all replicas of the true ISR.",
+    statement: "Records below the high watermark are identical on all replicas of the true ISR.",
     checkedBy: [logs],
     provenBy: [],
   },
-  P4: { says: "Two replicas are identical up to the lesser of their high watermarks.", checkedBy: [logs], provenBy: [] },
+  P4: { statement: "Two replicas are identical up to the lesser of their high watermarks.", checkedBy: [logs], provenBy: [] },
   P5: {
-    says: "The true high watermark never decreases, and all of the ISR has what is below it.",
+    statement: "The true high watermark never decreases, and all of the ISR has what is below it.",
     checkedBy: [bounds, histories],
     provenBy: ["31-high-watermark-at-log-end"],
   },
-  P6: { says: "No acknowledged record is missing from the leader.", checkedBy: [bounds, histories], provenBy: ["30-early-ack"] },
-  P7: { says: "A consumed record keeps its offset.", checkedBy: [histories], provenBy: ["31-high-watermark-at-log-end"] },
-  P8: { says: "No replica truncates below the high watermark that it knows.", checkedBy: [bounds], provenBy: [] },
+  P6: { statement: "No acknowledged record is missing from the leader.", checkedBy: [bounds, histories], provenBy: ["30-early-ack"] },
+  P7: { statement: "A consumed record keeps its offset.", checkedBy: [histories], provenBy: ["31-high-watermark-at-log-end"] },
+  P8: { statement: "No replica truncates below the high watermark that it knows.", checkedBy: [bounds], provenBy: [] },
   P9: {
-    says: "After an unclean restart a replica of a topic that is not synced neither leads nor is in sync before it has caught up.",
+    statement: "After an unclean restart a replica of a topic that is not synced neither leads nor is in sync before it has caught up.",
     checkedBy: [bounds],
     provenBy: [],
   },
   P10: {
-    says: "In-sync and eligible replicas are replicas, no fenced broker is in sync, none is both, and none is eligible while enough are in sync.",
+    statement:
+      "In-sync and eligible replicas are replicas, no fenced broker is in sync, none is both, and none is eligible while enough are in sync.",
     checkedBy: [leadership],
     provenBy: [],
   },
-  P11: { says: "The last stable offset is at most the high watermark.", checkedBy: [], provenBy: [], waitsFor: transactions },
+  P11: { statement: "The last stable offset is at most the high watermark.", checkedBy: [], provenBy: [], waitsFor: transactions },
   P12: {
-    says: "A producer's accepted sequences are contiguous; a duplicate batch is acked with its original offset.",
+    statement: "A producer's accepted sequences are contiguous; a duplicate batch is acked with its original offset.",
     checkedBy: [histories, logHistories],
     provenBy: ["33-lost-producer-state", "36-deduplication-window-too-small"],
   },
-  P13: { says: "No append of an older producer epoch.", checkedBy: [], provenBy: [], waitsFor: transactions },
-  P14: { says: "Transactions are atomic.", checkedBy: [], provenBy: [], waitsFor: transactions },
+  P13: { statement: "No append of an older producer epoch.", checkedBy: [], provenBy: [], waitsFor: transactions },
+  P14: { statement: "Transactions are atomic.", checkedBy: [], provenBy: [], waitsFor: transactions },
   P15: {
-    says: "The log start never decreases; retention takes nothing at or above the high watermark.",
+    statement: "The log start never decreases; retention takes nothing at or above the high watermark.",
     checkedBy: [bounds, histories],
     provenBy: ["35-retention-deletes-active-segment"],
   },
   CG1: {
-    says: "A partition has one owner in a group, apart from fenced members.",
+    statement: "A partition has one owner in a group, apart from fenced members.",
     checkedBy: [groups],
     provenBy: ["111-revocation-not-awaited"],
   },
-  CG2: { says: "Committed offsets rise, and stale commits are rejected.", checkedBy: [groups], provenBy: ["112-former-owner-commits"] },
-  CG3: { says: "At rest all partitions are assigned.", checkedBy: [groupWorkload], provenBy: [] },
-  CG4: { says: "No acknowledged commit is lost.", checkedBy: [groups], provenBy: ["110-commit-acked-before-replication"] },
-  CG5: { says: "A group skips no record.", checkedBy: [groups], provenBy: ["113-commit-before-processing"] },
-  C1: { says: "Compaction keeps the latest value of each key.", checkedBy: [compaction], provenBy: ["115-expiry-drops-live-records"] },
-  C2: { says: "A deleted key never comes back.", checkedBy: [compaction], provenBy: ["114-tombstone-expires-before-replicas-clean"] },
-  C3: { says: "Compaction does not change the records that it keeps.", checkedBy: [compaction], provenBy: [] },
+  CG2: {
+    statement: "Committed offsets rise, and stale commits are rejected.",
+    checkedBy: [groups],
+    provenBy: ["112-former-owner-commits"],
+  },
+  CG3: { statement: "At rest all partitions are assigned.", checkedBy: [groupWorkload], provenBy: [] },
+  CG4: { statement: "No acknowledged commit is lost.", checkedBy: [groups], provenBy: ["110-commit-acked-before-replication"] },
+  CG5: { statement: "A group skips no record.", checkedBy: [groups], provenBy: ["113-commit-before-processing"] },
+  C1: { statement: "Compaction keeps the latest value of each key.", checkedBy: [compaction], provenBy: ["115-expiry-drops-live-records"] },
+  C2: { statement: "A deleted key never comes back.", checkedBy: [compaction], provenBy: ["114-tombstone-expires-before-replicas-clean"] },
+  C3: { statement: "Compaction does not change the records that it keeps.", checkedBy: [compaction], provenBy: [] },
   S1: {
-    says: "Acked records can be read after any crash.",
+    statement: "Acked records can be read after any crash.",
     checkedBy: [histories],
     provenBy: ["06-durable-end-at-completion", "12-serving-before-checkpoint"],
   },
-  S2: { says: "Nothing with a wrong checksum is served.", checkedBy: ["test/sim/clients/reads.ts"], provenBy: ["32-wrong-crc-range"] },
+  S2: { statement: "Nothing with a wrong checksum is served.", checkedBy: ["test/sim/clients/reads.ts"], provenBy: ["32-wrong-crc-range"] },
   S3: {
-    says: "A crash during recovery does not change its result.",
+    statement: "A crash during recovery does not change its result.",
     checkedBy: [logHistories],
     provenBy: ["11-recovered-tail-not-rewritten", "13-recovery-trusts-unsynced-commit"],
   },
-  S4: { says: "Rebuilt indexes and producer snapshots equal the originals.", checkedBy: [logHistories], provenBy: [] },
-  L1: { says: "Every partition has a leader soon after the faults.", checkedBy: [health], provenBy: [] },
-  L2: { says: "Every partition accepts writes after the faults.", checkedBy: ["test/sim/sends-after-recovery.ts"], provenBy: [] },
-  L3: { says: "Everything acknowledged reaches every replica.", checkedBy: [health], provenBy: [] },
-  L4: { says: "Groups converge.", checkedBy: [groupWorkload], provenBy: [] },
-  L5: { says: "No transaction is stuck.", checkedBy: [], provenBy: [], waitsFor: transactions },
-  L6: { says: "Servers hold no resources for disconnected clients.", checkedBy: ["test/sim/phases.ts"], provenBy: [] },
+  S4: { statement: "Rebuilt indexes and producer snapshots equal the originals.", checkedBy: [logHistories], provenBy: [] },
+  L1: { statement: "Every partition has a leader soon after the faults.", checkedBy: [health], provenBy: [] },
+  L2: { statement: "Every partition accepts writes after the faults.", checkedBy: ["test/sim/sends-after-recovery.ts"], provenBy: [] },
+  L3: { statement: "Everything acknowledged reaches every replica.", checkedBy: [health], provenBy: [] },
+  L4: { statement: "Groups converge.", checkedBy: [groupWorkload], provenBy: [] },
+  L5: { statement: "No transaction is stuck.", checkedBy: [], provenBy: [], waitsFor: transactions },
+  L6: { statement: "Servers hold no resources for disconnected clients.", checkedBy: ["test/sim/phases.ts"], provenBy: [] },
 } as const satisfies Readonly<Record<string, Invariant>>;
 
 export type InvariantId = keyof typeof invariantTable;
 
 /** Fails the run with a violation. */
-export function broken(id: InvariantId, what: string): never {
+export function failInvariant(id: InvariantId, what: string): never {
   throw new Error(describeViolation(id, what));
 }
 
 export function describeViolation(id: InvariantId, what: string): string {
-  return `${id} does not hold (${invariantTable[id].says}): ${what}`;
+  return `${id} does not hold (${invariantTable[id].statement}): ${what}`;
 }

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { inSmallCluster } from "./small-world.ts";
 
 test("brokers follow a replacement controller that is not in their settings", async () => {
-  const story: Parameters<typeof inSmallCluster>[2] = async ({ world, servers, joiners, varve, complaints }) => {
+  const story: Parameters<typeof inSmallCluster>[2] = async ({ world, servers, joiners, varve, serverErrors }) => {
     const { admin } = varve;
     await world.run(admin.createTopic({ name: "t", partitions: 3, replicationFactor: 2 }), 60_000);
     const controllers = async () => (await world.run(admin.describeHealth(), 10_000)).controllers.map(({ id }) => id);
@@ -36,7 +36,7 @@ test("brokers follow a replacement controller that is not in their settings", as
     await world.run(new Promise<void>((resolve) => first!.stopForGood(resolve)), 60_000);
     await world.run(admin.createTopic({ name: "later", partitions: 1, replicationFactor: 2 }), 60_000);
     expect(second!.isUp).toBe(true);
-    expect(complaints).toEqual([]);
+    expect(serverErrors).toEqual([]);
   };
   for (let seed = 1; seed <= 3; seed++) await inSmallCluster(seed, 3, story, undefined, 1);
 });

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { inSmallCluster } from "./small-world.ts";
 
 test("a topic that was moved off a server that is down, and then deleted, leaves no log there once it is back", () =>
-  inSmallCluster(1, 4, async ({ world, varve, servers, sight, rest }) => {
+  inSmallCluster(1, 4, async ({ world, varve, servers, observer, awaitHealthy }) => {
     const { topicId } = await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3 }), 60_000);
     await world.run(varve.send("t", { value: "a" }), 60_000);
     const { replicas, leader } = (await world.run(varve.admin.describeTopic("t"))).partitions[0]!;
@@ -23,8 +23,8 @@ test("a topic that was moved off a server that is down, and then deleted, leaves
     expect(servers.filter((server) => foldersOf(server).length > 0)).toEqual([gone]);
 
     await world.runFor(60_000);
-    await rest();
+    await awaitHealthy();
     await world.runFor(10_000);
     expect(servers.flatMap(foldersOf)).toEqual([]);
-    expect(sight.committed?.image.removedTopics.size).toBe(0);
+    expect(observer.committed?.image.removedTopics.size).toBe(0);
   }));

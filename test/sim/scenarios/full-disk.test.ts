@@ -7,7 +7,7 @@ import { inSmallCluster, inSmallWorld, settings } from "./small-world.ts";
 const waits = "the disk is full; waiting for free space before starting";
 
 test("controllers stopped by a full disk wait for space and recover every acked record", async () => {
-  await inSmallCluster(1, 3, async ({ world, servers, varve, complaints, rest }) => {
+  await inSmallCluster(1, 3, async ({ world, servers, varve, serverErrors, awaitHealthy }) => {
     await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3 }), 60_000);
     for (const value of ["a", "b", "c"]) await world.run(varve.send("t", { value }), 60_000);
     const { capacityBytes } = servers[0]!.node.disk;
@@ -21,14 +21,14 @@ test("controllers stopped by a full disk wait for space and recover every acked 
     for (const { node } of ended) expect(node.logBook.lines.filter(({ message }) => message === waits)).toHaveLength(1);
 
     for (const { node } of servers) node.disk.capacityBytes = capacityBytes;
-    await rest();
+    await awaitHealthy();
     expect(await world.run(varve.send("t", { value: "d" }), 60_000)).toMatchObject({ offset: 3 });
-    expect(complaints).toEqual(ended.map(() => expect.stringMatching(/^the server gave up: .*controller\/.*no space/)));
+    expect(serverErrors).toEqual(ended.map(() => expect.stringMatching(/^the server gave up: .*controller\/.*no space/)));
   });
 });
 
 test("startup waits until 1 MiB is free, and then a topic can be deleted", async () => {
-  await inSmallWorld(1, async ({ world, broker, server, varve, complaints }) => {
+  await inSmallWorld(1, async ({ world, broker, server, varve, serverErrors }) => {
     await world.run(varve.admin.createTopic({ name: "t" }));
     server.kill("process");
     broker.disk.capacityBytes = broker.disk.usedBytes + 1_048_575;
@@ -37,7 +37,7 @@ test("startup waits until 1 MiB is free, and then a topic can be deleted", async
     broker.disk.capacityBytes += 1;
     await world.runUntil(() => server.isUp, 2_000);
     await world.run(varve.admin.deleteTopic("t"), 60_000);
-    expect(complaints).toEqual([]);
+    expect(serverErrors).toEqual([]);
   });
 });
 

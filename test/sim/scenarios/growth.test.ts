@@ -18,7 +18,7 @@ test.each([
   const voters = plans[0]!.config["controller.quorum.voters"];
   Object.assign(plans[0]!.config, { "controller.quorum.voters": [] });
   const story = async (cluster: SmallCluster) => {
-    const { world, servers, joiners, varve, complaints } = cluster;
+    const { world, servers, joiners, varve, serverErrors } = cluster;
     const { admin } = varve;
     const first = servers[0]!;
     const until = async (isDone: () => Promise<boolean>) => {
@@ -64,7 +64,7 @@ test.each([
     await start(cluster, first);
     expect(await readAll(cluster, "t")).toEqual([...values, "growing", "grown"]);
     expect(first.view?.controller?.image.topicIds.has("t")).toBe(true);
-    expect(complaints).toEqual([]);
+    expect(serverErrors).toEqual([]);
   };
   await inPlannedCluster(seed, plans, noFaults, story, 2);
 });

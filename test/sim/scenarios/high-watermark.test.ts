@@ -2,8 +2,8 @@
 
 import { noFaults } from "@varve/sim";
 import { expect, test } from "vitest";
-import type { SupervisedServer } from "../server.ts";
 import { planServers } from "../server-plans.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
 import { inPlannedCluster, type SmallCluster, settings } from "./small-world.ts";
 import { numbered, readAll, sendAll, start, stop } from "./steps.ts";
 
@@ -13,14 +13,14 @@ function withFollowerDown(story: (cluster: SmallCluster, leader: SupervisedServe
   const config = { ...settings, "log.retention.check.interval.ms": 1_000 };
   const plans = planServers([["controller"], ["broker"], ["broker"]], "dmFydmUtc21hbGwtd29ybA", () => config);
   return inPlannedCluster(1, plans, noFaults, async (cluster) => {
-    const { world, varve, servers, complaints } = cluster;
+    const { world, varve, servers, serverErrors } = cluster;
     await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 2, config: { "retention.ms": "-1" } }));
     // Old enough for the default retention to delete them.
     const records = values.map((value) => ({ value, timestamp: 1 }));
     await world.run(varve.send("t", records));
     await stop(cluster, servers[2]!);
     await story(cluster, servers[1]!);
-    expect(complaints).toEqual([]);
+    expect(serverErrors).toEqual([]);
   });
 }
 

@@ -31,14 +31,14 @@ test.each([
   const broker = await world.run(boot(world, plans[3]!, { serveHttp }), 60_000);
   const { ports } = world.node("client");
   const varve = await world.run(connect("n4:7070", { ports }));
-  const stage = { world, varve };
+  const sim = { world, varve };
   await world.run(varve.admin.createTopic({ name: "t" }));
 
   // A plain outage raises no alarm.
   for (const { name } of controllers) world.node(name).kill("power");
   await bootControllers();
   await world.runFor(20_000);
-  await sendAll(stage, "t", ["kept"]);
+  await sendAll(sim, "t", ["kept"]);
   expect(problems()).toEqual([]);
 
   world.network.partition(["n4"], ["n1", "n2", "n3"]);
@@ -60,12 +60,12 @@ test.each([
   await expect(world.run(varve.send("t", { value: "lost" }), 5_000)).rejects.toMatchObject(error);
   await expect(world.run(varve.admin.describeHealth(), 60_000)).rejects.toMatchObject(error);
   await expect(world.run(varve.admin.createTopic({ name: "u" }), 60_000)).rejects.toMatchObject(error);
-  expect(await readAll(stage, "t")).toEqual(["kept"]);
+  expect(await readAll(sim, "t")).toEqual(["kept"]);
 
   await world.run(broker.stop(), 60_000);
   world.node("n4").kill("process");
   await world.run(boot(world, plans[3]!, { serveHttp }), 60_000);
   await world.run(varve.admin.createTopic({ name: "u", replicationFactor: 1 }), 60_000);
-  await sendAll(stage, "u", ["again"]);
+  await sendAll(sim, "u", ["again"]);
   expect(problems()).toEqual([]);
 });

@@ -15,7 +15,7 @@ const plan = (level: number, joiners: readonly Roles[] = []) =>
 
 test.each([1, 2, 3, 4])("the level rises only when the last node supports it (seed %i)", (seed) => {
   const plans = plan(1);
-  return inPlannedCluster(seed, plans, noFaults, async ({ world, servers, varve, complaints, rest }) => {
+  return inPlannedCluster(seed, plans, noFaults, async ({ world, servers, varve, serverErrors, awaitHealthy }) => {
     const random = world.random.stream("upgrade");
     const levels = () => servers.map((server) => server.ports?.metrics.value("varve_feature_level"));
     const old = new Set(servers);
@@ -33,7 +33,7 @@ test.each([1, 2, 3, 4])("the level rises only when the last node supports it (se
       server.kill("power");
       await world.run(sending, 60_000);
       await world.runFor(8_000);
-      await rest();
+      await awaitHealthy();
     }
     await world.runUntil(() => levels().every((level) => level === top), 30_000);
     await world.run(varve.admin.createTopic(compacted), 60_000);
@@ -44,7 +44,7 @@ test.each([1, 2, 3, 4])("the level rises only when the last node supports it (se
         60_000,
       ),
     ).toEqual(sent);
-    expect(complaints).toEqual([]);
+    expect(serverErrors).toEqual([]);
   });
 });
 

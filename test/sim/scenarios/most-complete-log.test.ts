@@ -13,15 +13,15 @@ test.each([
   { survivor: 2, gapMs: 0 },
 ])("the most complete log leads in any order of return: %o", ({ survivor, gapMs }) =>
   inSmallCluster(1 + survivor, 3, async (cluster) => {
-    const { world, varve, servers, complaints, rest } = cluster;
+    const { world, varve, servers, serverErrors, awaitHealthy } = cluster;
     await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3, config: { durability: "replicated" } }));
     await sendAll(cluster, "t", ["synced"]);
     await world.runFor(12_000);
     const values = numbered("x".repeat(1_000), 50);
     await sendAll(cluster, "t", values);
     for (const [at, server] of servers.entries()) server.kill(at === survivor ? "process" : "power", 100 + at * gapMs);
-    await rest();
+    await awaitHealthy();
     expect((await readAll(cluster, "t")).length).toBe(1 + values.length);
-    expect(complaints).toEqual([]);
+    expect(serverErrors).toEqual([]);
   }),
 );

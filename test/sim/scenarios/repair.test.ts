@@ -2,8 +2,8 @@
 
 import { partitionKey, type TopicId } from "@varve/model";
 import { expect, test } from "vitest";
-import type { SupervisedServer } from "../server.ts";
-import { differenceBetweenReplicas } from "../wholeness.ts";
+import { differenceBetweenReplicas } from "../health.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
 import { inSmallCluster, type SmallCluster } from "./small-world.ts";
 
 const topic = { name: "t", replicationFactor: 3, config: { "min.insync.replicas": 2, "segment.bytes": 16_384 } } as const;
@@ -12,7 +12,7 @@ const values = Array.from({ length: valueCount }, (_, number) => `${number} ${"x
 /** How long it may take: the scrub looks for damage that nobody meets, a few seconds after a start. */
 const repairMsMax = 60_000;
 
-interface Story extends SmallCluster {
+interface HistoryBuilder extends SmallCluster {
   /** Of the only partition. */
   readonly folder: string;
   readonly leader: SupervisedServer;
@@ -20,22 +20,22 @@ interface Story extends SmallCluster {
 }
 
 /** Tells `story` of a cluster that holds all values, and sees that everything is whole behind it. */
-async function repaired(seed: number, story: (told: Story) => Promise<void> | void): Promise<void> {
+async function repaired(seed: number, story: (told: HistoryBuilder) => Promise<void> | void): Promise<void> {
   await inSmallCluster(seed, 3, async (small) => {
-    const { world, varve, sight, servers, complaints } = small;
+    const { world, varve, observer, servers, serverErrors } = small;
     const { topicId } = await world.run(varve.admin.createTopic(topic), 60_000);
     for (const value of values) await world.run(varve.send("t", { value }), 60_000);
-    const leader = sight.someLeader(world.random.stream("leader")) as SupervisedServer;
+    const leader = observer.someLeader(world.random.stream("leader")) as SupervisedServer;
     const follower = servers.find((server) => server !== leader) as SupervisedServer;
     await story({ ...small, leader, follower, folder: partitionKey({ topicId: topicId as TopicId, partition: 0 }) });
     // A consumer meets nothing of it.
     expect(await read(small)).toEqual(values);
     await world.runFor(repairMsMax);
-    await small.rest();
-    expect(differenceBetweenReplicas(sight, () => false)).toBeUndefined();
+    await small.awaitHealthy();
+    expect(differenceBetweenReplicas(observer, () => false)).toBeUndefined();
     for (const server of servers) expect(server.ports?.metrics.value("varve_damaged_logs")).toBe(0);
     expect(await read(small)).toEqual(values);
-    expect(complaints).toEqual([]);
+    expect(serverErrors).toEqual([]);
   });
 }
 
@@ -81,12 +81,12 @@ for (const who of ["follower", "leader"] as const) {
 
   test(`a bad sector at the end of a ${who}'s idle log`, () =>
     repaired(8, async (told) => {
-      const { world, servers, sight, folder } = told;
+      const { world, servers, observer, folder } = told;
       // So that nobody has the newest batches in memory.
       for (const server of servers) server.stop();
       await world.runFor(5_000);
-      await told.rest();
-      const leader = sight.someLeader(world.random.stream("leader"));
+      await told.awaitHealthy();
+      const leader = observer.someLeader(world.random.stream("leader"));
       const server = servers.find((one) => (one === leader) === (who === "leader"))!;
       const path = segmentsOf(server, folder).at(-1)!;
       const { disk } = server.node;
@@ -132,7 +132,7 @@ test("the whole disk of a node that is a controller, too", () =>
 
 test("a controller's metadata log and Raft state", () =>
   repaired(7, async (told) => {
-    const server = told.sight.activeController as SupervisedServer;
+    const server = told.observer.activeController as SupervisedServer;
     server.kill("process");
     server.node.stores.corrupt("controller/store");
     await restart(told, server);

@@ -59,7 +59,7 @@ test("a broker that falls silent during an upload fails the send", () =>
   }));
 
 test.each([1, 2, 3])("replicas copy from broker %i at nearly link speed, without disturbing other partitions", (leader) =>
-  inSmallCluster(1, 3, async ({ world, varve, complaints }) => {
+  inSmallCluster(1, 3, async ({ world, varve, serverErrors }) => {
     const describe = async (name: string) => (await world.run(varve.admin.describeTopic(name))).partitions;
     await world.run(
       varve.admin.createTopics([
@@ -81,6 +81,6 @@ test.each([1, 2, 3])("replicas copy from broker %i at nearly link speed, without
     await world.runFor((1.25 * 4_000_000) / megabit);
     expect((await describe("t"))[partition]!.inSyncReplicas).toHaveLength(3);
     expect(await describe("other")).toEqual(before);
-    expect(complaints).toEqual([]);
+    expect(serverErrors).toEqual([]);
   }),
 );

@@ -5,14 +5,14 @@ import { defaults, type ServerConfig, serverConfigTable } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, noFaults, type SimNode, type World, type WorldFaults } from "@varve/sim";
 import { History } from "../../workload/history.ts";
+import { ClusterObserver } from "../cluster-observer.ts";
 import type { ServerPlan } from "../configuration.ts";
+import { whyUnhealthy } from "../health.ts";
 import { Invariants } from "../invariants/invariants.ts";
-import { Losses } from "../losses.ts";
-import { SupervisedServer } from "../server.ts";
+import { LossTracker } from "../loss-tracker.ts";
 import { bootstrapOf, bothRoles, planServers } from "../server-plans.ts";
-import { Sight } from "../sight.ts";
+import { SupervisedServer } from "../supervised-server.ts";
 import { turn } from "../turn.ts";
-import { missingFrom } from "../wholeness.ts";
 
 /** A journal of the default size would take hundreds of megabytes of memory. */
 const smallJournal: Partial<ServerConfig> = { "journal.files": 2, "journal.file.bytes": 262_144 };
@@ -25,14 +25,14 @@ export interface SmallCluster {
   readonly servers: readonly SupervisedServer[];
   /** Extra controllers, not yet started or added to the quorum. */
   readonly joiners: readonly SupervisedServer[];
-  readonly sight: Sight;
+  readonly observer: ClusterObserver;
   readonly varve: Varve;
   /** The client's ports. */
   readonly ports: ClientPorts;
   /** Unexpected server failures. */
-  readonly complaints: readonly string[];
+  readonly serverErrors: readonly string[];
   /** Resolves when all servers are up and all replicas are in sync. */
-  rest(): Promise<void>;
+  awaitHealthy(): Promise<void>;
 }
 
 export interface SmallWorld extends Omit<SmallCluster, "servers"> {
@@ -74,22 +74,22 @@ export async function inPlannedCluster(
   scenario: (small: SmallCluster) => Promise<void>,
   joinerCount = 0,
 ): Promise<void> {
-  const complaints: string[] = [];
-  const losses = new Losses();
+  const serverErrors: string[] = [];
+  const losses = new LossTracker();
   let watched: { readonly servers: readonly SupervisedServer[]; readonly invariants: Invariants } | undefined;
   using world = createWorld({
     seed,
     turn,
     compression: nodeCompression,
     faults,
-    unhandledRejections: (hear) => {
-      process.on("unhandledRejection", hear);
-      return () => process.off("unhandledRejection", hear);
+    unhandledRejections: (listener) => {
+      process.on("unhandledRejection", listener);
+      return () => process.off("unhandledRejection", listener);
     },
     invariants: (ran) => {
       for (const server of watched?.servers ?? []) server.watch();
       const server = watched?.servers.find(({ name }) => name === ran);
-      if (server !== undefined) watched?.invariants.look(server);
+      if (server !== undefined) watched?.invariants.observe(server);
     },
   });
   const all = plans.map(
@@ -104,16 +104,16 @@ export async function inPlannedCluster(
         proof: undefined,
         losses,
         mayFail: () => false,
-        report: (what) => complaints.push(what),
+        report: (what) => serverErrors.push(what),
       }),
   );
   const [servers, joiners] = [all.slice(0, all.length - joinerCount), all.slice(all.length - joinerCount)];
-  const sight = new Sight(servers, () => {});
-  watched = { servers, invariants: new Invariants(sight, losses, () => false) };
+  const observer = new ClusterObserver(servers, () => {});
+  watched = { servers, invariants: new Invariants(observer, losses, () => false) };
   for (const server of servers) server.start();
-  const rest = () => world.runUntil(() => missingFrom(sight, () => false) === undefined, 60_000);
-  await rest();
+  const awaitHealthy = () => world.runUntil(() => whyUnhealthy(observer, () => false) === undefined, 60_000);
+  await awaitHealthy();
   const { ports } = world.node("client");
   const varve = await world.run(connect(bootstrapOf(plans), { ports }));
-  await scenario({ world, servers, joiners, sight, varve, ports, complaints, rest });
+  await scenario({ world, servers, joiners, observer, varve, ports, serverErrors, awaitHealthy });
 }

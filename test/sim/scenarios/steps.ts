@@ -1,6 +1,6 @@
 // Steps that several scenarios share.
 
-import type { SupervisedServer } from "../server.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
 import type { SmallCluster } from "./small-world.ts";
 
 type Fixture = Pick<SmallCluster, "world" | "varve">;

@@ -11,7 +11,7 @@ import { Network } from "./network.ts";
 const stopMsMax = 60_000;
 const clusterId = "AAAAAAAAAAAAAAAAAAAAAQ";
 const ports = { client: 7070, cluster: 7071 };
-const unhurried = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
 export class NamespacedCluster {
   readonly brokers: readonly NodeId[] = [1, 2, 3];
@@ -20,10 +20,10 @@ export class NamespacedCluster {
   /** The nodes' error-level log lines. */
   readonly errors: string[] = [];
   readonly #network: Network;
-  readonly #folder = mkdtempSync(join(tmpdir(), "varve-cycles-"));
+  readonly #directory = mkdtempSync(join(tmpdir(), "varve-cycles-"));
 
-  constructor(areRolesApart: boolean) {
-    this.controllers = areRolesApart ? [101, 102, 103] : this.brokers;
+  constructor(hasSeparateRoles: boolean) {
+    this.controllers = hasSeparateRoles ? [101, 102, 103] : this.brokers;
     this.#network = new Network(this.nodes);
     const program = { file: "ip", args: [], environment: { ...bareEnvironment(), VARVE_LOG_LEVEL: "error" } };
     const nodes = this.nodes.map((nodeId) => ({
@@ -45,7 +45,7 @@ export class NamespacedCluster {
 
   async start(nodes: readonly NodeId[] = this.nodes): Promise<void> {
     this.supervisor.start(nodes);
-    await this.supervisor.whenServing(unhurried, nodes);
+    await this.supervisor.whenServing(neverAborted, nodes);
   }
 
   /** Drops packets from `nodeId` to the other nodes. Client traffic is unaffected. */
@@ -65,7 +65,7 @@ export class NamespacedCluster {
   async stop(): Promise<void> {
     await this.supervisor.stop(this.nodes, stopMsMax);
     this.#network.close();
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 
   #argumentsOf(nodeId: NodeId): readonly string[] {
@@ -75,7 +75,7 @@ export class NamespacedCluster {
     const settings = {
       "node-id": nodeId,
       "cluster-id": clusterId,
-      "data-dir": join(this.#folder, `node-${nodeId}`),
+      "data-dir": join(this.#directory, `node-${nodeId}`),
       roles: [...(isBroker ? ["broker"] : []), ...(isController ? ["controller"] : [])].join(","),
       "http-listener": "",
       "cluster-listener": `${address}:${ports.cluster}`,

@@ -5,7 +5,7 @@
 import process from "node:process";
 import type { NodeId } from "@varve/model";
 import { countOf, parseFlags } from "../../flags.ts";
-import { Load } from "../up-load.ts";
+import { Load } from "../load.ts";
 import { NamespacedCluster } from "./cluster.ts";
 import { inOwnNetwork } from "./network.ts";
 import { TopicChanges } from "./topic-changes.ts";
@@ -79,7 +79,7 @@ async function heal(kind: Kind, cluster: NamespacedCluster, nodes: readonly Node
 async function cycle(number: number, cluster: NamespacedCluster, load: Load): Promise<readonly string[]> {
   const { target, kind } = plan[number % plan.length]!;
   const nodes = await targetsOf(target, cluster, load, number % 3);
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   const operationsBefore = load.operations;
   for (const nodeId of nodes) load.fault(faultNames[kind], nodeId);
   await inject(kind, cluster, nodes);
@@ -90,13 +90,13 @@ async function cycle(number: number, cluster: NamespacedCluster, load: Load): Pr
   const gapMs = await load.progress(progressMsMax);
   await load.healed(healedMsMax);
   const healedMs = performance.now();
-  const brokenMs = healedMs - beganMs;
+  const brokenMs = healedMs - startedMs;
   // Keep at least half of each cycle healthy, since some faults stop all progress.
   await sleep(Math.max(cycleMsMin - brokenMs, brokenMs));
-  const tookMs = performance.now() - beganMs;
+  const tookMs = performance.now() - startedMs;
   const rate = ((load.operations - operationsBefore) / tookMs) * 1_000;
-  say(
-    `${String(number + 1).padStart(3)} ${target} (${nodes.join(", ")}) ${kind} for ${seconds(endedMs - beganMs)}: ${meanwhile} operations meanwhile, ` +
+  print(
+    `${String(number + 1).padStart(3)} ${target} (${nodes.join(", ")}) ${kind} for ${seconds(endedMs - startedMs)}: ${meanwhile} operations meanwhile, ` +
       `written to ${seconds(gapMs)} and healthy ${seconds(healedMs - endedMs)} after it, ${Math.round(rate)} operations/s over ${seconds(tookMs)}`,
   );
   return rate < operationsPerSecondMin ? [`cycle ${number + 1}: ${Math.round(rate)} operations a second are too few to show anything`] : [];
@@ -106,18 +106,18 @@ async function cycle(number: number, cluster: NamespacedCluster, load: Load): Pr
  * Runs `count` cycles on a new cluster.
  * @returns the violations.
  */
-async function runCycles(first: number, count: number, areRolesApart: boolean): Promise<readonly string[]> {
-  const cluster = new NamespacedCluster(areRolesApart);
+async function runCycles(first: number, count: number, hasSeparateRoles: boolean): Promise<readonly string[]> {
+  const cluster = new NamespacedCluster(hasSeparateRoles);
   try {
     await cluster.start();
-    const load = await Load.begin({ bootstrap: cluster.bootstrap, replicationFactor: 3 });
-    const changes = await TopicChanges.begin(cluster.bootstrap);
-    const wrong: string[] = [];
-    for (let number = first; number < first + count; number += 1) wrong.push(...(await cycle(number, cluster, load)));
-    wrong.push(...(await changes.end()), ...(await load.end()), ...cluster.errors);
+    const load = await Load.start({ bootstrap: cluster.bootstrap, replicationFactor: 3 });
+    const changes = await TopicChanges.start(cluster.bootstrap);
+    const violations: string[] = [];
+    for (let number = first; number < first + count; number += 1) violations.push(...(await cycle(number, cluster, load)));
+    violations.push(...(await changes.end()), ...(await load.end()), ...cluster.errors);
     acked += load.acked;
-    say(`    ${load.acked} records acknowledged, ${changes.answered} topic changes completed, ${wrong.length} violations`);
-    return wrong;
+    print(`    ${load.acked} records acknowledged, ${changes.completed} topic changes completed, ${violations.length} violations`);
+    return violations;
   } finally {
     await cluster.stop();
   }
@@ -129,20 +129,20 @@ async function main(): Promise<number> {
   const options = { cycles: { type: "string", default: "100" }, first: { type: "string", default: "0" } } as const;
   const { values } = parseFlags("node test/system/cycles/main.ts [--cycles N] [--first N]", { options });
   const [cycles, first] = [countOf("cycles", values.cycles), countOf("first", values.first)];
-  const wrong: string[] = [];
+  const violations: string[] = [];
   for (let done = 0; done < cycles; done += cyclesPerHistory) {
     // Alternate between combined and separate roles.
-    const areRolesApart = (done / cyclesPerHistory) % 2 === 1;
-    say(areRolesApart ? "--- three brokers, three controllers" : "--- three combined nodes");
-    const found = await runCycles(first + done, Math.min(cyclesPerHistory, cycles - done), areRolesApart);
-    for (const what of found.slice(0, 20)) say(what);
-    wrong.push(...found);
+    const hasSeparateRoles = (done / cyclesPerHistory) % 2 === 1;
+    print(hasSeparateRoles ? "--- three brokers, three controllers" : "--- three combined nodes");
+    const found = await runCycles(first + done, Math.min(cyclesPerHistory, cycles - done), hasSeparateRoles);
+    for (const what of found.slice(0, 20)) print(what);
+    violations.push(...found);
   }
-  say(`cycles: ${cycles} played, ${acked} records acknowledged, ${wrong.length} violations`);
-  return wrong.length === 0 ? 0 : 1;
+  print(`cycles: ${cycles} played, ${acked} records acknowledged, ${violations.length} violations`);
+  return violations.length === 0 ? 0 : 1;
 }
 
-function say(line: string): void {
+function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 

@@ -9,9 +9,9 @@ const prefix = "changing-";
 
 export class TopicChanges {
   /** Changes with a known outcome, successful or not. */
-  answered = 0;
+  completed = 0;
   /** Topics that may or may not exist. */
-  readonly #doubtful = new Set<string>();
+  readonly #inDoubt = new Set<string>();
   readonly #alive: string[] = [];
   readonly #varve: Varve;
   readonly #loop: Promise<void>;
@@ -24,7 +24,7 @@ export class TopicChanges {
     this.#loop.catch(() => undefined);
   }
 
-  static async begin(bootstrap: string): Promise<TopicChanges> {
+  static async start(bootstrap: string): Promise<TopicChanges> {
     return new TopicChanges(await connect(bootstrap));
   }
 
@@ -39,19 +39,16 @@ export class TopicChanges {
     await this.#varve.close();
     const names = new Set(listed.map(({ name }) => name).filter((name) => name.startsWith(prefix)));
     const missing = this.#alive.filter((name) => !names.has(name)).map((name) => `topic ${name} was created but is missing`);
-    const known = new Set([...this.#alive, ...this.#doubtful]);
-    return [
-      ...missing,
-      ...[...names].filter((name) => !known.has(name)).map((name) => `topic ${name} was deleted or rejected but exists`),
-    ];
+    const known = new Set([...this.#alive, ...this.#inDoubt]);
+    return [...missing, ...[...names].filter((name) => !known.has(name)).map((name) => `topic ${name} was deleted or rejected but exists`)];
   }
 
   async #change(): Promise<void> {
     const { admin } = this.#varve;
     for (let number = 0; !this.#isOver; number += 1) {
       const name = `${prefix}${number}`;
-      const isMade = await this.#try(name, () => admin.createTopic({ name, partitions: 2 }));
-      if (isMade) this.#alive.push(name);
+      const isCreated = await this.#try(name, () => admin.createTopic({ name, partitions: 2 }));
+      if (isCreated) this.#alive.push(name);
       if (this.#alive.length > aliveMax) {
         const oldest = this.#alive.shift()!;
         if ((await this.#try(oldest, () => admin.deleteTopic(oldest))) === false) this.#alive.push(oldest);
@@ -64,12 +61,12 @@ export class TopicChanges {
   async #try(name: string, change: () => Promise<unknown>): Promise<boolean | undefined> {
     try {
       await change();
-      this.answered += 1;
+      this.completed += 1;
       return true;
     } catch (error) {
       if (!(error instanceof ChangeError)) throw error;
-      if (error.outcome === "unknown") this.#doubtful.add(name);
-      else this.answered += 1;
+      if (error.outcome === "unknown") this.#inDoubt.add(name);
+      else this.completed += 1;
       return error.outcome === "unknown" ? undefined : false;
     }
   }

@@ -2,7 +2,7 @@
 
 import type { Key } from "../history.ts";
 import type { Report } from "./anomaly.ts";
-import { askedStart } from "./bounds.ts";
+import { requestedStart } from "./bounds.ts";
 import { callsOf, type KeyState, type Prepared, type SentValue } from "./prepare.ts";
 import type { Versions } from "./versions.ts";
 
@@ -63,7 +63,7 @@ export function checkLostWrites(prepared: Prepared, versions: Versions, report: 
     let bound = -1;
     for (const read of fromStartByKey.get(key) ?? []) if (read.isOk) bound = Math.max(bound, version.index(read.value) ?? -1);
     const log = finals.get(key);
-    const asked = askedStart(prepared, key);
+    const asked = requestedStart(prepared, key);
     const mayBeUndone = prepared.keys.get(key)?.isAlwaysDurable !== true;
     const passed = new Set((fromStartByKey.get(key) ?? []).map(({ offset }) => offset));
     const damaged = skips.filter(({ operation }) => operation.key === key).map(({ operation }) => operation);
@@ -90,13 +90,13 @@ export function checkFinalLogs(prepared: Prepared, report: Report): void {
     for (const send of acked) {
       if (log.values.has(send.value) || (send.offset !== null && isExcused(log, send.offset))) continue;
       if (send.offset === null && (log.rules.isRetained || log.logStart > 0)) continue;
-      if (prepared.undoings.happened(send.undoneBy, send.invoked, never)) lost.push(send);
+      if (prepared.timeline.happened(send.lossCondition, send.invoked, never)) lost.push(send);
       else report("unseen", key, `value ${send.value}, acknowledged at ${send.offset} with acks=${send.acks}, is not in the log`);
     }
     checkHoles(prepared, log, acked, lost, report);
     for (const read of readsByKey.get(key) ?? []) {
       if (log.values.has(read.value) || isExcused(log, read.offset)) continue;
-      if (!prepared.undoings.happened(read.undoneBy, read.invoked, never)) {
+      if (!prepared.timeline.happened(read.lossCondition, read.invoked, never)) {
         report("lost-consumed", key, `value ${read.value}, read at ${read.offset}, is not in the log any more`);
       }
     }
@@ -116,7 +116,7 @@ function checkHoles(prepared: Prepared, log: FinalLog, acked: readonly SentValue
         offset !== null &&
         offset > (gone.offset as number) &&
         log.valueAt.get(offset) === value &&
-        !prepared.undoings.happened(gone.undoneBy, gone.invoked, completed),
+        !prepared.timeline.happened(gone.lossCondition, gone.invoked, completed),
     );
     if (later === undefined) continue;
     report("hole-below-acked", gone.key, `value ${gone.value} at ${gone.offset} is gone, value ${later.value} at ${later.offset} is there`);

@@ -18,7 +18,7 @@ export function checkPollOrder(prepared: Prepared, versions: Versions, hasHoles:
       if (!hasHoles && read.offset !== before.offset + 1 && !isSkipped) report("offset-gap", read.key, where());
       const isInside = before.poll === read.poll;
       // A read that a crash may have invalidated has no order relative to the surviving log.
-      if (prepared.undoings.happened(read.undoneBy, read.invoked, Number.POSITIVE_INFINITY)) continue;
+      if (prepared.timeline.happened(read.lossCondition, read.invoked, Number.POSITIVE_INFINITY)) continue;
       // A non-idempotent producer may store a value twice, and the version order has only the
       // first.
       if (!isOnce(prepared, before.value) || !isOnce(prepared, read.value)) continue;
@@ -85,9 +85,9 @@ export function checkAppendOrder(prepared: Prepared, report: Report): void {
 }
 
 /** Whether the value was acked in this incarnation of the topic and no fault can have lost it. */
-function isLasting(prepared: Prepared, { key, offset, outcome, undoneBy, invoked, completed }: SentValue): boolean {
+function isLasting(prepared: Prepared, { key, offset, outcome, lossCondition, invoked, completed }: SentValue): boolean {
   if (outcome !== "ok" || offset === null || completed > (prepared.keys.get(key)?.deleteInvoked ?? 0)) return false;
-  return !prepared.undoings.happened(undoneBy, invoked, Number.POSITIVE_INFINITY);
+  return !prepared.timeline.happened(lossCondition, invoked, Number.POSITIVE_INFINITY);
 }
 
 /** The distance between two values in the version order; 1 if either is unknown. */

@@ -3,10 +3,17 @@
 
 import type { Acks } from "@varve/api";
 import type { From, HistoryEvent, Key, KeyRules, Operation, OperationOf, SendOutcome, Value } from "../history.ts";
-import { type Promised, type Undoer, Undoings, undoerOfAnswer, undoerOfCommitted, unrest } from "./undoers.ts";
+import {
+  FaultTimeline,
+  instability,
+  type LossCondition,
+  lossConditionOfAck,
+  lossConditionOfCommitted,
+  type ReplicationRules,
+} from "./loss-conditions.ts";
 
 /** The rules assumed for an undeclared key. */
-const singleReplica: Promised = { replicas: 1, inSyncMin: 1, isUnclean: false };
+const singleReplica: ReplicationRules = { replicas: 1, inSyncMin: 1, isUnclean: false };
 
 /** History indexes. `completed` is Infinity if the operation never completed. */
 export interface Span {
@@ -35,7 +42,7 @@ export interface SentValue extends Span {
   /** Index of the call; shared by the values of one send. */
   readonly call: number;
   /** The faults that may legally lose the value after its ack. */
-  readonly undoneBy: Undoer;
+  readonly lossCondition: LossCondition;
 }
 
 /** One consumer from its assignment on. */
@@ -58,7 +65,7 @@ export interface ReadValue {
   readonly isFinal: boolean;
   /** Index of the poll within its consumer. */
   readonly poll: number;
-  readonly undoneBy: Undoer;
+  readonly lossCondition: LossCondition;
 }
 
 export interface KeyState extends KeyRules {
@@ -71,7 +78,7 @@ export interface KeyState extends KeyRules {
   /** The topic had durability=fsync throughout. */
   readonly isAlwaysDurable: boolean;
   /** The faults that may legally lose committed records. */
-  readonly undoneBy: Undoer;
+  readonly lossCondition: LossCondition;
 }
 
 export interface Prepared {
@@ -80,7 +87,7 @@ export interface Prepared {
   readonly sends: ReadonlyMap<Value, SentValue>;
   readonly consumers: readonly Consumer[];
   readonly reads: readonly ReadValue[];
-  readonly undoings: Undoings;
+  readonly timeline: FaultTimeline;
   /** Whether a deposed leader may have responded in this interval. */
   mayBeStale(key: Key, after: number, before: number): boolean;
 }
@@ -93,7 +100,7 @@ export function callsOf<F extends Operation["f"]>(prepared: Pick<Prepared, "call
 export function prepare(events: readonly HistoryEvent[]): Prepared {
   const calls = pair(events);
   const keys = keysOf(calls);
-  const undoings = new Undoings(events);
+  const timeline = new FaultTimeline(events);
   const sends = sendsOf(calls, keys);
   const consumers = consumersOf(calls, keys);
   return {
@@ -102,8 +109,8 @@ export function prepare(events: readonly HistoryEvent[]): Prepared {
     sends,
     consumers,
     reads: consumers.flatMap((consumer) => consumer.reads),
-    undoings,
-    mayBeStale: (key, after, before) => (keys.get(key)?.replicas ?? 1) > 1 && undoings.happened(unrest, after, before),
+    timeline,
+    mayBeStale: (key, after, before) => (keys.get(key)?.replicas ?? 1) > 1 && timeline.happened(instability, after, before),
   };
 }
 
@@ -144,7 +151,7 @@ function keysOf(calls: readonly Call[]): Map<Key, KeyState> {
         deleteInvoked: Math.min(...deletions.map(({ invoked }) => invoked)),
         deleted: Math.min(...deletions.map(({ completed, type }) => (type === "ok" ? completed : Number.POSITIVE_INFINITY))),
         isAlwaysDurable,
-        undoneBy: undoerOfCommitted(isAlwaysDurable, rules),
+        lossCondition: lossConditionOfCommitted(isAlwaysDurable, rules),
       });
     }
   }
@@ -187,7 +194,7 @@ function sendsOf(calls: readonly Call[], keys: ReadonlyMap<Key, KeyState>): Map<
         call: number,
         invoked: call.invoked,
         completed: call.completed,
-        undoneBy: undoerOfAnswer(operation.acks, durability, rules ?? singleReplica),
+        lossCondition: lossConditionOfAck(operation.acks, durability, rules ?? singleReplica),
       });
     }
   }
@@ -211,10 +218,10 @@ function consumersOf(calls: readonly Call[], keys: ReadonlyMap<Key, KeyState>): 
       consumer.completed = completed;
       const poll = consumer.polls++;
       for (const { key, reads } of operation.value) {
-        const undoneBy = keys.get(key)?.undoneBy ?? undoerOfCommitted(false, singleReplica);
+        const lossCondition = keys.get(key)?.lossCondition ?? lossConditionOfCommitted(false, singleReplica);
         for (const [offset, value] of reads) {
           const span = { invoked: consumer.invoked, completed };
-          consumer.reads.push({ key, offset, value, ...span, isOk: type === "ok", isFinal: operation.isFinal, poll, undoneBy });
+          consumer.reads.push({ key, offset, value, ...span, isOk: type === "ok", isFinal: operation.isFinal, poll, lossCondition });
         }
       }
     }

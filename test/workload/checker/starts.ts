@@ -2,7 +2,7 @@
 
 import type { Key, OperationOf } from "../history.ts";
 import type { Report } from "./anomaly.ts";
-import { askedStart, type Bound, boundsOf } from "./bounds.ts";
+import { type Bound, boundsOf, requestedStart } from "./bounds.ts";
 import { type Consumer, callsOf, type Prepared, type ReadValue, type SentValue } from "./prepare.ts";
 
 /** wrong-start: checks each consumer's first read of each key, unless the log start may be stale. */
@@ -33,7 +33,7 @@ export function checkStarts(prepared: Prepared, report: Report): void {
 
 /** Whether the observed bounds constrain this consumer's start. */
 function stillHolds(prepared: Prepared, bound: Bound, { invoked }: Consumer, { key, completed }: ReadValue): boolean {
-  return bound.isAsked || !prepared.mayBeStale(key, Math.min(bound.invoked, invoked), Math.max(bound.completed, completed));
+  return bound.isRequested || !prepared.mayBeStale(key, Math.min(bound.invoked, invoked), Math.max(bound.completed, completed));
 }
 
 /** Whether the value has a known offset outside corrupt ranges, so a timestamp lookup can find it. */
@@ -51,7 +51,7 @@ function settledBefore(
   { completed }: ReadValue,
 ): readonly SentValue[] {
   const acked = ackedByKey.get(key) ?? [];
-  return acked.filter((send) => send.completed < invoked && !prepared.undoings.happened(send.undoneBy, send.invoked, completed));
+  return acked.filter((send) => send.completed < invoked && !prepared.timeline.happened(send.lossCondition, send.invoked, completed));
 }
 
 function problemOf(
@@ -75,7 +75,7 @@ function problemOf(
   const { timestampMs } = from;
   // Without a later observation, the log start may be as high as any requested deletion.
   const keyStart =
-    startAfter ?? (prepared.keys.get(first.key)?.isRetained === false ? askedStart(prepared, first.key) : Number.POSITIVE_INFINITY);
+    startAfter ?? (prepared.keys.get(first.key)?.isRetained === false ? requestedStart(prepared, first.key) : Number.POSITIVE_INFINITY);
   const found = acked.filter(
     (send) => (send.timestampMs ?? Number.NEGATIVE_INFINITY) >= timestampMs && (send.offset as number) >= keyStart,
   );

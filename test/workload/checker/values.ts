@@ -7,7 +7,7 @@ import type { Versions } from "./versions.ts";
 
 /** inconsistent-offsets and duplicate. */
 export function checkOffsets(prepared: Prepared, versions: Versions, report: Report): void {
-  const all = [...[...versions.settled].map(([key, version]) => ({ key, version })), ...versions.passing];
+  const all = [...[...versions.settled].map(([key, version]) => ({ key, version })), ...versions.provisional];
   for (const { key, version } of all) {
     for (const [offset, values] of version.offsets) {
       if (values.size > 1) report("inconsistent-offsets", key, `offset ${offset} holds ${[...values].join(" and ")}`);

@@ -2,8 +2,8 @@
 // Observations that a fault may have invalidated are compared only within their era.
 
 import type { Key, Value } from "../history.ts";
+import type { LossCondition } from "./loss-conditions.ts";
 import type { Prepared } from "./prepare.ts";
-import type { Undoer } from "./undoers.ts";
 
 /** The observed contents of one key's log. */
 export class Version {
@@ -45,7 +45,7 @@ export interface Versions {
   /** Observations that no fault can have invalidated. */
   readonly settled: ReadonlyMap<Key, Version>;
   /** The other observations, grouped by key and era. */
-  readonly passing: readonly { readonly key: Key; readonly version: Version }[];
+  readonly provisional: readonly { readonly key: Key; readonly version: Version }[];
 }
 
 interface Seen {
@@ -54,25 +54,25 @@ interface Seen {
   readonly value: Value;
   readonly invoked: number;
   readonly completed: number;
-  readonly undoneBy: Undoer;
+  readonly lossCondition: LossCondition;
 }
 
 export function versionsOf(prepared: Prepared): Versions {
   const settled = new Map<Key, Version>();
-  const passing = new Map<string, { readonly key: Key; readonly version: Version }>();
-  for (const { key, offset, value, invoked, completed, undoneBy } of allSeen(prepared)) {
-    if (!prepared.undoings.happened(undoneBy, invoked, Number.POSITIVE_INFINITY)) {
+  const provisional = new Map<string, { readonly key: Key; readonly version: Version }>();
+  for (const { key, offset, value, invoked, completed, lossCondition } of allSeen(prepared)) {
+    if (!prepared.timeline.happened(lossCondition, invoked, Number.POSITIVE_INFINITY)) {
       const version = settled.get(key) ?? new Version();
       settled.set(key, version);
       version.see(offset, value);
-    } else if (!prepared.undoings.happened(undoneBy, invoked, completed)) {
-      const era = `${key} ${undoneBy.by} ${undoneBy.nodes} ${prepared.undoings.lifeAt(undoneBy, invoked)}`;
-      const { version } = passing.get(era) ?? { version: new Version() };
-      passing.set(era, { key, version });
+    } else if (!prepared.timeline.happened(lossCondition, invoked, completed)) {
+      const era = `${key} ${lossCondition.by} ${lossCondition.nodes} ${prepared.timeline.eraAt(lossCondition, invoked)}`;
+      const { version } = provisional.get(era) ?? { version: new Version() };
+      provisional.set(era, { key, version });
       version.see(offset, value);
     }
   }
-  return { settled, passing: [...passing.values()] };
+  return { settled, provisional: [...provisional.values()] };
 }
 
 function* allSeen(prepared: Prepared): Iterable<Seen> {

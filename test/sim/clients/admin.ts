@@ -6,10 +6,10 @@ import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Operation } from "../../workload/history.ts";
 import { joinersAmong } from "../server-plans.ts";
-import type { ClientLife, ClientLoop } from "./client.ts";
-import { Operator } from "./operating.ts";
-import { reach } from "./producing.ts";
-import { begin, complete } from "./shared.ts";
+import type { ClientContext, ClientLoop } from "./client.ts";
+import { Operator } from "./operator.ts";
+import { connectWithRetry } from "./producer.ts";
+import { complete, invoke } from "./shared-state.ts";
 import type { Topic } from "./topics.ts";
 
 /** A request that got no response can still take effect for this long. */
@@ -22,17 +22,17 @@ const joiningShare = 0.2;
 /** Deleted before the faults start; it must never reappear. */
 const goneTopic = "gone";
 
-export const administering: ClientLoop = async (life) => {
-  const { shared, ports, random } = life;
-  const varve = await reach(life);
-  const admin = new Administrator(life, varve);
-  for (const topic of shared.topics.all) if (topic.topicId === undefined) await admin.make(topic);
-  await admin.makeAndDelete(goneTopic);
+export const adminLoop: ClientLoop = async (context) => {
+  const { shared, ports, random } = context;
+  const varve = await connectWithRetry(context);
+  const admin = new Administrator(context, varve);
+  for (const topic of shared.topics.all) if (topic.topicId === undefined) await admin.create(topic);
+  await admin.createAndDelete(goneTopic);
   while (!shared.isOver()) {
     await sleep(ports.clock, random.exponential(shared.configuration.adminPauseMs));
     await admin.operate();
   }
-  for (const topic of shared.topics.all) if (!topic.isThere) await admin.make(topic);
+  for (const topic of shared.topics.all) if (!topic.exists) await admin.create(topic);
   while (admin.hasJoiners) {
     await admin.addController();
     await sleep(ports.clock, 500);
@@ -41,17 +41,17 @@ export const administering: ClientLoop = async (life) => {
 };
 
 class Administrator {
-  readonly #life: ClientLife;
+  readonly #context: ClientContext;
   readonly #varve: Varve;
   readonly #operator: Operator;
   /** Controllers waiting to join the quorum. */
   readonly #joiners: ReturnType<typeof joinersAmong>[number][];
 
-  constructor(life: ClientLife, varve: Varve) {
-    this.#life = life;
+  constructor(context: ClientContext, varve: Varve) {
+    this.#context = context;
     this.#varve = varve;
-    this.#operator = new Operator(life);
-    this.#joiners = [...joinersAmong(life.shared.configuration.servers)];
+    this.#operator = new Operator(context);
+    this.#joiners = [...joinersAmong(context.shared.configuration.servers)];
   }
 
   get hasJoiners(): boolean {
@@ -62,51 +62,51 @@ class Administrator {
   async addController(): Promise<void> {
     const [next] = this.#joiners;
     if (next === undefined) return;
-    const isAdded = await this.#uncounted("add-controller", () => this.#varve.admin.addController(next.nodeId, next.address));
+    const isAdded = await this.#unrecorded("add-controller", () => this.#varve.admin.addController(next.nodeId, next.address));
     if (isAdded) this.#joiners.shift();
   }
 
   /** Runs one random operation on a random topic. */
   async operate(): Promise<void> {
-    const { shared, random } = this.#life;
+    const { shared, random } = this.#context;
     if (this.hasJoiners && random.chance(joiningShare)) return this.addController();
     const topic = random.pick(shared.topics.all);
-    if (!topic.isThere) return this.make(topic);
+    if (!topic.exists) return this.create(topic);
     if (this.#operator.mayMove(topic) && random.chance(movingShare)) return this.#operator.move(topic);
     const draw = random.fraction();
     if (draw < 0.45) return this.#listOffsets(topic);
-    if (draw < 0.65) return this.#look(topic);
+    if (draw < 0.65) return this.#describe(topic);
     if (draw < 0.75) return this.#deleteRecords(topic);
-    if (draw < 0.85) return topic.plan.isAltered && !topic.plan.isRemade ? this.#alterDurability(topic) : this.#alterOthers(topic);
+    if (draw < 0.85) return topic.plan.isAltered && !topic.plan.isRecreated ? this.#alterDurability(topic) : this.#alterOthers(topic);
     if (draw < 0.9) return this.#addPartitions(topic);
     // A topic recreated near the end of the run would not be used again.
-    if (topic.plan.isRemade && shared.world.nowMs < shared.configuration.span.busyMs * 0.8) return this.#delete(topic);
+    if (topic.plan.isRecreated && shared.world.nowMs < shared.configuration.timing.busyMs * 0.8) return this.#delete(topic);
     return this.#listOffsets(topic);
   }
 
-  async makeAndDelete(name: string): Promise<void> {
-    const made = await this.#try(() => this.#varve.admin.createTopic({ name, partitions: 2 }));
-    if (made.kind !== "done") return;
+  async createAndDelete(name: string): Promise<void> {
+    const created = await this.#try(() => this.#varve.admin.createTopic({ name, partitions: 2 }));
+    if (created.kind !== "done") return;
     await this.#try(() => this.#varve.admin.deleteTopic(name));
-    await this.#forgotten(made.value.topicId);
+    await this.#awaitDropped(created.value.topicId);
   }
 
   /** Creates the topic, retrying until it exists. */
-  async make(topic: Topic): Promise<void> {
-    const { shared, process, ports } = this.#life;
+  async create(topic: Topic): Promise<void> {
+    const { shared, process, ports } = this.#context;
     const { name, partitionCount, replicationFactor, config } = topic.plan;
     topic.incarnation++;
     const operation = { f: "create-topic", value: [] } as const;
-    begin(shared, process, operation);
-    shared.topicChanges();
+    invoke(shared, process, operation);
+    shared.beforeTopicChange();
     for (;;) {
-      const made = await this.#try(() =>
+      const created = await this.#try(() =>
         this.#varve.admin.createTopic({ name, partitions: partitionCount, replicationFactor, config: Object.fromEntries(config) }),
       );
-      const isNew = made.kind === "done" || made.code === "TOPIC_ALREADY_EXISTS" || made.code === "REQUEST_TIMED_OUT";
+      const isNew = created.kind === "done" || created.code === "TOPIC_ALREADY_EXISTS" || created.code === "REQUEST_TIMED_OUT";
       const found = isNew ? await this.#try(() => this.#varve.admin.describeTopic(name)) : undefined;
       if (found?.kind === "done" && found.value.topicId !== topic.topicId) {
-        const value = shared.topics.found(topic, found.value.topicId, found.value.partitions.length);
+        const value = shared.topics.register(topic, found.value.topicId, found.value.partitions.length);
         return complete(shared, process, "ok", { ...operation, value });
       }
       await sleep(ports.clock, 500);
@@ -115,11 +115,11 @@ class Administrator {
 
   /** Deletes the topic, retrying until it is gone. */
   async #delete(topic: Topic): Promise<void> {
-    const { shared, process, ports } = this.#life;
+    const { shared, process, ports } = this.#context;
     const { name } = topic.plan;
     const operation = { f: "delete-topic", value: topic.keys } as const;
-    begin(shared, process, operation);
-    shared.topicChanges();
+    invoke(shared, process, operation);
+    shared.beforeTopicChange();
     let isLate = false;
     for (;;) {
       const deleted = await this.#try(() => this.#varve.admin.deleteTopic(name));
@@ -128,58 +128,58 @@ class Administrator {
       if (found.kind === "failed" && found.code === "UNKNOWN_TOPIC_OR_PARTITION") break;
       await sleep(ports.clock, 500);
     }
-    if (topic.topicId !== undefined) await this.#forgotten(topic.topicId);
-    topic.isThere = false;
+    if (topic.topicId !== undefined) await this.#awaitDropped(topic.topicId);
+    topic.exists = false;
     complete(shared, process, "ok", operation);
     if (isLate) await sleep(ports.clock, lateChangeMs);
   }
 
   /** Waits until every broker has dropped the topic. An isolated broker may serve it until then. */
-  async #forgotten(topicId: TopicId): Promise<void> {
-    const { shared, ports } = this.#life;
-    while (!shared.isForgotten(topicId)) await sleep(ports.clock, 100);
+  async #awaitDropped(topicId: TopicId): Promise<void> {
+    const { shared, ports } = this.#context;
+    while (!shared.isDroppedEverywhere(topicId)) await sleep(ports.clock, 100);
   }
 
   async #addPartitions(topic: Topic): Promise<void> {
-    const { shared, process } = this.#life;
+    const { shared, process } = this.#context;
     const count = topic.keys.length + 1;
     if (count > partitionsMax || topic.topicId === undefined) return;
     const operation = { f: "create-topic", value: [] } as const;
-    begin(shared, process, operation);
+    invoke(shared, process, operation);
     const added = await this.#try(() => this.#varve.admin.createPartitions(topic.plan.name, count));
     const found = await this.#try(() => this.#varve.admin.describeTopic(topic.plan.name));
-    const value = found.kind === "done" ? shared.topics.found(topic, topic.topicId, found.value.partitions.length) : [];
+    const value = found.kind === "done" ? shared.topics.register(topic, topic.topicId, found.value.partitions.length) : [];
     complete(shared, process, added.kind === "done" ? "ok" : "info", { ...operation, value });
   }
 
   async #alterDurability(topic: Topic): Promise<void> {
-    const durability = this.#life.random.pick(["fsync", "replicated"] as const);
+    const durability = this.#context.random.pick(["fsync", "replicated"] as const);
     const operation = { f: "alter-durability", value: topic.keys, durability } as const;
     const before = topic.durability;
     topic.durability = "unknown";
     await this.#change(operation, async () => {
       await this.#varve.admin.alterConfigs(topic.plan.name, { set: { durability } });
       // An isolated leader keeps the old durability until it receives the change.
-      while (!this.#life.shared.isInForce(topic, durability)) await sleep(this.#life.ports.clock, 100);
+      while (!this.#context.shared.isAppliedEverywhere(topic, durability)) await sleep(this.#context.ports.clock, 100);
       if (before !== "unknown") topic.durability = durability;
       return operation;
     });
   }
 
   async #alterOthers(topic: Topic): Promise<void> {
-    const { random } = this.#life;
+    const { random } = this.#context;
     const set = random.pick([
       { "segment.bytes": random.pick([16_384, 65_536, 1_048_576]) },
       { "index.interval.bytes": random.pick([0, 512, 4_096]) },
       { "max.message.bytes": 1_048_588 },
     ]);
-    await this.#uncounted("alter-configs", () => this.#varve.admin.alterConfigs(topic.plan.name, { set }));
+    await this.#unrecorded("alter-configs", () => this.#varve.admin.alterConfigs(topic.plan.name, { set }));
   }
 
   async #deleteRecords(topic: Topic): Promise<void> {
-    const { random } = this.#life;
+    const { random } = this.#context;
     const key = random.pick(topic.keys);
-    const { partition } = this.#life.shared.topics.partitionOf(key);
+    const { partition } = this.#context.shared.topics.partitionOf(key);
     const latest = await this.#try(() => this.#varve.admin.listOffsets(topic.plan.name, "latest", { partitions: [partition] }));
     const end = latest.kind === "done" ? latest.value[0]?.offset : undefined;
     if (end === undefined) return;
@@ -203,11 +203,11 @@ class Administrator {
     });
   }
 
-  async #look(topic: Topic): Promise<void> {
-    const { shared, random } = this.#life;
+  async #describe(topic: Topic): Promise<void> {
+    const { shared, random } = this.#context;
     const { admin } = this.#varve;
     const { name } = topic.plan;
-    const looks = {
+    const queries = {
       "describe-cluster": () => admin.describeCluster(),
       "list-topics": async () => {
         const listed = await admin.listTopics();
@@ -224,14 +224,14 @@ class Administrator {
       },
       "describe-configs": () => admin.describeConfigs(name),
     } as const;
-    const what = random.pick(Object.keys(looks) as (keyof typeof looks)[]);
-    await this.#uncounted(what, looks[what]);
+    const what = random.pick(Object.keys(queries) as (keyof typeof queries)[]);
+    await this.#unrecorded(what, queries[what]);
   }
 
   /** Runs `change` and records it in the history. */
   async #change<Done extends Operation>(operation: Done, change: () => Promise<Done>): Promise<void> {
-    const { shared, process } = this.#life;
-    begin(shared, process, operation);
+    const { shared, process } = this.#context;
+    invoke(shared, process, operation);
     const outcome = await this.#try(change);
     if (outcome.kind === "done") complete(shared, process, "ok", outcome.value);
     else complete(shared, process, "info", operation, outcome.code);
@@ -241,11 +241,11 @@ class Administrator {
    * Runs an operation that the history checker ignores.
    * @returns whether it succeeded.
    */
-  async #uncounted(what: string, act: () => Promise<unknown>): Promise<boolean> {
-    const { shared } = this.#life;
+  async #unrecorded(what: string, act: () => Promise<unknown>): Promise<boolean> {
+    const { shared } = this.#context;
     const outcome = await this.#try(act);
     shared.world.trace.count(`operation.${what}.${outcome.kind === "done" ? "ok" : outcome.code}`);
-    shared.count();
+    shared.countOperation();
     return outcome.kind === "done";
   }
 

@@ -6,7 +6,7 @@ import type { History, Key, Operation, Value } from "../../workload/history.ts";
 import type { Configuration } from "../configuration.ts";
 import type { Topic, Topics } from "./topics.ts";
 
-export interface Shared {
+export interface SharedState {
   readonly world: World;
   readonly history: History;
   readonly configuration: Configuration;
@@ -14,13 +14,13 @@ export interface Shared {
   /** The timestamp of each value sent to a CreateTime topic. */
   readonly timestamps: Map<Value, number>;
   /** Whether corruption was ever injected into this partition. */
-  isDamaged(topicId: TopicId, partition: number): boolean;
+  wasCorrupted(topicId: TopicId, partition: number): boolean;
   /** Whether a broker may still respond from stale metadata. */
   mayBeStale(): boolean;
   /** Whether every running broker has dropped the topic. */
-  isForgotten(topicId: TopicId): boolean;
+  isDroppedEverywhere(topicId: TopicId): boolean;
   /** Whether every running broker has applied this durability setting. */
-  isInForce(topic: Topic, durability: TopicConfig["durability"]): boolean;
+  isAppliedEverywhere(topic: Topic, durability: TopicConfig["durability"]): boolean;
   /** Partitions still leaderless after healing, whose faults exceeded their durability guarantee. */
   lostPartitions(): readonly PartitionId[];
   /** Records a violation, which fails the seed. */
@@ -29,23 +29,23 @@ export interface Shared {
   nextProducer(): number;
   nextValue(): number;
   /** Call before creating or deleting a topic; triggers any fault waiting for that moment. */
-  topicChanges(): void;
+  beforeTopicChange(): void;
   /** True once clients must stop starting operations. */
   isOver(): boolean;
   /** Counts a completed operation. */
-  count(): void;
+  countOperation(): void;
   /** A record was acknowledged with acks=all, at this offset. */
   committed(key: Key, offset: number): void;
 }
 
 /** Records an operation's outcome in the history. */
-export function complete(shared: Shared, process: number, type: "ok" | "fail" | "info", operation: Operation, error?: unknown): void {
+export function complete(shared: SharedState, process: number, type: "ok" | "fail" | "info", operation: Operation, error?: unknown): void {
   const text = error === undefined ? undefined : error instanceof Error ? `${error.name}: ${error.message}` : String(error);
   shared.history.add(process, type, operation, text);
   shared.world.trace.count(`operation.${operation.f}.${type}`);
-  shared.count();
+  shared.countOperation();
 }
 
-export function begin(shared: Shared, process: number, operation: Operation): void {
+export function invoke(shared: SharedState, process: number, operation: Operation): void {
   shared.history.add(process, "invoke", operation);
 }

@@ -7,7 +7,7 @@ export const acknowledgedMin = 1_000;
 const needed: readonly Operation["f"][] = ["create-topic", "assign", "send", "poll", "list-offsets"];
 
 /** Returns the reasons; empty if the history is conclusive. */
-export function whyVoid(events: readonly HistoryEvent[]): readonly string[] {
+export function whyInconclusive(events: readonly HistoryEvent[]): readonly string[] {
   const done = events.filter(({ type, process }) => type === "ok" && process !== "nemesis");
   const missing = needed.filter((f) => !done.some((event) => event.f === f)).map((f) => `no ${f} has succeeded`);
   const acknowledged = events.reduce((sum, event) => sum + acknowledgedBy(event), 0);

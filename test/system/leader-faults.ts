@@ -2,15 +2,15 @@
 // Another node must take over, and the victim must rejoin the ISR afterwards.
 
 import type { NodeId } from "@varve/model";
-import type { Load } from "./up-load.ts";
+import type { Load } from "./load.ts";
 
 export interface Fault {
   /** A past participle for the output, such as "killed". */
   readonly name: string;
   /** The fault's name in the history. */
   readonly fault: string;
-  readonly begin: (nodeId: NodeId) => Promise<void>;
-  readonly end: (nodeId: NodeId) => Promise<void>;
+  readonly inject: (nodeId: NodeId) => Promise<void>;
+  readonly heal: (nodeId: NodeId) => Promise<void>;
 }
 
 /** These timeouts only catch hangs. */
@@ -20,23 +20,23 @@ const healedMsMax = 90_000;
 const holdMs = 2_000;
 
 /** @throws if there is no failover, or the node does not rejoin the ISR. */
-export async function playFaults(load: Load, faults: readonly Fault[], say: (line: string) => void): Promise<void> {
+export async function injectFaults(load: Load, faults: readonly Fault[], print: (line: string) => void): Promise<void> {
   await load.progress(progressMsMax);
-  for (const [round, { name, fault, begin, end }] of faults.entries()) {
+  for (const [round, { name, fault, inject, heal }] of faults.entries()) {
     const nodeId = await load.leaderOf(round % 3);
     load.fault(fault, nodeId);
     const acked = load.acked;
-    const beganMs = performance.now();
-    await begin(nodeId);
+    const startedMs = performance.now();
+    await inject(nodeId);
     const gapMs = await load.progress(progressMsMax);
     await new Promise((resolve) => setTimeout(resolve, holdMs));
     const meanwhile = load.acked - acked;
     const endedMs = performance.now();
-    await end(nodeId);
+    await heal(nodeId);
     await load.healed(healedMsMax);
     const back = `in sync again ${seconds(performance.now() - endedMs)} after it`;
-    say(
-      `node ${nodeId} ${name} for ${seconds(endedMs - beganMs)}: all partitions written to after ${seconds(gapMs)}, ${meanwhile} records meanwhile, ${back}`,
+    print(
+      `node ${nodeId} ${name} for ${seconds(endedMs - startedMs)}: all partitions written to after ${seconds(gapMs)}, ${meanwhile} records meanwhile, ${back}`,
     );
   }
 }

@@ -24,13 +24,13 @@ const deaths: readonly (readonly [string, readonly Death[]])[] = [
 test.each(deaths)("acked records are stored once and in order after %s", async (_, ends) => {
   for (let seed = 1; seed <= 5; seed++) {
     await inSmallWorld(seed, async (small) => {
-      const { world, server, varve, complaints } = small;
+      const { world, server, varve, serverErrors } = small;
       await world.run(varve.admin.createTopic({ name: "t" }));
       await world.run(Promise.all(records.map((value) => varve.send("t", { value }))));
       for (const death of ends) server.kill(death);
       await world.runUntil(() => server.isUp, 60_000);
       expect(await valuesOf(small)).toEqual(records);
-      expect(complaints).toEqual([]);
+      expect(serverErrors).toEqual([]);
     });
   }
 });
@@ -41,7 +41,7 @@ test("acked records survive a crash at each early disk operation of recovery", a
       const { world, server, varve } = small;
       await world.run(varve.admin.createTopic({ name: "t" }));
       await world.run(Promise.all(records.map((value) => varve.send("t", { value }))));
-      server.doomNextStarts([
+      server.crashNextStarts([
         { effectsAhead, death: "power" },
         { effectsAhead: effectsAhead + 1, death: "process" },
       ]);
@@ -58,7 +58,7 @@ test("an in-flight record is stored once, whenever the power fails", async () =>
       const { world, server, varve } = small;
       await world.run(varve.admin.createTopic({ name: "t" }));
       const sent = varve.send("t", { value: "under way" });
-      server.doom(seed % 5, "power");
+      server.scheduleCrash(seed % 5, "power");
       await world.run(sent, 120_000);
       expect(await valuesOf(small)).toEqual(["under way"]);
     });

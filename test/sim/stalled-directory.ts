@@ -4,9 +4,9 @@
 import { type PartitionId, partitionKey } from "@varve/model";
 import type { Random } from "@varve/sim";
 import { loseLog } from "./faults/lost-data.ts";
-import type { SupervisedServer } from "./server.ts";
-import type { Stage } from "./stage.ts";
-import { missingFrom } from "./wholeness.ts";
+import { whyUnhealthy } from "./health.ts";
+import type { Simulation } from "./simulation.ts";
+import type { SupervisedServer } from "./supervised-server.ts";
 
 /** Fraction of seeds that run this slow phase. */
 const share = 0.15;
@@ -15,25 +15,25 @@ const stallMs = 60_000;
 const othersMsMax = 20_000;
 
 /** Requires a healthy cluster. */
-export async function standStill(stage: Stage): Promise<void> {
-  const { world, sight } = stage;
+export async function stallOneDirectory(sim: Simulation): Promise<void> {
+  const { world, observer } = sim;
   const random = world.random.stream("still folder");
   if (!random.chance(share)) return;
   const scope = random.pick(["changes", "all"] as const);
   const isLost = random.chance(0.5);
-  const victim = isLost ? loseLog({ ...stage.faultContext, random }) : someReplica(stage, random);
+  const victim = isLost ? loseLog({ ...sim.faultContext, random }) : someReplica(sim, random);
   if (victim === undefined) return;
   const { server, key } = victim;
   world.trace.count(`still-folder.${isLost ? "lost" : scope}`);
   server.node.disk.stallDirectory(key, stallMs, scope);
   const endMs = world.nowMs + stallMs;
   const isStalled = (id: PartitionId) => partitionKey(id) === key;
-  const missing = () => missingFrom(sight, (id) => stage.isDamaged(id), isStalled);
-  await stage.becomes(`healthy except for ${key} on ${server.name}`, missing, othersMsMax);
+  const missing = () => whyUnhealthy(observer, (id) => sim.isCorrupt(id), isStalled);
+  await sim.pollUntil(`healthy except for ${key} on ${server.name}`, missing, othersMsMax);
   await world.runUntil(() => world.nowMs >= endMs);
 }
 
-function someReplica({ servers }: Stage, random: Random): { readonly server: SupervisedServer; readonly key: string } | undefined {
+function someReplica({ servers }: Simulation, random: Random): { readonly server: SupervisedServer; readonly key: string } | undefined {
   const replicas = servers.flatMap((server) =>
     [...(server.view?.broker?.partitions() ?? [])].map(({ id }) => ({ server, key: partitionKey(id) })),
   );

@@ -11,7 +11,7 @@ import {
 } from "@varve/metadata";
 import { type NodeId, type PartitionId, type TopicId, toTopicId, uuidToText } from "@varve/model";
 import type { PartitionView, ServerView } from "@varve/server";
-import type { ReplicaChange, ReplicaState, Surroundings } from "./replicas.ts";
+import type { PartitionContext, ReplicaChange, ReplicaState } from "./replicas.ts";
 
 const uuid = (last: number) => uuidToText(Uint8Array.from({ length: 16 }, (_, at) => (at === 15 ? last : 7)));
 
@@ -65,7 +65,7 @@ export function changeOf(nodeId: NodeId, after: ReplicaState, before?: ReplicaSt
 }
 
 /** @param replicas the replica state on each running node. */
-export function around(image: MetadataImage, replicas: Readonly<Record<NodeId, ReplicaState>> = {}): Surroundings {
+export function contextOf(image: MetadataImage, replicas: Readonly<Record<NodeId, ReplicaState>> = {}): PartitionContext {
   const topic = image.topics.get(topicId);
   return {
     topic,

@@ -4,20 +4,20 @@ import type { Varve } from "@varve/client";
 import { ClusterError } from "@varve/model";
 import type { World } from "@varve/sim";
 import type { Key } from "../../workload/history.ts";
-import type { ClientLife } from "./client.ts";
+import type { ClientContext } from "./client.ts";
 import { SimClient } from "./client.ts";
-import { reach } from "./producing.ts";
-import { checkDamage, noteSkip, Reads } from "./reading.ts";
-import { begin, complete, type Shared } from "./shared.ts";
+import { connectWithRetry } from "./producer.ts";
+import { checkCorruption, Reads, recordSkip } from "./reads.ts";
+import { complete, invoke, type SharedState } from "./shared-state.ts";
 import type { Topic } from "./topics.ts";
 
-export class Finale {
+export class FinalReader {
   readonly #client: SimClient;
 
-  constructor(world: World, shared: Shared) {
-    this.#client = new SimClient("finale", world, shared, async (life) => {
-      const varve = await reach(life);
-      for (const topic of shared.topics.all) await readAll(life, varve, topic);
+  constructor(world: World, shared: SharedState) {
+    this.#client = new SimClient("finale", world, shared, async (context) => {
+      const varve = await connectWithRetry(context);
+      for (const topic of shared.topics.all) await readAll(context, varve, topic);
       await varve.close();
     });
   }
@@ -31,31 +31,31 @@ export class Finale {
   }
 }
 
-async function readAll(life: ClientLife, varve: Varve, topic: Topic): Promise<void> {
-  while (!(await readFromStart(life, varve, topic)));
-  await listBounds(life, varve, topic);
+async function readAll(context: ClientContext, varve: Varve, topic: Topic): Promise<void> {
+  while (!(await readFromStart(context, varve, topic)));
+  await listBounds(context, varve, topic);
 }
 
 /** @returns false if retention overtook the reader, in which case the read must be repeated. */
-async function readFromStart(life: ClientLife, varve: Varve, topic: Topic): Promise<boolean> {
-  const { shared, process } = life;
+async function readFromStart(context: ClientContext, varve: Varve, topic: Topic): Promise<boolean> {
+  const { shared, process } = context;
   const { name } = topic.plan;
   const assignment = { f: "assign", value: topic.keys, from: { kind: "earliest" } } as const;
-  begin(shared, process, assignment);
+  invoke(shared, process, assignment);
   const skips: (() => void)[] = [];
   const consumer = varve.consume(name, {
     from: "earliest",
     until: "end",
     partitions: topic.keys.map((_, partition) => partition),
     onDamaged: (error) => {
-      checkDamage(shared, topic, error);
-      skips.push(() => noteSkip(shared, process, topic.keys[error.partition] as Key, error));
+      checkCorruption(shared, topic, error);
+      skips.push(() => recordSkip(shared, process, topic.keys[error.partition] as Key, error));
       return "skip";
     },
   });
   await consumer.ready();
   complete(shared, process, "ok", assignment);
-  begin(shared, process, { f: "poll", isFinal: true, value: [] });
+  invoke(shared, process, { f: "poll", isFinal: true, value: [] });
   const reads = new Reads(shared, (_, partition) => topic.keys[partition] as Key);
   for (const key of topic.keys) reads.expect(key);
   try {
@@ -71,9 +71,9 @@ async function readFromStart(life: ClientLife, varve: Varve, topic: Topic): Prom
   return true;
 }
 
-async function listBounds({ shared, process }: ClientLife, varve: Varve, topic: Topic): Promise<void> {
+async function listBounds({ shared, process }: ClientContext, varve: Varve, topic: Topic): Promise<void> {
   const empty = topic.keys.map((key) => ({ key, logStart: null, highWatermark: null }));
-  begin(shared, process, { f: "list-offsets", value: empty });
+  invoke(shared, process, { f: "list-offsets", value: empty });
   const starts = await varve.admin.listOffsets(topic.plan.name, "earliest");
   const ends = await varve.admin.listOffsets(topic.plan.name, "latest");
   const value = topic.keys.map((key, at) => ({ key, logStart: starts[at]?.offset ?? null, highWatermark: ends[at]?.offset ?? null }));

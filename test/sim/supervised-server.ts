@@ -6,7 +6,7 @@ import { type ExitReason, type RunningServer, type ServerView, startServer } fro
 import type { Death, Random, SimNode, SimPorts, World } from "@varve/sim";
 import type { History } from "../workload/history.ts";
 import type { SyncProof } from "../workload/sync-proof.ts";
-import type { Losses } from "./losses.ts";
+import type { LossTracker } from "./loss-tracker.ts";
 
 type State =
   | { readonly kind: "down" }
@@ -14,7 +14,7 @@ type State =
   | { readonly kind: "up"; readonly ports: SimPorts; readonly running: RunningServer; readonly sinceMs: number }
   | { readonly kind: "stopping"; readonly running: RunningServer };
 
-export interface Doom {
+export interface ScheduledCrash {
   /** Disk operations until the crash. */
   readonly effectsAhead: number;
   readonly death: Death;
@@ -29,7 +29,7 @@ export interface SupervisedServerOptions {
   /** Mean delay before a restart. */
   readonly restartMs: number;
   readonly proof: SyncProof | undefined;
-  readonly losses: Losses;
+  readonly losses: LossTracker;
   /** Whether an injected fault explains this failure. */
   readonly mayFail: (error: unknown, when: "start" | "serving" | "stop") => boolean;
   /** Records a violation. */
@@ -48,10 +48,10 @@ export class SupervisedServer {
   #state: State = { kind: "down" };
   #isRestartPlanned = false;
   #shouldRestart = true;
-  #dooms: Doom[] = [];
+  #crashes: ScheduledCrash[] = [];
   #stopped: () => void = () => {};
   /** The kind of the most recently scheduled crash. */
-  #doomedTo: Death = "process";
+  #crashKind: Death = "process";
 
   constructor(options: SupervisedServerOptions) {
     this.#options = options;
@@ -79,7 +79,7 @@ export class SupervisedServer {
   }
 
   /** A starting process is already running, but has no `view` yet. */
-  get isHidden(): boolean {
+  get isStarting(): boolean {
     return this.#state.kind === "starting";
   }
 
@@ -101,7 +101,7 @@ export class SupervisedServer {
 
   /** Call after every event, to detect that a scheduled crash has happened. */
   watch(): void {
-    if (this.#state.kind !== "down" && !this.#options.node.alive) this.#died(this.#doomedTo);
+    if (this.#state.kind !== "down" && !this.#options.node.alive) this.#died(this.#crashKind);
   }
 
   /**
@@ -120,24 +120,24 @@ export class SupervisedServer {
   loseDisk(): void {
     this.kill("power");
     this.#options.node.disk.replace();
-    this.#options.losses.noteDiskLost(this.nodeId);
+    this.#options.losses.recordDiskLost(this.nodeId);
     this.#recordFault("disk-lost");
   }
 
   /** Schedules a crash `effectsAhead` disk operations from now. */
-  doom(effectsAhead: number, death: Death): void {
+  scheduleCrash(effectsAhead: number, death: Death): void {
     const { node, random } = this.#options;
-    this.#doomedTo = death;
+    this.#crashKind = death;
     node.disk.dieAt(node.disk.effects + effectsAhead, random.pick(moments), death);
   }
 
   /** Schedules one crash for each of the next starts. */
-  doomNextStarts(dooms: readonly Doom[]): void {
-    this.#dooms = [...dooms];
+  crashNextStarts(crashes: readonly ScheduledCrash[]): void {
+    this.#crashes = [...crashes];
   }
 
-  spare(): void {
-    this.#dooms = [];
+  cancelCrashes(): void {
+    this.#crashes = [];
     this.#options.node.disk.dieAt(noEffect, "before", "process");
   }
 
@@ -173,8 +173,8 @@ export class SupervisedServer {
     const ports = node.boot();
     const starting: State = { kind: "starting", ports };
     this.#state = starting;
-    const crash = this.#dooms.shift();
-    if (crash !== undefined) this.doom(crash.effectsAhead, crash.death);
+    const crash = this.#crashes.shift();
+    if (crash !== undefined) this.scheduleCrash(crash.effectsAhead, crash.death);
     const hooks = {
       fatal: (reason: ExitReason, error: Error) => this.#fatal(reason, error),
     };
@@ -253,7 +253,7 @@ export class SupervisedServer {
 
   #recordCrash(death: Death): void {
     const { losses, proof } = this.#options;
-    losses.noteDeath(this.nodeId, death);
+    losses.recordCrash(this.nodeId, death);
     if (death === "power") proof?.powerCut(this.name);
     this.#recordFault(death === "power" ? "power-cut" : "process-death");
   }

@@ -4,7 +4,7 @@
 import { effectiveMinInSync, type MetadataImage, type PartitionImage, type TopicImage } from "@varve/metadata";
 import type { NodeId, TopicId } from "@varve/model";
 
-export class Losses {
+export class LossTracker {
   readonly #disksLost = new Set<NodeId>();
   readonly #powerCuts = new Set<NodeId>();
   /** Crashes of any kind: a restarted process cannot tell whether power was lost. */
@@ -12,12 +12,12 @@ export class Losses {
   /** Topics that have ever had durability=replicated. */
   readonly #relaxed = new Set<TopicId>();
 
-  noteDeath(nodeId: NodeId, death: "process" | "power"): void {
+  recordCrash(nodeId: NodeId, death: "process" | "power"): void {
     this.#deaths.add(nodeId);
     if (death === "power") this.#powerCuts.add(nodeId);
   }
 
-  noteDiskLost(nodeId: NodeId): void {
+  recordDiskLost(nodeId: NodeId): void {
     this.#disksLost.add(nodeId);
   }
 
@@ -31,7 +31,7 @@ export class Losses {
   }
 
   /** Call with every committed version of a topic. */
-  noteTopic({ topicId, config }: TopicImage): void {
+  recordTopic({ topicId, config }: TopicImage): void {
     if (config.durability === "replicated") this.#relaxed.add(topicId);
   }
 
@@ -41,7 +41,7 @@ export class Losses {
   }
 
   /** Whether all committed records must still exist. Once false, it stays false. */
-  isPromised(topic: TopicImage, partition: PartitionImage): boolean {
+  isGuaranteed(topic: TopicImage, partition: PartitionImage): boolean {
     if (topic.config["unclean.leader.election.enable"]) return false;
     const holders = holdersOf(topic, partition);
     if (this.#disksLost.size >= holders) return false;

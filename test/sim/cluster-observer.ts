@@ -7,14 +7,14 @@ import type { MetadataView, ServerView } from "@varve/server";
 import type { Random } from "@varve/sim";
 import { partitionsThatChanged } from "./changed-partitions.ts";
 import { type ClusterPath, pathsBetween } from "./cluster-paths.ts";
-import type { SupervisedServer } from "./server.ts";
+import type { SupervisedServer } from "./supervised-server.ts";
 
 export interface Election {
   readonly id: PartitionId;
   readonly leader: SupervisedServer;
 }
 
-export class Sight {
+export class ClusterObserver {
   readonly servers: readonly SupervisedServer[];
   readonly #byNodeId: ReadonlyMap<NodeId, SupervisedServer>;
   readonly count: (path: ClusterPath) => void;
@@ -32,7 +32,7 @@ export class Sight {
    * Call after every event that ran the server's code.
    * @returns whether the commit index advanced.
    */
-  look(view: ServerView): boolean {
+  observe(view: ServerView): boolean {
     const { controller } = view;
     if (controller === undefined || controller.index <= (this.#committed?.index ?? -1)) return false;
     const before = this.#committed?.image;

@@ -4,17 +4,17 @@ import type { ConsumerRecord, DamagedRecordsError } from "@varve/client";
 import type { Key, Polled, Read } from "../../workload/history.ts";
 import { differenceOf, numberOf } from "../../workload/records.ts";
 import { paddingBytesMaxOf } from "../configuration.ts";
-import { begin, complete, type Shared } from "./shared.ts";
+import { complete, invoke, type SharedState } from "./shared-state.ts";
 import type { Topic } from "./topics.ts";
 
 /** The reads of one operation, grouped by key. */
 export class Reads {
-  readonly #shared: Shared;
+  readonly #shared: SharedState;
   readonly #keyOf: (topic: string, partition: number) => Key;
   readonly #reads = new Map<Key, Read[]>();
   #count = 0;
 
-  constructor(shared: Shared, keyOf: (topic: string, partition: number) => Key) {
+  constructor(shared: SharedState, keyOf: (topic: string, partition: number) => Key) {
     this.#shared = shared;
     this.#keyOf = keyOf;
   }
@@ -50,15 +50,15 @@ export class Reads {
 }
 
 /** Reports a violation unless corruption was injected into the partition. */
-export function checkDamage(shared: Shared, topic: Topic, error: DamagedRecordsError): void {
+export function checkCorruption(shared: SharedState, topic: Topic, error: DamagedRecordsError): void {
   shared.world.trace.count("reader.damaged");
-  if (topic.topicId !== undefined && shared.isDamaged(topic.topicId, error.partition)) return;
+  if (topic.topicId !== undefined && shared.wasCorrupted(topic.topicId, error.partition)) return;
   shared.report(`${error.topic}-${error.partition}: corruption was reported but none was injected: ${error.message}`);
 }
 
 /** Records in the history that the consumer skipped a corrupt range. */
-export function noteSkip(shared: Shared, process: number, key: Key, error: DamagedRecordsError): void {
+export function recordSkip(shared: SharedState, process: number, key: Key, error: DamagedRecordsError): void {
   const operation = { f: "skip", key, damagedFrom: error.from, resumeAt: error.resumeAt } as const;
-  begin(shared, process, operation);
+  invoke(shared, process, operation);
   complete(shared, process, "ok", operation);
 }

@@ -1,6 +1,6 @@
 // Network partition faults.
 
-import { type Aimed, type Deed, type FaultContext, later } from "./deeds.ts";
+import { type Fault, type FaultContext, type TargetedContext, undoLater } from "./server-faults.ts";
 
 /** Probability that clients are partitioned too; otherwise they reach every server. */
 const dividesClients = 0.5;
@@ -14,7 +14,7 @@ function divide(context: FaultContext, groups: readonly (readonly string[])[]): 
   const divided = groups.map((group) => [...group]);
   if (random.chance(dividesClients)) for (const { name } of clients) random.pick(divided).push(name);
   world.network.partition(...divided);
-  later(context, () => {
+  undoLater(context, () => {
     for (const [at, group] of divided.entries()) {
       for (const other of divided.slice(at + 1).flat()) for (const name of group) world.network.heal(name, other);
     }
@@ -43,29 +43,29 @@ function ring(context: FaultContext): void {
   // With three servers, cut one link and leave the third server as a bridge.
   if (pairs.length === 0) pairs.push([names[0]!, names[1]!]);
   for (const [name, other] of pairs) world.network.cut(name, other);
-  later(context, () => {
+  undoLater(context, () => {
     for (const [name, other] of pairs) world.network.heal(name, other);
   });
 }
 
 /** A one-way partition: the server can either only send or only receive. */
-function deafen(context: Aimed): void {
+function deafen(context: TargetedContext): void {
   const { world, server, servers, random } = context;
   const others = servers.filter((other) => other !== server);
   const isDeaf = random.chance(0.5);
   for (const { name } of others) world.network.cut(isDeaf ? name : server.name, isDeaf ? server.name : name, "one");
-  later(context, () => {
+  undoLater(context, () => {
     for (const { name } of others) world.network.heal(server.name, name);
   });
 }
 
 /** Disconnects servers one by one, then reconnects them in a different order. */
-function swizzle({ world, servers, random, next }: Aimed): void {
+function swizzle({ world, servers, random, schedule }: TargetedContext): void {
   const victims = random.shuffle([...servers]).slice(0, random.integer(1, Math.min(swizzledMax, servers.length)));
   const others = (name: string) => servers.filter((server) => server.name !== name);
   let atMs = 0;
   for (const { name } of victims) {
-    next(atMs, () => {
+    schedule(atMs, () => {
       for (const other of others(name)) world.network.cut(name, other.name);
     });
     atMs += random.exponential(swizzleStepMs);
@@ -79,12 +79,12 @@ function swizzle({ world, servers, random, next }: Aimed): void {
   }
 }
 
-export const cuts = {
+export const networkPartitions = {
   isolate: (context) => isolate(context, context.server.name),
   split,
   ring,
   "deaf-server": deafen,
   swizzle,
-  "leader-isolated": (context) => isolate(context, (context.sight.someLeader(context.random) ?? context.server).name),
-  "controller-isolated": (context) => isolate(context, (context.sight.activeController ?? context.server).name),
-} as const satisfies Readonly<Record<string, Deed>>;
+  "leader-isolated": (context) => isolate(context, (context.observer.someLeader(context.random) ?? context.server).name),
+  "controller-isolated": (context) => isolate(context, (context.observer.activeController ?? context.server).name),
+} as const satisfies Readonly<Record<string, Fault>>;

@@ -1,14 +1,14 @@
 // A server survives transient disk errors and leaves no stray files.
 
 import { expect, test } from "vitest";
-import type { SupervisedServer } from "../server.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
 import { inSmallCluster, inSmallWorld } from "./small-world.ts";
 
 const journalFileBytes = 262_144;
 
 // Seed 30011: the sync of a segment could not write the leader epochs, and the server ended as if the disk had failed.
 test("a record larger than a journal file is acknowledged late, and the server stays up, while it can open no file", async () => {
-  await inSmallWorld(1, async ({ world, broker, server, varve, complaints }) => {
+  await inSmallWorld(1, async ({ world, broker, server, varve, serverErrors }) => {
     await world.run(varve.admin.createTopic({ name: "t" }));
     const { openFilesMax } = broker.disk;
     broker.disk.openFilesMax = 0;
@@ -25,7 +25,7 @@ test("a record larger than a journal file is acknowledged late, and the server s
     await world.runUntil(() => server.isUp, 60_000);
     const [end] = await world.run(varve.admin.listOffsets("t", "latest"));
     expect(end?.offset).toBe(1);
-    expect(complaints).toEqual([]);
+    expect(serverErrors).toEqual([]);
   });
 });
 
@@ -53,32 +53,32 @@ const config = { "min.insync.replicas": 2, "segment.bytes": 16_384, "max.message
 const value = "x".repeat(2_000);
 
 test("a broker that cannot open files hands over old and new partitions, and leads again later", async () => {
-  await inSmallCluster(1, 3, async ({ world, varve, sight, complaints }) => {
+  await inSmallCluster(1, 3, async ({ world, varve, observer, serverErrors }) => {
     await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3, config }), 60_000);
     await world.run(varve.send("t", { value }), 60_000);
-    const { nodeId, node } = sight.someLeader(world.random.stream("leader")) as SupervisedServer;
+    const { nodeId, node } = observer.someLeader(world.random.stream("leader")) as SupervisedServer;
     const { openFilesMax } = node.disk;
     node.disk.openFilesMax = 0;
     for (let count = 0; count < 12; count += 1) await world.run(varve.send("t", { value }), 30_000);
     await world.run(varve.admin.createTopic({ name: "new", partitions: 3, replicationFactor: 3, config }), 60_000);
     for (const partition of [0, 1, 2]) await world.run(varve.send("new", { partition, value }), 30_000);
     const leaders = () =>
-      [...sight.committed!.image.topics.values()].flatMap(({ partitions }) => [...partitions.values()].map(({ leader }) => leader));
+      [...observer.committed!.image.topics.values()].flatMap(({ partitions }) => [...partitions.values()].map(({ leader }) => leader));
     expect(leaders()).not.toContain(nodeId);
     node.disk.openFilesMax = openFilesMax;
     // Leaderships go back to their preferred replicas from time to time.
     await world.runFor(600_000);
     expect(leaders()).toContain(nodeId);
-    expect(complaints).toEqual([]);
+    expect(serverErrors).toEqual([]);
   });
 });
 
 test("while no broker can open files, partitions keep a leader and handovers back off", async () => {
-  await inSmallCluster(1, 3, async ({ world, servers, varve, sight, complaints }) => {
+  await inSmallCluster(1, 3, async ({ world, servers, varve, observer, serverErrors }) => {
     await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3, config }), 60_000);
     const openFilesMax = servers.map(({ node }) => node.disk.openFilesMax);
     for (const { node } of servers) node.disk.openFilesMax = 0;
-    const state = () => [...sight.committed!.image.topics.values()][0]!.partitions.get(0)!;
+    const state = () => [...observer.committed!.image.topics.values()][0]!.partitions.get(0)!;
     const epochs: number[] = [];
     let isOver = false;
     const writing = (async () => {
@@ -96,6 +96,6 @@ test("while no broker can open files, partitions keep a leader and handovers bac
     isOver = true;
     await world.run(writing, 130_000);
     await world.run(varve.send("t", { value }), 30_000);
-    expect(complaints).toEqual([]);
+    expect(serverErrors).toEqual([]);
   });
 });

@@ -9,7 +9,7 @@ const oversizeErrors: readonly string[] = ["RECORD_LIST_TOO_LARGE", "MESSAGE_TOO
 const sequenceErrors: readonly string[] = ["OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID"];
 
 /** Describes up to five sends that failed after recovery. */
-export function sendsThatFailedHealed(events: readonly HistoryEvent[], topics: Topics): readonly string[] {
+export function failedSendsAfterRecovery(events: readonly HistoryEvent[], topics: Topics): readonly string[] {
   const restedAt = events.find(({ f }) => f === "rest")?.index ?? Number.POSITIVE_INFINITY;
   const begunAt = new Map<number | "nemesis", number>();
   const failures: string[] = [];
@@ -18,7 +18,7 @@ export function sendsThatFailedHealed(events: readonly HistoryEvent[], topics: T
     if (event.f !== "send" || event.type === "invoke" || (begunAt.get(event.process) ?? 0) < restedAt) continue;
     for (const { key, value, error } of event.value) {
       const { topic } = topics.partitionOf(key);
-      if (error === undefined || topic.plan.isRemade || oversizeErrors.includes(error)) continue;
+      if (error === undefined || topic.plan.isRecreated || oversizeErrors.includes(error)) continue;
       const isSafe = event.acks === "all" && topic.plan.durability === "fsync" && !topic.plan.isAltered;
       if (sequenceErrors.includes(error) && (!isSafe || followsInDoubtBatch(event, key))) continue;
       failures.push(`value ${value} to ${topic.plan.name} failed with ${error} although all faults were healed`);

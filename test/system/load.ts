@@ -34,7 +34,7 @@ export class Load {
   readonly #options: LoadOptions;
   readonly #topic: string;
   readonly #history = new History(() => performance.now());
-  readonly #wrong: string[] = [];
+  readonly #violations: string[] = [];
   /** The send time of each partition's latest acked record. */
   readonly #ackedOfMs = new Map<Key, number>();
   #acked = 0;
@@ -51,7 +51,7 @@ export class Load {
   }
 
   /** Creates the topic and starts the clients. */
-  static async begin(options: LoadOptions): Promise<Load> {
+  static async start(options: LoadOptions): Promise<Load> {
     const load = new Load(await connect(options.bootstrap, { requestTimeoutMs: timeoutMs }), options);
     const topic = load.#topic;
     const rules = { topic, durability: "fsync", isUnclean: false, isRetained: false, predecessor: null } as const;
@@ -139,7 +139,7 @@ export class Load {
     await this.#readAll();
     await this.#varve.close();
     const describe = ({ type, key, what }: Anomaly) => `${type} in partition ${key}: ${what}`;
-    return [...this.#wrong, ...check(this.#history.events).anomalies.map(describe)];
+    return [...this.#violations, ...check(this.#history.events).anomalies.map(describe)];
   }
 
   async #produce(): Promise<void> {
@@ -173,7 +173,7 @@ export class Load {
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       // The delivery timeout outlasts every fault, so any failure is a violation.
-      this.#wrong.push(`value ${send.value} could not be stored: ${error.code}: ${error.message}`);
+      this.#violations.push(`value ${send.value} could not be stored: ${error.code}: ${error.message}`);
       return { ...send, outcome: error instanceof DeliveryError && error.outcome === "unknown" ? "info" : "fail", error: error.code };
     }
   }
@@ -223,7 +223,7 @@ export class Load {
     for (const record of records) {
       const value = numberOf(record);
       const difference = value === undefined ? "a record that was never sent" : differenceOf(record, value, paddingBytesMax);
-      if (difference !== undefined) this.#wrong.push(`partition ${record.partition} at ${record.offset}: ${difference}`);
+      if (difference !== undefined) this.#violations.push(`partition ${record.partition} at ${record.offset}: ${difference}`);
       if (value === undefined) continue;
       const read = reads.get(record.partition) ?? [];
       reads.set(record.partition, read);

@@ -4,9 +4,9 @@
 import { type PartitionImage, SortedMap, type TopicImage } from "@varve/metadata";
 import { type PartitionId, partitionKey } from "@varve/model";
 import type { PartitionView } from "@varve/server";
+import type { ClusterObserver } from "./cluster-observer.ts";
 import { StoredBatches } from "./invariants/stored-batches.ts";
-import type { SupervisedServer } from "./server.ts";
-import type { Sight } from "./sight.ts";
+import type { SupervisedServer } from "./supervised-server.ts";
 
 type PartitionPredicate = (id: PartitionId) => boolean;
 
@@ -14,12 +14,16 @@ type PartitionPredicate = (id: PartitionId) => boolean;
  * Describes the first problem; undefined if the cluster is healthy.
  * @param isLeftOut partitions to skip.
  */
-export function missingFrom(sight: Sight, isDamaged: PartitionPredicate, isLeftOut: PartitionPredicate = () => false): string | undefined {
-  const down = sight.servers.find(({ view }) => view === undefined);
+export function whyUnhealthy(
+  observer: ClusterObserver,
+  isCorrupt: PartitionPredicate,
+  isLeftOut: PartitionPredicate = () => false,
+): string | undefined {
+  const down = observer.servers.find(({ view }) => view === undefined);
   if (down !== undefined) return `${down.name} is not up`;
-  const { committed, activeController } = sight;
+  const { committed, activeController } = observer;
   if (committed === undefined || activeController === undefined) return "no controller is active";
-  for (const { name, view } of sight.servers) {
+  for (const { name, view } of observer.servers) {
     for (const [part, metadata] of [
       ["controller", view?.controller],
       ["broker", view?.broker?.metadata],
@@ -32,25 +36,25 @@ export function missingFrom(sight: Sight, isDamaged: PartitionPredicate, isLeftO
     for (const [partition, image] of topic.partitions) {
       const id = { topicId: topic.topicId, partition };
       if (isLeftOut(id)) continue;
-      const missing = missingReplica(sight, id, image, isDamaged(id));
+      const missing = whyPartitionUnhealthy(observer, id, image, isCorrupt(id));
       if (missing !== undefined) return `${topic.name}-${partition}: ${missing}`;
     }
   }
   return undefined;
 }
 
-function missingReplica(sight: Sight, id: PartitionId, image: PartitionImage, isDamaged: boolean): string | undefined {
+function whyPartitionUnhealthy(observer: ClusterObserver, id: PartitionId, image: PartitionImage, isCorrupt: boolean): string | undefined {
   const { leader, leaderEpoch, replicas, inSyncReplicas, eligibleReplicas, targetReplicas } = image;
   if (leader === undefined) return `no leader among ${replicas}; eligible are ${eligibleReplicas.join() || "none"}`;
   for (const nodeId of replicas) {
-    const replica = replicaOf(sight.server(nodeId), id);
+    const replica = replicaOf(observer.server(nodeId), id);
     const role = nodeId === leader ? "leader" : "follower";
     if (replica === undefined) return `node ${nodeId} has no replica`;
     if (replica.role !== role || replica.leaderEpoch !== leaderEpoch)
       return `node ${nodeId} is ${replica.role} in epoch ${replica.leaderEpoch} instead of ${role} in ${leaderEpoch}`;
   }
   // A follower cannot copy what its leader cannot read.
-  if (isDamaged) return undefined;
+  if (isCorrupt) return undefined;
   if (targetReplicas.length > 0) return `still being reassigned to ${targetReplicas}`;
   const late = replicas.find((nodeId) => !inSyncReplicas.includes(nodeId));
   return late === undefined ? undefined : `node ${late} is not in sync`;
@@ -58,17 +62,17 @@ function missingReplica(sight: Sight, id: PartitionId, image: PartitionImage, is
 
 /** Describes the first replica that differs from its leader. Call after writes have stopped. */
 export function differenceBetweenReplicas(
-  sight: Sight,
-  isDamaged: PartitionPredicate,
+  observer: ClusterObserver,
+  isCorrupt: PartitionPredicate,
   compactedEnd: (id: PartitionId) => number = () => 0,
 ): string | undefined {
-  const topics = sight.committed?.image.topics ?? SortedMap.empty<string, TopicImage>();
+  const topics = observer.committed?.image.topics ?? SortedMap.empty<string, TopicImage>();
   for (const { topicId, name, partitions } of topics.values()) {
     for (const [partition, { leader, replicas }] of partitions) {
       const id = { topicId, partition };
-      if (leader === undefined || isDamaged(id)) continue;
+      if (leader === undefined || isCorrupt(id)) continue;
       for (const nodeId of replicas) {
-        const difference = differenceOf(sight.server(leader), sight.server(nodeId), id, compactedEnd(id));
+        const difference = differenceOf(observer.server(leader), observer.server(nodeId), id, compactedEnd(id));
         if (difference !== undefined) return `${name}-${partition} on node ${nodeId} differs from leader ${leader}: ${difference}`;
       }
     }

@@ -3,23 +3,23 @@
 import { CorruptionError } from "@varve/model";
 import { DiskError } from "@varve/runtime";
 import type { LogLine, World } from "@varve/sim";
-import type { Rot } from "./faults/rot.ts";
+import type { CorruptionInjector } from "./faults/corruption.ts";
 
 /** I/O issued during the faults may fail this much later on a stalled or slow disk. */
 const lateMsMax = 5_000;
 
-export class Excuses {
+export class ExpectedFailures {
   readonly #world: World;
-  readonly #rot: Rot;
+  readonly #corruption: CorruptionInjector;
   readonly #faultsUntilMs: number;
-  readonly #isPromised: (partition: string) => boolean;
+  readonly #isGuaranteed: (partition: string) => boolean;
 
   /** @param isGuaranteed whether the partition with this key must still hold all committed records. */
-  constructor(world: World, rot: Rot, faultsUntilMs: number, isPromised: (partition: string) => boolean) {
+  constructor(world: World, corruption: CorruptionInjector, faultsUntilMs: number, isGuaranteed: (partition: string) => boolean) {
     this.#world = world;
-    this.#rot = rot;
+    this.#corruption = corruption;
     this.#faultsUntilMs = faultsUntilMs;
-    this.#isPromised = isPromised;
+    this.#isGuaranteed = isGuaranteed;
   }
 
   /**
@@ -29,7 +29,7 @@ export class Excuses {
   mayFail(error: unknown, when: "start" | "serving" | "stop"): boolean {
     if (this.#world.nowMs > this.#faultsUntilMs + lateMsMax) return false;
     const { counts } = this.#world.trace;
-    if (error instanceof CorruptionError) return this.#rot.any;
+    if (error instanceof CorruptionError) return this.#corruption.any;
     if (!(error instanceof DiskError)) return false;
     if (error.kind === "io") return counts.has("disk.fault.sync-failed");
     if (when === "serving" && !error.path.startsWith("controller/")) return false;
@@ -40,14 +40,14 @@ export class Excuses {
   }
 
   /** Whether an injected fault explains this error-level log line. */
-  mayComplain({ message, fields }: LogLine): boolean {
+  mayLogError({ message, fields }: LogLine): boolean {
     const { counts } = this.#world.trace;
-    if (message.startsWith("truncating committed records")) return !this.#isPromised(String(fields.partition));
+    if (message.startsWith("truncating committed records")) return !this.#isGuaranteed(String(fields.partition));
     if (message.startsWith("the disk failed")) return counts.has("disk.fault.sync-failed");
     // On a nearly full disk, the server rejects the write before the disk can.
     if (message.startsWith("failed to update a topic's logs"))
       return counts.has("fault.disk-full") || counts.has("disk.fault.too-many-files");
     if (message.startsWith("the local metadata log is corrupt")) return counts.has("store.fault.spoilt");
-    return this.#rot.any;
+    return this.#corruption.any;
   }
 }

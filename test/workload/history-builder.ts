@@ -12,7 +12,7 @@ export interface SendRules {
 }
 
 /** Each step invokes and completes one operation. Use `begin` and `finish` to overlap operations. */
-export class Story {
+export class HistoryBuilder {
   readonly history: History = new History(() => this.#now++);
   #now = 0;
 
@@ -82,8 +82,8 @@ export function sent(producer: number, key: Key, records: string, rules: Partial
 }
 
 /** Starts a history with one topic, whose key is 1. */
-export function story(): Story {
-  return new Story().topic(1);
+export function withTopic(): HistoryBuilder {
+  return new HistoryBuilder().topic(1);
 }
 
 function pairsOf(records: string): readonly (readonly [offset: number | null, value: number])[] {

@@ -2,7 +2,7 @@
 
 import { type PartitionId, partitionKey } from "@varve/model";
 import { expect, test } from "vitest";
-import type { SupervisedServer } from "../server.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
 import { inSmallCluster } from "./small-world.ts";
 
 const config = { "min.insync.replicas": 2 } as const;
@@ -17,7 +17,7 @@ function stallFolder({ node }: SupervisedServer, id: PartitionId): void {
 }
 
 test("a stalled log deletion does not delay a new topic on the same broker", async () => {
-  await inSmallCluster(1, 3, async ({ world, servers, varve, complaints }) => {
+  await inSmallCluster(1, 3, async ({ world, servers, varve, serverErrors }) => {
     const { topicId } = await world.run(varve.admin.createTopic({ name: "old", replicationFactor: 3, config }), 60_000);
     await world.run(varve.send("old", { value: "x" }), 60_000);
     stallFolder(servers[1]!, { topicId, partition: 0 });
@@ -26,19 +26,19 @@ test("a stalled log deletion does not delay a new topic on the same broker", asy
     const beganMs = world.nowMs;
     await world.run(Promise.all([0, 1, 2].map((partition) => varve.send("new", { partition, value: "x" }))), 60_000);
     expect(world.nowMs - beganMs).toBeLessThan(1_000);
-    expect(complaints).toEqual([]);
+    expect(serverErrors).toEqual([]);
   });
 });
 
 test("a leader with a stalled partition directory hands over leadership", async () => {
-  await inSmallCluster(1, 3, async ({ world, varve, sight, complaints }) => {
+  await inSmallCluster(1, 3, async ({ world, varve, observer, serverErrors }) => {
     const { topicId } = await world.run(varve.admin.createTopic({ name: "t", replicationFactor: 3, config: smallSegments }), 60_000);
     await world.run(varve.send("t", { value }), 60_000);
-    const leader = sight.someLeader(world.random.stream("leader")) as SupervisedServer;
+    const leader = observer.someLeader(world.random.stream("leader")) as SupervisedServer;
     stallFolder(leader, { topicId, partition: 0 });
     // The first segment ends, and the next one is never begun.
     for (let count = 0; count < 12; count += 1) await world.run(varve.send("t", { value }), 30_000);
-    expect(sight.someLeader(world.random.stream("leader"))).not.toBe(leader);
-    expect(complaints).toEqual([]);
+    expect(observer.someLeader(world.random.stream("leader"))).not.toBe(leader);
+    expect(serverErrors).toEqual([]);
   });
 });

@@ -7,8 +7,8 @@ import type { Key, OperationOf, Send } from "../../workload/history.ts";
 import { recordOf } from "../../workload/records.ts";
 import type { ProducerPlan } from "../client-plans.ts";
 import { paddingBytesMaxOf } from "../configuration.ts";
-import type { ClientLife, ClientLoop } from "./client.ts";
-import { begin, complete } from "./shared.ts";
+import type { ClientContext, ClientLoop } from "./client.ts";
+import { complete, invoke } from "./shared-state.ts";
 import type { Topic } from "./topics.ts";
 
 /** Backoff before replacing a failed producer. */
@@ -16,14 +16,14 @@ const replaceMs = 500;
 /** Maximum jitter of record timestamps. */
 const timestampNoiseMs = 20;
 
-export function producing(plan: ProducerPlan): ClientLoop {
-  return async (life) => {
-    const { shared, ports } = life;
-    const varve = await reach(life);
-    while (!shared.topics.haveBeenMade) await sleep(ports.clock, 200);
-    const sender = new Sender(life, varve, plan);
+export function producerLoop(plan: ProducerPlan): ClientLoop {
+  return async (context) => {
+    const { shared, ports } = context;
+    const varve = await connectWithRetry(context);
+    while (!shared.topics.haveBeenCreated) await sleep(ports.clock, 200);
+    const sender = new Sender(context, varve, plan);
     while (!shared.isOver()) {
-      await sleep(ports.clock, life.random.exponential(plan.pauseMs));
+      await sleep(ports.clock, context.random.exponential(plan.pauseMs));
       await sender.send();
     }
     await sender.close();
@@ -31,7 +31,7 @@ export function producing(plan: ProducerPlan): ClientLoop {
   };
 }
 
-export async function reach({ ports, shared }: ClientLife, requestTimeoutMs = 5_000): Promise<Varve> {
+export async function connectWithRetry({ ports, shared }: ClientContext, requestTimeoutMs = 5_000): Promise<Varve> {
   for (;;) {
     try {
       return await connect(shared.configuration.bootstrap, { ports, requestTimeoutMs, unknownTopicMs: 2_000 });
@@ -43,23 +43,23 @@ export async function reach({ ports, shared }: ClientLife, requestTimeoutMs = 5_
 }
 
 class Sender {
-  readonly #life: ClientLife;
+  readonly #context: ClientContext;
   readonly #varve: Varve;
   readonly #plan: ProducerPlan;
   #producer: Producer;
   #number: number;
 
-  constructor(life: ClientLife, varve: Varve, plan: ProducerPlan) {
-    this.#life = life;
+  constructor(context: ClientContext, varve: Varve, plan: ProducerPlan) {
+    this.#context = context;
     this.#varve = varve;
     this.#plan = plan;
     this.#producer = varve.producer(optionsOf(plan));
-    this.#number = life.shared.nextProducer();
+    this.#number = context.shared.nextProducer();
   }
 
   /** Sends a random number of records as one history operation. */
   async send(): Promise<void> {
-    const { shared, process, random, ports } = this.#life;
+    const { shared, process, random, ports } = this.#context;
     const { acks, isIdempotent, recordsMax, choosesPartition } = this.#plan;
     const topic = random.pick(shared.topics.all);
     const isPlaced = !choosesPartition;
@@ -73,8 +73,8 @@ class Sender {
     }));
     const operation: OperationOf<"send"> = { f: "send", acks, isIdempotent, producer: this.#number, value: planned };
     for (const { value, timestampMs } of planned) if (timestampMs !== undefined) shared.timestamps.set(value, timestampMs);
-    begin(shared, process, operation);
-    const value = await Promise.all(await this.#handAll(topic, planned));
+    invoke(shared, process, operation);
+    const value = await Promise.all(await this.#submitAll(topic, planned));
     const type = value.every(({ outcome }) => outcome === "ok") ? "ok" : value.every(({ outcome }) => outcome === "fail") ? "fail" : "info";
     complete(shared, process, type, { ...operation, value });
     for (const { error, outcome } of value) if (error !== undefined) shared.world.trace.count(`send.${outcome}.${error}`);
@@ -82,32 +82,32 @@ class Sender {
   }
 
   async close(): Promise<void> {
-    const { shared } = this.#life;
+    const { shared } = this.#context;
     await this.#producer.close();
     if (this.#producer.bufferedBytes !== 0) shared.report(`a closed producer holds ${this.#producer.bufferedBytes} bytes`);
   }
 
   /** Submits the records in order, without waiting for their outcomes. */
-  async #handAll(topic: Topic, planned: readonly Send[]): Promise<readonly Promise<Send>[]> {
+  async #submitAll(topic: Topic, planned: readonly Send[]): Promise<readonly Promise<Send>[]> {
     const { topicId, keys } = topic;
     const outcomes: Promise<Send>[] = [];
     for (const send of planned) {
-      const isPosted = this.#life.random.chance(0.5);
+      const isPosted = this.#context.random.chance(0.5);
       // A failed producer raises the same error again in `#submit`.
       if (isPosted) await this.#producer.ready().catch(ignoreClusterError);
       const keyOf = (partition: number) => (topic.topicId === topicId ? topic.keys : keys)[partition];
-      outcomes.push(this.#outcomeOf(send, keyOf, () => this.#hand(topic.plan.name, send, isPosted)));
+      outcomes.push(this.#outcomeOf(send, keyOf, () => this.#submit(topic.plan.name, send, isPosted)));
     }
     return outcomes;
   }
 
-  async #outcomeOf(send: Send, keyOf: (partition: number) => Key | undefined, hand: () => Promise<Receipt>): Promise<Send> {
+  async #outcomeOf(send: Send, keyOf: (partition: number) => Key | undefined, submit: () => Promise<Receipt>): Promise<Send> {
     try {
-      const receipt = await hand();
+      const receipt = await submit();
       const key = keyOf(receipt.partition);
       // The outcome stays unknown with acks=none, or if a newly added partition has no key yet.
       if (this.#plan.acks === "none" || key === undefined) return send;
-      if (this.#plan.acks === "all" && receipt.offset !== undefined) this.#life.shared.committed(key, receipt.offset);
+      if (this.#plan.acks === "all" && receipt.offset !== undefined) this.#context.shared.committed(key, receipt.offset);
       return { ...send, key, offset: receipt.offset ?? null, outcome: "ok" };
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
@@ -117,8 +117,8 @@ class Sender {
   }
 
   /** Submits through `post`, the callback API, if `isPosted`; otherwise through `send`. */
-  #hand(topic: string, send: Send, isPosted: boolean): Promise<Receipt> {
-    const { shared } = this.#life;
+  #submit(topic: string, send: Send, isPosted: boolean): Promise<Receipt> {
+    const { shared } = this.#context;
     const record = {
       ...recordOf(send.value, paddingBytesMaxOf(shared.configuration, send.value)),
       ...(send.timestampMs === undefined ? {} : { timestamp: send.timestampMs }),
@@ -132,7 +132,7 @@ class Sender {
 
   /** Replaces a producer that has failed permanently. */
   async #replace(): Promise<void> {
-    const { shared, ports } = this.#life;
+    const { shared, ports } = this.#context;
     shared.world.trace.count("producer.replaced");
     await sleep(ports.clock, replaceMs);
     await this.#producer.close();

@@ -2,20 +2,20 @@
 
 import type { Death, Random, SimNode, World } from "@varve/sim";
 import type { History } from "../../workload/history.ts";
-import type { Losses } from "../losses.ts";
-import type { SupervisedServer } from "../server.ts";
-import type { Sight } from "../sight.ts";
+import type { ClusterObserver } from "../cluster-observer.ts";
+import type { LossTracker } from "../loss-tracker.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
+import type { CorruptionInjector } from "./corruption.ts";
 import type { ServerFaultKind } from "./kinds.ts";
-import type { Rot } from "./rot.ts";
 
 export interface FaultContext {
   readonly world: World;
   readonly history: History;
   readonly servers: readonly SupervisedServer[];
-  readonly sight: Sight;
+  readonly observer: ClusterObserver;
   readonly clients: readonly ClientNode[];
-  readonly rot: Rot;
-  readonly losses: Losses;
+  readonly corruption: CorruptionInjector;
+  readonly losses: LossTracker;
   /** The disk capacity to restore after a fault. */
   readonly capacityBytes: number;
   /** The open file limit to restore after a fault. */
@@ -32,14 +32,14 @@ export interface ClientNode {
   replace(death?: Death): void;
 }
 
-export interface Aimed extends FaultContext {
+export interface TargetedContext extends FaultContext {
   /** The victim, for faults that need one. */
   readonly server: SupervisedServer;
   /** Schedules `act`, which is skipped if the fault phase has ended by then. */
-  readonly next: (delayMs: number, act: () => void) => void;
+  readonly schedule: (delayMs: number, act: () => void) => void;
 }
 
-export type Deed = (context: Aimed) => void;
+export type Fault = (context: TargetedContext) => void;
 
 /** A scheduled crash comes within this many disk operations: a few group commits. */
 const effectsAheadMax = 120;
@@ -48,21 +48,21 @@ const recoveryEffectsMax = 60;
 const recoveryDeathsMax = 3;
 
 /** `<topic id>-<partition>` */
-const partitionFolder = /^.{22}-\d+$/;
+const partitionDirectory = /^.{22}-\d+$/;
 
 const deaths: readonly Death[] = ["process", "power"];
 
-export const serverDeeds: Readonly<Record<ServerFaultKind, Deed>> = {
+export const serverFaults: Readonly<Record<ServerFaultKind, Fault>> = {
   "process-death": ({ server }) => server.kill("process"),
   "power-cut": ({ server }) => server.kill("power"),
   "double-death": ({ server }) => {
     server.kill("process");
     server.kill("power");
   },
-  "death-at-effect": ({ server, random }) => server.doom(random.integer(1, effectsAheadMax), random.pick(deaths)),
+  "death-at-effect": ({ server, random }) => server.scheduleCrash(random.integer(1, effectsAheadMax), random.pick(deaths)),
   "death-in-recovery": ({ server, random }) => {
     server.kill(random.pick(deaths));
-    server.doomNextStarts(
+    server.crashNextStarts(
       Array.from({ length: random.integer(1, recoveryDeathsMax) }, () => ({
         effectsAhead: random.integer(1, recoveryEffectsMax),
         death: random.pick(deaths),
@@ -70,24 +70,24 @@ export const serverDeeds: Readonly<Record<ServerFaultKind, Deed>> = {
     );
   },
   "death-at-topic-change": ({ server, random, atTopicChange }) =>
-    atTopicChange(() => server.doom(random.integer(1, topicChangeEffectsMax), random.pick(deaths))),
+    atTopicChange(() => server.scheduleCrash(random.integer(1, topicChangeEffectsMax), random.pick(deaths))),
   "clean-restart": ({ server }) => server.stop(),
   "death-while-stopping": ({ server, random }) => {
-    server.doom(random.integer(1, effectsAheadMax), random.pick(deaths));
+    server.scheduleCrash(random.integer(1, effectsAheadMax), random.pick(deaths));
     server.stop();
   },
   "cut-wires": (context) => {
     const { world, server, random } = context;
     const client = random.pick(context.clients).name;
     world.network.cut(server.name, client);
-    later(context, () => world.network.heal(server.name, client));
+    undoLater(context, () => world.network.heal(server.name, client));
   },
   "cut-one-way": (context) => {
     const { world, server, random } = context;
     const client = random.pick(context.clients).name;
     if (random.chance(0.5)) world.network.cut(server.name, client, "one");
     else world.network.cut(client, server.name, "one");
-    later(context, () => world.network.heal(server.name, client));
+    undoLater(context, () => world.network.heal(server.name, client));
   },
   clog: ({ world, server, clients, random }) => {
     const client = random.pick(clients).name;
@@ -101,8 +101,9 @@ export const serverDeeds: Readonly<Record<ServerFaultKind, Deed>> = {
   "disk-stall": ({ server, random }) => server.node.disk.stall(random.exponential(4_000)),
   "folder-stall": ({ server, random }) => {
     const { disk } = server.node;
-    const folders = disk.root.names().filter((name) => partitionFolder.test(name));
-    if (folders.length > 0) disk.stallDirectory(random.pick(folders), random.integer(1_000, 20_000), random.pick(["changes", "all"]));
+    const directories = disk.root.names().filter((name) => partitionDirectory.test(name));
+    if (directories.length > 0)
+      disk.stallDirectory(random.pick(directories), random.integer(1_000, 20_000), random.pick(["changes", "all"]));
   },
   "slow-disk": (context) => {
     const { world, server, random } = context;
@@ -110,7 +111,7 @@ export const serverDeeds: Readonly<Record<ServerFaultKind, Deed>> = {
     const slow = { ...disk.faults, syncMs: random.pick([50, 300]), writeMs: 20, readMs: random.pick([5, 50]) };
     disk.faults = slow;
     world.trace.count("disk.fault.slowed");
-    later(context, () => {
+    undoLater(context, () => {
       if (disk.faults === slow) disk.faults = world.faults.disk;
     });
   },
@@ -119,7 +120,7 @@ export const serverDeeds: Readonly<Record<ServerFaultKind, Deed>> = {
     const { server, random } = context;
     const { disk } = server.node;
     disk.capacityBytes = disk.usedBytes + random.pick([0, 1_000, 20_000, 400_000]);
-    later(context, () => {
+    undoLater(context, () => {
       disk.capacityBytes = context.capacityBytes;
     });
   },
@@ -127,7 +128,7 @@ export const serverDeeds: Readonly<Record<ServerFaultKind, Deed>> = {
     const { server, random } = context;
     const { disk } = server.node;
     disk.openFilesMax = random.pick([0, 8, 24]);
-    later(context, () => {
+    undoLater(context, () => {
       disk.openFilesMax = context.openFilesMax;
     });
   },
@@ -144,11 +145,11 @@ export const serverDeeds: Readonly<Record<ServerFaultKind, Deed>> = {
   pause: ({ server, random }) => server.node.pause(random.exponential(3_000)),
   "client-death": ({ clients, random }) => random.pick(clients).replace(),
   "client-pause": ({ clients, random }) => random.pick(clients).node.pause(random.exponential(3_000)),
-  "bit-flip": ({ rot, server }) => rot.flip(server),
-  "derived-bit-flip": ({ rot, server }) => rot.flipDerived(server),
+  "bit-flip": ({ corruption, server }) => corruption.flip(server),
+  "derived-bit-flip": ({ corruption, server }) => corruption.flipDerived(server),
 };
 
 /** Schedules `undo` after a random delay. */
-export function later({ world, random }: FaultContext, undo: () => void): void {
+export function undoLater({ world, random }: FaultContext, undo: () => void): void {
   world.after(random.exponential(8_000), undo);
 }

@@ -4,20 +4,20 @@
 import { ClusterError, type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { type GrpcCaller, grpcCaller } from "@varve/transport-grpc";
-import type { ClientLife, ClientLoop } from "./client.ts";
+import type { ClientContext, ClientLoop } from "./client.ts";
 import type { Topic } from "./topics.ts";
 
 const callTimeoutMs = 5_000;
 /** Interval between checks for leaderless partitions; long enough for any clean election. */
-const lookMs = 5_000;
+const pollMs = 5_000;
 
 /** Does what `varve partition elect --unclean --yes` does for partitions that stay leaderless. */
-export const accepting: ClientLoop = async (life) => {
-  const { shared, ports } = life;
-  const operator = new Operator(life);
+export const uncleanElectionLoop: ClientLoop = async (context) => {
+  const { shared, ports } = context;
+  const operator = new Operator(context);
   let before = new Set<string>();
   while (!shared.isOver()) {
-    await sleep(ports.clock, lookMs);
+    await sleep(ports.clock, pollMs);
     const lost = shared.lostPartitions();
     const ids = lost.filter((id) => before.has(partitionKey(id)));
     if (ids.length > 0) await operator.acceptLoss(ids);
@@ -26,22 +26,22 @@ export const accepting: ClientLoop = async (life) => {
 };
 
 export class Operator {
-  readonly #life: ClientLife;
+  readonly #context: ClientContext;
   readonly #brokers: readonly NodeId[];
 
-  constructor(life: ClientLife) {
-    this.#life = life;
-    const { servers } = life.shared.configuration;
+  constructor(context: ClientContext) {
+    this.#context = context;
+    const { servers } = context.shared.configuration;
     this.#brokers = servers.filter(({ config }) => config.roles.includes("broker")).map(({ config }) => config["node.id"]);
   }
 
   /** True if the topic is replicated and the checks do not yet assume stable leaders. */
   mayMove({ plan }: Topic): boolean {
-    return this.#brokers.length > 1 && plan.replicationFactor > 1 && this.#life.shared.mayBeStale();
+    return this.#brokers.length > 1 && plan.replicationFactor > 1 && this.#context.shared.mayBeStale();
   }
 
   async move(topic: Topic): Promise<void> {
-    const { random } = this.#life;
+    const { random } = this.#context;
     const { topicId, keys, plan } = topic;
     if (topicId === undefined) return;
     await this.movePartition({ topicId, partition: random.below(keys.length) }, plan.replicationFactor);
@@ -49,19 +49,19 @@ export class Operator {
 
   /** Reassigns the partition, or runs a preferred leader election. */
   async movePartition(id: PartitionId, replicationFactor: number): Promise<void> {
-    const { random } = this.#life;
+    const { random } = this.#context;
     const replicas = random.shuffle([...this.#brokers]).slice(0, replicationFactor);
     if (random.chance(0.5))
-      await this.#ask("reassign-partitions", ({ admin }, signal) => admin.reassignPartitions([{ id, replicas }], signal));
-    else await this.#ask("elect-leaders", ({ admin }, signal) => admin.electLeaders([], "preferred", signal));
+      await this.#call("reassign-partitions", ({ admin }, signal) => admin.reassignPartitions([{ id, replicas }], signal));
+    else await this.#call("elect-leaders", ({ admin }, signal) => admin.electLeaders([], "preferred", signal));
   }
 
   async acceptLoss(ids: readonly PartitionId[]): Promise<void> {
-    await this.#ask("accept-loss", ({ admin }, signal) => admin.electLeaders(ids, "unclean", signal));
+    await this.#call("accept-loss", ({ admin }, signal) => admin.electLeaders(ids, "unclean", signal));
   }
 
-  async #ask(what: string, call: (caller: GrpcCaller, signal: AbortSignal) => Promise<unknown>): Promise<void> {
-    const { shared, ports, random } = this.#life;
+  async #call(what: string, call: (caller: GrpcCaller, signal: AbortSignal) => Promise<unknown>): Promise<void> {
+    const { shared, ports, random } = this.#context;
     const { network, clock } = ports;
     const caller = grpcCaller({ network, clock, address: random.pick(shared.configuration.bootstrap), callTimeoutMs });
     let outcome = "ok";
@@ -72,7 +72,7 @@ export class Operator {
       outcome = error.code;
     }
     shared.world.trace.count(`operation.${what}.${outcome}`);
-    shared.count();
+    shared.countOperation();
     await caller.close();
   }
 }

@@ -5,7 +5,7 @@
 import type { PartitionId, TopicId } from "@varve/model";
 import { partitionKey } from "@varve/model";
 import type { Random, SimDisk, SimNode, World } from "@varve/sim";
-import type { SupervisedServer } from "../server.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
 
 /** After this much uptime without a write, a segment is below the durable recovery point. */
 const quietMs = 20_000;
@@ -21,13 +21,13 @@ const derivedSuffixes = ["index", "timeindex", "snapshot"] as const;
 /** A directory entry on the simulated disk. */
 type Entry = NonNullable<ReturnType<SimNode["disk"]["root"]["get"]>>;
 
-export class Rot {
+export class CorruptionInjector {
   readonly #world: World;
   readonly #random: Random;
   readonly #untilMs: number;
   readonly #writtenMs = new Map<SupervisedServer, Map<string, number>>();
   /** By partition directory: the victim, and the directory entry at the time of injection. */
-  readonly #damaged = new Map<string, { readonly server: SupervisedServer; readonly entry: Entry | undefined }>();
+  readonly #corrupted = new Map<string, { readonly server: SupervisedServer; readonly entry: Entry | undefined }>();
   #waiting = 0;
 
   /** @param untilMs when waiting injections stop retrying. */
@@ -46,39 +46,39 @@ export class Rot {
 
   /** Whether this partition was ever corrupted. */
   has(topicId: TopicId, partition: number): boolean {
-    return this.#damaged.has(partitionKey({ topicId, partition } satisfies PartitionId));
+    return this.#corrupted.has(partitionKey({ topicId, partition } satisfies PartitionId));
   }
 
   /** Whether the corrupt log is still in place. Repair replaces its directory. */
-  isLeft(id: PartitionId): boolean {
-    const folder = partitionKey(id);
-    const damaged = this.#damaged.get(folder);
-    return damaged !== undefined && damaged.server.node.disk.root.get(folder) === damaged.entry;
+  isUnrepaired(id: PartitionId): boolean {
+    const directory = partitionKey(id);
+    const damaged = this.#corrupted.get(directory);
+    return damaged !== undefined && damaged.server.node.disk.root.get(directory) === damaged.entry;
   }
 
   get any(): boolean {
-    return this.#damaged.size > 0;
+    return this.#corrupted.size > 0;
   }
 
   /** Injects a bit flip, a bad sector or a misdirected write into a closed segment. */
   flip(server: SupervisedServer): void {
-    this.#whenQuiet(server, () => this.#damage(server));
+    this.#whenQuiet(server, () => this.#corruptSegment(server));
   }
 
   /** Flips a bit in an index or producer snapshot of a closed segment. */
   flipDerived(server: SupervisedServer): void {
-    this.#whenQuiet(server, () => this.#damageDerived(server));
+    this.#whenQuiet(server, () => this.#corruptDerived(server));
   }
 
   /** Deletes a closed segment. */
   loseSegment(server: SupervisedServer): void {
     this.#whenQuiet(server, () => {
-      const segments = this.#damageableSegments(server);
+      const segments = this.#eligibleSegments(server);
       if (segments.length === 0) return false;
-      const { folder, path } = this.#random.pick(segments);
+      const { directory, path } = this.#random.pick(segments);
       const { disk } = server.node;
-      this.#note(server, folder);
-      remove(disk, disk.directory(folder), path.slice(folder.length + 1));
+      this.#record(server, directory);
+      remove(disk, disk.directory(directory), path.slice(directory.length + 1));
       return true;
     });
   }
@@ -87,16 +87,16 @@ export class Rot {
    * Deletes a partition directory of a stopped server.
    * @returns false if it does not exist or another replica was already corrupted.
    */
-  loseLog(server: SupervisedServer, folder: string): boolean {
+  loseLog(server: SupervisedServer, directory: string): boolean {
     const { disk } = server.node;
-    if ((this.#damaged.get(folder)?.server ?? server) !== server || disk.root.get(folder) === undefined) return false;
-    remove(disk, disk.root, folder);
-    this.#note(server, folder);
+    if ((this.#corrupted.get(directory)?.server ?? server) !== server || disk.root.get(directory) === undefined) return false;
+    remove(disk, disk.root, directory);
+    this.#record(server, directory);
     return true;
   }
 
-  #note(server: SupervisedServer, folder: string): void {
-    this.#damaged.set(folder, { server, entry: server.node.disk.root.get(folder) });
+  #record(server: SupervisedServer, directory: string): void {
+    this.#corrupted.set(directory, { server, entry: server.node.disk.root.get(directory) });
   }
 
   /** Retries `act` until the server has been up long enough and `act` finds a target. */
@@ -112,13 +112,13 @@ export class Rot {
   }
 
   /** @returns false if no segment is eligible. */
-  #damage(server: SupervisedServer): boolean {
-    const segments = this.#damageableSegments(server);
+  #corruptSegment(server: SupervisedServer): boolean {
+    const segments = this.#eligibleSegments(server);
     if (segments.length === 0) return false;
-    const { folder, path } = this.#random.pick(segments);
+    const { directory, path } = this.#random.pick(segments);
     const { disk } = server.node;
     const bytes = disk.contents(path).length;
-    this.#note(server, folder);
+    this.#record(server, directory);
     const draw = this.#random.fraction();
     if (draw < sectorShare) disk.markBadSector(path, this.#random.below(bytes));
     else if (draw < sectorShare + blockShare && bytes > blockBytes) {
@@ -131,12 +131,12 @@ export class Rot {
     return true;
   }
 
-  #damageDerived(server: SupervisedServer): boolean {
+  #corruptDerived(server: SupervisedServer): boolean {
     const { disk } = server.node;
-    const files = this.#closedSegments(server).flatMap(({ folder, path }) => {
-      const base = path.slice(folder.length + 1, -".log".length);
-      const names = disk.directory(folder).names();
-      return derivedSuffixes.map((suffix) => `${base}.${suffix}`).flatMap((name) => (names.includes(name) ? [`${folder}/${name}`] : []));
+    const files = this.#closedSegments(server).flatMap(({ directory, path }) => {
+      const base = path.slice(directory.length + 1, -".log".length);
+      const names = disk.directory(directory).names();
+      return derivedSuffixes.map((suffix) => `${base}.${suffix}`).flatMap((name) => (names.includes(name) ? [`${directory}/${name}`] : []));
     });
     const filled = files.filter((path) => disk.contents(path).length > 0);
     if (filled.length === 0) return false;
@@ -146,24 +146,24 @@ export class Rot {
     return true;
   }
 
-  #damageableSegments(server: SupervisedServer): readonly { readonly folder: string; readonly path: string }[] {
-    return this.#closedSegments(server).filter(({ folder }) => (this.#damaged.get(folder)?.server ?? server) === server);
+  #eligibleSegments(server: SupervisedServer): readonly { readonly directory: string; readonly path: string }[] {
+    return this.#closedSegments(server).filter(({ directory }) => (this.#corrupted.get(directory)?.server ?? server) === server);
   }
 
-  #closedSegments(server: SupervisedServer): readonly { readonly folder: string; readonly path: string }[] {
+  #closedSegments(server: SupervisedServer): readonly { readonly directory: string; readonly path: string }[] {
     const { disk } = server.node;
     const writtenMs = this.#writtenMs.get(server);
-    const found: { folder: string; path: string }[] = [];
-    for (const folder of disk.root.names()) {
-      if (!/^.{22}-\d+$/.test(folder)) continue;
+    const found: { directory: string; path: string }[] = [];
+    for (const directory of disk.root.names()) {
+      if (!/^.{22}-\d+$/.test(directory)) continue;
       const logs = disk
-        .directory(folder)
+        .directory(directory)
         .names()
         .filter((name) => name.endsWith(".log"));
       for (const name of logs.slice(0, -1)) {
-        const path = `${folder}/${name}`;
+        const path = `${directory}/${name}`;
         const isQuiet = this.#world.nowMs - (writtenMs?.get(path) ?? 0) >= quietMs;
-        if (isQuiet && disk.contents(path).length > 0) found.push({ folder, path });
+        if (isQuiet && disk.contents(path).length > 0) found.push({ directory, path });
       }
     }
     return found;
@@ -171,8 +171,8 @@ export class Rot {
 }
 
 /** Removes the entry durably, so that a power cut does not restore it. */
-function remove(disk: SimDisk, folder: SimDisk["root"], name: string): void {
-  folder.set(disk.nextSequence(), name, undefined);
-  folder.sync(disk.nextSequence());
+function remove(disk: SimDisk, directory: SimDisk["root"], name: string): void {
+  directory.set(disk.nextSequence(), name, undefined);
+  directory.sync(disk.nextSequence());
   disk.count("disk.fault.lost-entry");
 }

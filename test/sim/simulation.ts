@@ -3,27 +3,27 @@
 import type { PartitionId } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, noFaults, SimulationError, type World } from "@varve/sim";
-import { acknowledgedBy } from "../workload/checker/void.ts";
+import { acknowledgedBy } from "../workload/checker/inconclusive.ts";
 import { History, type HistoryEvent } from "../workload/history.ts";
 import { SyncProof } from "../workload/sync-proof.ts";
-import { administering } from "./clients/administering.ts";
+import { adminLoop } from "./clients/admin.ts";
 import { SimClient } from "./clients/client.ts";
-import { consuming } from "./clients/consuming.ts";
-import { accepting } from "./clients/operating.ts";
-import { producing } from "./clients/producing.ts";
-import type { Shared } from "./clients/shared.ts";
+import { consumerLoop } from "./clients/consumer.ts";
+import { uncleanElectionLoop } from "./clients/operator.ts";
+import { producerLoop } from "./clients/producer.ts";
+import type { SharedState } from "./clients/shared-state.ts";
 import { Topics } from "./clients/topics.ts";
+import { ClusterObserver } from "./cluster-observer.ts";
 import type { Configuration } from "./configuration.ts";
-import { Excuses } from "./excuses.ts";
-import type { FaultContext } from "./faults/deeds.ts";
-import { Rot } from "./faults/rot.ts";
+import { ExpectedFailures } from "./expected-failures.ts";
+import { CorruptionInjector } from "./faults/corruption.ts";
+import type { FaultContext } from "./faults/server-faults.ts";
 import { GroupWorkload } from "./groups/workload.ts";
+import { whyUnhealthy } from "./health.ts";
 import { Invariants } from "./invariants/invariants.ts";
-import { Losses } from "./losses.ts";
-import { SupervisedServer } from "./server.ts";
-import { Sight } from "./sight.ts";
+import { LossTracker } from "./loss-tracker.ts";
+import { SupervisedServer } from "./supervised-server.ts";
 import { turn } from "./turn.ts";
-import { missingFrom } from "./wholeness.ts";
 
 /** Timeout of each wind-down step, in simulated time. */
 const finishMsMax = 400_000;
@@ -31,32 +31,32 @@ const finishMsMax = 400_000;
 const capacityBytes = 1_073_741_824;
 const openFilesMax = 65_536;
 const eventsMax = 5_000_000;
-const lookAgainMs = 50;
+const pollMs = 50;
 
-export class Stage implements Disposable {
+export class Simulation implements Disposable {
   readonly world: World;
   readonly configuration: Configuration;
   readonly history: History;
   readonly servers: readonly SupervisedServer[];
-  readonly sight: Sight;
+  readonly observer: ClusterObserver;
   readonly invariants: Invariants;
   readonly topics: Topics;
   readonly proof: SyncProof | undefined;
-  readonly excuses: Excuses;
-  readonly shared: Shared;
+  readonly expectedFailures: ExpectedFailures;
+  readonly shared: SharedState;
   readonly clients: readonly SimClient[];
   readonly groups: GroupWorkload | undefined;
   readonly violations: string[] = [];
   readonly #killableClients: readonly SimClient[];
-  readonly #rot: Rot;
-  readonly #losses = new Losses();
+  readonly #corruption: CorruptionInjector;
+  readonly #losses = new LossTracker();
   readonly #serversByName: ReadonlyMap<string, SupervisedServer>;
   #operations = 0;
   #acknowledged = 0;
   /** How many history events `#acknowledged` covers. */
   #countedEvents = 0;
   #isOver = false;
-  #isAtRest = false;
+  #isStable = false;
   #atTopicChange: () => void = () => {};
 
   constructor(seed: number, configuration: Configuration) {
@@ -67,9 +67,9 @@ export class Stage implements Disposable {
       turn,
       compression: nodeCompression,
       faults: { ...noFaults, clockDriftMax, clockOffsetMsMax },
-      unhandledRejections: (hear) => {
-        process.on("unhandledRejection", hear);
-        return () => process.off("unhandledRejection", hear);
+      unhandledRejections: (listener) => {
+        process.on("unhandledRejection", listener);
+        return () => process.off("unhandledRejection", listener);
       },
       invariants: (ran) => this.#afterEvent(ran),
       eventsMax,
@@ -89,24 +89,24 @@ export class Stage implements Disposable {
           restartMs: configuration.faults.restartMs,
           proof: this.proof,
           losses: this.#losses,
-          mayFail: (error, when) => this.excuses.mayFail(error, when),
+          mayFail: (error, when) => this.expectedFailures.mayFail(error, when),
           report: (what) => this.report(what),
         }),
     );
     this.#serversByName = new Map(this.servers.map((server) => [server.name, server]));
-    this.sight = new Sight(this.servers, (path) => world.trace.count(path));
-    this.invariants = new Invariants(this.sight, this.#losses, (id) => this.isDamaged(id));
-    const { busyMs, faultsUntilMs } = configuration.span;
-    this.#rot = new Rot(world, this.servers, world.random.stream("rot"), busyMs);
-    this.excuses = new Excuses(world, this.#rot, faultsUntilMs, (key) => this.#isPromised(key));
+    this.observer = new ClusterObserver(this.servers, (path) => world.trace.count(path));
+    this.invariants = new Invariants(this.observer, this.#losses, (id) => this.isCorrupt(id));
+    const { busyMs, faultsUntilMs } = configuration.timing;
+    this.#corruption = new CorruptionInjector(world, this.servers, world.random.stream("rot"), busyMs);
+    this.expectedFailures = new ExpectedFailures(world, this.#corruption, faultsUntilMs, (key) => this.#isGuaranteed(key));
     this.shared = this.#share();
     const client = (name: string, loop: ConstructorParameters<typeof SimClient>[3]) => new SimClient(name, world, this.shared, loop);
-    const administrator = client("admin", administering);
+    const administrator = client("admin", adminLoop);
     this.#killableClients = [
-      ...configuration.producers.map((plan, at) => client(`producer-${at}`, producing(plan))),
-      ...configuration.consumers.map((plan, at) => client(`consumer-${at}`, consuming(plan))),
+      ...configuration.producers.map((plan, at) => client(`producer-${at}`, producerLoop(plan))),
+      ...configuration.consumers.map((plan, at) => client(`consumer-${at}`, consumerLoop(plan))),
     ];
-    this.clients = [administrator, ...this.#killableClients, client("operator", accepting)];
+    this.clients = [administrator, ...this.#killableClients, client("operator", uncleanElectionLoop)];
     this.groups = configuration.groups && new GroupWorkload(this, configuration.groups);
   }
 
@@ -127,8 +127,8 @@ export class Stage implements Disposable {
   }
 
   /** Whether a replica of this partition holds injected corruption that is not yet repaired. */
-  isDamaged(id: PartitionId): boolean {
-    return this.#rot.isLeft(id);
+  isCorrupt(id: PartitionId): boolean {
+    return this.#corruption.isUnrepaired(id);
   }
 
   get faultContext(): FaultContext {
@@ -136,9 +136,9 @@ export class Stage implements Disposable {
       world: this.world,
       history: this.history,
       servers: this.servers,
-      sight: this.sight,
+      observer: this.observer,
       clients: [...this.#killableClients, ...(this.groups?.members ?? [])],
-      rot: this.#rot,
+      corruption: this.#corruption,
       losses: this.#losses,
       capacityBytes,
       openFilesMax,
@@ -149,14 +149,14 @@ export class Stage implements Disposable {
     };
   }
 
-  async whole(withinMs: number): Promise<void> {
-    await this.becomes("healthy", () => missingFrom(this.sight, (id) => this.isDamaged(id)), withinMs);
+  async awaitHealthy(withinMs: number): Promise<void> {
+    await this.pollUntil("healthy", () => whyUnhealthy(this.observer, (id) => this.isCorrupt(id)), withinMs);
   }
 
   /** Waits until the cluster is healthy, and from then on treats stale responses as violations. */
-  async rest(withinMs: number): Promise<void> {
-    await this.whole(withinMs);
-    this.#isAtRest = true;
+  async awaitStable(withinMs: number): Promise<void> {
+    await this.awaitHealthy(withinMs);
+    this.#isStable = true;
     this.history.add("nemesis", "info", { f: "rest" });
   }
 
@@ -174,7 +174,7 @@ export class Stage implements Disposable {
    * Runs until `condition` holds.
    * @throws {SimulationError} with `problem` on timeout.
    */
-  async within(problem: string, condition: () => boolean): Promise<void> {
+  async waitFor(problem: string, condition: () => boolean): Promise<void> {
     const { world } = this;
     const deadlineMs = world.nowMs + finishMsMax;
     await world.runUntil(() => condition() || world.nowMs > deadlineMs);
@@ -185,29 +185,29 @@ export class Stage implements Disposable {
    * Polls until `missing` returns undefined.
    * @throws {SimulationError} with its last result on timeout.
    */
-  async becomes(what: string, missing: () => string | undefined, withinMs: number): Promise<void> {
+  async pollUntil(what: string, missing: () => string | undefined, withinMs: number): Promise<void> {
     const { world } = this;
     const deadlineMs = world.nowMs + withinMs;
     for (let found = missing(); found !== undefined; found = missing()) {
       if (world.nowMs >= deadlineMs) throw new SimulationError(world.seed, world.nowMs, `not ${what} within ${withinMs} ms: ${found}`);
-      await world.runFor(lookAgainMs);
+      await world.runFor(pollMs);
     }
   }
 
-  #isPromised(key: string): boolean {
-    for (const topic of this.sight.committed?.image.topics.values() ?? []) {
+  #isGuaranteed(key: string): boolean {
+    for (const topic of this.observer.committed?.image.topics.values() ?? []) {
       const partition = key.startsWith(topic.topicId) ? topic.partitions.get(Number(key.slice(topic.topicId.length + 1))) : undefined;
-      if (partition !== undefined) return this.#losses.isPromised(topic, partition);
+      if (partition !== undefined) return this.#losses.isGuaranteed(topic, partition);
     }
     // The topic was deleted.
     return false;
   }
 
   #lostPartitions(): readonly PartitionId[] {
-    const { sight, world, configuration } = this;
-    if (world.nowMs < configuration.span.faultsUntilMs || !sight.servers.every(({ isUp }) => isUp)) return [];
-    return [...(sight.committed?.image.topics.values() ?? [])].flatMap((topic) => {
-      const lost = [...topic.partitions].filter(([, image]) => image.leader === undefined && !this.#losses.isPromised(topic, image));
+    const { observer, world, configuration } = this;
+    if (world.nowMs < configuration.timing.faultsUntilMs || !observer.servers.every(({ isUp }) => isUp)) return [];
+    return [...(observer.committed?.image.topics.values() ?? [])].flatMap((topic) => {
+      const lost = [...topic.partitions].filter(([, image]) => image.leader === undefined && !this.#losses.isGuaranteed(topic, image));
       return lost.map(([partition]) => ({ topicId: topic.topicId, partition }));
     });
   }
@@ -215,10 +215,10 @@ export class Stage implements Disposable {
   #afterEvent(ran: string | undefined): void {
     for (const server of this.servers) server.watch();
     const server = ran === undefined ? undefined : this.#serversByName.get(ran);
-    if (server !== undefined) this.invariants.look(server);
+    if (server !== undefined) this.invariants.observe(server);
   }
 
-  #share(): Shared {
+  #share(): SharedState {
     let [processes, producers, values] = [0, 0, 0];
     return {
       world: this.world,
@@ -226,10 +226,10 @@ export class Stage implements Disposable {
       configuration: this.configuration,
       topics: this.topics,
       timestamps: new Map(),
-      isDamaged: (topicId, partition) => this.#rot.has(topicId, partition),
-      mayBeStale: () => this.servers.length > 1 && !this.#isAtRest,
-      isForgotten: (topicId) => this.servers.every(({ view }) => view?.broker?.metadata.image.topics.has(topicId) !== true),
-      isInForce: ({ topicId }, durability) =>
+      wasCorrupted: (topicId, partition) => this.#corruption.has(topicId, partition),
+      mayBeStale: () => this.servers.length > 1 && !this.#isStable,
+      isDroppedEverywhere: (topicId) => this.servers.every(({ view }) => view?.broker?.metadata.image.topics.has(topicId) !== true),
+      isAppliedEverywhere: ({ topicId }, durability) =>
         topicId === undefined ||
         this.servers.every(({ view }) => {
           const topic = view?.broker?.metadata.image.topics.get(topicId);
@@ -241,18 +241,18 @@ export class Stage implements Disposable {
       nextProducer: () => producers++,
       nextValue: () => values++,
       isOver: () => this.#isOver,
-      topicChanges: () => {
+      beforeTopicChange: () => {
         const act = this.#atTopicChange;
         this.#atTopicChange = () => {};
         act();
       },
-      count: () => {
+      countOperation: () => {
         this.#operations++;
       },
       committed: (key, offset) => {
         const { topic, topicId, partition } = this.topics.partitionOf(key);
         // For a recreated topic, it is unknown which incarnation acked.
-        if (!topic.plan.isRemade) this.invariants.acknowledged({ topicId, partition }, offset);
+        if (!topic.plan.isRecreated) this.invariants.acknowledged({ topicId, partition }, offset);
       },
     };
   }

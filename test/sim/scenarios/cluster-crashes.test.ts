@@ -1,7 +1,7 @@
 // Acked records survive crashes and network partitions in a three-broker cluster.
 
 import { expect, test } from "vitest";
-import type { SupervisedServer } from "../server.ts";
+import type { SupervisedServer } from "../supervised-server.ts";
 import { inSmallCluster, type SmallCluster } from "./small-world.ts";
 
 const records = ["first", "second", "third"];
@@ -17,10 +17,10 @@ async function valuesOf({ world, varve }: SmallCluster): Promise<readonly string
 }
 
 /** Makes the topic, sends all records, and tells who leads it. */
-async function sendAll({ world, varve, sight }: SmallCluster): Promise<SupervisedServer> {
+async function sendAll({ world, varve, observer }: SmallCluster): Promise<SupervisedServer> {
   await world.run(varve.admin.createTopic(topic), 60_000);
   await world.run(Promise.all(records.map((value) => varve.send("t", { value }))), 60_000);
-  return sight.someLeader(world.random.stream("leader")) as SupervisedServer;
+  return observer.someLeader(world.random.stream("leader")) as SupervisedServer;
 }
 
 test("after a leader crash, another broker leads within a second with every acked record", async () => {
@@ -39,11 +39,11 @@ test("a broker that lost acked records does not lead, even after the topic chang
   const inMemory = { ...topic, config: { ...topic.config, durability: "replicated" } } as const;
   for (let seed = 1; seed <= 4; seed++) {
     await inSmallCluster(seed, 7, async (small) => {
-      const { world, varve, sight } = small;
+      const { world, varve, observer } = small;
       await world.run(varve.admin.createTopic(inMemory), 60_000);
       const { partitions } = await world.run(varve.admin.describeTopic("t"), 60_000);
       const { replicas, leader } = partitions[0]!;
-      const [last, second, first] = [leader!, ...replicas.filter((node) => node !== leader)].map((node) => sight.server(node)!);
+      const [last, second, first] = [leader!, ...replicas.filter((node) => node !== leader)].map((node) => observer.server(node)!);
       first!.kill("process", 200_000);
       await world.runFor(10_000);
       await world.run(Promise.all(records.map((value) => varve.send("t", { value }))), 60_000);
@@ -52,7 +52,7 @@ test("a broker that lost acked records does not lead, even after the topic chang
       await world.run(varve.admin.alterConfigs("t", { set: { durability: "fsync" } }), 60_000);
       last!.kill("process", 120_000);
       await world.runFor(210_000);
-      await small.rest();
+      await small.awaitHealthy();
       expect(await valuesOf(small)).toEqual(records);
     });
   }
@@ -63,9 +63,9 @@ test("acked records survive a power cut on all nodes", async () => {
     await inSmallCluster(seed, 3, async (small) => {
       await sendAll(small);
       for (const server of small.servers) server.kill("power");
-      await small.rest();
+      await small.awaitHealthy();
       expect(await valuesOf(small)).toEqual(records);
-      expect(small.complaints).toEqual([]);
+      expect(small.serverErrors).toEqual([]);
     });
   }
 });
@@ -79,7 +79,7 @@ test("an isolated leader acks nothing and truncates its uncommitted records when
       world.network.partition([leader.name], others);
       await world.run(varve.send("t", { value: "fourth" }), 60_000);
       world.network.healAll();
-      await small.rest();
+      await small.awaitHealthy();
       expect(await valuesOf(small)).toEqual([...records, "fourth"]);
     });
   }

@@ -1,0 +1,111 @@
+// The phases of a seed: workload under faults, recovery, a final restart, a full read and shutdown.
+
+import { offsetsTopicName } from "@varve/model";
+import { acknowledgedMin } from "../workload/checker/inconclusive.ts";
+import { FinalReader } from "./clients/final-reader.ts";
+import { scheduleFaults } from "./faults/schedule.ts";
+import { groupTopics } from "./groups/plan.ts";
+import { differenceBetweenReplicas } from "./health.ts";
+import type { Simulation } from "./simulation.ts";
+import { stallOneDirectory } from "./stalled-directory.ts";
+
+/** Minimum client operations per seed. */
+export const operationsMin = 1_000;
+/** Time allowed for recovery, including a pause or stall that began just before healing. */
+const recoveryMsMax = 120_000;
+/** Upper bound on message latency in a healthy network. */
+const inFlightMs = 1_000;
+/** Time allowed for all appended records to be committed on every replica. */
+const settleMsMax = 30_000;
+
+export async function runPhases(sim: Simulation): Promise<void> {
+  const { world, servers, clients, configuration } = sim;
+  const { busyMs, faultsUntilMs, graceMs } = configuration.timing;
+  for (const server of servers) server.start();
+  for (const client of clients) client.start();
+  sim.groups?.start();
+  let isHealed = false;
+  scheduleFaults(sim.faultContext, configuration, () => {
+    isHealed = true;
+  });
+  await world.runUntil(() => isHealed && world.nowMs >= faultsUntilMs + graceMs);
+  await sim.awaitHealthy(recoveryMsMax);
+  await sim.groups?.converge();
+  await stallOneDirectory(sim);
+  await sim.awaitStable(recoveryMsMax);
+  const isEnough = () => sim.operations >= operationsMin && sim.acknowledged >= acknowledgedMin;
+  await world.runUntil(() => world.nowMs >= busyMs && isEnough(), 4 * busyMs);
+  sim.end();
+  await sim.waitFor("clients did not finish", () => clients.every(({ isDone }) => isDone));
+  // Requests with acks=none can still be in flight after their client has finished.
+  await world.runFor(inFlightMs);
+  await finalRestart(sim);
+  await sim.pollUntil(
+    "equal",
+    () =>
+      differenceBetweenReplicas(
+        sim.observer,
+        (id) => sim.isCorrupt(id),
+        (id) => sim.invariants.compactedEnd(id),
+      ),
+    settleMsMax,
+  );
+  sim.invariants.readLogs({ isFinal: true });
+  const finalReader = new FinalReader(world, sim.shared);
+  finalReader.start();
+  await sim.waitFor("the final read did not finish", () => finalReader.isDone);
+  await sim.groups?.audit();
+  await shutDown(sim);
+}
+
+/** Usually stops or crashes all servers once more, so that the final read tests recovery too. */
+async function finalRestart(sim: Simulation): Promise<void> {
+  const { world, servers } = sim;
+  const end = world.random.stream("last").pick(["none", "clean", "process", "power", "power"] as const);
+  // Wait until records acked with acks=leader are committed.
+  await sim.pollUntil(
+    "equal",
+    () =>
+      differenceBetweenReplicas(
+        sim.observer,
+        (id) => sim.isCorrupt(id),
+        (id) => sim.invariants.compactedEnd(id),
+      ),
+    settleMsMax,
+  );
+  if (end === "none") return;
+  for (const server of servers) {
+    if (end === "clean") server.stop();
+    else server.kill(end);
+  }
+  await sim.waitFor("a server did not come back", () => servers.every(({ isUp }) => isUp));
+  await sim.awaitStable(recoveryMsMax);
+}
+
+/** Checks that the servers have released all client resources (L6), then stops them. */
+async function shutDown(sim: Simulation): Promise<void> {
+  const { servers } = sim;
+  const held = ["varve_waiting_writes", "varve_grpc_produce_held_bytes", "varve_grpc_streams"] as const;
+  const atRest = () => servers.every(({ ports }) => ports !== undefined && held.every((name) => ports.metrics.value(name) === 0));
+  await sim.waitFor("a server still holds resources for disconnected clients", atRest);
+  let downCount = 0;
+  for (const server of servers) {
+    server.stopForGood(() => {
+      downCount++;
+    });
+  }
+  await sim.waitFor("a server did not stop", () => downCount === servers.length);
+  checkDirectories(sim);
+}
+
+/** Checks that no directory of a deleted topic remains. */
+function checkDirectories(sim: Simulation): void {
+  const topicIds = new Set<string | undefined>(sim.topics.all.map(({ topicId }) => topicId));
+  for (const name of [...groupTopics, offsetsTopicName]) topicIds.add(sim.observer.topic(name)?.topicId);
+  for (const { name, node } of sim.servers) {
+    for (const directory of node.disk.root.names()) {
+      const topicId = /^(.{22})-\d+$/.exec(directory)?.[1];
+      if (topicId !== undefined && !topicIds.has(topicId)) sim.report(`${name}: ${directory} belongs to a deleted topic`);
+    }
+  }
+}
