@@ -37,12 +37,12 @@ export const clusterFaults: Readonly<Record<ClusterFaultKind, Fault>> = {
   "part-kill": (context) => {
     const { world, servers } = context;
     const others = (group: readonly SupervisedServer[]) => servers.filter((server) => !group.includes(server));
-    const cut = (group: readonly SupervisedServer[], how: "cut" | "mend") => {
+    const cut = (group: readonly SupervisedServer[], how: "cut" | "heal") => {
       for (const { name } of group) for (const other of others(group)) world.network[how](name, other.name);
     };
     swapMajority(context, {
       exclude: (group) => cut(group, "cut"),
-      include: (group) => cut(group, "mend"),
+      include: (group) => cut(group, "heal"),
     });
   },
   "pause-kill": (context) =>
