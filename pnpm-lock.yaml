@@ -119,6 +119,9 @@ importers:
       csv-parse:
         specifier: 7.0.3
         version: 7.0.3
+      hdr-histogram-js:
+        specifier: 3.0.1
+        version: 3.0.1
       level:
         specifier: 10.0.0
         version: 10.0.0
@@ -259,6 +262,9 @@ importers:
       '@varve/client':
         specifier: workspace:*
         version: link:../client
+      '@varve/load':
+        specifier: workspace:*
+        version: link:../load
       '@varve/log':
         specifier: workspace:*
         version: link:../log

@@ -16,7 +16,7 @@ function ownFlags({ flags }: Command): (readonly [string, Command["flags"][strin
 
 describe.each(each)("varve %s", (words, command) => {
   test("is a noun and a verb, or a verb, in lower case", () => {
-    expect(words).toMatch(/^[a-z]+( [a-z]+)?$/);
+    expect(words).toMatch(/^[a-z]+( [a-z][a-z0-9]*)?$/);
     if (command.path.length === 2) expect(groups).toHaveProperty(command.path[0]);
   });
 
@@ -53,7 +53,7 @@ describe.each(each)("varve %s", (words, command) => {
   test("has a variable of its own for each flag", () => {
     const variables = Object.keys(command.flags).map((name) => flagVariable(command, name));
     expect(new Set(variables).size).toBe(variables.length);
-    for (const variable of variables) expect(variable).toMatch(/^VARVE_[A-Z]+(_[A-Z]+)*$/);
+    for (const variable of variables) expect(variable).toMatch(/^VARVE_[A-Z]+(_[A-Z][A-Z0-9]*)*$/);
   });
 
   test("has defaults that parse as flag values", () => {

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from "node:fs";
 export const ticksPerSecond = 100;
 
 /** Fields after the command name, which may contain spaces: [1] is ppid, [11] utime, [12] stime. */
-function statFields(pid: number | "self"): readonly string[] {
+function statFields(pid: number | string): readonly string[] {
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
   return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
 }
@@ -18,6 +18,27 @@ function statFields(pid: number | "self"): readonly string[] {
 export function cpuSeconds(pid: number): number {
   const fields = statFields(pid);
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
+}
+
+/** CPU time of the process's live threads whose name matches. */
+export function threadCpuSeconds(pid: number, name: RegExp): number {
+  let ticks = 0;
+  for (const id of readdirSync(`/proc/${pid}/task`)) {
+    try {
+      if (!name.test(readFileSync(`/proc/${pid}/task/${id}/comm`, "utf8"))) continue;
+      const fields = statFields(`${pid}/task/${id}`);
+      ticks += Number(fields[11]) + Number(fields[12]);
+    } catch {
+      // The thread exited after the listing.
+    }
+  }
+  return ticks / ticksPerSecond;
+}
+
+/** Time since the process started, at 10 ms resolution. */
+export function ageSeconds(pid: number): number {
+  const startTicks = Number(statFields(pid)[19]);
+  return Number.parseFloat(readFileSync("/proc/uptime", "utf8")) - startTicks / ticksPerSecond;
 }
 
 /** CPU time of this process and its exited children. */

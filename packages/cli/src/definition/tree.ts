@@ -1,5 +1,6 @@
 // The definitions of all commands. An implementation is loaded only when its command runs.
 
+import { benchCommands } from "../bench/commands.ts";
 import { groupCommands } from "../group/commands.ts";
 import { replayCommands } from "../replay/commands.ts";
 import { type Command, command } from "./command.ts";
@@ -214,6 +215,7 @@ export const tree: readonly Command[] = [
   }),
   ...groupCommands,
   ...replayCommands,
+  ...benchCommands,
   command({
     path: "log dump",
     about: "Show the record batches in Varve or Kafka segment files, without a server",
@@ -259,5 +261,6 @@ export const groups: Readonly<Record<string, string>> = {
   controller: "Manage the controller quorum",
   partition: "List partitions, move and compare their replicas, and elect their leaders",
   replay: "Replay a range of a topic, and compare topics",
+  bench: "Measure the throughput and latency of a cluster",
   log: "Inspect segment files",
 };

@@ -1,0 +1,38 @@
+// Creates a benchmark's topic under a random name, and deletes it afterwards.
+
+import { randomBytes } from "node:crypto";
+import { type Admin, ChangeError, ClusterError, type TopicSummary } from "@varve/client";
+import { segmentBytes, type Workload } from "./workload.ts";
+
+/** If the process is killed, retention frees the disk this long after the planned end. */
+const retentionMarginMs = 3_600_000;
+
+/**
+ * Takes no signal, because an abandoned create or delete could leave the topic behind.
+ * @param onLeftBehind called if the topic could not be deleted.
+ */
+export async function withTemporaryTopic<T>(
+  admin: Admin,
+  workload: Workload,
+  onLeftBehind: (name: string, error: Error) => void,
+  work: (topic: TopicSummary) => Promise<T>,
+): Promise<T> {
+  const { partitions, replicationFactor, valueBytes, batchBytes, warmupMs, durationMs, topicConfig } = workload;
+  const name = `varve-bench-${randomBytes(8).toString("hex")}`;
+  const config = {
+    "segment.bytes": segmentBytes(workload),
+    "retention.ms": warmupMs + durationMs + retentionMarginMs,
+    "max.message.bytes": Math.max(valueBytes, batchBytes) + 1_048_576,
+    ...topicConfig,
+  };
+  const remove = () =>
+    admin.deleteTopic(name).catch((error: Error) => {
+      if (!(error instanceof ClusterError && error.code === "UNKNOWN_TOPIC_OR_PARTITION")) onLeftBehind(name, error);
+    });
+  const topic = await admin.createTopic({ name, partitions, replicationFactor, config }).catch(async (error: unknown) => {
+    const mayExist = error instanceof ChangeError ? error.outcome === "unknown" : (error as ClusterError).code === "REQUEST_TIMED_OUT";
+    if (mayExist) await remove();
+    throw error;
+  });
+  return work(topic).finally(remove);
+}

@@ -1,0 +1,56 @@
+// The parameters and results of a benchmark.
+
+import type { Acks, Codec } from "@varve/client";
+import type { LatencySummary } from "../latency-histogram.ts";
+
+export interface Workload {
+  /** `produce` times acks, `e2e` times delivery to a consumer, and `consume` rereads a backlog. */
+  readonly mode: "produce" | "consume" | "e2e";
+  /** At least 8, for the send time. */
+  readonly valueBytes: number;
+  /** Records per second over all clients. Undefined sends as fast as possible. */
+  readonly rate: number | undefined;
+  readonly partitions: number;
+  readonly replicationFactor: number | undefined;
+  readonly topicConfig: Readonly<Record<string, string>>;
+  readonly acks: Acks;
+  readonly compression: Codec;
+  readonly lingerMs: number;
+  readonly batchBytes: number;
+  readonly warmupMs: number;
+  readonly durationMs: number;
+  /** Limit on one replica of the whole topic; at least `diskBytesMin`. */
+  readonly diskBytes: number;
+  /** The benchmark fails after this long without progress. */
+  readonly timeoutMs: number;
+}
+
+export type Phase = "fill" | "warmup" | "measure" | "drain";
+
+export interface BenchmarkProgress {
+  readonly phase: Phase;
+  /** Time and records since the phase began. */
+  readonly seconds: number;
+  readonly records: number;
+  /** Undefined until a record has been timed. */
+  readonly latencyMicros: LatencySummary | undefined;
+}
+
+export type BenchmarkResult = Omit<BenchmarkProgress, "phase">;
+
+/** The smallest disk limit at which each partition's segment holds a full batch. */
+export function diskBytesMin({ partitions, valueBytes, batchBytes }: Workload): number {
+  return 4 * partitions * Math.max(valueBytes, batchBytes, 4_096);
+}
+
+/** A batch header and record framing, for the worst case of one record per batch. */
+const recordOverheadBytes = 80;
+
+/** Live records get half the disk limit; the other half is for partly deleted segments. */
+export function retainedRecordsMax({ diskBytes, valueBytes }: Workload): number {
+  return Math.floor(diskBytes / 2 / (valueBytes + recordOverheadBytes));
+}
+
+export function segmentBytes({ diskBytes, partitions }: Workload): number {
+  return Math.min(2 ** 30, Math.floor(diskBytes / 2 / partitions));
+}
