@@ -68,7 +68,7 @@ test.for(["consume", "run"])(
     const cluster = await LocalCluster.open({
       folder,
       brokers: 3,
-      hasSeparateRoles: false,
+      areRolesApart: false,
       port: 0,
       // With one offsets partition, its leader is the coordinator.
       program: {
@@ -78,7 +78,7 @@ test.for(["consume", "run"])(
       },
       isPretty: false,
       tell: (nodeId, event) => event.kind === "line" && errors.push(`node ${nodeId}: ${event.text}`),
-      print: (line) => errors.push(line),
+      say: (line) => errors.push(line),
     });
     onTestFinished(async () => void (await cluster.stop(60_000)));
     const { supervisor, bootstrap } = cluster;

@@ -96,14 +96,14 @@ test("no acked record is lost, duplicated or reordered while leaders are killed 
   const cluster = await LocalCluster.open({
     folder,
     brokers,
-    hasSeparateRoles: false,
+    areRolesApart: false,
     port: 0,
     program: { file: process.execPath, args: [varve], environment: { ...bareEnvironment(), VARVE_LOG_LEVEL: "error" } },
     isPretty: false,
     tell: (nodeId, event) => {
       if (event.kind === "line") errors.push(`node ${nodeId}: ${event.text}`);
     },
-    print: (line) => errors.push(line),
+    say: (line) => errors.push(line),
   });
   const { supervisor } = cluster;
   try {
@@ -113,8 +113,8 @@ test("no acked record is lost, duplicated or reordered while leaders are killed 
     const killed = {
       name: "killed",
       fault: "process-death",
-      begin: (nodeId: number) => supervisor.kill(nodeId),
-      end: async (nodeId: number) => {
+      inject: (nodeId: number) => supervisor.kill(nodeId),
+      heal: async (nodeId: number) => {
         supervisor.start([nodeId]);
         await supervisor.whenServing(neverAborted);
       },
@@ -122,8 +122,8 @@ test("no acked record is lost, duplicated or reordered while leaders are killed 
     const paused = {
       name: "paused",
       fault: "stall",
-      begin: async (nodeId: number) => supervisor.pause(nodeId),
-      end: async (nodeId: number) => supervisor.resume(nodeId),
+      inject: async (nodeId: number) => supervisor.pause(nodeId),
+      heal: async (nodeId: number) => supervisor.resume(nodeId),
     };
     await injectFaults(load, [killed, paused, killed], (line) => console.log(line));
     expect(await load.end()).toEqual([]);
