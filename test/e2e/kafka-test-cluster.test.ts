@@ -56,10 +56,14 @@ test("a client follows the leader through a kill, a stop and a network partition
     [1, 2, 3].filter((node) => node !== isolated),
     [isolated],
   );
-  await kafka.send("partition");
+  await expect.poll(async () => (await admin.describeHealth()).brokers[isolated - 1]!.isFenced, patiently).toBe(true);
+  // kafkajs keeps retrying on a connection that has gone silent, so this takes a new client.
+  await using second = await kafkaClients(cluster);
+  await second.send("partition");
   cluster.heal();
+  await kafka.send("healed");
   await expect.poll(kafka.brokers, patiently).toEqual(cluster.kafkaBootstrap);
-  expect(await storedValues(cluster)).toEqual(["first", "kill", "stop", "partition"]);
+  expect(await storedValues(cluster)).toEqual(["first", "kill", "stop", "partition", "healed"]);
 });
 
 test("auto-creation can be turned off", patiently, async () => {

@@ -23,6 +23,8 @@ export interface TcpSocket {
   end(): void;
   /** Closes now and drops pending writes. */
   destroy(): void;
+  /** `destroy` with a TCP reset, so that the peer sees a connection error and not a normal close. */
+  reset(): void;
 }
 
 export interface TcpListener {

@@ -3,6 +3,12 @@
 
 import type { TcpEvents, TcpListener, TcpNetwork, TcpSocket } from "@varve/runtime";
 
+/**
+ * The real port accepts even when its node is unreachable, so the client is reset after this long.
+ * After a normal close or a request timeout, kafkajs would retry the same broker.
+ */
+const connectMsMax = 1_000;
+
 export class TcpGateway {
   readonly #outside: TcpNetwork;
   readonly #inside: TcpNetwork;
@@ -36,9 +42,9 @@ export class TcpGateway {
       data: (chunk) => withBroker((broker) => relay(chunk, broker, client)),
       closed: () => withBroker(() => client.end()),
     };
-    const connecting = this.#inside.connect(target, brokerEvents, new AbortController().signal);
+    const connecting = this.#inside.connect(target, brokerEvents, AbortSignal.timeout(connectMsMax));
     // Promise callbacks run in order, so events that arrive before the connection keep theirs.
-    const withBroker = (action: (broker: TcpSocket) => void): void => void connecting.then(action, () => client.destroy());
+    const withBroker = (action: (broker: TcpSocket) => void): void => void connecting.then(action, () => client.reset());
     client.pause();
     withBroker(() => client.resume());
     return {

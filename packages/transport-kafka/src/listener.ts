@@ -116,7 +116,8 @@ class KafkaServer implements KafkaListener {
     const isFull = this.#connections.size >= host.limits.connectionsMax;
     if (isFull) host.metrics.closedConnections.add(1, { reason: "limit" });
     if (isFull || !this.#options.isServing()) {
-      socket.destroy();
+      // After a normal close, kafkajs retries this broker instead of trying another.
+      socket.reset();
       return ignoreEvents;
     }
     const connection = new Connection(socket, host);

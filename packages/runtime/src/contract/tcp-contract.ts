@@ -131,6 +131,14 @@ export function tcpContract(name: string, run: Rig<TcpFixture>): void {
     );
 
     test(
+      "reset closes both ends",
+      connected(async ({ client, server, clock }) => {
+        server.socket.reset();
+        await eventually(clock, "both ends close", () => client.closes + server.closes === 2);
+      }),
+    );
+
+    test(
       "a listener holds its address until closed, and its sockets outlive it",
       connected(async ({ client, server, listener, fixture, clock }) => {
         await expect(fixture.server.listen(listener.address, () => new Recorder())).rejects.toThrow(/^cannot listen on .*EADDRINUSE/);

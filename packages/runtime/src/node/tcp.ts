@@ -94,6 +94,12 @@ class NodeSocket implements TcpSocket {
   destroy(): void {
     this.#raw.destroy();
   }
+
+  reset(): void {
+    // Node cannot reset a socket that is already shutting down.
+    if (this.#raw.writable) this.#raw.resetAndDestroy();
+    else this.destroy();
+  }
 }
 
 function ignoreError(): void {}

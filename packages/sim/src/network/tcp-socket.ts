@@ -117,6 +117,10 @@ export class SimSocket implements TcpSocket {
     this.#sendReset();
   }
 
+  reset(): void {
+    this.destroy();
+  }
+
   /** The process died. If the machine is still up, its kernel resets the connection. */
   died(death: Death): void {
     if (death === "process") this.destroy();
