@@ -92,9 +92,15 @@ export async function connect(bootstrap: string | readonly string[], options: Co
   } catch (error) {
     await varve.close();
     if (signal?.aborted || !(error instanceof ClusterError) || !isBrokerUnavailable(error)) throw error;
-    throw new ConnectError(error.code, error.message, { cause: error.cause ?? error });
+    throw new ConnectError(error.code, withPortHint(error.message), { cause: error.cause ?? error });
   }
   return varve;
+}
+
+/** grpc-js uses these words when a peer accepts the connection but does not speak HTTP/2. */
+function withPortHint(message: string): string {
+  if (!/Last error: .*(?:Failed to connect|ECONNRESET|EPIPE|Protocol error)/.test(message)) return message;
+  return `${message.trimEnd()}\nIs this a Kafka port? Varve's SDK and CLI connect to the gRPC listener, on port ${defaultPort} by default.`;
 }
 
 async function nodePorts(): Promise<ClientPorts> {

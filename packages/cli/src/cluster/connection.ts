@@ -20,7 +20,9 @@ export async function withCluster<T>(
   const { connect } = await import("@varve/client");
   // With --format json, scripts parse the standard error of other commands as JSON.
   const mayWarn = isStreaming || flags.format !== "json" || process.stderr.isTTY === true;
-  const warn = () => mayWarn && say(`varve: no response from ${flags.bootstrap} yet; still trying. Is a broker running there?`);
+  const warn = () =>
+    mayWarn &&
+    say(`varve: no response from ${flags.bootstrap} yet; still trying. Is a broker running there? A Kafka port does not work here.`);
   const slow = setTimeout(warn, slowConnectMs);
   let isConnected = false;
   const onUnreachable = (address: string) => {
