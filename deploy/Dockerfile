@@ -25,7 +25,7 @@ ENV VARVE_DATA_DIR=/data \
     NODE_COMPILE_CACHE=/opt/varve/node_modules/.cache/varve-bundle/image/compiled
 VOLUME /data
 USER 1000:1000
-EXPOSE 7070 7071 9644
+EXPOSE 7070 7071 9092 9644
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=5s --start-period=60s --retries=3 \
   CMD ["node", "-e", "fetch(`http://127.0.0.1:${process.env.VARVE_HTTP_LISTENER.split(':').at(-1)}/readyz`).then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]

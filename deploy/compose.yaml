@@ -3,8 +3,12 @@
 #   docker compose -f deploy/compose.yaml up --detach
 #   npm run -s varve -- topic create orders --partitions 6
 #
-# Clients on this machine connect to 127.0.0.1:7070, :7170 or :7270, containers of the same network to n1:7070, n2:7070 or n3:7070: any one is
-# enough to bootstrap. `down` keeps the data, `down --volumes` deletes it.
+#                  from this machine               from containers in this network
+#   SDK and CLI    127.0.0.1:7070, :7170, :7270    n1:7070, n2:7070, n3:7070
+#   Kafka clients  127.0.0.1:9092, :9093, :9094    n1:9092, n2:9092, n3:9092
+#
+# Any one address is enough to bootstrap. If a port is taken on this machine, set VARVE_PORT_1 to _3
+# or VARVE_KAFKA_PORT_1 to _3. `down` keeps the data, `down --volumes` deletes it.
 version: "3.8"
 
 x-node: &node
@@ -23,6 +27,8 @@ x-settings: &settings
   VARVE_CLUSTER_LISTENER: 0.0.0.0:7071
   # One listener for containers, one for the host. Advertised listeners use the same order.
   VARVE_LISTENER: 0.0.0.0:7070,0.0.0.0:7072
+  VARVE_KAFKA_LISTENER: 0.0.0.0:9092,0.0.0.0:19092
+  VARVE_AUTO_CREATE_TOPICS_ENABLE: ${VARVE_AUTO_CREATE_TOPICS_ENABLE:-true}
   VARVE_HTTP_LISTENER: 0.0.0.0:9644
 
 services:
@@ -37,7 +43,8 @@ services:
       VARVE_NODE_ID: 1
       VARVE_ADVERTISED_CLUSTER_LISTENER: n1:7071
       VARVE_ADVERTISED_LISTENER: n1:7070,127.0.0.1:${VARVE_PORT_1:-7070}
-    ports: ["127.0.0.1:${VARVE_PORT_1:-7070}:7072"]
+      VARVE_ADVERTISED_KAFKA_LISTENER: n1:9092,127.0.0.1:${VARVE_KAFKA_PORT_1:-9092}
+    ports: ["127.0.0.1:${VARVE_PORT_1:-7070}:7072", "127.0.0.1:${VARVE_KAFKA_PORT_1:-9092}:19092"]
     volumes: ["n1:/data"]
 
   n2:
@@ -48,7 +55,8 @@ services:
       VARVE_NODE_ID: 2
       VARVE_ADVERTISED_CLUSTER_LISTENER: n2:7071
       VARVE_ADVERTISED_LISTENER: n2:7070,127.0.0.1:${VARVE_PORT_2:-7170}
-    ports: ["127.0.0.1:${VARVE_PORT_2:-7170}:7072"]
+      VARVE_ADVERTISED_KAFKA_LISTENER: n2:9092,127.0.0.1:${VARVE_KAFKA_PORT_2:-9093}
+    ports: ["127.0.0.1:${VARVE_PORT_2:-7170}:7072", "127.0.0.1:${VARVE_KAFKA_PORT_2:-9093}:19092"]
     volumes: ["n2:/data"]
 
   n3:
@@ -59,7 +67,8 @@ services:
       VARVE_NODE_ID: 3
       VARVE_ADVERTISED_CLUSTER_LISTENER: n3:7071
       VARVE_ADVERTISED_LISTENER: n3:7070,127.0.0.1:${VARVE_PORT_3:-7270}
-    ports: ["127.0.0.1:${VARVE_PORT_3:-7270}:7072"]
+      VARVE_ADVERTISED_KAFKA_LISTENER: n3:9092,127.0.0.1:${VARVE_KAFKA_PORT_3:-9094}
+    ports: ["127.0.0.1:${VARVE_PORT_3:-7270}:7072", "127.0.0.1:${VARVE_KAFKA_PORT_3:-9094}:19092"]
     volumes: ["n3:/data"]
 
 volumes:

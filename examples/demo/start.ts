@@ -43,6 +43,7 @@ class Nodes {
       brokers: undefined,
       areRolesApart: false,
       port: isTerminal ? 7070 : 0,
+      kafkaPort: "auto",
       program: {
         file: process.execPath,
         args,
@@ -59,7 +60,7 @@ class Nodes {
       },
       say: (line) => process.stderr.write(`${line}\n`),
     });
-    const { layout, supervisor, bootstrap } = cluster;
+    const { layout, supervisor, bootstrap, kafkaBootstrap } = cluster;
     this.#lines = new NodeLines(layout, isTerminal, (line) => process.stderr.write(`${line}\n`));
     process.once("exit", () => supervisor.killAll());
     supervisor.start();
@@ -74,6 +75,7 @@ class Nodes {
       "cluster",
       `${bold(bootstrap)} · ${processes} · data in ${folder} ${dim(`(up in ${grouped(performance.now() - startedMs)} ms)`)}`,
     );
+    if (kafkaBootstrap !== undefined) report("kafka", `${bold(kafkaBootstrap)} · bootstrap servers for Kafka clients`);
     return cluster;
   }
 }
@@ -230,7 +232,7 @@ async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<
   return isEqual;
 }
 
-function printNextSteps({ bootstrap, supervisor }: LocalCluster): void {
+function printNextSteps({ bootstrap, kafkaBootstrap, supervisor }: LocalCluster): void {
   const [first] = bootstrap.split(",");
   const to = first === "127.0.0.1:7070" ? "" : ` --bootstrap ${first}`;
   say("\n  In a second terminal:");
@@ -238,6 +240,7 @@ function printNextSteps({ bootstrap, supervisor }: LocalCluster): void {
   say(`    npm run -s varve -- consume ${topic} --count 3 --format json${to}`);
   say(`    npm run -s varve -- group why ${groupId}${to}`);
   say(`    npm run -s varve -- topic create notes${to} && echo hello | npm run -s varve -- produce notes${to}`);
+  if (kafkaBootstrap !== undefined) say(`    kcat -b ${kafkaBootstrap.split(",")[0]} -C -t ${topic} -c 3    # or any Kafka client`);
   say(`    kill -9 ${supervisor.pidOf(supervisor.nodeIds[0]!)}    # kill a node and watch it restart`);
   say("\n  Press Ctrl-C to stop.");
 }

@@ -19,6 +19,7 @@ beforeAll(async () => {
     brokers: 4,
     areRolesApart: false,
     port: 0,
+    kafkaPort: 0,
     program: { file: process.execPath, args: [varve], environment: { ...bareEnvironment(), VARVE_LOG_LEVEL: "error" } },
     isPretty: false,
     tell: () => {},

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { pathToFileURL } from "node:url";
+import { kafkaSend } from "../cli/kafka-client.ts";
 import { type Project, root } from "./project.ts";
 
 /** Commits the working tree, with its uncommitted changes, to a new repository. @returns its URL. */
@@ -18,7 +19,9 @@ export async function withCluster(project: Project, command: string, use: (boots
   const dataFlags = ["--data-dir", project.path("data")];
   const report = await project.run(command, "up", "--detach", "--port", "0", "--format", "json", ...dataFlags);
   try {
-    await use((JSON.parse(report) as { bootstrap: string }).bootstrap);
+    const { bootstrap, kafkaBootstrap } = JSON.parse(report) as { bootstrap: string; kafkaBootstrap: string };
+    await kafkaSend(kafkaBootstrap, "auto-created", "from kafkajs");
+    await use(bootstrap);
   } finally {
     await project.run(command, "reset", "--yes", ...dataFlags);
   }

@@ -13,11 +13,13 @@ const healthyMsMax = 180_000;
 export class ComposeCluster {
   /** Addresses for clients outside the containers. */
   readonly bootstrap: string;
+  readonly kafkaBootstrap: string;
   readonly #project: string;
   readonly #environment: StartedDockerComposeEnvironment;
 
-  private constructor(bootstrap: string, project: string, environment: StartedDockerComposeEnvironment) {
+  private constructor(bootstrap: string, kafkaBootstrap: string, project: string, environment: StartedDockerComposeEnvironment) {
     this.bootstrap = bootstrap;
+    this.kafkaBootstrap = kafkaBootstrap;
     this.#project = project;
     this.#environment = environment;
   }
@@ -26,15 +28,18 @@ export class ComposeCluster {
   static async up(image: string): Promise<ComposeCluster> {
     const generator = new RandomPortGenerator();
     const ports = await Promise.all(nodeIds.map(() => generator.generatePort()));
+    const kafkaPorts = await Promise.all(nodeIds.map(() => generator.generatePort()));
     const project = `varve-test-${process.pid}`;
     const variables = Object.fromEntries(nodeIds.map((nodeId, at) => [`VARVE_PORT_${nodeId}`, String(ports[at])]));
+    for (const [at, nodeId] of nodeIds.entries()) variables[`VARVE_KAFKA_PORT_${nodeId}`] = String(kafkaPorts[at]);
     const described = new DockerComposeEnvironment(directory, "compose.yaml")
       .withProjectName(project)
       // Health is awaited below. A failure here would remove the containers and their logs.
       .withDefaultWaitStrategy(Wait.forLogMessage(/./))
       .withEnvironment({ ...variables, VARVE_IMAGE: image });
     if (isComposeStandalone()) described.withClientOptions({ executable: { standalone: true, executablePath: "docker-compose" } });
-    const cluster = new ComposeCluster(ports.map((port) => `127.0.0.1:${port}`).join(","), project, await described.up());
+    const addresses = (list: readonly number[]) => list.map((port) => `127.0.0.1:${port}`).join(",");
+    const cluster = new ComposeCluster(addresses(ports), addresses(kafkaPorts), project, await described.up());
     try {
       for (const nodeId of nodeIds) await cluster.#whenHealthy(nodeId);
       return cluster;

@@ -1,6 +1,7 @@
 // Runs clients against deploy/compose.yaml while nodes are killed, paused and disconnected, then
 // checks the history. Run it alone with `npm test -- compose`.
 
+import { kafkaSend } from "../cli/kafka-client.ts";
 import { ComposeCluster } from "./compose-cluster.ts";
 import { buildImage } from "./compose-image.ts";
 import { injectFaults } from "./leader-faults.ts";
@@ -20,6 +21,7 @@ async function main(): Promise<number> {
     `image in ${Math.round((builtMs - startedMs) / 1000)} s, three healthy nodes in ${Math.round((performance.now() - builtMs) / 1000)} s`,
   );
   try {
+    await kafkaSend(cluster.kafkaBootstrap, "auto-created", "from the host");
     const load = await Load.start({ bootstrap: cluster.bootstrap, replicationFactor: 3 });
     await injectFaults(load, cluster.faults, print);
     const violations = await load.end();

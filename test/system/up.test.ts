@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { LocalCluster } from "@varve/cli";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { json, runCommand } from "../cli/command.ts";
+import { kafkaSend } from "../cli/kafka-client.ts";
 import { bareEnvironment, varve } from "../cli/server-process.ts";
 import { injectFaults } from "./leader-faults.ts";
 import { Load } from "./load.ts";
@@ -27,6 +28,7 @@ afterEach(async () => {
 interface Report {
   readonly clusterId: string;
   readonly bootstrap: string;
+  readonly kafkaBootstrap: string;
   readonly nodes: readonly { readonly nodeId: number; readonly pid: number | null; readonly address: string | null }[];
 }
 
@@ -45,18 +47,20 @@ test("a detached cluster keeps its data across a stop and loses it on reset", {
   const up = ["up", "--detach", "--data-dir", folder, "--format", "json"];
   const first = await runCommand([...up, "--nodes", String(brokers), "--port", "0"]);
   expect(first).toMatchObject({ code: 0 });
-  const { bootstrap, clusterId, nodes } = json(first.out) as Report;
+  const { bootstrap, kafkaBootstrap, clusterId, nodes } = json(first.out) as Report;
   expect(nodes).toHaveLength(brokers);
   const environment = { VARVE_BOOTSTRAP: bootstrap };
   expect((await runCommand(["topic", "create", "kept"], { environment })).code).toBe(0);
   expect((await runCommand(["produce", "kept", "-q"], { environment, input: "one\ntwo\n" })).code).toBe(0);
+  await kafkaSend(kafkaBootstrap, "auto-created", "three");
   const second = await runCommand(up);
   expect(second).toMatchObject({ code: 1, err: expect.stringContaining("is up (process") });
 
   expect((await runCommand(["down", "--data-dir", folder])).code).toBe(0);
   expect(nodes.map(({ pid }) => isThere(pid!))).toEqual(nodes.map(() => false));
   const again = json((await runCommand(up)).out) as Report;
-  expect(again).toMatchObject({ clusterId, bootstrap });
+  expect(again).toMatchObject({ clusterId, bootstrap, kafkaBootstrap });
+  expect((await runCommand(["consume", "auto-created", "-q"], { environment })).out).toContain("three\n");
   expect((await runCommand(["consume", "kept", "-q"], { environment })).out).toBe("one\ntwo\n");
 
   expect(await runCommand(["reset", "--data-dir", folder])).toMatchObject({ code: 7, err: expect.stringContaining("--yes") });

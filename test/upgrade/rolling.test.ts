@@ -10,6 +10,7 @@ import { promisify } from "node:util";
 import { connect, type Varve } from "@varve/client";
 import { failureOf } from "@varve/model";
 import { expect, onTestFinished, test } from "vitest";
+import { kafkaBrokers, kafkaSend } from "../cli/kafka-client.ts";
 import { bareEnvironment, varve as currentCli } from "../cli/server-process.ts";
 import { extractRelease, hasRelease, releaseCommit } from "./release.ts";
 import { freeAddresses, VersionedNode } from "./versioned-node.ts";
@@ -26,9 +27,9 @@ const gatedCalls: readonly ((varve: Varve) => Promise<unknown>)[] = [
 
 async function planCluster() {
   const directory = mkdtempSync(join(tmpdir(), "varve-upgrade-"));
-  const addresses = await freeAddresses(3 * roles.length);
-  const address = (id: number, kind: "client" | "cluster" | "http") =>
-    addresses[3 * (id - 1) + ["client", "cluster", "http"].indexOf(kind)]!;
+  const addresses = await freeAddresses(4 * roles.length);
+  const address = (id: number, kind: "client" | "cluster" | "http" | "kafka") =>
+    addresses[4 * (id - 1) + ["client", "cluster", "http", "kafka"].indexOf(kind)]!;
   const nodes = roles.map(
     (role, at) =>
       new VersionedNode({
@@ -80,7 +81,7 @@ async function readAll(varve: Varve, topic: string): Promise<Map<string, string 
   return found;
 }
 
-test("a rolling upgrade loses no record and enables compaction and groups at its end", { timeout: 400_000 }, async ({ skip }) => {
+test("a rolling upgrade loses no record and enables compaction, groups and Kafka at its end", { timeout: 400_000 }, async ({ skip }) => {
   skip(!hasRelease(), `commit ${releaseCommit} is not in this clone; run git fetch --unshallow`);
   const { directory, release, node, address, metrics } = await planCluster();
   await Promise.all([1, 2, 3, 4].map((id) => node(id).start(release.cli)));
@@ -90,7 +91,7 @@ test("a rolling upgrade loses no record and enables compaction and groups at its
     promisify(execFile)(process.execPath, [release.cli, ...args], { env: { ...bareEnvironment(), VARVE_BOOTSTRAP: bootstrap } });
   const restart = async (id: number, cli: string, signal: "SIGTERM" | "SIGKILL" = "SIGTERM") => {
     await node(id).stop(signal);
-    await node(id).start(cli, cli === currentCli ? quickCleaner : {});
+    await node(id).start(cli, cli === currentCli ? { ...quickCleaner, "kafka-listener": address(id, "kafka") } : {});
     await expect.poll(async () => (await old.admin.describeHealth()).underReplicated.count, patiently).toBe(0);
   };
   const expectGated = async (cause: RegExp) => {
@@ -125,8 +126,16 @@ test("a rolling upgrade loses no record and enables compaction and groups at its
   await restart(1, release.cli);
   await expectGated(/: node 1 supports only level 1/);
   expect(await metrics(2)).toContain("varve_feature_level 1\n");
+  await expect(kafkaBrokers(address(4, "kafka"))).rejects.toThrow(/connection/i);
   await restart(1, currentCli);
   for (const id of [1, 2, 3, 4]) await expect.poll(() => metrics(id), patiently).toContain("varve_feature_level 2\n");
+
+  // Broker 4 registered with an old controller, and broker 2 at level 1. Neither has restarted since.
+  const kafkaAddresses = [1, 2, 4].map((id) => address(id, "kafka"));
+  for (const seed of kafkaAddresses) await expect.poll(() => kafkaBrokers(seed), patiently).toBe(kafkaAddresses.join(","));
+  await old.admin.createTopic({ name: "mixed" });
+  await kafkaSend(address(4, "kafka"), "mixed", "from kafkajs");
+  expect((await readAll(old, "mixed")).get("0@0")).toBe("from kafkajs");
 
   await using current = await connect(bootstrap);
   await current.admin.alterConfigs("table", { set: compact });

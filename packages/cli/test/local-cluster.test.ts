@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nodeDisk } from "@varve/runtime/node";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { parseKafkaPort } from "../src/local-cluster/kafka-ports.ts";
 import { type LocalLayout, rolesOf, serverArguments } from "../src/local-cluster/layout.ts";
 import { LocalCluster, type LocalClusterOptions } from "../src/local-cluster/local-cluster.ts";
 import { takeDown } from "../src/local-cluster/take-down.ts";
@@ -98,6 +99,39 @@ test("only occupied ports are replaced on restart", async () => {
   expect(layout.nodes[0]!.ports).toEqual({ ...one!.ports, client: expect.any(Number) });
   expect(layout.nodes[0]!.ports.client).not.toBe(one!.ports.client);
   stranger.close();
+});
+
+describe("Kafka ports", () => {
+  async function kafkaPorts(options: Partial<LocalClusterOptions>): Promise<readonly number[]> {
+    const cluster = await openCluster(options);
+    await close(cluster);
+    return cluster.layout.nodes.flatMap(({ ports }) => ports.kafka ?? []);
+  }
+
+  test("are added to the brokers of an older cluster, and the last choice is remembered", async () => {
+    expect(await kafkaPorts({ areRolesApart: true })).toEqual([]);
+    const ports = await kafkaPorts({ kafkaPort: "auto" });
+    expect(new Set(ports).size).toBe(3);
+    for (const kafkaPort of ["auto", 0, undefined] as const) expect(await kafkaPorts({ kafkaPort })).toEqual(ports);
+    for (const kafkaPort of ["off", "auto"] as const) expect(await kafkaPorts({ kafkaPort })).toEqual([]);
+    expect(await kafkaPorts({ kafkaPort: ports[1] })).toContain(ports[1]);
+  });
+
+  test("skip a taken port, and stay where they are once it is free", async () => {
+    const [taken, ...others] = await kafkaPorts({ kafkaPort: 0 });
+    const stranger = createServer().listen(taken, "127.0.0.1");
+    await once(stranger, "listening");
+    const [moved, ...kept] = await kafkaPorts({ kafkaPort: "auto" });
+    const chosen = await kafkaPorts({ kafkaPort: taken });
+    await once(stranger.close(), "close");
+    expect(kept).toEqual(others);
+    expect(Math.min(moved!, ...chosen)).toBeGreaterThan(taken!);
+    expect(await kafkaPorts({ kafkaPort: taken })).toEqual(chosen);
+  });
+
+  test.each(["", "no", "-1", "65536", "localhost:9092"])("--kafka-port %j is rejected", (text) => {
+    expect(() => parseKafkaPort(text)).toThrow("--kafka-port must be a port");
+  });
 });
 
 test("a second supervisor is rejected with the first one's pid, even before nodes start", async () => {

@@ -71,9 +71,18 @@ test.each([
 });
 
 test("ignores the variables of deploy/compose.yaml, but reports a numeric VARVE_PORT", () => {
-  expect(problems({ environment: { VARVE_IMAGE: "varve:1", VARVE_PORT_1: "8070", VARVE_PORT_2: "8170", VARVE_PORT_3: "8270" } })).toEqual(
-    [],
-  );
+  expect(
+    problems({
+      environment: {
+        VARVE_IMAGE: "varve:1",
+        VARVE_KAFKA_PORT_1: "19092",
+        VARVE_UP_KAFKA_PORT: "off",
+        VARVE_PORT_1: "8070",
+        VARVE_PORT_2: "8170",
+        VARVE_PORT_3: "8270",
+      },
+    }),
+  ).toEqual([]);
   expect(problems({ environment: { VARVE_PORT: "8070" } })).toEqual([expect.stringContaining("VARVE_PORT names no setting")]);
 });
 
@@ -140,6 +149,12 @@ test.each([
   ["heartbeats that are just in time", { ...voters, "broker.heartbeat.interval.ms": "2999" }, []],
   ["heartbeats that count as missed", { ...voters, "broker.heartbeat.interval.ms": "3000" }, ["less than half"]],
   ["fewer addresses than listeners", { listener: "127.0.0.1:1,127.0.0.1:2", "advertised.listener": "a:1" }, ["one per listener"]],
+  ["Kafka listeners on free ports", { listener: "127.0.0.1:0", "kafka.listener": "127.0.0.1:0,127.0.0.1:0" }, []],
+  ["a non-loopback Kafka listener", { "kafka.listener": "0.0.0.0:9092" }, ["--insecure"]],
+  ["Kafka's listener syntax", { "kafka.listener": "PLAINTEXT://localhost:9092" }, ["leave out PLAINTEXT://"]],
+  ["Kafka on the gRPC port", { "kafka.listener": "127.0.0.1:7070" }, ["already used by listener"]],
+  ["nine Kafka listeners", { "kafka.listener": [..."123456789"].map((port) => `localhost:${port}`).join() }, ["the limit is 8"]],
+  ["an advertised Kafka address without a listener or port", { "advertised.kafka.listener": "a:0" }, ["port 0", "one per listener"]],
   ["a process without a role", { roles: "" }, ["must include broker, controller or both"]],
 ])("cluster settings: %s", (_what, flags, expected) => {
   expect(problems({ flags })).toEqual(expected.map((text) => expect.stringContaining(text)));

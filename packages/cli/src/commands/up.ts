@@ -4,6 +4,7 @@ import process from "node:process";
 import type { Invocation } from "../definition/command.ts";
 import { bootstrapFlags, dataDirFlags, type formatFlags, type upFlags } from "../definition/flag-tables.ts";
 import { startInBackground, withLogSizeLimit } from "../local-cluster/background.ts";
+import { parseKafkaPort } from "../local-cluster/kafka-ports.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { NodeLines } from "../local-cluster/node-lines.ts";
 import { reportOf, reportText } from "../local-cluster/report.ts";
@@ -20,6 +21,7 @@ const shutdownGrace = "5s";
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, output, say, signal } = invocation;
   const folder = flags["data-dir"];
+  const kafkaPort = parseKafkaPort(flags["kafka-port"]);
   const dataDirFlag = folder === dataDirFlags["data-dir"].default ? "" : ` --data-dir ${folder}`;
   const printReport = (report: Parameters<typeof reportText>[0], footer: string) => {
     if (flags.format === "json") output.json(report);
@@ -42,6 +44,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     brokers: flags.nodes,
     areRolesApart: flags["roles-apart"],
     port: flags.port,
+    kafkaPort,
     program: {
       file: process.execPath,
       args: [...process.execArgv, process.argv[1]!],

@@ -56,6 +56,12 @@ export const upFlags = {
   },
   "roles-apart": { kind: "switch", about: "Run controllers as separate processes" },
   port: { kind: "count", value: "n", min: 0, max: 65_535, default: 7070, about: "First port to try; 0 picks random free ports" },
+  "kafka-port": {
+    kind: "text",
+    value: "n|auto|off",
+    default: "auto",
+    about: "First port to try for Kafka clients; 0 picks random ones; auto is the last choice, or else 9092 (0 with --port 0)",
+  },
   detach: { kind: "switch", about: "Run in the background until varve down" },
 } as const;
 upFlags satisfies FlagTable;

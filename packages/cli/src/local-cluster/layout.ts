@@ -6,12 +6,14 @@ import type { NodeId } from "@varve/model";
 export interface LocalNode {
   readonly nodeId: NodeId;
   readonly roles: readonly ("broker" | "controller")[];
-  /** Loopback ports. Only brokers have `client`, and only multi-node clusters have `cluster`. */
-  readonly ports: { readonly client?: number; readonly cluster?: number; readonly http: number };
+  /** Loopback ports. Only brokers have `client` and `kafka`, and only multi-node clusters have `cluster`. */
+  readonly ports: { readonly client?: number; readonly kafka?: number; readonly cluster?: number; readonly http: number };
 }
 
 export interface LocalLayout {
   readonly clusterId: string;
+  /** The choice from which the Kafka ports were assigned; absent until one is made. */
+  readonly kafkaPort?: number | "off" | undefined;
   readonly nodes: readonly LocalNode[];
 }
 
@@ -43,6 +45,11 @@ export function bootstrapOf({ nodes }: LocalLayout): string {
   return nodes.flatMap(({ ports }) => (ports.client === undefined ? [] : [addressOf(ports.client)])).join(",");
 }
 
+/** The brokers' Kafka addresses, comma-separated; undefined if they have none. */
+export function kafkaBootstrapOf({ nodes }: LocalLayout): string | undefined {
+  return nodes.flatMap(({ ports }) => (ports.kafka === undefined ? [] : [addressOf(ports.kafka)])).join(",") || undefined;
+}
+
 /** A node's data directory. */
 export function nodeFolder(directory: string, nodeId: NodeId): string {
   return join(directory, `node-${nodeId}`);
@@ -61,6 +68,7 @@ export function serverArguments(
     "http-listener": addressOf(ports.http),
   };
   if (ports.client !== undefined) settings.listener = addressOf(ports.client);
+  if (ports.kafka !== undefined) settings["kafka-listener"] = addressOf(ports.kafka);
   if (ports.cluster !== undefined) {
     const voters = nodes.filter((node) => node.roles.includes("controller"));
     settings.roles = roles.join(",");

@@ -11,7 +11,8 @@ import { Supervisor } from "../supervisor/supervisor.ts";
 import { generateClusterId } from "./cluster-id.ts";
 import { claimDirectory, stopOrphans } from "./directory-lock.ts";
 import { freePort, isFree } from "./free-ports.ts";
-import { bootstrapOf, type LocalLayout, type LocalNode, rolesOf, serverArguments } from "./layout.ts";
+import { type KafkaPortChoice, withKafkaPorts } from "./kafka-ports.ts";
+import { bootstrapOf, kafkaBootstrapOf, type LocalLayout, type LocalNode, rolesOf, serverArguments } from "./layout.ts";
 import {
   markNewCluster,
   readLayout,
@@ -31,6 +32,8 @@ export interface LocalClusterOptions {
   readonly areRolesApart: boolean;
   /** The first port that a new cluster tries; 0 picks random ports. */
   readonly port: number;
+  /** If omitted, a new cluster serves no Kafka clients and an existing one stays as it is. */
+  readonly kafkaPort?: KafkaPortChoice | undefined;
   /** How to run `varve`. */
   readonly program: Program;
   /** Makes nodes write readable log lines instead of JSON. */
@@ -55,7 +58,10 @@ export class LocalCluster {
     this.#lock = lock;
     const extra = isPretty ? ["--pretty"] : [];
     const nodes = layout.nodes.map((node) => ({ nodeId: node.nodeId, args: [...serverArguments(folder, layout, node), ...extra] }));
-    this.supervisor = new Supervisor(program, nodes, (nodeId, event) => {
+    // A variable, unlike a flag, can be overridden by the user's own.
+    const autoCreation = this.kafkaBootstrap === undefined ? {} : { VARVE_AUTO_CREATE_TOPICS_ENABLE: "true" };
+    const environment = { ...autoCreation, ...program.environment };
+    this.supervisor = new Supervisor({ ...program, environment }, nodes, (nodeId, event) => {
       if (event.kind === "started" || event.kind === "serving") this.#writeProcesses();
       if (event.kind === "serving") unmarkNewCluster(folder);
       tell(nodeId, event);
@@ -67,7 +73,7 @@ export class LocalCluster {
    * @throws {CommandError}
    */
   static async open(options: LocalClusterOptions): Promise<LocalCluster> {
-    const { folder, say } = options;
+    const { folder, kafkaPort, say } = options;
     mkdirSync(folder, { recursive: true });
     const lock = await claimDirectory(folder);
     try {
@@ -75,7 +81,8 @@ export class LocalCluster {
       writeProcesses(folder, { supervisor: process.pid, nodes: readProcesses(folder)?.nodes ?? [] });
       const existing = readLayout(folder);
       if (existing !== undefined) await stopOrphans(folder, existing, say);
-      const layout = existing === undefined ? await newLayout(options) : await reuseLayout(existing, options);
+      const base = existing === undefined ? await newLayout(options) : await reuseLayout(existing, options);
+      const layout = kafkaPort === undefined ? base : await withKafkaPorts(base, kafkaPort);
       writeLayout(folder, layout);
       if (existing === undefined) markNewCluster(folder);
       return new LocalCluster(options, layout, lock);
@@ -88,6 +95,11 @@ export class LocalCluster {
   /** The addresses to pass to `connect`. */
   get bootstrap(): string {
     return bootstrapOf(this.layout);
+  }
+
+  /** `bootstrap.servers` for Kafka clients; undefined if the cluster does not serve them. */
+  get kafkaBootstrap(): string | undefined {
+    return kafkaBootstrapOf(this.layout);
   }
 
   /** Gracefully stops the brokers, then the controller-only nodes, and releases the lock. */
@@ -149,7 +161,7 @@ async function reuseLayout(layout: LocalLayout, { folder, brokers, areRolesApart
   const updated: LocalNode[] = [];
   for (const node of nodes) {
     const ports = { ...node.ports };
-    for (const kind of ["client", "cluster", "http"] as const) {
+    for (const kind of ["client", "cluster", "http", "kafka"] as const) {
       const port = ports[kind];
       if (port !== undefined && !(await isFree(port))) ports[kind] = await freePort(port, taken);
     }

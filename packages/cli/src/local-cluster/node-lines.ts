@@ -44,7 +44,8 @@ export class NodeLines {
       case "serving": {
         const { ports, roles } = this.#layout.nodes.find((node) => node.nodeId === nodeId)!;
         const where = ports.client === undefined ? "controls" : `serves ${addressOf(ports.client)}`;
-        return `${where} · ${roles.join(" and ")} · http://${addressOf(ports.http)} · process ${event.pid}`;
+        const kafka = ports.kafka === undefined ? "" : ` · Kafka ${addressOf(ports.kafka)}`;
+        return `${where}${kafka} · ${roles.join(" and ")} · http://${addressOf(ports.http)} · process ${event.pid}`;
       }
       case "ended": {
         const { end, next, pid } = event;

@@ -29,7 +29,7 @@ export function readLayout(directory: string): LocalLayout | undefined {
   if (text === undefined) return undefined;
   const layout = tryParseJson(text) as (LocalLayout & { readonly version?: unknown }) | undefined;
   if (layout?.version === version && typeof layout.clusterId === "string" && Array.isArray(layout.nodes))
-    return { clusterId: layout.clusterId, nodes: layout.nodes };
+    return { clusterId: layout.clusterId, kafkaPort: layout.kafkaPort, nodes: layout.nodes };
   throw new CommandError(
     "failed",
     `${path} is corrupt or from another version of varve. The nodes' data is untouched: restore the file, or run the version that wrote it`,

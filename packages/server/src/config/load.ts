@@ -19,7 +19,7 @@ export type LoadedConfig =
   | { readonly kind: "problems"; readonly problems: readonly string[] };
 
 /** Variables meant for the client, the launcher, the tests or deploy/compose.yaml. */
-const otherVariables = /^VARVE_(?:BOOTSTRAP|CONFIG|FORMAT|TIMEOUT|TEST_.*|IMAGE|(?:KAFKA_)?PORT_[1-3])$/;
+const otherVariables = /^VARVE_(?:BOOTSTRAP|CONFIG|FORMAT|TIMEOUT|TEST_.*|UP_.*|IMAGE|(?:KAFKA_)?PORT_[1-3])$/;
 /**
  * Variables that Kubernetes injects for a Service named varve*, such as
  * `VARVE_PORT=tcp://10.96.0.7:7070`. A numeric `VARVE_PORT` is a user's mistake and is still
