@@ -126,7 +126,6 @@ export interface ClassicGroupDescription {
 /**
  * Fails over as `GroupApi` does. A request from a classic member can also reject with
  * UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION or REBALANCE_IN_PROGRESS.
- * Byte arrays in requests are copied before the call returns.
  */
 export interface CoordinatorApi extends GroupApi {
   /**

@@ -5,9 +5,13 @@ import { partitionForId } from "@varve/coordinator";
 import { type GroupShard, offsetsTopicOf } from "@varve/group";
 import { brokerAddress, topicByName } from "@varve/metadata";
 import { ClusterError, type ListenerId, offsetsTopicName, validateGroupId } from "@varve/model";
+import { sleep } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import type { GroupCoordinator } from "./group-coordinator.ts";
+
+const loadWaitMsMax = 2_000;
+const loadPollMs = 20;
 
 /** @param listener selects which of a broker's addresses these clients can reach. */
 export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, listener: ListenerId): CoordinatorApi {
@@ -60,7 +64,14 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
     describeGroup: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.describeGroup(groupId)),
     deleteGroup: async (groupId, signal) => confirmed(partitionOf(groupId), signal, (shard) => shard.deleteGroup(groupId)),
 
-    joinGroup: async (request, signal) => shardOf(request.groupId).joinGroup(request, signal),
+    async joinGroup(request, signal) {
+      const partition = partitionOf(request.groupId);
+      // kafkajs restarts a consumer whose join meets a loading coordinator, as a cluster's first join would.
+      for (let waitedMs = 0; waitedMs < loadWaitMsMax && coordinator.isLoading(partition); waitedMs += loadPollMs) {
+        await sleep(context.clock, loadPollMs, signal);
+      }
+      return shardOf(request.groupId).joinGroup(request, signal);
+    },
     syncGroup: async (request, signal) => shardOf(request.groupId).syncGroup(request, signal),
     classicHeartbeat: async (sender) => shardOf(sender.groupId).classicHeartbeat(sender),
     leaveGroup: async (groupId, members) => shardOf(groupId).leaveGroup(groupId, members),

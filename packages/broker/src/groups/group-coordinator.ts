@@ -88,6 +88,10 @@ export class GroupCoordinator {
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name} cannot be loaded: ${reason}`);
   }
 
+  isLoading(partition: number): boolean {
+    return this.#ensureSlot(partition)?.kind === "loading";
+  }
+
   *committedOffsets(): Iterable<CommittedOffset & { readonly groupId: string }> {
     for (const shard of this.#shards()) yield* shard.committedOffsets();
   }
