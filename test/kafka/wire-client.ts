@@ -1,10 +1,13 @@
-// A minimal Kafka client over the TCP port, for requests that real clients cannot be made to send.
+// A minimal Kafka client over the TCP port, for the simulator and for requests that real clients do not send.
 
 import { ClusterError } from "@varve/model";
 import type { TcpNetwork } from "@varve/runtime";
 import { type ApiSchema, type Decoded, type Draft, decodeResponse, encodeRequest, FrameBuffer } from "@varve/transport-kafka";
 
 export interface WireClient extends Disposable {
+  readonly isOpen: boolean;
+  /** For a request that has no response: Produce with acks=0. */
+  send<Api extends ApiSchema>(api: Api, version: number, request: Draft<Api["request"]>): void;
   /** Pipelined. Rejects with NETWORK_EXCEPTION if the connection closes first. */
   call<Api extends ApiSchema>(api: Api, version: number, request: Draft<Api["request"]>): Promise<Decoded<Api["response"]>>;
 }
@@ -31,12 +34,18 @@ export async function connectWire(
     for (const settle of pending.splice(0)) settle(undefined);
   };
   const socket = await tcp.connect(address, { data, closed }, signal);
+  const send: WireClient["send"] = (api, version, request) =>
+    socket.write(encodeRequest(api, { version, correlationId: nextId++, clientId: "wire-client" }, request), () => {});
   return {
+    get isOpen() {
+      return !isClosed;
+    },
+    send,
     async call(api, version, request) {
-      const correlationId = nextId++;
+      const correlationId = nextId;
       const frame = await new Promise<Uint8Array | undefined>((resolve) => {
         if (isClosed) return resolve(undefined);
-        socket.write(encodeRequest(api, { version, correlationId, clientId: "wire-client" }, request), () => {});
+        send(api, version, request);
         pending.push(resolve);
       });
       if (frame === undefined) throw new ClusterError("NETWORK_EXCEPTION", `${address} closed the connection`);

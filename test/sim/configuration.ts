@@ -7,6 +7,7 @@ import type { Value } from "../workload/history.ts";
 import { type ConsumerPlan, draw, drawConsumer, drawProducers, type ProducerPlan } from "./client-plans.ts";
 import { type FaultKind, serverFaultKinds } from "./faults/kinds.ts";
 import type { GroupsPlan } from "./groups/plan.ts";
+import type { KafkaPlan } from "./kafka/plan.ts";
 
 export interface ServerPlan {
   /** Also the host name. */
@@ -62,6 +63,8 @@ export interface Configuration {
   readonly consumers: readonly ConsumerPlan[];
   /** Cluster seeds only. */
   readonly groups?: GroupsPlan;
+  /** Kafka seeds only. */
+  readonly kafka?: KafkaPlan;
   readonly adminPauseMs: number;
   readonly faults: FaultPlan;
   /** Whether to verify fsync before ack. It is slow, so only some seeds do. */

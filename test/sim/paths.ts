@@ -5,9 +5,11 @@ import { clusterFaultKinds, type FaultKind, lostDataFaultKinds, serverFaultKinds
 import { type GroupFaultKind, groupFaultKinds } from "./groups/faults.ts";
 import type { SeedKind } from "./run-seed.ts";
 
+const allFaultKinds = [...serverFaultKinds, ...clusterFaultKinds, ...lostDataFaultKinds, ...groupFaultKinds];
 const faultKinds: Readonly<Record<SeedKind, readonly (FaultKind | GroupFaultKind)[]>> = {
   broker: serverFaultKinds,
-  cluster: [...serverFaultKinds, ...clusterFaultKinds, ...lostDataFaultKinds, ...groupFaultKinds],
+  cluster: allFaultKinds,
+  kafka: allFaultKinds,
 };
 
 /** Counters of the simulated disks, network and clocks. */

@@ -31,6 +31,7 @@ export async function runPhases(sim: Simulation): Promise<void> {
   await world.runUntil(() => isHealed && world.nowMs >= faultsUntilMs + graceMs);
   await sim.awaitHealthy(recoveryMsMax);
   await sim.groups?.converge();
+  await sim.kafka?.converge();
   await stallOneDirectory(sim);
   await sim.awaitStable(recoveryMsMax);
   const isEnough = () => sim.operations >= operationsMin && sim.acknowledged >= acknowledgedMin;
@@ -55,6 +56,7 @@ export async function runPhases(sim: Simulation): Promise<void> {
   finalReader.start();
   await sim.waitFor("the final read did not finish", () => finalReader.isDone);
   await sim.groups?.audit();
+  await sim.kafka?.audit();
   await shutDown(sim);
 }
 

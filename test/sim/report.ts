@@ -1,5 +1,6 @@
 // The report on a batch of seeds: counters, failed seeds with their repro commands, and a summary.
 
+import { kafkaOperationsCounter } from "./kafka/operations.ts";
 import { missingPaths, pathCounts } from "./paths.ts";
 import type { SeedKind, SeedOutcome } from "./run-seed.ts";
 
@@ -36,6 +37,7 @@ export class Report {
   }
 
   get isGood(): boolean {
+    if (this.#kind === "kafka" && this.#kafkaOperations === 0) return false;
     return this.#failures === 0 && (!this.#mustBeComplete || this.#missing.length === 0);
   }
 
@@ -46,18 +48,23 @@ export class Report {
     const runs = outcomes.length + this.#repeats;
     const missing = this.#missing;
     const last = [
-      `sim: ${outcomes.length} ${this.#kind === "cluster" ? "cluster seeds" : "seeds"}`,
+      `sim: ${outcomes.length} ${this.#kind === "broker" ? "seeds" : "cluster seeds"}`,
       `${this.#failures} violations`,
       `${Math.round((runs / seconds) * 3_600)} seeds/h`,
       `${Math.round(sum(({ events }) => events) / seconds)} events/s`,
       `${(sum(({ virtualMs }) => virtualMs) / 3_600_000).toFixed(1)} virtual hours`,
       `${sum(({ operations }) => operations)} operations`,
+      ...(this.#kind === "kafka" ? [`${this.#kafkaOperations} Kafka operations`] : []),
       `${this.#repeats} seeds twice`,
       `${missing.length} paths not taken`,
     ];
     const never = missing.length === 0 ? [] : [`${this.#mustBeComplete ? "FAILED" : "note"}: never happened: ${missing.join(", ")}`];
     const fired = `fired: ${[...pathCounts(this.#kind, this.#counts)].map(([name, count]) => `${name} ${count}`).join(", ")}`;
     return `${[...this.#table(), fired, ...never, last.join(", ")].join("\n")}\n`;
+  }
+
+  get #kafkaOperations(): number {
+    return this.#counts.get(kafkaOperationsCounter) ?? 0;
   }
 
   get #missing(): readonly string[] {
@@ -79,7 +86,7 @@ export class Report {
   /** Prints immediately, so that a long batch shows failures early. */
   #fail(seed: number, lines: readonly string[]): void {
     this.#failures++;
-    const options = this.#kind === "cluster" ? "--cluster " : "";
+    const options = { broker: "", cluster: "--cluster ", kafka: "--cluster --kafka " }[this.#kind];
     const text = [`seed ${seed} FAILED; again: npm run sim -- ${options}--first-seed ${seed} --trace`, ...lines.map((line) => `  ${line}`)];
     this.#print(`${text.join("\n")}\n`);
   }

@@ -6,13 +6,15 @@ import { whyInconclusive } from "../workload/checker/inconclusive.ts";
 import type { HistoryEvent } from "../workload/history.ts";
 import { drawClusterConfiguration } from "./cluster-configuration.ts";
 import { type Configuration, drawConfiguration } from "./configuration.ts";
+import { drawKafkaConfiguration } from "./kafka/plan.ts";
 import { runPhases } from "./phases.ts";
 import { failedSendsAfterRecovery } from "./sends-after-recovery.ts";
 import { Simulation } from "./simulation.ts";
 
-export type SeedKind = "broker" | "cluster";
+/** A "kafka" seed is a cluster seed with Kafka clients. */
+export type SeedKind = "broker" | "cluster" | "kafka";
 
-const drawers = { broker: drawConfiguration, cluster: drawClusterConfiguration } as const;
+const drawers = { broker: drawConfiguration, cluster: drawClusterConfiguration, kafka: drawKafkaConfiguration } as const;
 
 export interface SeedOutcome {
   readonly seed: number;

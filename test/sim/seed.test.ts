@@ -32,6 +32,13 @@ test("a cluster seed rebalances groups, compacts both kinds of topic and is dete
   expect((await runSeed(6, "cluster")).outcome.hash).toBe(outcome.hash);
 });
 
+test("a Kafka seed checks Kafka clients and is deterministic", async () => {
+  const { outcome } = await runSeed(4, "kafka");
+  expect(outcome.violations).toEqual([]);
+  expect(outcome.counts["kafka.operations"]).toBeGreaterThan(100);
+  expect((await runSeed(4, "kafka")).outcome.hash).toBe(outcome.hash);
+});
+
 const outcome: SeedOutcome = { seed: 1, hash: "a", violations: [], events: 10, virtualMs: 1_000, operations: 5, counts: {}, tail: [] };
 
 test("a batch without violations passes and prints a summary", () => {
@@ -42,6 +49,15 @@ test("a batch without violations passes and prints a summary", () => {
   expect(report.text(1_000).trimEnd().split("\n").at(-1)).toMatch(
     /^sim: 1 seeds, 0 violations, 7200 seeds\/h, 10 events\/s, .*, 1 seeds twice/,
   );
+});
+
+test("a batch of Kafka seeds reports its Kafka operations and fails without any", () => {
+  const report = new Report("kafka", 0, () => {});
+  report.add(outcome);
+  expect(report.isGood).toBe(false);
+  report.add({ ...outcome, seed: 2, counts: { "kafka.operations": 7 } });
+  expect(report.isGood).toBe(true);
+  expect(report.text(1_000)).toContain("7 Kafka operations");
 });
 
 test("a violation or hash mismatch fails the batch and immediately prints a repro command", () => {

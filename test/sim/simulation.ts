@@ -1,6 +1,6 @@
 // Assembles the simulation of one seed: world, servers, clients, history and checkers.
 
-import type { PartitionId } from "@varve/model";
+import { type PartitionId, partitionKey } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, noFaults, SimulationError, type World } from "@varve/sim";
 import { acknowledgedBy } from "../workload/checker/inconclusive.ts";
@@ -21,6 +21,7 @@ import type { FaultContext } from "./faults/server-faults.ts";
 import { GroupWorkload } from "./groups/workload.ts";
 import { whyUnhealthy } from "./health.ts";
 import { Invariants } from "./invariants/invariants.ts";
+import { KafkaWorkload } from "./kafka/workload.ts";
 import { LossTracker } from "./loss-tracker.ts";
 import { SupervisedServer } from "./supervised-server.ts";
 import { turn } from "./turn.ts";
@@ -46,6 +47,7 @@ export class Simulation implements Disposable {
   readonly shared: SharedState;
   readonly clients: readonly SimClient[];
   readonly groups: GroupWorkload | undefined;
+  readonly kafka: KafkaWorkload | undefined;
   readonly violations: string[] = [];
   readonly #killableClients: readonly SimClient[];
   readonly #corruption: CorruptionInjector;
@@ -102,9 +104,11 @@ export class Simulation implements Disposable {
     this.shared = this.#share();
     const client = (name: string, loop: ConstructorParameters<typeof SimClient>[3]) => new SimClient(name, world, this.shared, loop);
     const administrator = client("admin", adminLoop);
+    this.kafka = configuration.kafka && new KafkaWorkload(this, configuration.kafka);
     this.#killableClients = [
       ...configuration.producers.map((plan, at) => client(`producer-${at}`, producerLoop(plan))),
       ...configuration.consumers.map((plan, at) => client(`consumer-${at}`, consumerLoop(plan))),
+      ...(this.kafka?.clients ?? []),
     ];
     this.clients = [administrator, ...this.#killableClients, client("operator", uncleanElectionLoop)];
     this.groups = configuration.groups && new GroupWorkload(this, configuration.groups);
@@ -227,6 +231,10 @@ export class Simulation implements Disposable {
       topics: this.topics,
       timestamps: new Map(),
       wasCorrupted: (topicId, partition) => this.#corruption.has(topicId, partition),
+      mayHaveLostData: (key) => {
+        const id = this.topics.partitionOf(key);
+        return this.#corruption.has(id.topicId, id.partition) || !this.#isGuaranteed(partitionKey(id));
+      },
       mayBeStale: () => this.servers.length > 1 && !this.#isStable,
       isDroppedEverywhere: (topicId) => this.servers.every(({ view }) => view?.broker?.metadata.image.topics.has(topicId) !== true),
       isAppliedEverywhere: ({ topicId }, durability) =>

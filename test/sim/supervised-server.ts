@@ -4,6 +4,7 @@ import { CorruptionError, type NodeId, type ServerConfig } from "@varve/model";
 import { DiskError, type Ports } from "@varve/runtime";
 import { type ExitReason, type RunningServer, type ServerView, startServer } from "@varve/server";
 import type { Death, Random, SimNode, SimPorts, World } from "@varve/sim";
+import { serveKafka } from "@varve/transport-kafka";
 import type { History } from "../workload/history.ts";
 import type { SyncProof } from "../workload/sync-proof.ts";
 import type { LossTracker } from "./loss-tracker.ts";
@@ -180,7 +181,12 @@ export class SupervisedServer {
     };
     const watched: Ports =
       proof === undefined ? ports : { ...ports, disk: proof.disk(ports.disk, node.name), network: proof.network(ports.network) };
-    startServer(config, { ...watched, loadNetwork: async () => watched.network }, hooks, new AbortController().signal).then(
+    startServer(
+      config,
+      { ...watched, tcp: ports.tcp, kafkaTransport: { serveKafka }, loadNetwork: async () => watched.network },
+      hooks,
+      new AbortController().signal,
+    ).then(
       (running) => {
         if (this.#state !== starting) return;
         world.trace.count(running.startedClean ? "server.started-clean" : "server.recovered");

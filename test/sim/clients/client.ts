@@ -1,14 +1,14 @@
 // A simulated client node. It runs a loop of operations and restarts the loop when it is killed.
 
 import type { ClientPorts } from "@varve/client";
-import type { Death, Random, SimNode, World } from "@varve/sim";
+import type { Death, Random, SimNode, SimPorts, World } from "@varve/sim";
 import type { ClientNode } from "../faults/server-faults.ts";
 import type { SharedState } from "./shared-state.ts";
 
 /** The context of one incarnation of a client. */
 export interface ClientContext {
   readonly shared: SharedState;
-  readonly ports: ClientPorts;
+  readonly ports: ClientPorts & Pick<SimPorts, "tcp">;
   /** Identifies this incarnation in the history; unique across all clients. */
   readonly process: number;
   readonly random: Random;

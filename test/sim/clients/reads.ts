@@ -1,6 +1,7 @@
 // Maps consumed records to history values and compares every byte with what was sent.
 
-import type { ConsumerRecord, DamagedRecordsError } from "@varve/client";
+import type { DamagedRecordsError } from "@varve/client";
+import type { LogRecord } from "@varve/record";
 import type { Key, Polled, Read } from "../../workload/history.ts";
 import { differenceOf, numberOf } from "../../workload/records.ts";
 import { paddingBytesMaxOf } from "../configuration.ts";
@@ -28,7 +29,7 @@ export class Reads {
     if (!this.#reads.has(key)) this.#reads.set(key, []);
   }
 
-  add(record: ConsumerRecord): void {
+  add(record: LogRecord & { readonly topic: string; readonly partition: number }): void {
     const { topic, partition, offset, timestamp } = record;
     const value = numberOf(record);
     const where = `${topic}-${partition} at ${offset}`;

@@ -15,6 +15,8 @@ export interface SharedState {
   readonly timestamps: Map<Value, number>;
   /** Whether corruption was ever injected into this partition. */
   wasCorrupted(topicId: TopicId, partition: number): boolean;
+  /** Whether the faults so far may legally have destroyed committed records of this key. */
+  mayHaveLostData(key: Key): boolean;
   /** Whether a broker may still respond from stale metadata. */
   mayBeStale(): boolean;
   /** Whether every running broker has dropped the topic. */

@@ -56,13 +56,14 @@ export class GroupWorkload {
     const { faults, faultIntervalMs } = this.#plan;
     const { faultsFromMs, faultsUntilMs } = configuration.timing;
     const random = world.random.stream("group faults");
+    const victims = [...this.members, ...(this.#sim.kafka?.members ?? [])];
     if (faults.length === 0) return;
     for (let atMs = faultsFromMs + 1; atMs < faultsUntilMs; atMs += random.exponential(faultIntervalMs)) {
       world.after(atMs, () => {
         const kind = random.pick(faults);
         world.trace.event(world.nowMs, "fault", "", kind);
         world.trace.count(`fault.${kind}`);
-        groupFaults[kind]({ ...faultContext, random }, random.pick(this.members));
+        groupFaults[kind]({ ...faultContext, random }, random.pick(victims));
       });
     }
   }

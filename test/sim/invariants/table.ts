@@ -129,6 +129,13 @@ export const invariantTable = {
   C1: { statement: "Compaction keeps the latest value of each key.", checkedBy: [compaction], provenBy: ["115-expiry-drops-live-records"] },
   C2: { statement: "A deleted key never comes back.", checkedBy: [compaction], provenBy: ["114-tombstone-expires-before-replicas-clean"] },
   C3: { statement: "Compaction does not change the records that it keeps.", checkedBy: [compaction], provenBy: [] },
+  K1: { statement: "A Kafka client gets no fatal error without cause.", checkedBy: ["test/sim/kafka/network-client.ts"], provenBy: [] },
+  K2: { statement: "A Kafka consumer detects truncation only after data loss.", checkedBy: ["test/sim/kafka/consumer.ts"], provenBy: [] },
+  K3: {
+    statement: "A classic group's generation has one leader and disjoint assignments.",
+    checkedBy: ["test/sim/kafka/generation-checker.ts"],
+    provenBy: [],
+  },
   S1: {
     statement: "Acked records can be read after any crash.",
     checkedBy: [histories],

@@ -1,0 +1,59 @@
+// Draws a Kafka seed: a cluster seed whose brokers also serve Kafka clients.
+
+import type { Random } from "@varve/sim";
+import { type ConsumerPlan, draw, drawConsumer, drawProducers, type ProducerPlan } from "../client-plans.ts";
+import { drawClusterConfiguration } from "../cluster-configuration.ts";
+import type { Configuration } from "../configuration.ts";
+
+export const groupId = "classic";
+export const groupTopic = "t0";
+export const groupPartitions: readonly number[] = [0, 1, 2, 3];
+
+const pace = { producerPausesMs: [300, 800], consumerPausesMs: [150, 400] };
+
+export interface ClassicMemberPlan {
+  /** Null for a dynamic member. */
+  readonly instanceId: string | null;
+  readonly sessionTimeoutMs: number;
+  readonly rebalanceTimeoutMs: number;
+  /** Mean time in the group before a voluntary restart. */
+  readonly stayMs: number;
+}
+
+export interface KafkaPlan {
+  readonly bootstrap: readonly string[];
+  readonly producers: readonly ProducerPlan[];
+  readonly consumers: readonly ConsumerPlan[];
+  readonly members: readonly ClassicMemberPlan[];
+}
+
+/** One SDK producer and one SDK consumer remain, so each protocol reads what the other wrote. */
+export function drawKafkaConfiguration(seedRandom: Random): Configuration {
+  const cluster = drawClusterConfiguration(seedRandom);
+  const random = seedRandom.stream("kafka");
+  const servers = cluster.servers.map(({ name, config }) => ({
+    name,
+    config: { ...config, "kafka.listener": config.roles.includes("broker") ? [`${name}:9092`] : [] },
+  }));
+  return {
+    ...cluster,
+    servers,
+    topics: cluster.topics.map((topic) => (topic.name === groupTopic ? { ...topic, partitionCount: groupPartitions.length } : topic)),
+    producers: cluster.producers.slice(0, 1),
+    consumers: cluster.consumers.slice(0, 1),
+    kafka: {
+      bootstrap: servers.flatMap(({ config }) => config["kafka.listener"]),
+      producers: drawProducers(random.stream("producers"), 2, pace).map((plan, at) => ({
+        ...plan,
+        isIdempotent: plan.acks === "all" && (at === 0 || plan.isIdempotent),
+      })),
+      consumers: draw(random.stream("consumers"), 2, (own) => drawConsumer(own, pace)),
+      members: Array.from({ length: random.integer(2, 4) }, (_, at) => ({
+        instanceId: random.chance(0.35) ? `instance-${at}` : null,
+        sessionTimeoutMs: random.pick([3_000, 10_000]),
+        rebalanceTimeoutMs: random.pick([2_000, 8_000]),
+        stayMs: random.pick([8_000, 60_000]),
+      })),
+    },
+  };
+}
