@@ -113,6 +113,12 @@ export interface TopicDescription {
 
 export type TopicReference = { readonly name: string } | { readonly topicId: TopicId };
 
+/** The replicas of each new partition, preferred leader first. Needs feature level 2. */
+export type ReplicaAssignments = readonly (readonly NodeId[])[];
+
+/** A topic's new partition count, optionally with the replicas of the added partitions. */
+export type PartitionTarget = number | { readonly partitionCount: number; readonly assignments: ReplicaAssignments };
+
 export interface NewTopic {
   readonly name: string;
   /** Undefined takes the cluster's default. */
@@ -120,6 +126,8 @@ export interface NewTopic {
   readonly replicationFactor: number | undefined;
   /** Topic config overrides, unparsed. */
   readonly config: ReadonlyMap<string, string>;
+  /** Replaces automatic placement, and the defaults of both counts. */
+  readonly assignments?: ReplicaAssignments;
 }
 
 export interface DeletedTopic {
@@ -169,4 +177,22 @@ export interface ListedOffset {
 export interface ProducerIdentity {
   readonly producerId: number;
   readonly producerEpoch: number;
+}
+
+export interface QuorumReplica {
+  readonly nodeId: NodeId;
+  /** `host:port` of its inter-node listener; empty on a single node. */
+  readonly address: string;
+  /** False for a learner. */
+  readonly isVoter: boolean;
+  /** The last index that it is known to hold; 0 until it responds to this leader. */
+  readonly matchIndex: number;
+}
+
+/** The controllers' Raft state, as the active controller sees it. */
+export interface QuorumDescription {
+  readonly leaderId: NodeId;
+  readonly term: number;
+  readonly commitIndex: number;
+  readonly replicas: readonly QuorumReplica[];
 }

@@ -12,6 +12,7 @@ import type {
   TopicSummary,
 } from "./admin.ts";
 import type { ClusterApi } from "./cluster-api.ts";
+import type { InspectionApi } from "./inspection-api.ts";
 
 export interface OffsetLookup extends Omit<ListOffsetsEntry, "position"> {
   /** "max-timestamp" finds the first record with the highest timestamp. */
@@ -37,7 +38,7 @@ export interface ClusterLayout extends ClusterDescription {
   readonly brokers: readonly (BrokerDescription & { readonly rack: string })[];
 }
 
-export interface BrokerApi extends ClusterApi {
+export interface BrokerApi extends ClusterApi, InspectionApi {
   describeCluster(signal: AbortSignal): Promise<ClusterLayout>;
   listOffsets(entries: readonly OffsetLookup[], signal: AbortSignal): Promise<readonly Outcome<ListedOffset>[]>;
   /** Reads this broker's metadata. Cheap enough for the data path. */

@@ -12,6 +12,7 @@ import type {
   ListOffsetsEntry,
   NewTopic,
   Outcome,
+  PartitionTarget,
   ProducerIdentity,
   RangeChecksum,
   ReplicaRange,
@@ -42,7 +43,7 @@ export interface ClusterApi {
   describeTopics(topics: readonly TopicReference[], signal: AbortSignal): Promise<readonly Outcome<TopicDescription>[]>;
   createTopics(topics: readonly NewTopic[], validateOnly: boolean, signal: AbortSignal): Promise<readonly Outcome<TopicSummary>[]>;
   deleteTopics(topics: readonly TopicReference[], signal: AbortSignal): Promise<readonly Outcome<DeletedTopic>[]>;
-  createPartitions(topicName: string, partitionCount: number, validateOnly: boolean, signal: AbortSignal): Promise<void>;
+  createPartitions(topicName: string, target: PartitionTarget, validateOnly: boolean, signal: AbortSignal): Promise<void>;
   describeConfigs(topicName: string, signal: AbortSignal): Promise<readonly ConfigEntry[]>;
   alterConfigs(change: ConfigChange, signal: AbortSignal): Promise<void>;
   /** @returns the log start of each partition, once it is durable. */

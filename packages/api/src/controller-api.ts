@@ -1,7 +1,16 @@
 // Requests from brokers to the active controller, made in process or through a transport.
 
 import type { FeatureLevelRange, NamedListener, NodeId, PartitionId, TopicId } from "@varve/model";
-import type { ConfigChange, DeletedTopic, NewTopic, Outcome, TopicReference, TopicSummary } from "./admin.ts";
+import type {
+  ConfigChange,
+  DeletedTopic,
+  NewTopic,
+  Outcome,
+  PartitionTarget,
+  QuorumDescription,
+  TopicReference,
+  TopicSummary,
+} from "./admin.ts";
 
 export interface BrokerRegistration {
   readonly clusterId: string;
@@ -123,7 +132,7 @@ export interface ControllerApi {
 
   createTopics(topics: readonly NewTopic[], validateOnly: boolean, signal: AbortSignal): Promise<readonly Outcome<TopicSummary>[]>;
   deleteTopics(topics: readonly TopicReference[], signal: AbortSignal): Promise<readonly Outcome<DeletedTopic>[]>;
-  createPartitions(topicName: string, partitionCount: number, validateOnly: boolean, signal: AbortSignal): Promise<void>;
+  createPartitions(topicName: string, target: PartitionTarget, validateOnly: boolean, signal: AbortSignal): Promise<void>;
   alterConfigs(change: ConfigChange, signal: AbortSignal): Promise<void>;
   /** Confirms that the broker has durably deleted its logs of these deleted topics. */
   confirmRemoval(brokerId: NodeId, topicIds: readonly TopicId[], signal: AbortSignal): Promise<void>;
@@ -173,4 +182,6 @@ export interface ControllerApi {
    * call.
    */
   committedIndex(signal: AbortSignal): Promise<number>;
+  /** @throws {ClusterError} UNSUPPORTED_VERSION from a controller that predates feature levels. */
+  describeQuorum(signal: AbortSignal): Promise<QuorumDescription>;
 }

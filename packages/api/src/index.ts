@@ -7,5 +7,6 @@ export * from "./controller-api.ts";
 export * from "./coordinator-api.ts";
 export * from "./data.ts";
 export * from "./groups.ts";
+export * from "./inspection-api.ts";
 export * from "./peers.ts";
 export * from "./replication.ts";

@@ -22,6 +22,7 @@ import {
   type ListenerId,
   type NodeId,
   type PartitionId,
+  type ServerConfig,
   supportedFeatureLevels,
   type TopicId,
 } from "@varve/model";
@@ -65,6 +66,8 @@ export interface BrokerOptions {
   /** `replica.lag.time.max.ms` */
   readonly lagTimeMaxMs: number;
   readonly groups: GroupOptions;
+  /** Only reported to clients. */
+  readonly settings: ServerConfig;
   /** Absent on a single node, where the whole log is committed. */
   readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
   /** Called with each committed image, before it is applied. */
@@ -111,7 +114,7 @@ export interface Broker {
 export const firstLogsMsMax = 10_000;
 
 export function createBroker(
-  ports: Pick<Ports, "clock" | "compression" | "entropy" | "logger" | "metrics">,
+  ports: Pick<Ports, "clock" | "compression" | "disk" | "entropy" | "logger" | "metrics">,
   logs: LogStore,
   cluster: BrokerCluster,
   options: BrokerOptions,
@@ -190,6 +193,8 @@ export function createBroker(
     nodeId,
     clock,
     compression: ports.compression,
+    disk: ports.disk,
+    settings: options.settings,
     logs,
     partitions,
     metadata,

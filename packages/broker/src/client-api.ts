@@ -10,6 +10,7 @@ import { setDraining } from "./handlers/draining.ts";
 import { endOfEpoch } from "./handlers/end-of-epoch.ts";
 import { fetch } from "./handlers/fetch.ts";
 import { describeHealth } from "./handlers/health.ts";
+import { inspectionApi } from "./handlers/inspection.ts";
 import { listOffsets } from "./handlers/list-offsets.ts";
 import { produce } from "./handlers/produce.ts";
 import { removeBroker } from "./handlers/remove-broker.ts";
@@ -19,6 +20,7 @@ import { describeCluster, describeConfigs, describeTopics, findTopic, listTopics
 export function clientApi(context: BrokerContext, listener: ListenerId): BrokerApi {
   const { link, metadata, producerIds } = context;
   return {
+    ...inspectionApi(context, listener),
     produce: (request) => produce(context, request),
     fetch: (request, signal) => fetch(context, request, signal),
     describeCluster: async () => describeCluster(context, listener),
@@ -40,10 +42,10 @@ export function clientApi(context: BrokerContext, listener: ListenerId): BrokerA
       return topics.map((topic) => (isReserved(topic) ? { kind: "failed", failure: internalTopicFailure } : outcomes.shift()!));
     },
     deleteTopics: (topics, signal) => link.deleteTopics(topics, signal),
-    createPartitions: async (name, count, validateOnly, signal) => {
+    createPartitions: async (name, target, validateOnly, signal) => {
       rejectIfDiskFull(context);
       rejectInternal(metadata.image, name);
-      return link.createPartitions(name, count, validateOnly, signal);
+      return link.createPartitions(name, target, validateOnly, signal);
     },
     alterConfigs: async (change, signal) => {
       checkInternalConfig(metadata.image, change);

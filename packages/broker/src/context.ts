@@ -1,8 +1,8 @@
 // The components and metrics passed to every request handler.
 
 import type { LogStore } from "@varve/log";
-import type { Compression, NodeId } from "@varve/model";
-import type { Clock, Counter, Metrics } from "@varve/runtime";
+import type { Compression, NodeId, ServerConfig } from "@varve/model";
+import type { Clock, Counter, Disk, Metrics } from "@varve/runtime";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
 import type { FetchBudget } from "./fetch-budget.ts";
 import type { Membership } from "./membership/membership.ts";
@@ -22,6 +22,8 @@ export interface BrokerContext {
   readonly nodeId: NodeId;
   readonly clock: Clock;
   readonly compression: Compression;
+  readonly disk: Pick<Disk, "space">;
+  readonly settings: ServerConfig;
   readonly logs: LogStore;
   readonly partitions: Partitions;
   /** The locally applied metadata. */

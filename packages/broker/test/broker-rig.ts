@@ -3,7 +3,7 @@
 import { type Broker, type BrokerCluster, type BrokerOptions, createBroker } from "@varve/broker";
 import { type LogStore, type LogStoreOptions, openLogStore } from "@varve/log";
 import type { MetadataRecord, PartitionRecord } from "@varve/metadata";
-import { defaults, type PartitionId, topicConfigTable, toTopicId, uuidToText } from "@varve/model";
+import { defaults, type PartitionId, serverConfigTable, topicConfigTable, toTopicId, uuidToText } from "@varve/model";
 import { BatchBuilder } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { type DiskOnly, diskOnly } from "@varve/sim";
@@ -82,6 +82,7 @@ export async function withBroker<T>(
       rack: "",
       host: "",
       groups,
+      settings: defaults(serverConfigTable),
       ...times,
       ...brokerOptions,
     });

@@ -51,6 +51,7 @@ export class FakeController {
       this.confirmed.push(...topicIds);
     },
     committedIndex: async () => this.index,
+    describeQuorum: unplayed,
     removeBroker: unplayed,
     addController: unplayed,
     removeController: unplayed,

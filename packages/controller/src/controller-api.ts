@@ -34,7 +34,7 @@ export function controllerApi(
   upgrade: FeatureUpgrade,
   entropy: Entropy,
   defaults: TopicDefaults,
-  quorum: Pick<Quorum, "addMember" | "committedIndex" | "removeMember" | "voters">,
+  quorum: Pick<Quorum, "addMember" | "committedIndex" | "describe" | "removeMember" | "voters">,
   surveyPorts: SurveyPorts,
 ): ControllerApi {
   return {
@@ -85,8 +85,12 @@ export function controllerApi(
       );
     },
     deleteTopics: (topics, signal) => loop.submit((image) => deleteTopics(image, topics), signal),
-    createPartitions: (topicName, partitionCount, validateOnly, signal) =>
-      loop.submit((image) => createPartitions(image, { topicName, partitionCount, validateOnly }), signal),
+    createPartitions: (topicName, target, validateOnly, signal) =>
+      loop.submit(
+        (image) =>
+          createPartitions(image, { topicName, validateOnly, ...(typeof target === "number" ? { partitionCount: target } : target) }),
+        signal,
+      ),
     async alterConfigs(change, signal) {
       if (upgrade.isGated(change.set)) await upgrade.poll();
       return loop.submit((image) => alterConfigs(image, change, upgrade.blockers), signal);
@@ -99,6 +103,7 @@ export function controllerApi(
       loop.submit((image) => reportDamage(image, brokerId, brokerEpoch, replicas), signal),
     electLeaders: (partitions, kind, signal) => loop.submit((image) => electLeaders(image, partitions, kind), signal),
     reassignPartitions: (changes, signal) => loop.submit((image) => reassignPartitions(image, changes), signal),
+    describeQuorum: async () => quorum.describe(),
     async committedIndex(signal) {
       loop.requireActive();
       return quorum.committedIndex(signal);

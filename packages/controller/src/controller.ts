@@ -45,7 +45,8 @@ export interface ControllerOptions {
 }
 
 /** The part of the quorum that the controller uses. */
-export type ControllerLog = MetadataLog & Pick<Quorum, "addMember" | "committedIndex" | "members" | "removeMember" | "resign" | "voters">;
+export type ControllerLog = MetadataLog &
+  Pick<Quorum, "addMember" | "committedIndex" | "describe" | "members" | "removeMember" | "resign" | "voters">;
 
 export interface Controller {
   /**

@@ -59,6 +59,7 @@ test.each([
   ["max.compaction.lag.ms", "1"],
   ["min.cleanable.dirty.ratio", "0.1"],
   ["compression.type", "producer"],
+  ["preallocate", "true"],
   ["flush.ms", "1000"],
   ["flush.messages", "10"],
   ["segment.jitter.ms", "1000"],

@@ -48,6 +48,10 @@ export class ScriptedLog implements ControllerLog {
     this.snapshots.push(snapshot);
   }
 
+  describe(): never {
+    throw new Error("a scripted log has no quorum");
+  }
+
   async committedIndex(): Promise<number> {
     if (this.isReached) return this.entries.length;
     this.unconfirmed ??= Promise.withResolvers();

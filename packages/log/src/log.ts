@@ -21,6 +21,16 @@ export type ReadResult =
   | { readonly kind: "damaged"; readonly error: CorruptionError; readonly from: Offset; readonly resumeAt: Offset }
   | { readonly kind: "out-of-range"; readonly logStart: Offset; readonly logEnd: Offset };
 
+export interface ProducerState {
+  readonly id: number;
+  readonly epoch: number;
+  /** Of its latest batches, oldest first. */
+  readonly lastSequences: readonly number[];
+  /** Both are -1 if there is none. */
+  readonly lastTimestampMs: number;
+  readonly coordinatorEpoch: number;
+}
+
 export interface EpochEnd {
   readonly epoch: number;
   /** The offset after the last batch of that epoch. */
@@ -101,6 +111,9 @@ export interface PartitionLog {
 
   /** The end of the largest known epoch ≤ `epoch`, if there is one (KIP-279). */
   endOfEpoch(epoch: number): EpochEnd | undefined;
+
+  /** The idempotent producers that have written here. Live state: read it synchronously. */
+  producers(): Iterable<ProducerState>;
 
   /**
    * Removes everything at and above `end`; a no-op at or above `logEnd`. Durable when it resolves.

@@ -1,5 +1,6 @@
 // Feature levels: what a cluster may write once every node understands it. See docs/upgrading.md.
 
+import { inertTopicConfigTable } from "./config/inert-topic-config.ts";
 import { baseBatchBytesMax, parseTopicConfig } from "./config/topic-config.ts";
 import { ClusterError } from "./errors.ts";
 
@@ -10,6 +11,8 @@ export const featureLevels = {
   compaction: 2,
   /** Named listeners in broker records, which Kafka clients need to find the brokers. */
   namedListeners: 2,
+  /** Manual replica assignments, and the Kafka topic settings that have no effect. */
+  kafkaAdmin: 2,
 } as const;
 
 /** Both bounds are inclusive. */
@@ -44,6 +47,7 @@ const configGates: readonly ConfigGate[] = [
   { level: featureLevels.compaction, key: "flush.ms" },
   { level: featureLevels.compaction, key: "segment.jitter.ms" },
   { level: featureLevels.compaction, key: "max.message.bytes", above: baseBatchBytesMax },
+  ...Object.keys(inertTopicConfigTable).map((key) => ({ level: featureLevels.kafkaAdmin, key })),
 ];
 
 /** The first gate that `config` does not pass in a cluster at `clusterLevel`. */
@@ -57,6 +61,11 @@ export function closedGate(config: ReadonlyMap<string, string>, clusterLevel: nu
     }
     return value === undefined || text.split(",").some((item) => item.trim() === value);
   });
+}
+
+/** Whether no topic can have `key` set, to any value, in a cluster at `clusterLevel`. */
+export function isKeyGated(key: string, clusterLevel: number): boolean {
+  return configGates.some((gate) => gate.key === key && gate.level > clusterLevel && gate.value === undefined && gate.above === undefined);
 }
 
 /** @param cause names the nodes that hold the level back. */

@@ -2,6 +2,7 @@
 
 export * from "./address.ts";
 export * from "./compression.ts";
+export { inertTopicConfigTable } from "./config/inert-topic-config.ts";
 export * from "./config/property.ts";
 export * from "./config/server-config.ts";
 export * from "./config/topic-config.ts";

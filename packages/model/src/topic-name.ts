@@ -7,12 +7,16 @@ const legal = /^[a-zA-Z0-9._-]+$/;
 
 /** @throws {ClusterError} INVALID_TOPIC_EXCEPTION, with the reason. */
 export function validateTopicName(name: string): void {
-  const reject = (reason: string): never => {
-    const shown = JSON.stringify(name.length > 64 ? `${name.slice(0, 64)}…` : name);
-    throw new ClusterError("INVALID_TOPIC_EXCEPTION", `topic name ${shown} ${reason}`);
-  };
-  if (name === "") reject("is empty");
-  if (name === "." || name === "..") reject("is reserved");
-  if (name.length > topicNameLengthMax) reject(`has ${name.length} characters, the limit is ${topicNameLengthMax}`);
-  if (!legal.test(name)) reject("has a character outside a-z, A-Z, 0-9, '.', '_' and '-'");
+  const problem = topicNameProblem(name);
+  if (problem === undefined) return;
+  const shown = JSON.stringify(name.length > 64 ? `${name.slice(0, 64)}…` : name);
+  throw new ClusterError("INVALID_TOPIC_EXCEPTION", `topic name ${shown} ${problem}`);
+}
+
+/** Why the name is invalid, as in "is empty"; undefined if it is valid. */
+export function topicNameProblem(name: string): string | undefined {
+  if (name === "") return "is empty";
+  if (name === "." || name === "..") return "is reserved";
+  if (name.length > topicNameLengthMax) return `has ${name.length} characters, the limit is ${topicNameLengthMax}`;
+  return legal.test(name) ? undefined : "has a character outside a-z, A-Z, 0-9, '.', '_' and '-'";
 }

@@ -71,16 +71,16 @@ describe("UUIDs", () => {
 });
 
 describe("topic configuration", () => {
-  test("keys that Kafka has as well have Kafka's default and minimum", () => {
+  test("every public Kafka key exists and has Kafka's default", () => {
     // Where we differ on purpose: segment.bytes may be smaller (tests and tiny topics), "for ever" is 2^53 - 1,
     // and what is acknowledged survives the loss of a broker without anybody asking for it.
     const safer = new Map([["min.insync.replicas", "2"]]);
     const ours = new Map(Object.entries(topicConfigTable));
     for (const row of fixture<{ name: string; default: string }>("config-topic")) {
+      if (row.name === "internal.segment.bytes") continue;
       const property = ours.get(row.name);
-      if (property === undefined) continue;
       const expected = row.default === "9223372036854775807" ? String(Number.MAX_SAFE_INTEGER) : row.default;
-      expect({ name: row.name, default: String(property.default) }).toEqual({ name: row.name, default: safer.get(row.name) ?? expected });
+      expect({ name: row.name, default: String(property?.default) }).toEqual({ name: row.name, default: safer.get(row.name) ?? expected });
     }
   });
 

@@ -1,6 +1,6 @@
 // An in-memory log of single-record batches, with leader epochs, truncation and manual syncs.
 
-import type { AppendResult, EpochEnd, PartitionLog, ReadResult } from "@varve/log";
+import type { AppendResult, EpochEnd, PartitionLog, ProducerState, ReadResult } from "@varve/log";
 import { type Failure, type Offset, toOffset, toTopicId } from "@varve/model";
 import { baseOffsetOf, batchSize, leaderEpochOf, stampBatch } from "@varve/record";
 
@@ -97,6 +97,10 @@ export class LogInMemory implements PartitionLog {
 
   isOnDiskOnly(): boolean {
     return this.disk !== undefined;
+  }
+
+  producers(): Iterable<ProducerState> {
+    return [];
   }
 
   endOfEpoch(epoch: number): EpochEnd | undefined {

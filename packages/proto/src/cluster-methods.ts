@@ -25,6 +25,7 @@ interface Contents {
   readonly ElectLeaders: [contract.ElectLeadersRequestInput, contract.ElectLeadersRequest];
   readonly ReassignPartitions: [contract.ReassignPartitionsRequestInput, contract.ReassignPartitionsRequest];
   readonly CommittedIndex: [contract.CommittedIndexRequestInput, contract.CommittedIndexRequest];
+  readonly DescribeQuorum: [contract.DescribeQuorumRequestInput, contract.DescribeQuorumRequest];
   readonly DescribeNode: [contract.DescribeNodeRequestInput, contract.DescribeNodeRequest];
   readonly LogBounds: [contract.LogBoundsRequestInput, contract.LogBoundsRequest];
   readonly LogPositions: [contract.LogPositionsRequestInput, contract.LogPositionsRequest];
@@ -58,6 +59,7 @@ export const clusterMethods: ClusterCodecs = {
   ElectLeaders: clusterMethod("ElectLeaders"),
   ReassignPartitions: clusterMethod("ReassignPartitions"),
   CommittedIndex: clusterMethod("CommittedIndex"),
+  DescribeQuorum: clusterMethod("DescribeQuorum"),
   DescribeNode: clusterMethod("DescribeNode"),
   LogBounds: clusterMethod("LogBounds"),
   LogPositions: clusterMethod("LogPositions"),

@@ -250,6 +250,10 @@ export interface CreatePartitionsRequestInput {
    */
   partitionCount?: number | undefined;
   validateOnly?: boolean | undefined;
+  /**
+   * One per new partition; empty for automatic placement. Needs feature level 2.
+   */
+  assignments?: readonly ReplicaListInput[] | undefined;
 }
 
 export interface CreatePartitionsRequest {
@@ -259,6 +263,10 @@ export interface CreatePartitionsRequest {
    */
   partitionCount: number;
   validateOnly: boolean;
+  /**
+   * One per new partition; empty for automatic placement. Needs feature level 2.
+   */
+  assignments: readonly ReplicaList[];
 }
 
 export interface CreatePartitionsResponseInput {
@@ -718,6 +726,10 @@ export interface NewTopicInput {
    */
   replicationFactor?: number | undefined;
   config?: Readonly<Record<string, string>> | undefined;
+  /**
+   * One per partition; empty for automatic placement. Needs feature level 2.
+   */
+  assignments?: readonly ReplicaListInput[] | undefined;
 }
 
 export interface NewTopic {
@@ -731,6 +743,10 @@ export interface NewTopic {
    */
   replicationFactor: number;
   config: Readonly<Record<string, string>>;
+  /**
+   * One per partition; empty for automatic placement. Needs feature level 2.
+   */
+  assignments: readonly ReplicaList[];
 }
 
 export interface PartitionDescriptionInput {
@@ -837,6 +853,20 @@ export interface RemoveBrokerResponseInput {
 }
 
 export interface RemoveBrokerResponse {
+}
+
+export interface ReplicaListInput {
+  /**
+   * The preferred leader first.
+   */
+  replicas?: readonly number[] | undefined;
+}
+
+export interface ReplicaList {
+  /**
+   * The preferred leader first.
+   */
+  replicas: readonly number[];
 }
 
 export interface SetDrainingRequestInput {
@@ -960,6 +990,7 @@ export interface ClusterDefinition {
   CreateTopics: MethodDefinition<CallerMessageInput, CreateTopicsResponseInput, CallerMessage, CreateTopicsResponse>
   DeleteTopics: MethodDefinition<CallerMessageInput, DeleteTopicsResponseInput, CallerMessage, DeleteTopicsResponse>
   DescribeNode: MethodDefinition<CallerMessageInput, DescribeNodeResponseInput, CallerMessage, DescribeNodeResponse>
+  DescribeQuorum: MethodDefinition<CallerMessageInput, DescribeQuorumResponseInput, CallerMessage, DescribeQuorumResponse>
   ElectLeaders: MethodDefinition<CallerMessageInput, ElectLeadersResponseInput, CallerMessage, ElectLeadersResponse>
   Heartbeat: MethodDefinition<CallerMessageInput, HeartbeatResponseInput, CallerMessage, HeartbeatResponse>
   LogBounds: MethodDefinition<CallerMessageInput, LogBoundsResponseInput, CallerMessage, LogBoundsResponse>
@@ -1054,6 +1085,26 @@ export interface DescribeNodeResponse {
    * Capped by the node's feature.level.max.
    */
   featureLevels: FeatureLevelRange | null;
+}
+
+export interface DescribeQuorumRequestInput {
+}
+
+export interface DescribeQuorumRequest {
+}
+
+export interface DescribeQuorumResponseInput {
+  leaderId?: number | undefined;
+  term?: number | undefined;
+  commitIndex?: number | undefined;
+  replicas?: readonly QuorumReplicaInput[] | undefined;
+}
+
+export interface DescribeQuorumResponse {
+  leaderId: number;
+  term: number;
+  commitIndex: number;
+  replicas: readonly QuorumReplica[];
 }
 
 /**
@@ -1482,6 +1533,32 @@ export interface NothingInput {
 }
 
 export interface Nothing {
+}
+
+export interface QuorumReplicaInput {
+  nodeId?: number | undefined;
+  address?: string | undefined;
+  /**
+   * False for a learner.
+   */
+  isVoter?: boolean | undefined;
+  /**
+   * The last index that it is known to hold.
+   */
+  matchIndex?: number | undefined;
+}
+
+export interface QuorumReplica {
+  nodeId: number;
+  address: string;
+  /**
+   * False for a learner.
+   */
+  isVoter: boolean;
+  /**
+   * The last index that it is known to hold.
+   */
+  matchIndex: number;
 }
 
 export interface RegisterBrokerRequestInput {

@@ -291,6 +291,20 @@ export const descriptor: object = {
                   "keyType": "string",
                   "type": "string",
                   "id": 4
+                },
+                "assignments": {
+                  "rule": "repeated",
+                  "type": "ReplicaList",
+                  "id": 5
+                }
+              }
+            },
+            "ReplicaList": {
+              "fields": {
+                "replicas": {
+                  "rule": "repeated",
+                  "type": "int32",
+                  "id": 1
                 }
               }
             },
@@ -379,6 +393,11 @@ export const descriptor: object = {
                 "validateOnly": {
                   "type": "bool",
                   "id": 3
+                },
+                "assignments": {
+                  "rule": "repeated",
+                  "type": "ReplicaList",
+                  "id": 4
                 }
               }
             },
@@ -1013,6 +1032,10 @@ export const descriptor: object = {
                   "requestType": "CallerMessage",
                   "responseType": "CommittedIndexResponse"
                 },
+                "DescribeQuorum": {
+                  "requestType": "CallerMessage",
+                  "responseType": "DescribeQuorumResponse"
+                },
                 "DescribeNode": {
                   "requestType": "CallerMessage",
                   "responseType": "DescribeNodeResponse"
@@ -1395,6 +1418,50 @@ export const descriptor: object = {
                 "partitionEpoch": {
                   "type": "int32",
                   "id": 2
+                }
+              }
+            },
+            "DescribeQuorumRequest": {
+              "fields": {}
+            },
+            "DescribeQuorumResponse": {
+              "fields": {
+                "leaderId": {
+                  "type": "int32",
+                  "id": 1
+                },
+                "term": {
+                  "type": "int64",
+                  "id": 2
+                },
+                "commitIndex": {
+                  "type": "int64",
+                  "id": 3
+                },
+                "replicas": {
+                  "rule": "repeated",
+                  "type": "QuorumReplica",
+                  "id": 4
+                }
+              }
+            },
+            "QuorumReplica": {
+              "fields": {
+                "nodeId": {
+                  "type": "int32",
+                  "id": 1
+                },
+                "address": {
+                  "type": "string",
+                  "id": 2
+                },
+                "isVoter": {
+                  "type": "bool",
+                  "id": 3
+                },
+                "matchIndex": {
+                  "type": "int64",
+                  "id": 4
                 }
               }
             },

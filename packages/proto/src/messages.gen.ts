@@ -1427,6 +1427,7 @@ return CreateTopicsRequest;
 v1.NewTopic = (function() {
 function NewTopic(p) {
 this.config = {};
+this.assignments = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -1436,6 +1437,7 @@ NewTopic.prototype.name = "";
 NewTopic.prototype.partitionCount = 0;
 NewTopic.prototype.replicationFactor = 0;
 NewTopic.prototype.config = $util.emptyObject;
+NewTopic.prototype.assignments = $util.emptyArray;
 NewTopic.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -1453,6 +1455,10 @@ if (m.config != null && Object.hasOwnProperty.call(m, "config")) {
 for (var ks = Object.keys(m.config), i = 0; i < ks.length; ++i) {
 w.uint32(34).fork().uint32(10).string(ks[i]).uint32(18).string(m.config[ks[i]]).ldelim();
 }
+}
+if (m.assignments != null && m.assignments.length) {
+for (var i = 0; i < m.assignments.length; ++i)
+$root.varve.v1.ReplicaList.encode(m.assignments[i], w.uint32(42).fork(), q + 1).ldelim();
 }
 return w;
 };
@@ -1506,6 +1512,12 @@ $util.makeProp(m.config, k);
 m.config[k] = value;
 break;
 }
+case 5: {
+if (!(m.assignments && m.assignments.length))
+m.assignments = [];
+m.assignments.push($root.varve.v1.ReplicaList.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -1542,6 +1554,16 @@ $util.makeProp(m.config, ks[i]);
 m.config[ks[i]] = String(d.config[ks[i]]);
 }
 }
+if (d.assignments) {
+if (!Array.isArray(d.assignments))
+throw TypeError(".varve.v1.NewTopic.assignments: array expected");
+m.assignments = [];
+for (var i = 0; i < d.assignments.length; ++i) {
+if (!$util.isObject(d.assignments[i]))
+throw TypeError(".varve.v1.NewTopic.assignments: object expected");
+m.assignments[i] = $root.varve.v1.ReplicaList.fromObject(d.assignments[i], n + 1);
+}
+}
 return m;
 };
 NewTopic.toObject = function toObject(m, o, q) {
@@ -1552,6 +1574,9 @@ q = 0;
 if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
 var d = {};
+if (o.arrays || o.defaults) {
+d.assignments = [];
+}
 if (o.objects || o.defaults) {
 d.config = {};
 }
@@ -1578,12 +1603,117 @@ $util.makeProp(d.config, ks2[j]);
 d.config[ks2[j]] = m.config[ks2[j]];
 }
 }
+if (m.assignments && m.assignments.length) {
+d.assignments = [];
+for (var j = 0; j < m.assignments.length; ++j) {
+d.assignments[j] = $root.varve.v1.ReplicaList.toObject(m.assignments[j], o, q + 1);
+}
+}
 return d;
 };
 NewTopic.prototype.toJSON = function toJSON() {
 return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return NewTopic;
+})();
+v1.ReplicaList = (function() {
+function ReplicaList(p) {
+this.replicas = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ReplicaList.prototype.replicas = $util.emptyArray;
+ReplicaList.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.replicas != null && m.replicas.length) {
+w.uint32(10).fork();
+for (var i = 0; i < m.replicas.length; ++i)
+w.int32(m.replicas[i]);
+w.ldelim();
+}
+return w;
+};
+ReplicaList.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ReplicaList();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.replicas && m.replicas.length))
+m.replicas = [];
+if ((t & 7) === 2) {
+var c2 = r.uint32() + r.pos;
+while (r.pos < c2)
+m.replicas.push(r.int32());
+} else
+m.replicas.push(r.int32());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ReplicaList.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ReplicaList)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ReplicaList: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ReplicaList();
+if (d.replicas) {
+if (!Array.isArray(d.replicas))
+throw TypeError(".varve.v1.ReplicaList.replicas: array expected");
+m.replicas = [];
+for (var i = 0; i < d.replicas.length; ++i) {
+m.replicas[i] = d.replicas[i] | 0;
+}
+}
+return m;
+};
+ReplicaList.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.replicas = [];
+}
+if (m.replicas && m.replicas.length) {
+d.replicas = [];
+for (var j = 0; j < m.replicas.length; ++j) {
+d.replicas[j] = m.replicas[j];
+}
+}
+return d;
+};
+ReplicaList.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ReplicaList;
 })();
 v1.CreateTopicsResponse = (function() {
 function CreateTopicsResponse(p) {
@@ -2161,6 +2291,7 @@ return DeletedTopic;
 })();
 v1.CreatePartitionsRequest = (function() {
 function CreatePartitionsRequest(p) {
+this.assignments = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -2169,6 +2300,7 @@ this[ks[i]] = p[ks[i]];
 CreatePartitionsRequest.prototype.name = "";
 CreatePartitionsRequest.prototype.partitionCount = 0;
 CreatePartitionsRequest.prototype.validateOnly = false;
+CreatePartitionsRequest.prototype.assignments = $util.emptyArray;
 CreatePartitionsRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -2182,6 +2314,10 @@ if (m.partitionCount != null && Object.hasOwnProperty.call(m, "partitionCount"))
 w.uint32(16).int32(m.partitionCount);
 if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly"))
 w.uint32(24).bool(m.validateOnly);
+if (m.assignments != null && m.assignments.length) {
+for (var i = 0; i < m.assignments.length; ++i)
+$root.varve.v1.ReplicaList.encode(m.assignments[i], w.uint32(34).fork(), q + 1).ldelim();
+}
 return w;
 };
 CreatePartitionsRequest.decode = function decode(r, l, e, n) {
@@ -2207,6 +2343,12 @@ break;
 }
 case 3: {
 m.validateOnly = r.bool();
+break;
+}
+case 4: {
+if (!(m.assignments && m.assignments.length))
+m.assignments = [];
+m.assignments.push($root.varve.v1.ReplicaList.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
 default:
@@ -2235,6 +2377,16 @@ m.partitionCount = d.partitionCount | 0;
 if (d.validateOnly != null) {
 m.validateOnly = Boolean(d.validateOnly);
 }
+if (d.assignments) {
+if (!Array.isArray(d.assignments))
+throw TypeError(".varve.v1.CreatePartitionsRequest.assignments: array expected");
+m.assignments = [];
+for (var i = 0; i < d.assignments.length; ++i) {
+if (!$util.isObject(d.assignments[i]))
+throw TypeError(".varve.v1.CreatePartitionsRequest.assignments: object expected");
+m.assignments[i] = $root.varve.v1.ReplicaList.fromObject(d.assignments[i], n + 1);
+}
+}
 return m;
 };
 CreatePartitionsRequest.toObject = function toObject(m, o, q) {
@@ -2245,6 +2397,9 @@ q = 0;
 if (q > $util.recursionLimit)
 throw Error("max depth exceeded");
 var d = {};
+if (o.arrays || o.defaults) {
+d.assignments = [];
+}
 if (o.defaults) {
 d.name = "";
 d.partitionCount = 0;
@@ -2258,6 +2413,12 @@ d.partitionCount = m.partitionCount;
 }
 if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly")) {
 d.validateOnly = m.validateOnly;
+}
+if (m.assignments && m.assignments.length) {
+d.assignments = [];
+for (var j = 0; j < m.assignments.length; ++j) {
+d.assignments[j] = $root.varve.v1.ReplicaList.toObject(m.assignments[j], o, q + 1);
+}
 }
 return d;
 };
@@ -9053,6 +9214,362 @@ InSyncResult.prototype.toJSON = function toJSON() {
 return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return InSyncResult;
+})();
+v1.DescribeQuorumRequest = (function() {
+function DescribeQuorumRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeQuorumRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+DescribeQuorumRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeQuorumRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeQuorumRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DescribeQuorumRequest)
+return d;
+return new $root.varve.v1.DescribeQuorumRequest();
+};
+DescribeQuorumRequest.toObject = function toObject() {
+return {};
+};
+DescribeQuorumRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DescribeQuorumRequest;
+})();
+v1.DescribeQuorumResponse = (function() {
+function DescribeQuorumResponse(p) {
+this.replicas = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeQuorumResponse.prototype.leaderId = 0;
+DescribeQuorumResponse.prototype.term = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+DescribeQuorumResponse.prototype.commitIndex = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+DescribeQuorumResponse.prototype.replicas = $util.emptyArray;
+DescribeQuorumResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.leaderId != null && Object.hasOwnProperty.call(m, "leaderId"))
+w.uint32(8).int32(m.leaderId);
+if (m.term != null && Object.hasOwnProperty.call(m, "term"))
+w.uint32(16).int64(m.term);
+if (m.commitIndex != null && Object.hasOwnProperty.call(m, "commitIndex"))
+w.uint32(24).int64(m.commitIndex);
+if (m.replicas != null && m.replicas.length) {
+for (var i = 0; i < m.replicas.length; ++i)
+$root.varve.v1.QuorumReplica.encode(m.replicas[i], w.uint32(34).fork(), q + 1).ldelim();
+}
+return w;
+};
+DescribeQuorumResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeQuorumResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.leaderId = r.int32();
+break;
+}
+case 2: {
+m.term = r.int64();
+break;
+}
+case 3: {
+m.commitIndex = r.int64();
+break;
+}
+case 4: {
+if (!(m.replicas && m.replicas.length))
+m.replicas = [];
+m.replicas.push($root.varve.v1.QuorumReplica.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeQuorumResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DescribeQuorumResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DescribeQuorumResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DescribeQuorumResponse();
+if (d.leaderId != null) {
+m.leaderId = d.leaderId | 0;
+}
+if (d.term != null) {
+if ($util.Long)
+m.term = $util.Long.fromValue(d.term, false);
+else if (typeof d.term === "string")
+m.term = parseInt(d.term, 10);
+else if (typeof d.term === "number")
+m.term = d.term;
+else if (typeof d.term === "object")
+m.term = new $util.LongBits(d.term.low >>> 0, d.term.high >>> 0).toNumber();
+}
+if (d.commitIndex != null) {
+if ($util.Long)
+m.commitIndex = $util.Long.fromValue(d.commitIndex, false);
+else if (typeof d.commitIndex === "string")
+m.commitIndex = parseInt(d.commitIndex, 10);
+else if (typeof d.commitIndex === "number")
+m.commitIndex = d.commitIndex;
+else if (typeof d.commitIndex === "object")
+m.commitIndex = new $util.LongBits(d.commitIndex.low >>> 0, d.commitIndex.high >>> 0).toNumber();
+}
+if (d.replicas) {
+if (!Array.isArray(d.replicas))
+throw TypeError(".varve.v1.DescribeQuorumResponse.replicas: array expected");
+m.replicas = [];
+for (var i = 0; i < d.replicas.length; ++i) {
+if (!$util.isObject(d.replicas[i]))
+throw TypeError(".varve.v1.DescribeQuorumResponse.replicas: object expected");
+m.replicas[i] = $root.varve.v1.QuorumReplica.fromObject(d.replicas[i], n + 1);
+}
+}
+return m;
+};
+DescribeQuorumResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.replicas = [];
+}
+if (o.defaults) {
+d.leaderId = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.term = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.term = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.commitIndex = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.commitIndex = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.leaderId != null && Object.hasOwnProperty.call(m, "leaderId")) {
+d.leaderId = m.leaderId;
+}
+if (m.term != null && Object.hasOwnProperty.call(m, "term")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.term = typeof m.term === "number" ? BigInt(m.term) : $util.Long.fromBits(m.term.low >>> 0, m.term.high >>> 0, false).toBigInt();
+else if (typeof m.term === "number")
+d.term = o.longs === String ? String(m.term) : m.term;
+else
+d.term = o.longs === String ? $util.Long.prototype.toString.call(m.term) : o.longs === Number ? new $util.LongBits(m.term.low >>> 0, m.term.high >>> 0).toNumber() : m.term;
+}
+if (m.commitIndex != null && Object.hasOwnProperty.call(m, "commitIndex")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.commitIndex = typeof m.commitIndex === "number" ? BigInt(m.commitIndex) : $util.Long.fromBits(m.commitIndex.low >>> 0, m.commitIndex.high >>> 0, false).toBigInt();
+else if (typeof m.commitIndex === "number")
+d.commitIndex = o.longs === String ? String(m.commitIndex) : m.commitIndex;
+else
+d.commitIndex = o.longs === String ? $util.Long.prototype.toString.call(m.commitIndex) : o.longs === Number ? new $util.LongBits(m.commitIndex.low >>> 0, m.commitIndex.high >>> 0).toNumber() : m.commitIndex;
+}
+if (m.replicas && m.replicas.length) {
+d.replicas = [];
+for (var j = 0; j < m.replicas.length; ++j) {
+d.replicas[j] = $root.varve.v1.QuorumReplica.toObject(m.replicas[j], o, q + 1);
+}
+}
+return d;
+};
+DescribeQuorumResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DescribeQuorumResponse;
+})();
+v1.QuorumReplica = (function() {
+function QuorumReplica(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QuorumReplica.prototype.nodeId = 0;
+QuorumReplica.prototype.address = "";
+QuorumReplica.prototype.isVoter = false;
+QuorumReplica.prototype.matchIndex = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QuorumReplica.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
+w.uint32(8).int32(m.nodeId);
+if (m.address != null && Object.hasOwnProperty.call(m, "address"))
+w.uint32(18).string(m.address);
+if (m.isVoter != null && Object.hasOwnProperty.call(m, "isVoter"))
+w.uint32(24).bool(m.isVoter);
+if (m.matchIndex != null && Object.hasOwnProperty.call(m, "matchIndex"))
+w.uint32(32).int64(m.matchIndex);
+return w;
+};
+QuorumReplica.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QuorumReplica();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nodeId = r.int32();
+break;
+}
+case 2: {
+m.address = r.string();
+break;
+}
+case 3: {
+m.isVoter = r.bool();
+break;
+}
+case 4: {
+m.matchIndex = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QuorumReplica.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QuorumReplica)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QuorumReplica: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QuorumReplica();
+if (d.nodeId != null) {
+m.nodeId = d.nodeId | 0;
+}
+if (d.address != null) {
+m.address = String(d.address);
+}
+if (d.isVoter != null) {
+m.isVoter = Boolean(d.isVoter);
+}
+if (d.matchIndex != null) {
+if ($util.Long)
+m.matchIndex = $util.Long.fromValue(d.matchIndex, false);
+else if (typeof d.matchIndex === "string")
+m.matchIndex = parseInt(d.matchIndex, 10);
+else if (typeof d.matchIndex === "number")
+m.matchIndex = d.matchIndex;
+else if (typeof d.matchIndex === "object")
+m.matchIndex = new $util.LongBits(d.matchIndex.low >>> 0, d.matchIndex.high >>> 0).toNumber();
+}
+return m;
+};
+QuorumReplica.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.nodeId = 0;
+d.address = "";
+d.isVoter = false;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.matchIndex = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.matchIndex = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
+d.nodeId = m.nodeId;
+}
+if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
+d.address = m.address;
+}
+if (m.isVoter != null && Object.hasOwnProperty.call(m, "isVoter")) {
+d.isVoter = m.isVoter;
+}
+if (m.matchIndex != null && Object.hasOwnProperty.call(m, "matchIndex")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.matchIndex = typeof m.matchIndex === "number" ? BigInt(m.matchIndex) : $util.Long.fromBits(m.matchIndex.low >>> 0, m.matchIndex.high >>> 0, false).toBigInt();
+else if (typeof m.matchIndex === "number")
+d.matchIndex = o.longs === String ? String(m.matchIndex) : m.matchIndex;
+else
+d.matchIndex = o.longs === String ? $util.Long.prototype.toString.call(m.matchIndex) : o.longs === Number ? new $util.LongBits(m.matchIndex.low >>> 0, m.matchIndex.high >>> 0).toNumber() : m.matchIndex;
+}
+return d;
+};
+QuorumReplica.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QuorumReplica;
 })();
 v1.CommittedIndexRequest = (function() {
 function CommittedIndexRequest(p) {

@@ -189,6 +189,11 @@ export class Raft {
     return isUpToDate(this.#state, candidate);
   }
 
+  /** The last index that this leader knows a follower to hold; 0 if unknown. */
+  matchIndexOf(member: NodeId): number {
+    return this.#leader()?.progress.get(member)?.matchIndex ?? 0;
+  }
+
   /** The best target for a leadership transfer, if any. */
   get successor(): NodeId | undefined {
     const leader = this.#leader();

@@ -52,4 +52,5 @@ const noController: ControllerApi = {
   electLeaders: reject,
   reassignPartitions: reject,
   committedIndex: reject,
+  describeQuorum: reject,
 };

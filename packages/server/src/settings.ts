@@ -56,6 +56,7 @@ export function controllerOptions(
 
 export function brokerOptions(config: ServerConfig, { nodeId, incarnation }: PeerIdentity): BrokerOptions {
   return {
+    settings: config,
     nodeId,
     incarnation,
     rack: config["broker.rack"],

@@ -86,8 +86,7 @@ function adminCaller(calls: UnaryCalls): Omit<ClusterApi, "produce" | "fetch"> {
     describeTopics: async (topics, signal) => inRequestOrder(topics, await call(describeTopics, topics, signal)),
     createTopics: (topics, validateOnly, signal) => call(createTopics, { topics, validateOnly }, signal),
     deleteTopics: async (topics, signal) => inRequestOrder(topics, await call(deleteTopics, topics, signal)),
-    createPartitions: (topicName, partitionCount, validateOnly, signal) =>
-      call(createPartitions, { topicName, partitionCount, validateOnly }, signal),
+    createPartitions: (topicName, target, validateOnly, signal) => call(createPartitions, { topicName, target, validateOnly }, signal),
     describeConfigs: (topicName, signal) => call(describeConfigs, topicName, signal),
     alterConfigs: (change, signal) => call(alterConfigs, change, signal),
     deleteRecords: (entries, signal) => call(deleteRecords, entries, signal),

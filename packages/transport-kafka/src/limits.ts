@@ -26,6 +26,22 @@ export const fetchBytesUnderPressureMax = 65_536;
 /** Topics that one Metadata request creates. The client's retry creates the next ones. */
 export const autoCreatedTopicsMax = 100;
 
+/** An admin request with a longer timeout, or none, gets this one. */
+export const adminTimeoutMsMax = 120_000;
+/** Topics that one admin request may change. With more, all fail with POLICY_VIOLATION. */
+export const changedTopicsMax = 10_000;
+/** Settings of one topic in one request. */
+export const configEntriesMax = 100;
+/** Replicas in the manual assignment of one topic, and of one partition. */
+export const assignedReplicasMax = 100_000;
+export const partitionReplicasMax = 1_000;
+/** Topics whose settings a CreateTopics response lists. */
+export const createdConfigsMax = 1_000;
+/** Partitions in one DescribeTopicPartitions response. Source: Kafka's max.request.partition.size.limit. */
+export const describedPartitionsMax = 2_000;
+/** Characters of error messages in one admin response. Further errors have only a code. */
+export const errorTextLengthMax = 65_536;
+
 /** Limits that come from broker settings. */
 export interface KafkaLimits {
   /** Further connections are closed at once. */

@@ -8,7 +8,7 @@ import type { KnownController } from "../cluster.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import type { QuorumWatch } from "../metadata/quorum-watch.ts";
 import { ActiveController, type ActiveControllerOptions, type ControllerCall, wasNotExecuted } from "./active-controller.ts";
-import { alterConfigs, createTopics } from "./older-controller.ts";
+import { alterConfigs, assignmentFailure, createTopics } from "./older-controller.ts";
 
 /** How long to wait for a change to apply locally. It is committed, so a timeout still succeeds. */
 export const applyTimeoutMs = 20_000;
@@ -147,10 +147,14 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
     reportDamage: (brokerId, brokerEpoch, replicas, signal) =>
       sendIdempotent((api, within) => api.reportDamage(brokerId, brokerEpoch, replicas, within), signal),
     committedIndex,
+    describeQuorum: (signal) => sendIdempotent((api, within) => api.describeQuorum(within), signal),
     createTopics: (topics, validateOnly, signal) => sendChange(createTopics(topics, validateOnly, metadata.image.featureLevel), signal),
     deleteTopics: (topics, signal) => sendChange((api, within) => api.deleteTopics(topics, within), signal),
-    createPartitions: (topicName, partitionCount, validateOnly, signal) =>
-      sendChange((api, within) => api.createPartitions(topicName, partitionCount, validateOnly, within), signal),
+    async createPartitions(topicName, target, validateOnly, signal) {
+      const failure = typeof target === "number" ? undefined : assignmentFailure(target.assignments, metadata.image.featureLevel);
+      if (failure !== undefined) throw new ClusterError(failure.code, failure.message);
+      await sendChange((api, within) => api.createPartitions(topicName, target, validateOnly, within), signal);
+    },
     alterConfigs: (configChange, signal) => sendChange(alterConfigs(configChange, metadata.image.featureLevel), signal),
     electLeaders: (partitions, kind, signal) => sendChange((api, within) => api.electLeaders(partitions, kind, within), signal),
     reassignPartitions: (changes, signal) => sendChange((api, within) => api.reassignPartitions(changes, within), signal),

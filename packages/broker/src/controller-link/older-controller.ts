@@ -1,8 +1,19 @@
-// An active controller of an older version rejects gated topic configs as unknown. These requests
-// turn its INVALID_CONFIG into the error that a current controller gives.
+// An active controller of an older version rejects gated topic configs as unknown, and ignores
+// manual replica assignments. These requests fail with an error that names the feature level instead.
 
-import type { ConfigChange, NewTopic, Outcome, TopicSummary } from "@varve/api";
-import { ClusterError, closedGate, failureOf, gateError, type NodeId, parseTopicConfig, topicConfigTable } from "@varve/model";
+import type { ConfigChange, NewTopic, Outcome, ReplicaAssignments, TopicSummary } from "@varve/api";
+import {
+  ClusterError,
+  closedGate,
+  type Failure,
+  failureOf,
+  featureLevels,
+  gateError,
+  isKeyGated,
+  type NodeId,
+  parseTopicConfig,
+  topicConfigTable,
+} from "@varve/model";
 import type { ControllerCall } from "./active-controller.ts";
 
 export function createTopics(
@@ -11,10 +22,14 @@ export function createTopics(
   clusterLevel: number,
 ): ControllerCall<readonly Outcome<TopicSummary>[]> {
   return async (api, signal, controllerId) => {
-    const outcomes = await api.createTopics(topics, validateOnly, signal);
-    return outcomes.map((outcome, at) => {
-      const topic = topics[at];
-      if (topic === undefined || outcome.kind === "ok" || outcome.failure.code !== "INVALID_CONFIG") return outcome;
+    const sent = topics.filter(({ assignments }) => assignmentFailure(assignments, clusterLevel) === undefined);
+    const outcomes = await api.createTopics(sent, validateOnly, signal);
+    let next = 0;
+    return topics.map((topic) => {
+      const failure = assignmentFailure(topic.assignments, clusterLevel);
+      if (failure !== undefined) return { kind: "failed", failure };
+      const outcome = outcomes[next++]!;
+      if (outcome.kind === "ok" || outcome.failure.code !== "INVALID_CONFIG") return outcome;
       const error = olderControllerError(controllerId, clusterLevel, topic.name, topic.config);
       return error === undefined ? outcome : { kind: "failed", failure: failureOf(error) };
     });
@@ -28,9 +43,21 @@ export function alterConfigs(change: ConfigChange, clusterLevel: number): Contro
     } catch (error) {
       if (!(error instanceof ClusterError) || error.code !== "INVALID_CONFIG") throw error;
       if (change.unset.some((key) => change.set.has(key) || !Object.hasOwn(topicConfigTable, key))) throw error;
-      throw olderControllerError(controllerId, clusterLevel, change.topicName, change.set) ?? error;
+      const explained = olderControllerError(controllerId, clusterLevel, change.topicName, change.set);
+      // Gated keys cannot have been set, so there is no need to unset them.
+      const unset = change.unset.filter((key) => !isKeyGated(key, clusterLevel));
+      if (explained !== undefined || unset.length === change.unset.length) throw explained ?? error;
+      await api.alterConfigs({ ...change, unset }, signal);
     }
   };
+}
+
+/** Undefined if `assignments` may be sent to the controller. */
+export function assignmentFailure(assignments: ReplicaAssignments | undefined, clusterLevel: number): Failure | undefined {
+  const level = featureLevels.kafkaAdmin;
+  if (assignments === undefined || clusterLevel >= level) return undefined;
+  const message = `manual replica assignment needs feature level ${level}, but the cluster is at level ${clusterLevel}`;
+  return { code: "UNSUPPORTED_VERSION", message };
 }
 
 /** Explains a controller's INVALID_CONFIG; undefined when its version is not the cause. */

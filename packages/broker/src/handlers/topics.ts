@@ -2,7 +2,15 @@
 
 import type { ClusterLayout, ConfigEntry, Outcome, TopicDescription, TopicPage, TopicReference, TopicSummary } from "@varve/api";
 import { brokerAddress, type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
-import { ClusterError, type Failure, type ListenerId, printValue, type TopicConfigKey, topicConfigTable } from "@varve/model";
+import {
+  ClusterError,
+  type Failure,
+  inertTopicConfigTable,
+  type ListenerId,
+  printValue,
+  type TopicConfigKey,
+  topicConfigTable,
+} from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 import { isInternal } from "../groups/internal-topic.ts";
 
@@ -48,10 +56,14 @@ export function describeTopics({ metadata }: BrokerContext, references: readonly
   });
 }
 
+/** Settings without effect are listed only if they are set. */
 export function describeConfigs({ metadata }: BrokerContext, topicName: string): readonly ConfigEntry[] {
   const topic = find(metadata.image, { name: topicName });
   if ("code" in topic) throw new ClusterError(topic.code, topic.message);
-  return Object.entries(topicConfigTable).map(([key, property]) => ({
+  const listed = Object.entries(topicConfigTable).filter(
+    ([key]) => !(key in inertTopicConfigTable) || topic.configTexts.has(key as TopicConfigKey),
+  );
+  return listed.map(([key, property]) => ({
     key,
     value: printValue(topic.config[key as TopicConfigKey]),
     isSet: topic.configTexts.has(key as TopicConfigKey),

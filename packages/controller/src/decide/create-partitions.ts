@@ -1,9 +1,11 @@
 // Adds partitions to a topic. Existing records do not move, so keys may map to new partitions.
 
+import type { ReplicaAssignments } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
 import { ClusterError } from "@varve/model";
 import type { Decision } from "./decision.ts";
 import { findTopic } from "./find-topic.ts";
+import { checkAssignments } from "./manual-assignments.ts";
 import { checkPartitionCount, checkPartitionLimits, checkReplicationFactor, newPartitions } from "./new-partitions.ts";
 import { place, placementOrder, upCount } from "./placement.ts";
 
@@ -12,14 +14,15 @@ export interface CreatePartitionsRequest {
   /** The new total. */
   readonly partitionCount: number;
   readonly validateOnly: boolean;
+  readonly assignments?: ReplicaAssignments | undefined;
 }
 
 /**
  * @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION; INVALID_PARTITIONS when the total is not above the present one, or too high;
- * INVALID_REPLICATION_FACTOR when there are fewer brokers than replicas; POLICY_VIOLATION.
+ * INVALID_REPLICATION_FACTOR when there are fewer brokers than replicas; INVALID_REPLICA_ASSIGNMENT; POLICY_VIOLATION.
  */
 export function createPartitions(image: MetadataImage, request: CreatePartitionsRequest): Decision<void> {
-  const { partitionCount, validateOnly } = request;
+  const { partitionCount, validateOnly, assignments } = request;
   const topic = findTopic(image, { name: request.topicName });
   const { name, partitions } = topic;
   checkPartitionCount(name, partitionCount);
@@ -32,6 +35,7 @@ export function createPartitions(image: MetadataImage, request: CreatePartitions
   const added = partitionCount - present;
   const none = { partitionCount: 0, replicaCount: 0 };
   checkPartitionLimits(image, name, none, { partitionCount: added, replicaCount: added * replicationFactor });
+  if (assignments !== undefined) checkAssignments(image, name, assignments, added, replicationFactor);
   checkReplicationFactor(name, replicationFactor, image.brokers.size, upCount(image));
   if (validateOnly) return { records: [], response: undefined };
   const places = placementOrder(image, replicationFactor);
@@ -39,6 +43,6 @@ export function createPartitions(image: MetadataImage, request: CreatePartitions
     places.findIndex(({ id }) => id === replicas[0]),
     0,
   );
-  const placed = place(places, first, present, partitionCount, replicationFactor);
+  const placed = assignments ?? place(places, first, present, partitionCount, replicationFactor);
   return { records: newPartitions(image, topic, present, placed), response: undefined };
 }

@@ -7,6 +7,7 @@ import type { TopicId } from "@varve/model";
 import { ClusterError, invariant, toTopicId, validateTopicName } from "@varve/model";
 import { removedTopicsMax, requestTopicsMax, topicsMax } from "../limits.ts";
 import { type Decision, outcomeOf } from "./decision.ts";
+import { checkAssignments } from "./manual-assignments.ts";
 import { checkPartitionCount, checkPartitionLimits, checkReplicationFactor, newPartitions } from "./new-partitions.ts";
 import { place, placementOrder, upCount } from "./placement.ts";
 import { checkConfigGates, checkTopicConfig } from "./topic-config.ts";
@@ -71,12 +72,13 @@ function createTopic(
   up: number,
   { defaults, validateOnly, levelBlockers }: CreateTopicsRequest,
 ): Decision<TopicSummary> {
-  const { name } = topic;
+  const { name, assignments } = topic;
   checkName(image, taken, name);
   checkConfigGates(image, name, topic.config, levelBlockers);
-  const partitionCount = topic.partitionCount ?? defaults.partitionCount;
+  const partitionCount = topic.partitionCount ?? assignments?.length ?? defaults.partitionCount;
   checkPartitionCount(name, partitionCount);
-  const replicationFactor = topic.replicationFactor ?? Math.min(defaults.replicationFactor, up);
+  const replicationFactor = topic.replicationFactor ?? assignments?.[0]?.length ?? Math.min(defaults.replicationFactor, up);
+  if (assignments !== undefined) checkAssignments(image, name, assignments, partitionCount, replicationFactor);
   checkReplicationFactor(name, replicationFactor, image.brokers.size, up);
   const config = checkTopicConfig(name, topic.config);
   if (image.topics.size + taken.names.size >= topicsMax) {
@@ -104,7 +106,7 @@ function createTopic(
   ];
   const places = placementOrder(image, replicationFactor);
   // Rotate the starting broker, or the first would lead every single-partition topic.
-  const placed = place(places, partitionsBefore % places.length, 0, partitionCount, replicationFactor);
+  const placed = assignments ?? place(places, partitionsBefore % places.length, 0, partitionCount, replicationFactor);
   records.push(...newPartitions(image, replayAll(image, records).topics.get(topicId)!, 0, placed));
   return { records, response: { name, topicId, ...counts } };
 }

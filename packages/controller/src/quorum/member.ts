@@ -1,12 +1,13 @@
 // Drives the Raft core with I/O. Feeds it ticks, messages and proposals, and processes each
 // `Ready`: sync one batch, send the messages, deliver committed entries.
 
-import type { PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
+import type { PeerIdentity, PeerStream, PeerStreamEvents, QuorumDescription } from "@varve/api";
 import { ClusterError, InvariantError, invariant, type NodeId } from "@varve/model";
 import type { Message, Raft, Ready } from "@varve/raft";
 import type { Timer } from "@varve/runtime";
 import type { LogSnapshot, MetadataLogListener, ProposalOutcome } from "../metadata-log.ts";
 import { Delivery } from "./delivery.ts";
+import { describeQuorum } from "./describe.ts";
 import { EarlyElection } from "./early-election.ts";
 import { Membership, type MembershipContext } from "./membership.ts";
 import { Peers } from "./peers.ts";
@@ -142,6 +143,11 @@ export class QuorumMember implements Quorum {
     signal.throwIfAborted();
     this.requireLeader();
     return untilAborted(this.reads.readIndex(), signal);
+  }
+
+  describe(): QuorumDescription {
+    this.requireLeader();
+    return describeQuorum(this.raft, this.members);
   }
 
   get voters(): readonly Voter[] {

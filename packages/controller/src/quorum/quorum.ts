@@ -1,6 +1,6 @@
 // Interface and options of the Raft-backed metadata log. A single node is a quorum with one voter.
 
-import type { ConnectPeer, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
+import type { ConnectPeer, PeerIdentity, PeerStream, PeerStreamEvents, QuorumDescription } from "@varve/api";
 import type { NodeId } from "@varve/model";
 import type { Ports } from "@varve/runtime";
 import type { MetadataLog } from "../metadata-log.ts";
@@ -43,6 +43,8 @@ export interface Quorum extends MetadataLog {
    * reason.
    */
   committedIndex(signal: AbortSignal): Promise<number>;
+  /** @throws {ClusterError} NOT_CONTROLLER unless this node leads. */
+  describe(): QuorumDescription;
   /** The committed voter set; empty for a standalone controller. */
   readonly voters: readonly Voter[];
   /** Voters and learners, including those whose addition or removal is not committed yet. */

@@ -9,7 +9,7 @@ import { isCompacted } from "../compaction/plan.ts";
 import { isTransient } from "../io/disk-errors.ts";
 import { Pins } from "../io/pins.ts";
 import { JournalPartition } from "../journal/journal-partition.ts";
-import type { AppendResult, CleaningProgress, EpochEnd, PartitionLog, ReadResult, ReplicaCleaning } from "../log.ts";
+import type { AppendResult, CleaningProgress, EpochEnd, PartitionLog, ProducerState, ReadResult, ReplicaCleaning } from "../log.ts";
 import type { LogPosition } from "../segments/position.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 import { FlushSchedule } from "./flush-schedule.ts";
@@ -151,6 +151,10 @@ export class JournaledLog implements PartitionLog {
   findByTime(timestampMs: number, below: Offset, from?: Offset): Promise<ReadResult | undefined> {
     this.#checkOnline();
     return this.#pins.hold(() => this.#reads.serialize(() => this.segments.findByTime(timestampMs, below, from)));
+  }
+
+  producers(): Iterable<ProducerState> {
+    return this.segments.producers();
   }
 
   endOfEpoch(epoch: number): EpochEnd | undefined {

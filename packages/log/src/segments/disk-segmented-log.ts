@@ -4,7 +4,7 @@
 import { invariant, type Offset, type TopicConfig } from "@varve/model";
 import type { CleanerState } from "../compaction/cleaner-state.ts";
 import { compactIfDue, type PassHost, type PassResult } from "../compaction/pass.ts";
-import type { EpochEnd, ReadResult } from "../log.ts";
+import type { EpochEnd, ProducerState, ReadResult } from "../log.ts";
 import { adoptTail } from "./adopt.ts";
 import { appendStamped } from "./append.ts";
 import { closeLog, dropLog } from "./close.ts";
@@ -121,6 +121,10 @@ class DiskSegmentedLog implements SegmentedLog {
 
   findByTime(timestampMs: number, below: Offset, from?: Offset): Promise<ReadResult | undefined> {
     return this.#state.swapLock.read(() => findByTime(this.#state, timestampMs, below, from));
+  }
+
+  producers(): Iterable<ProducerState> {
+    return this.#state.producers.all();
   }
 
   endOfEpoch(epoch: number): EpochEnd | undefined {

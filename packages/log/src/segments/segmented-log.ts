@@ -4,7 +4,7 @@
 import type { Offset, TopicConfig } from "@varve/model";
 import type { CleanerState } from "../compaction/cleaner-state.ts";
 import type { PassHost, PassResult } from "../compaction/pass.ts";
-import type { EpochEnd, ReadResult } from "../log.ts";
+import type { EpochEnd, ProducerState, ReadResult } from "../log.ts";
 import type { CorruptRange } from "./corrupt-ranges.ts";
 import type { AdoptedTail, LogPosition } from "./position.ts";
 import type { ProducerCheck } from "./producers.ts";
@@ -89,6 +89,8 @@ export interface SegmentedLog {
   findByTime(timestampMs: number, below: Offset, from?: Offset): Promise<ReadResult | undefined>;
   /** See `PartitionLog.endOfEpoch`. */
   endOfEpoch(epoch: number): EpochEnd | undefined;
+  /** See `PartitionLog.producers`. */
+  producers(): Iterable<ProducerState>;
 
   /**
    * The log end after truncating to `end`: the base of the batch that holds it, and at least

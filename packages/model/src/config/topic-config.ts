@@ -1,12 +1,16 @@
 // Topic settings: Kafka's keys and defaults, plus Varve's `durability`.
 
+import { inertTopicConfigTable, inertValueProblem } from "./inert-topic-config.ts";
 import type { Table, Values } from "./property.ts";
 import { parseValue } from "./property.ts";
 
 /** The largest batch that nodes and clients from before feature level 2 can transfer. */
 export const baseBatchBytesMax = 8_388_608;
 
-export const topicConfigTable = {
+/** Characters in the value of a topic setting. A metadata record holds no more. */
+const valueLengthMax = 4096;
+
+const coreTable = {
   "cleanup.policy": {
     type: "list",
     choices: ["compact", "delete"],
@@ -148,10 +152,10 @@ export const topicConfigTable = {
   },
   "compression.type": {
     type: "choice",
-    choices: ["producer"],
+    choices: ["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"],
     default: "producer",
     restart: false,
-    about: "Batches keep the producer's codec; the broker does not recompress them.",
+    about: "No effect: batches keep the producer's codec; the broker does not recompress them.",
   },
   "flush.ms": {
     type: "ms",
@@ -178,7 +182,9 @@ export const topicConfigTable = {
     about: "Each segment rolls up to this much earlier than segment.ms, so that partitions do not all roll at once.",
   },
 } as const;
-topicConfigTable satisfies Table;
+coreTable satisfies Table;
+
+export const topicConfigTable: typeof coreTable & typeof inertTopicConfigTable = { ...coreTable, ...inertTopicConfigTable };
 
 export type TopicConfigKey = keyof typeof topicConfigTable;
 export type TopicConfig = Values<typeof topicConfigTable>;
@@ -189,12 +195,17 @@ export function parseTopicConfig(texts: ReadonlyMap<string, string>): { values: 
   const problems: string[] = [];
   for (const [key, text] of texts) {
     if (!Object.hasOwn(topicConfigTable, key)) {
-      problems.push(`${JSON.stringify(key)} is not a topic configuration; valid keys are ${Object.keys(topicConfigTable).join(", ")}`);
+      problems.push(`${JSON.stringify(key)} is not a topic configuration; valid keys are ${Object.keys(coreTable).join(", ")}`);
+      continue;
+    }
+    if (text.length > valueLengthMax) {
+      problems.push(`${key} has ${text.length} characters, the limit is ${valueLengthMax}`);
       continue;
     }
     const parsed = parseValue(key, topicConfigTable[key as TopicConfigKey], text);
-    if ("problem" in parsed) problems.push(parsed.problem);
-    else values[key] = parsed.value;
+    const problem = "problem" in parsed ? parsed.problem : inertValueProblem(key, parsed.value);
+    if (problem !== undefined) problems.push(problem);
+    else if ("value" in parsed) values[key] = parsed.value;
   }
   return problems.length > 0 ? { problems } : { values: values as Partial<TopicConfig> };
 }

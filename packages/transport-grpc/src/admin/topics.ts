@@ -1,7 +1,17 @@
 // ListTopics, DescribeTopics, CreateTopics, DeleteTopics and CreatePartitions.
 
-import type { DeletedTopic, NewTopic, Outcome, TopicDescription, TopicPage, TopicReference, TopicSummary } from "@varve/api";
-import { adminMethods } from "@varve/proto";
+import type {
+  DeletedTopic,
+  NewTopic,
+  Outcome,
+  PartitionTarget,
+  ReplicaAssignments,
+  TopicDescription,
+  TopicPage,
+  TopicReference,
+  TopicSummary,
+} from "@varve/api";
+import { adminMethods, type contract } from "@varve/proto";
 import { topicConfigEntriesMax } from "../limits.ts";
 import { type AdminOperation, operation } from "./operation.ts";
 import { bounded, fromOutcome, fromTopicId, invalidRequest, toOutcome, toTopicId } from "./values.ts";
@@ -72,6 +82,7 @@ export const createTopics: AdminOperation<CreateTopicsRequest, readonly Outcome<
       partitionCount: topic.partitionCount === 0 ? undefined : topic.partitionCount,
       replicationFactor: topic.replicationFactor === 0 ? undefined : topic.replicationFactor,
       config: toConfig(topic.config),
+      ...(topic.assignments.length === 0 ? {} : { assignments: toAssignments(topic.assignments) }),
     })),
     validateOnly: message.validateOnly,
   }),
@@ -81,6 +92,7 @@ export const createTopics: AdminOperation<CreateTopicsRequest, readonly Outcome<
       partitionCount: topic.partitionCount ?? 0,
       replicationFactor: topic.replicationFactor ?? 0,
       config: Object.fromEntries(topic.config),
+      assignments: fromAssignments(topic.assignments),
     })),
     validateOnly,
   }),
@@ -115,16 +127,23 @@ export const deleteTopics: AdminOperation<readonly TopicReference[], readonly Ou
 
 export interface CreatePartitionsRequest {
   readonly topicName: string;
-  readonly partitionCount: number;
+  readonly target: PartitionTarget;
   readonly validateOnly: boolean;
 }
 
 export const createPartitions: AdminOperation<CreatePartitionsRequest, void> = operation(adminMethods.CreatePartitions, {
-  toRequest: ({ name, partitionCount, validateOnly }) => ({ topicName: name, partitionCount, validateOnly }),
-  fromRequest: ({ topicName, partitionCount, validateOnly }) => ({ name: topicName, partitionCount, validateOnly }),
+  toRequest: ({ name, partitionCount, validateOnly, assignments }) => ({
+    topicName: name,
+    target: assignments.length === 0 ? partitionCount : { partitionCount, assignments: toAssignments(assignments) },
+    validateOnly,
+  }),
+  fromRequest: ({ topicName: name, target, validateOnly }) =>
+    typeof target === "number"
+      ? { name, validateOnly, partitionCount: target }
+      : { name, validateOnly, partitionCount: target.partitionCount, assignments: fromAssignments(target.assignments) },
   toResult: () => undefined,
   fromResult: () => ({}),
-  call: (api, request, signal) => api.createPartitions(request.topicName, request.partitionCount, request.validateOnly, signal),
+  call: (api, request, signal) => api.createPartitions(request.topicName, request.target, request.validateOnly, signal),
 });
 
 /** Returns a Map, so that client-supplied keys cannot collide with `Object.prototype`. */
@@ -134,6 +153,14 @@ export function toConfig(config: Readonly<Record<string, string>>): ReadonlyMap<
     throw invalidRequest(`a topic's config has ${entries.length} keys, the limit is ${topicConfigEntriesMax}`);
   }
   return new Map(entries);
+}
+
+function toAssignments(lists: readonly contract.ReplicaList[]): ReplicaAssignments {
+  return lists.map(({ replicas }) => bounded(replicas, "replicas"));
+}
+
+function fromAssignments(assignments: ReplicaAssignments = []): readonly contract.ReplicaList[] {
+  return assignments.map((replicas) => ({ replicas }));
 }
 
 function toReferences(message: { readonly names: readonly string[]; readonly topicIds: readonly Uint8Array[] }): readonly TopicReference[] {

@@ -12,6 +12,7 @@ import type {
   InSyncChange,
   Outcome,
   ProducerIdBlock,
+  QuorumDescription,
   Reassignment,
   TopicReference,
   TopicSummary,
@@ -54,7 +55,7 @@ export const deleteTopics: ControllerOperation<readonly TopicReference[], readon
 export const createPartitions: ControllerOperation<topics.CreatePartitionsRequest, void> = {
   ...topics.createPartitions,
   path: clusterMethods.CreatePartitions.path,
-  call: (api, request, signal) => api.createPartitions(request.topicName, request.partitionCount, request.validateOnly, signal),
+  call: (api, request, signal) => api.createPartitions(request.topicName, request.target, request.validateOnly, signal),
 };
 
 export const alterConfigs: ControllerOperation<ConfigChange, void> = {
@@ -225,6 +226,14 @@ export const committedIndex: ControllerOperation<Nothing, number> = operation(cl
   call: (api, _request, signal) => api.committedIndex(signal),
 });
 
+export const describeQuorum: ControllerOperation<Nothing, QuorumDescription> = operation(clusterMethods.DescribeQuorum, {
+  toRequest: () => ({}),
+  fromRequest: () => ({}),
+  toResult: ({ leaderId, term, commitIndex, replicas }) => ({ leaderId, term, commitIndex, replicas: bounded(replicas, "replicas") }),
+  fromResult: (quorum) => quorum,
+  call: (api, _request, signal) => api.describeQuorum(signal),
+});
+
 /** An operation with its request and result types erased. */
 // biome-ignore lint/suspicious/noExplicitAny: the types differ per operation.
 type AnyControllerOperation = ControllerOperation<any, any>;
@@ -252,4 +261,5 @@ export const controllerOperations: readonly AnyControllerOperation[] = [
   alterInSync,
   reportDamage,
   committedIndex,
+  describeQuorum,
 ];

@@ -80,8 +80,8 @@ function controllerApi(call: CallController): ControllerApi {
     removeController: (nodeId, signal) => call(operations.removeController, nodeId, signal),
     createTopics: (topics, validateOnly, signal) => call(operations.createTopics, { topics, validateOnly }, signal),
     deleteTopics: async (topics, signal) => inRequestOrder(topics, await call(operations.deleteTopics, topics, signal)),
-    createPartitions: (topicName, partitionCount, validateOnly, signal) =>
-      call(operations.createPartitions, { topicName, partitionCount, validateOnly }, signal),
+    createPartitions: (topicName, target, validateOnly, signal) =>
+      call(operations.createPartitions, { topicName, target, validateOnly }, signal),
     alterConfigs: (change, signal) => call(operations.alterConfigs, change, signal),
     confirmRemoval: async (brokerId, topicIds, signal) => {
       for (const chunk of chunks(topicIds)) await call(operations.confirmRemoval, { brokerId, topicIds: chunk }, signal);
@@ -101,6 +101,7 @@ function controllerApi(call: CallController): ControllerApi {
     },
     electLeaders: (partitions, kind, signal) => call(operations.electLeaders, { partitions, kind }, signal),
     reassignPartitions: (changes, signal) => call(operations.reassignPartitions, changes, signal),
+    describeQuorum: (signal) => call(operations.describeQuorum, {}, signal),
     committedIndex: (signal) => call(operations.committedIndex, {}, signal),
   };
 }

@@ -1,0 +1,64 @@
+// Read-only views of a broker and its metadata, for transports in the same process.
+
+import type { NodeId, PartitionId, ServerConfig, TopicConfig, TopicId } from "@varve/model";
+import type { BrokerHealth, PartitionDescription, QuorumDescription } from "./admin.ts";
+
+export interface PartitionView extends Omit<PartitionDescription, "partition"> {
+  /** Replicas outside the ISR that hold all committed records (KIP-966). */
+  readonly eligibleReplicas: readonly NodeId[];
+  /** Replicas that the current reassignment has added. */
+  readonly addingReplicas?: readonly NodeId[];
+}
+
+/** Immutable, and shared with the broker's metadata: taking one copies nothing. */
+export interface TopicView {
+  readonly name: string;
+  readonly topicId: TopicId;
+  readonly partitions: Pick<ReadonlyMap<number, PartitionView>, "get" | "size"> & Iterable<readonly [number, PartitionView]>;
+  readonly config: TopicConfig;
+  /** The settings that override a default. */
+  readonly configTexts: Iterable<readonly [string, string]>;
+}
+
+export interface ActiveProducer {
+  readonly producerId: number;
+  readonly producerEpoch: number;
+  /** These three are -1 if there is none. */
+  readonly lastSequence: number;
+  readonly lastTimestampMs: number;
+  readonly coordinatorEpoch: number;
+}
+
+export interface DiskSpace {
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+}
+
+export interface InspectionApi {
+  /** This node's settings. */
+  readonly settings: ServerConfig;
+  viewTopic(name: string): TopicView | undefined;
+  /** In name order, including internal topics. */
+  viewTopics(): Iterable<TopicView>;
+  /** The brokers that have this listener, including fenced ones. */
+  registeredBrokers(): readonly BrokerHealth[];
+  /**
+   * Resolves when the views include every change that was committed before the call.
+   * @throws {ClusterError} NOT_CONTROLLER if no controller responds; the signal's reason.
+   */
+  syncMetadata(signal: AbortSignal): Promise<void>;
+  /** Asks the active controller. */
+  describeQuorum(signal: AbortSignal): Promise<QuorumDescription>;
+  /**
+   * Of the file system that holds the data directory.
+   * @throws {ClusterError} KAFKA_STORAGE_ERROR
+   */
+  diskSpace(): Promise<DiskSpace>;
+  /** The size of the local replica's segments; undefined if this broker has no replica. */
+  replicaBytes(id: PartitionId): number | undefined;
+  /**
+   * Served by leaders and followers.
+   * @throws {ClusterError} NOT_LEADER_OR_FOLLOWER if this broker has no replica.
+   */
+  activeProducers(id: PartitionId): readonly ActiveProducer[];
+}

@@ -1,0 +1,26 @@
+// Admin requests that an older active controller would misread.
+
+import type { ConfigChange, ControllerApi, NewTopic } from "@varve/api";
+import { ClusterError } from "@varve/model";
+import { expect, test, vi } from "vitest";
+import { alterConfigs, createTopics } from "../src/controller-link/older-controller.ts";
+
+const { signal } = new AbortController();
+
+test("a manual assignment is not forwarded at feature level 1", async () => {
+  const plain: NewTopic = { name: "plain", partitionCount: 1, replicationFactor: 1, config: new Map() };
+  const controller = { createTopics: vi.fn(async () => [{ kind: "ok" }]) };
+  const call = createTopics([{ ...plain, name: "placed", assignments: [[2]] }, plain], false, 1);
+  expect(await call(controller as unknown as ControllerApi, signal, 1)).toMatchObject([
+    { failure: { code: "UNSUPPORTED_VERSION" } },
+    { kind: "ok" },
+  ]);
+  expect(controller.createTopics).toHaveBeenCalledWith([plain], false, signal);
+});
+
+test("keys that the controller does not know are left out of an unset", async () => {
+  const change: ConfigChange = { topicName: "t", set: new Map(), unset: ["preallocate", "cleanup.policy"], validateOnly: false };
+  const controller = { alterConfigs: vi.fn().mockRejectedValueOnce(new ClusterError("INVALID_CONFIG", "unknown key")) };
+  await alterConfigs(change, 1)(controller as unknown as ControllerApi, signal, 1);
+  expect(controller.alterConfigs).toHaveBeenLastCalledWith({ ...change, unset: ["cleanup.policy"] }, signal);
+});

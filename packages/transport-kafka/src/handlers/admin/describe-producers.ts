@@ -1,0 +1,32 @@
+// DescribeProducers (KIP-664): the idempotent producers known to this broker's replicas.
+
+import type { PartitionId } from "@varve/model";
+import type { Handler } from "../../handler.ts";
+import { DescribeProducers } from "../../schemas/index.ts";
+import { singly } from "./shared/batches.ts";
+import { eachPartition, topicItems } from "./shared/each-partition.ts";
+import { itemErrors, ok } from "./shared/errors.ts";
+
+export const describeProducers: Handler<typeof DescribeProducers> = {
+  schema: DescribeProducers,
+  async handle({ topics }, context) {
+    const requested = topics.map(({ name, partitionIndexes }) => topicItems(name, partitionIndexes));
+    const results = await eachPartition(context, requested, {
+      toEntry: ({ id }) => ok(id),
+      ...singly(async (id: PartitionId) =>
+        context.api.activeProducers(id).map(({ lastTimestampMs, ...producer }) => ({ ...producer, lastTimestamp: lastTimestampMs })),
+      ),
+    });
+    const errorOf = itemErrors();
+    return {
+      topics: results.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map(({ partitionIndex, outcome }) => ({
+          partitionIndex,
+          activeProducers: outcome.kind === "ok" ? outcome.value : undefined,
+          ...errorOf(outcome),
+        })),
+      })),
+    };
+  },
+};

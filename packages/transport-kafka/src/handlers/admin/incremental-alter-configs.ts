@@ -1,0 +1,61 @@
+// IncrementalAlterConfigs (KIP-339): sets or deletes single settings, and edits lists.
+
+import type { TopicView } from "@varve/api";
+import { ClusterError, printValue, type TopicConfigKey } from "@varve/model";
+import type { Handler } from "../../handler.ts";
+import { IncrementalAlterConfigs } from "../../schemas/index.ts";
+import { alterResources } from "./config/alter-resources.ts";
+import { parseSettings, type Setting, topicProperties } from "./config/parse.ts";
+
+const operations = { set: 0, delete: 1, append: 2, subtract: 3 } as const;
+
+interface Operation extends Setting {
+  readonly configOperation: number;
+}
+
+export const incrementalAlterConfigs: Handler<typeof IncrementalAlterConfigs> = {
+  schema: IncrementalAlterConfigs,
+  handle: (request, context) =>
+    alterResources(context, request, {
+      isDeletion,
+      async toEdit(settings, topicName, signal) {
+        if (settings.some(isListEdit)) await context.api.syncMetadata(signal);
+        const topic = context.api.viewTopic(topicName);
+        const written = settings.filter((setting) => !isDeletion(setting));
+        return {
+          set: parseSettings(written.map((setting) => (setting.configOperation === operations.set ? setting : editList(topic, setting)))),
+          // An unknown key cannot be set, so deleting it does nothing.
+          unset: settings.filter((setting) => isDeletion(setting) && topicProperties.has(setting.name)).map(({ name }) => name),
+        };
+      },
+    }),
+};
+
+function isDeletion({ configOperation }: Operation): boolean {
+  return configOperation === operations.delete;
+}
+
+function isListEdit({ configOperation }: Operation): boolean {
+  return configOperation === operations.append || configOperation === operations.subtract;
+}
+
+function editList(topic: TopicView | undefined, operation: Operation): Setting {
+  const { name, value, configOperation } = operation;
+  if (!isListEdit(operation)) throw new ClusterError("INVALID_REQUEST", `unknown config operation ${configOperation}`);
+  if (topic === undefined) throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", "the topic does not exist");
+  if (topicProperties.get(name)?.type !== "list")
+    throw new ClusterError("INVALID_CONFIG", `cannot append to or subtract from ${name}: it is not a list`);
+  const items = new Set(listItems(printValue(topic.config[name as TopicConfigKey])));
+  for (const item of listItems(value ?? "")) {
+    if (configOperation === operations.append) items.add(item);
+    else items.delete(item);
+  }
+  return { name, value: [...items].join(",") };
+}
+
+function listItems(text: string): readonly string[] {
+  return text
+    .split(",")
+    .map((item) => item.trim())
+    .filter((item) => item !== "");
+}

@@ -1,0 +1,26 @@
+// ListConfigResources (KIP-1142): the topics and brokers. No other resource has settings.
+
+import type { Handler } from "../../handler.ts";
+import { ListConfigResources } from "../../schemas/index.ts";
+import { errorNumber } from "../values.ts";
+import { resourceTypes } from "./config/resources.ts";
+
+const knownTypes: readonly number[] = Object.values(resourceTypes);
+
+export const listConfigResources: Handler<typeof ListConfigResources> = {
+  schema: ListConfigResources,
+  async handle(request, { api, version }) {
+    // Version 0 lists client metrics subscriptions.
+    if (version === 0) return {};
+    const wanted = request.resourceTypes.length === 0 ? knownTypes : request.resourceTypes;
+    if (wanted.some((type) => !knownTypes.includes(type))) return { errorCode: errorNumber("UNSUPPORTED_VERSION") };
+    const brokers = wanted.includes(resourceTypes.broker) ? api.registeredBrokers() : [];
+    const topics = wanted.includes(resourceTypes.topic) ? [...api.viewTopics()] : [];
+    return {
+      configResources: [
+        ...brokers.map(({ id }) => ({ resourceType: resourceTypes.broker, resourceName: String(id) })),
+        ...topics.map(({ name }) => ({ resourceType: resourceTypes.topic, resourceName: name })),
+      ],
+    };
+  },
+};

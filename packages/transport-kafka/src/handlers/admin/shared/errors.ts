@@ -1,0 +1,54 @@
+// The error fields of admin responses.
+
+import type { Outcome } from "@varve/api";
+import { type ErrorCode, topicNameProblem } from "@varve/model";
+import { errorTextLengthMax } from "../../../limits.ts";
+import { errorNumber } from "../../values.ts";
+
+export type Failed = Extract<Outcome<never>, { kind: "failed" }>;
+
+export interface ErrorFields {
+  readonly errorCode: number;
+  readonly errorMessage: string | null;
+}
+
+/** Messages may quote the request. */
+const messageLengthMax = 1_000;
+
+/** Clients expect these codes when a broker cannot reach the controller. */
+const replacements: Readonly<Partial<Record<ErrorCode, ErrorCode>>> = {
+  NETWORK_EXCEPTION: "REQUEST_TIMED_OUT",
+  BROKER_NOT_AVAILABLE: "NOT_CONTROLLER",
+};
+
+export const noError: ErrorFields = { errorCode: 0, errorMessage: null };
+export const unknownTopic: Failed = failed("UNKNOWN_TOPIC_OR_PARTITION", "the topic does not exist");
+
+export function failed(code: ErrorCode, message: string): Failed {
+  return { kind: "failed", failure: { code, message } };
+}
+
+export function ok<T>(value: T): Outcome<T> {
+  return { kind: "ok", value };
+}
+
+export function missingTopic(name: string): Failed {
+  const problem = topicNameProblem(name);
+  return problem === undefined ? unknownTopic : failed("INVALID_TOPIC_EXCEPTION", `the topic name ${problem}`);
+}
+
+export function errorFields(outcome: Outcome<unknown>): ErrorFields {
+  if (outcome.kind === "ok") return noError;
+  const { code, message } = outcome.failure;
+  return { errorCode: errorNumber(replacements[code] ?? code), errorMessage: message.slice(0, messageLengthMax) };
+}
+
+/** `errorFields` for the items of one response, which share `errorTextLengthMax`. */
+export function itemErrors(): (outcome: Outcome<unknown>) => ErrorFields {
+  let textLength = 0;
+  return (outcome) => {
+    const fields = errorFields(outcome);
+    textLength += fields.errorMessage?.length ?? 0;
+    return textLength <= errorTextLengthMax ? fields : { errorCode: fields.errorCode, errorMessage: null };
+  };
+}
