@@ -15,6 +15,7 @@ import type {
   TopicSummary,
 } from "@varve/api";
 import { ClusterError, type NodeId, type Offset, type PartitionId } from "@varve/model";
+import type { CallOptions } from "./call-options.ts";
 import type { ClientContext } from "./client-context.ts";
 import type { Connection } from "./connections.ts";
 import { withDeadline } from "./deadline.ts";
@@ -23,10 +24,6 @@ import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-call
 import { listPositions, type PartitionOffset, type Position } from "./list-positions.ts";
 
 const topicsPerPage = 1_000;
-
-export interface CallOptions {
-  readonly signal?: AbortSignal | undefined;
-}
 
 export interface ChangeOptions extends CallOptions {
   /** Validates the change without applying it. */

@@ -4,17 +4,37 @@ import type { Ports } from "@varve/runtime";
 import type { Brokers } from "./brokers.ts";
 import type { CoordinatorCalls } from "./coordinator-calls.ts";
 import type { MetadataCache } from "./metadata-cache.ts";
-import type { UnknownOptions } from "./unknown-options.ts";
 
 /** A client's I/O. If these are supplied, no Node module is loaded. */
 export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression">;
+
+/** The calls and objects whose options are checked, as warnings name them. */
+export type OptionPlace =
+  | "connect"
+  | "producer"
+  | "send"
+  | "record"
+  | "consume"
+  | "assignment"
+  | "group consume"
+  | "run"
+  | "retry"
+  | "createTopic"
+  | "alterConfigs"
+  | "deleteRecords"
+  | "admin";
+
+export interface OptionChecker {
+  /** Warns of options that the SDK ignores. */
+  check(place: OptionPlace, given: object | undefined): void;
+}
 
 export interface ClientContext {
   readonly ports: ClientPorts;
   readonly brokers: Brokers;
   readonly coordinators: CoordinatorCalls;
   readonly metadata: MetadataCache;
-  readonly unknownOptions: UnknownOptions;
+  readonly unknownOptions: OptionChecker;
   readonly requestTimeoutMs: number;
   readonly unknownTopicMs: number;
   readonly retryBackoffMs: number;

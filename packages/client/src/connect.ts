@@ -4,6 +4,7 @@ import { ClusterError } from "@varve/model";
 import { grpcCaller, loadGrpcNetwork } from "@varve/transport-grpc";
 import { Brokers } from "./brokers.ts";
 import type { ClientPorts } from "./client-context.ts";
+import type { ConnectOptions } from "./connect-options.ts";
 import { CoordinatorCalls } from "./coordinator-calls.ts";
 import { ConnectError } from "./errors.ts";
 import { isBrokerUnavailable } from "./hedged-request.ts";
@@ -12,29 +13,6 @@ import { connectBounds, withDefaults } from "./options.ts";
 import { UnknownOptions } from "./unknown-options.ts";
 import { Varve } from "./varve.ts";
 import { resolveWildcardHosts } from "./wildcard-hosts.ts";
-
-/** The ranges of the numeric options are in `connectBounds`. */
-export interface ConnectOptions {
-  /** Aborts the connection attempt. */
-  readonly signal?: AbortSignal | undefined;
-  /** Replaces Node's clock, randomness, network and compression, as in a simulation. */
-  readonly ports?: ClientPorts | undefined;
-  /** Called once per outage of a broker that the client needs, while it keeps retrying. */
-  readonly onUnreachable?: ((address: string, error: ClusterError) => void) | undefined;
-  /** Total time limit for a lookup or admin call, including retries at other brokers. Default 30,000. */
-  readonly requestTimeoutMs?: number | undefined;
-  /**
-   * Topic metadata older than this is refreshed on its next use, to discover new partitions.
-   * Default 300,000.
-   */
-  readonly metadataMaxAgeMs?: number | undefined;
-  /** How long to wait for an unknown topic or partition to appear before failing. Default 3,000. */
-  readonly unknownTopicMs?: number | undefined;
-  /** Delay before the first retry; it doubles up to retryBackoffMsMax, ± 20 %. Default 20. */
-  readonly retryBackoffMs?: number | undefined;
-  /** Longest delay between two retries. Default 1,000. */
-  readonly retryBackoffMsMax?: number | undefined;
-}
 
 /** Used for an address without a port. */
 export const defaultPort = 7_070;

@@ -28,7 +28,6 @@ export { ClusterError, type Codec, type ErrorCode, type Failure, type Offset, ty
 export type { RecordField, RecordHeader } from "@varve/record";
 export {
   Admin,
-  type CallOptions,
   type ChangeOptions,
   type ConfigChanges,
   type PartitionMove,
@@ -36,8 +35,10 @@ export {
   type ReplicaOffsets,
   type TopicSpec,
 } from "./admin.ts";
+export type { CallOptions } from "./call-options.ts";
 export type { ClientPorts } from "./client-context.ts";
-export { type ConnectOptions, connect, defaultPort } from "./connect.ts";
+export { connect, defaultPort } from "./connect.ts";
+export type { ConnectOptions } from "./connect-options.ts";
 export { ConsumedBatch, type RecordView } from "./consumer/consumed-batch.ts";
 export { Consumer } from "./consumer/consumer.ts";
 export type { Assignment, ConsumerOptions, Until } from "./consumer/consumer-options.ts";

@@ -2,7 +2,8 @@
 // The tables are typed by the option interfaces, so a new option does not compile until it is listed.
 
 import type { ChangeOptions, ConfigChanges, RecordsBefore, TopicSpec } from "./admin.ts";
-import type { ConnectOptions } from "./connect.ts";
+import type { OptionChecker, OptionPlace } from "./client-context.ts";
+import type { ConnectOptions } from "./connect-options.ts";
 import type { Assignment, ConsumerOptions } from "./consumer/consumer-options.ts";
 import type { GroupConsumerOptions } from "./group/group-options.ts";
 import { connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options.ts";
@@ -38,7 +39,7 @@ const member = {
   ...names("assignor", "instanceId", "clientId", "onAssigned", "onRevoked", "onLost", "onCommitted", "onReset"),
 };
 
-const known: { readonly [Place in keyof OptionsByPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
+const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
   connect: { ...names("signal", "ports", "onUnreachable"), ...connectBounds },
   producer: { ...names("acks", "compression", "idempotent", "stopOnError", "extendOnProgress"), ...producerBounds },
   send: names("acks", "compression", "signal"),
@@ -76,7 +77,7 @@ const suggestions: ReadonlyMap<string, string> = new Map([
 
 const warningsMax = 100;
 
-export class UnknownOptions {
+export class UnknownOptions implements OptionChecker {
   readonly #warn: (message: string) => void;
   readonly #warned = new Set<string>();
 
@@ -85,7 +86,7 @@ export class UnknownOptions {
   }
 
   /** Warns once for each place and name. */
-  check(place: keyof OptionsByPlace, given: object | undefined): void {
+  check(place: OptionPlace, given: object | undefined): void {
     for (const name in given) {
       if (name in known[place] || (given as Record<string, unknown>)[name] === undefined) continue;
       // A consumed record may be sent on as it is.

@@ -13,15 +13,39 @@ import type {
   ProduceResult,
   TopicDescription,
 } from "@varve/api";
-import type { Offset, PartitionId } from "@varve/model";
+import type { Compression, Offset, PartitionId } from "@varve/model";
 import { checkProducedBatch, readRecords, recordCountOf } from "@varve/record";
-import type { FakeCluster } from "./fake-cluster.ts";
+import type { Timer } from "@varve/runtime";
 import { type FakePartition, failed } from "./fake-partition.ts";
 
 /** What a broker knows of the cluster. */
 export interface View {
   readonly brokers: readonly BrokerDescription[];
   readonly topics: readonly TopicDescription[];
+}
+
+export type ProduceHook = (entry: ProduceEntry, store: () => ProduceResult, broker: FakeBroker) => ProduceResult | Promise<ProduceResult>;
+export type FetchHook = (entry: FetchEntry, read: () => FetchResult, broker: FakeBroker) => FetchResult;
+
+/** The part of `FakeCluster` that its brokers use. */
+export interface BrokerHost {
+  readonly view: View;
+  readonly topics: ReadonlyMap<string, { readonly partitions: readonly FakePartition[] }>;
+  readonly produceRequests: ProduceRequest[];
+  readonly fetchRequests: FetchRequest[];
+  readonly produceDelayMs: number;
+  readonly refusesAboveWatermark: boolean;
+  readonly batchBytesMax: number;
+  readonly compression: Compression;
+  readonly onProduce: ProduceHook;
+  readonly onFetch: FetchHook;
+  adminOf(broker: FakeBroker): Omit<ClusterApi, keyof FakeBroker["data"]>;
+  log(id: PartitionId): FakePartition | undefined;
+  replicate(log: FakePartition): void;
+  nowMs(): number;
+  wallMs(): number;
+  after(delayMs: number, act: () => void): Timer;
+  sleep(delayMs: number): Promise<void>;
 }
 
 const bounds = {
@@ -40,12 +64,12 @@ export class FakeBroker {
   readonly fetchRequests: FetchRequest[] = [];
   lookUps = 0;
   readonly api: ClusterApi;
-  readonly #cluster: FakeCluster;
+  readonly #cluster: BrokerHost;
   #oldView: View | undefined;
   /** Diverged copies of the logs that it wrongly believes it leads. */
   readonly #forks = new Map<FakePartition, FakePartition>();
 
-  constructor(id: number, address: string, epoch: number, cluster: FakeCluster) {
+  constructor(id: number, address: string, epoch: number, cluster: BrokerHost) {
     this.id = id;
     this.address = address;
     this.epoch = epoch;

@@ -3,14 +3,10 @@
 
 import type {
   ClusterApi,
-  FetchEntry,
   FetchRequest,
-  FetchResult,
   NewTopic,
   Outcome,
-  ProduceEntry,
   ProduceRequest,
-  ProduceResult,
   TopicDescription,
   TopicReference,
   TopicSummary,
@@ -18,7 +14,7 @@ import type {
 import { ClusterError, type Compression, type PartitionId, type TopicId, uuidToText } from "@varve/model";
 import { readRecords } from "@varve/record";
 import type { Clock, Timer } from "@varve/runtime";
-import { FakeBroker, type View } from "./fake-broker.ts";
+import { type BrokerHost, FakeBroker, type FetchHook, type ProduceHook, type View } from "./fake-broker.ts";
 import { FakePartition, failed } from "./fake-partition.ts";
 
 export interface FakeTopic {
@@ -27,10 +23,7 @@ export interface FakeTopic {
   readonly partitions: FakePartition[];
 }
 
-export type ProduceHook = (entry: ProduceEntry, store: () => ProduceResult, broker: FakeBroker) => ProduceResult | Promise<ProduceResult>;
-export type FetchHook = (entry: FetchEntry, read: () => FetchResult, broker: FakeBroker) => FetchResult;
-
-export class FakeCluster {
+export class FakeCluster implements BrokerHost {
   readonly topics: Map<string, FakeTopic> = new Map();
   readonly brokers: FakeBroker[] = [];
   clusterId = "test";

@@ -3,7 +3,7 @@
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import { assignmentText } from "../group/assignment-text.ts";
-import type { GroupFlags } from "../group/commands.ts";
+import type { GroupFlags } from "../group/flags.ts";
 import { counted, printable, table } from "../terminal/table.ts";
 
 export async function run(invocation: Invocation<GroupFlags>): Promise<number> {

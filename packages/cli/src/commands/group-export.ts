@@ -2,7 +2,7 @@
 
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { GroupFlags, topicFlags } from "../group/commands.ts";
+import type { GroupFlags, topicFlags } from "../group/flags.ts";
 import { CommandError } from "../process/failure.ts";
 
 export async function run(invocation: Invocation<GroupFlags & typeof topicFlags>): Promise<number> {

@@ -1,7 +1,7 @@
 // `varve group import`: commits the offsets of a file, all or none.
 
 import type { Invocation } from "../definition/command.ts";
-import type { ChangeFlags } from "../group/commands.ts";
+import type { ChangeFlags } from "../group/flags.ts";
 import { readOffsetsFile } from "../group/offsets-file.ts";
 import { runSeek } from "../group/run-seek.ts";
 

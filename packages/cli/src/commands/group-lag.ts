@@ -4,7 +4,7 @@ import { setTimeout } from "node:timers/promises";
 import type { GroupLag } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { GroupFlags, lagFlags } from "../group/commands.ts";
+import type { GroupFlags, lagFlags } from "../group/flags.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import { grouped, table } from "../terminal/table.ts";
 

@@ -2,7 +2,7 @@
 
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { GroupFlags } from "../group/commands.ts";
+import type { GroupFlags } from "../group/flags.ts";
 import { table } from "../terminal/table.ts";
 
 export async function run(invocation: Invocation<GroupFlags>): Promise<number> {

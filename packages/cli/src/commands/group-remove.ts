@@ -3,7 +3,7 @@
 import { type Admin, ClusterError, type Failure } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { ChangeFlags } from "../group/commands.ts";
+import type { ChangeFlags } from "../group/flags.ts";
 import { activeGroupError } from "../group/run-seek.ts";
 import { exitCodes, exitOf } from "../process/exit-codes.ts";
 import { counted, printable } from "../terminal/table.ts";

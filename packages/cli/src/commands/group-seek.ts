@@ -2,7 +2,7 @@
 
 import type { SeekTarget } from "@varve/client";
 import { type Invocation, UsageError } from "../definition/command.ts";
-import type { ChangeFlags, seekFlags } from "../group/commands.ts";
+import type { ChangeFlags, seekFlags } from "../group/flags.ts";
 import { readOffsetsFile } from "../group/offsets-file.ts";
 import { runSeek } from "../group/run-seek.ts";
 import { parsePartitions } from "../parsing/ids.ts";

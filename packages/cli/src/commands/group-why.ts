@@ -4,7 +4,7 @@ import type { GroupDescription, MemberDescription, RebalanceCause } from "@varve
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import { assignmentText } from "../group/assignment-text.ts";
-import type { GroupFlags } from "../group/commands.ts";
+import type { GroupFlags } from "../group/flags.ts";
 import { counted, printable, table } from "../terminal/table.ts";
 
 const advice: ReadonlyMap<RebalanceCause, string> = new Map([

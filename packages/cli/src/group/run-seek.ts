@@ -5,7 +5,7 @@ import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import { counted, table } from "../terminal/table.ts";
-import type { ChangeFlags } from "./commands.ts";
+import type { ChangeFlags } from "./flags.ts";
 
 export async function runSeek(invocation: Invocation<ChangeFlags>, to: SeekTarget, partitions?: readonly number[]): Promise<number> {
   const { args, flags, output, say, signal } = invocation;

@@ -1,7 +1,7 @@
 // The public API of a consumer without a group. The work is done in partition-reader.ts.
 
 import { ClusterError, type Offset } from "@varve/model";
-import type { CallOptions } from "../admin.ts";
+import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { abandonable } from "../deadline.ts";
 import type { TopicPartition } from "../leader-calls.ts";

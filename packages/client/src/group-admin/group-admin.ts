@@ -1,7 +1,7 @@
 // `varve.admin.groups`: inspects, moves and deletes consumer groups.
 
 import type { GroupDescription, GroupSummary } from "@varve/api";
-import type { CallOptions } from "../admin.ts";
+import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { CoordinatorCall } from "../coordinator-calls.ts";
 import { type GroupLag, groupLag } from "./lag.ts";

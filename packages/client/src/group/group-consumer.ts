@@ -1,7 +1,7 @@
 // The public API of a group member that is read with `for await`.
 
 import { ClusterError, type Offset, offsetMetadataBytesMax, toOffset } from "@varve/model";
-import type { CallOptions } from "../admin.ts";
+import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { findPartition } from "../consumer/assignments.ts";
 import { ConsumedBatch } from "../consumer/consumed-batch.ts";

@@ -2,8 +2,8 @@
 // bounded number of workers, taking the partitions in turn.
 
 import { ClusterError } from "@varve/model";
-import type { CallOptions } from "../admin.ts";
 import { Backoff } from "../backoff.ts";
+import type { CallOptions } from "../call-options.ts";
 import type { ClientContext } from "../client-context.ts";
 import { checkChoice, type GroupConsumerOptions, type Subscription } from "../group/group-options.ts";
 import { Member } from "../group/member.ts";

@@ -1,6 +1,6 @@
 // The public types of `varve.run`.
 
-import type { CallOptions } from "../admin.ts";
+import type { CallOptions } from "../call-options.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import type { GroupOptions } from "../group/group-options.ts";
 
