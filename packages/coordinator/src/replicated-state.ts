@@ -16,7 +16,7 @@ const batchBytesTarget = 262_144;
 /** Largest atomic decision; it must fit into one replication message. */
 const batchBytesMax = 8_000_000;
 /** Backpressure: new writes are rejected while this much is uncommitted. */
-const uncommittedBytesMax = 16_777_216;
+export const uncommittedBytesMax = 16_777_216;
 /** Long enough for a stalled follower to leave the ISR. A slower commit closes the state. */
 export const commitTimeoutMs = 30_000;
 

@@ -9,7 +9,7 @@ import { QuorumStore } from "./store.ts";
 /** Raft ticks per election timeout. */
 const electionTicks = 10;
 
-const raftLimits = {
+export const raftLimits: Omit<RaftOptions, "id" | "keptEntries" | "random"> = {
   electionTicks,
   heartbeatTicks: 2,
   snapshotTicksMax: 60 * electionTicks,
@@ -17,7 +17,7 @@ const raftLimits = {
   inFlightMessagesMax: 64,
   inFlightBytesMax: 4_194_304,
   uncommittedBytesMax: 67_108_864,
-} as const satisfies Omit<RaftOptions, "id" | "keptEntries" | "random">;
+};
 
 /** Entries kept in memory below a snapshot, for slightly lagging followers. */
 const keptEntriesMax = 1_000;

@@ -7,7 +7,7 @@ import type { Clock, Timer } from "@varve/runtime";
 import { type SnapshotTransfer, sendSnapshot } from "./snapshot-stream.ts";
 
 /** Send queue limit, including per-message overhead. A single message may exceed it. */
-const waitingBytesMax = 8_388_608;
+export const waitingBytesMax = 8_388_608;
 const messageOverheadBytes = 64;
 /** Reconnect backoff, doubled after each short-lived stream. */
 const backoffMsMin = 20;

@@ -50,7 +50,7 @@ export interface OpenedDirectory {
 }
 
 /** Logs that are closed at the same time. */
-const closesAtOnceMax = 8;
+export const closesAtOnceMax = 8;
 /** Backoff after a deletion hits a transient disk error. */
 const dropRetryMs = 1_000;
 

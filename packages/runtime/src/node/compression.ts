@@ -8,7 +8,7 @@ import { decompressLz4Frame } from "./lz4-frame.ts";
 import { compressXerial, decompressSnappy } from "./snappy-blocks.ts";
 
 /** The window of zstd's highest level, 22, so that any Kafka client's output is readable. */
-const zstdWindowLogMax = 27;
+export const zstdWindowLogMax = 27;
 
 export const nodeCompression: Compression = {
   crc32c(bytes) {

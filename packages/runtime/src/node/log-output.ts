@@ -4,7 +4,7 @@
 import { write, writeSync } from "node:fs";
 
 /** The buffer limit for a slow reader. Further lines are dropped. */
-const waitingBytesMax = 1_048_576;
+export const waitingBytesMax = 1_048_576;
 /** The backoff when the pipe is full. */
 const retryMs = 20;
 /** Retries of a full pipe in `flush` before the remaining lines are dropped. */

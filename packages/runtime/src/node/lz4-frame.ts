@@ -27,7 +27,7 @@ const blockBytesMaxOf: ReadonlyMap<number, number> = new Map([
 ]);
 const storedBit = 0x8000_0000;
 /** The highest possible compression ratio: one match-length byte encodes at most 255 bytes. */
-const expansionMax = 256;
+export const expansionMax = 256;
 
 /**
  * @param prefixed the maximum output size (4 bytes, little-endian), then the block.

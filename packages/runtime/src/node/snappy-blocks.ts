@@ -12,7 +12,7 @@ const xerialVersion = 1;
 /** Uncompressed bytes per written block, as in the Java library. */
 const blockBytes = 32_768;
 /** The highest possible compression ratio: a 64-byte copy is encoded in 3 bytes. */
-const expansionMax = 22;
+export const expansionMax = 22;
 const rawLengthBytesMax = 5;
 
 /** Compresses or decompresses one raw block. Throws if it is corrupt. */

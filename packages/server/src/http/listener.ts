@@ -5,7 +5,7 @@ import { hostOf } from "@varve/model";
 import type { HttpListener, Observed } from "../observed.ts";
 
 /** Probes are short-lived, so a low cap is enough. */
-const connectionsMax = 64;
+export const connectionsMax = 64;
 const requestTimeoutMs = 10_000;
 
 /**

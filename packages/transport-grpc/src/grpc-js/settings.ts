@@ -9,9 +9,9 @@ export const silenceMsMaxDefault = 20_000;
 /** Only a backstop: liveness.ts decides when a peer is dead. */
 const pingAckMsMax = 600_000;
 /** A connection without streams is closed after this time, as Kafka's are. */
-const idleConnectionMs = 600_000;
+export const idleConnectionMs = 600_000;
 /** nghttp2 memory per session, for headers and queued frames. Above it, new streams are rejected. */
-const sessionMegabytesMax = 64;
+export const sessionMegabytesMax = 64;
 /** Reconnect backoff. Kept short, because streams fail immediately during the backoff. */
 const reconnectMs = 50;
 const reconnectMsMax = 500;
@@ -32,7 +32,7 @@ export const receiveWindowBytesDefault = 1_048_576;
 /** A connection's window for all its streams together, as a multiple of one stream's. */
 export const streamsPerConnectionWindow = 4;
 
-/** UnsentBytes bytes per stream at which `write` returns false. It is writable again at half of this. */
+/** Unsent bytes per stream at which `write` returns false. It is writable again at half of this. */
 export const unsentBytesMax = 2_097_152;
 
 /** A finished stream is reset if its peer reads no whole message for this long. */
