@@ -1,4 +1,4 @@
-// A broker as a process of its own: started on ports that are free, found by asking it, ended by a signal.
+// Runs a broker as a child process on free ports.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -14,13 +14,12 @@ import { type GrpcCaller, grpcCaller, loadGrpcNetwork } from "@varve/transport-g
 import { freshProgramOf, type Program } from "../scripts/program.mjs";
 
 export interface BrokerOptions {
-  /** Where its data directory is made; a folder of the system's when it is empty. */
-  readonly folder: string;
-  /** An existing data directory, which stays when the broker is removed. */
-  readonly dataFolder?: string;
-  /** More settings, as flags. */
+  /** Parent of the new data directory; empty for the system's temporary directory. */
+  readonly directory: string;
+  /** An existing data directory to use instead. `remove` keeps it. */
+  readonly dataDirectory?: string;
+  /** Extra `varve server` flags. */
   readonly flags?: readonly string[];
-  /** Arguments for Node in front of the program. */
   readonly nodeFlags?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
 }
@@ -29,12 +28,12 @@ export interface BrokerProcess {
   readonly pid: number;
   readonly address: string;
   readonly httpAddress: string;
-  readonly dataFolder: string;
-  /** `performance.now()` just before the process was made. */
+  readonly dataDirectory: string;
+  /** `performance.now()` just before the spawn. */
   readonly spawnedMs: number;
   /** Resolves when the process is gone. SIGTERM drains, SIGKILL is a crash. */
   end(signal: "SIGTERM" | "SIGKILL"): Promise<void>;
-  /** As `end`, and its data directory is removed unless it was given. */
+  /** Kills the broker and deletes its data directory, unless the caller supplied it. */
   remove(): Promise<void>;
 }
 
@@ -44,7 +43,7 @@ const pollMs = 2;
 
 let program: Program | undefined;
 
-/** What `npm run varve` hands over to: the same bundle and the same environment. All of one bench is one program. */
+/** The bundle and environment of `npm run varve`. Cached, so that a run measures one build. */
 export function varveProgram(): Program {
   program ??= freshProgramOf(repository, "varve");
   return program;
@@ -52,15 +51,15 @@ export function varveProgram(): Program {
 
 /** Starts a broker; it may not serve yet when this returns. */
 export async function spawnBroker(options: BrokerOptions): Promise<BrokerProcess> {
-  const dataFolder = options.dataFolder ?? mkdtempSync(join(options.folder || tmpdir(), "varve-bench-"));
+  const dataDirectory = options.dataDirectory ?? mkdtempSync(join(options.directory || tmpdir(), "varve-bench-"));
   const [port, httpPort] = await Promise.all([freePort(), freePort()]);
   const address = `127.0.0.1:${port}`;
   const httpAddress = `127.0.0.1:${httpPort}`;
   const { args, environment } = varveProgram();
-  const flags = ["--data-dir", dataFolder, "--listener", address, "--http-listener", httpAddress, "--log-level", "warn"];
+  const flags = ["--data-dir", dataDirectory, "--listener", address, "--http-listener", httpAddress, "--log-level", "warn"];
   const spawnedMs = performance.now();
-  const words = [...(options.nodeFlags ?? []), ...args, "server", ...flags, ...(options.flags ?? [])];
-  const child: ChildProcess = spawn(process.execPath, words, {
+  const argv = [...(options.nodeFlags ?? []), ...args, "server", ...flags, ...(options.flags ?? [])];
+  const child: ChildProcess = spawn(process.execPath, argv, {
     stdio: ["ignore", "ignore", "inherit"],
     env: { ...process.env, ...environment, ...options.environment },
   });
@@ -74,9 +73,9 @@ export async function spawnBroker(options: BrokerOptions): Promise<BrokerProcess
   };
   const remove = async () => {
     await end("SIGKILL");
-    if (options.dataFolder === undefined) rmSync(dataFolder, { recursive: true, force: true });
+    if (options.dataDirectory === undefined) rmSync(dataDirectory, { recursive: true, force: true });
   };
-  return { pid: child.pid as number, address, httpAddress, dataFolder, spawnedMs, end, remove };
+  return { pid: child.pid as number, address, httpAddress, dataDirectory, spawnedMs, end, remove };
 }
 
 async function freePort(): Promise<number> {
@@ -88,14 +87,17 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-/** Calls until it succeeds: for a broker that is starting. @throws the last error after `startMsMax`. */
+/**
+ * Retries while a broker is starting.
+ * @throws the last error after `startMsMax`.
+ */
 export async function retry<T>(call: () => Promise<T>): Promise<T> {
-  const giveUpMs = performance.now() + startMsMax;
+  const deadlineMs = performance.now() + startMsMax;
   for (;;) {
     try {
       return await call();
     } catch (error) {
-      if (performance.now() > giveUpMs) throw error;
+      if (performance.now() > deadlineMs) throw error;
       await delay(pollMs);
     }
   }
@@ -103,13 +105,13 @@ export async function retry<T>(call: () => Promise<T>): Promise<T> {
 
 const settleStepMs = 200;
 const settleMsMax = 10_000;
-/** Hundredths of a second: a process that uses no more of one step has nothing to do. */
+/** A process is idle if it uses at most this many 10 ms CPU ticks per step. */
 const settledTicks = 1;
 
-/** Waits until a broker has nothing more to do of its own accord: a fresh one makes its journal's files in the background. */
+/** Waits for background work to finish, such as a new broker's journal preallocation. */
 export async function settled(pid: number): Promise<void> {
-  const giveUpMs = performance.now() + settleMsMax;
-  for (let before = cpuSeconds(pid); performance.now() < giveUpMs; ) {
+  const deadlineMs = performance.now() + settleMsMax;
+  for (let before = cpuSeconds(pid); performance.now() < deadlineMs; ) {
     await delay(settleStepMs);
     const now = cpuSeconds(pid);
     if (Math.round((now - before) * ticksPerSecond) <= settledTicks) return;
@@ -117,7 +119,7 @@ export async function settled(pid: number): Promise<void> {
   }
 }
 
-/** A caller to a broker that takes connections; the caller is the asker's to close. */
+/** Waits until the broker accepts connections. Close the result after use. */
 export async function callerWhenListening(address: string): Promise<GrpcCaller> {
   const [host, port] = address.split(":");
   const network = await loadGrpcNetwork();
@@ -145,11 +147,11 @@ export async function createTopic(
 ): Promise<readonly PartitionId[]> {
   const topic = { name, partitionCount, replicationFactor, config: new Map(Object.entries(config)) };
   const outcome = await retry(async () => {
-    const [answer] = await caller.admin.createTopics([topic], false, new AbortController().signal);
-    if (answer?.kind === "failed" && answer.failure.code === "INVALID_REPLICATION_FACTOR") throw new Error(answer.failure.message);
-    return answer;
+    const [response] = await caller.admin.createTopics([topic], false, new AbortController().signal);
+    if (response?.kind === "failed" && response.failure.code === "INVALID_REPLICATION_FACTOR") throw new Error(response.failure.message);
+    return response;
   });
-  if (outcome?.kind !== "ok") throw new Error(`topic ${name}: ${outcome?.failure.message ?? "no answer"}`);
+  if (outcome?.kind !== "ok") throw new Error(`topic ${name}: ${outcome?.failure.message ?? "no response"}`);
   const { topicId } = outcome.value;
   return Array.from({ length: partitionCount }, (_, partition) => ({ topicId, partition }));
 }

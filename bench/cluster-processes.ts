@@ -1,4 +1,4 @@
-// A cluster of three brokers on this machine, a process each, as `varve up` starts them: on ports that are free, each a controller too.
+// Runs three combined broker and controller processes on free ports, as `varve up` does.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,42 +7,41 @@ import { setTimeout as delay } from "node:timers/promises";
 import { LocalCluster, nodeFolder } from "@varve/cli";
 import type { Varve } from "@varve/client";
 import { varveProgram } from "./broker-process.ts";
-import type { ServerPlace } from "./load/protocol.ts";
+import type { ServerEndpoint } from "./load/protocol.ts";
 
 const brokers = 3;
 const stopMsMax = 60_000;
 const startMsMax = 60_000;
-const lookMs = 10;
+const pollMs = 10;
 const inSyncMsMax = 60_000;
 
 export interface ClusterOptions {
-  /** Where its folder is made; a folder of the system's when it is empty. */
-  readonly folder: string;
-  /** An existing folder, which stays when the cluster has ended. */
-  readonly dataFolder?: string;
-  /** Settings of every node, as the environment has them: `VARVE_LOG_LEVEL`. */
+  /** Parent of the new cluster directory; empty for the system's temporary directory. */
+  readonly directory: string;
+  /** An existing cluster directory to use instead. `end` keeps it. */
+  readonly dataDirectory?: string;
+  /** Environment variables for every node, such as `VARVE_LOG_LEVEL`. */
   readonly environment?: Readonly<Record<string, string>>;
 }
 
 export interface ClusterProcesses extends Pick<LocalCluster, "bootstrap" | "layout" | "supervisor"> {
-  /** `performance.now()` just before the first process was made. */
+  /** `performance.now()` just before the first spawn. */
   readonly startedMs: number;
-  /** The nodes' data directories. */
-  readonly nodeFolders: readonly string[];
-  /** As they run now. */
-  readonly servers: readonly ServerPlace[];
+  readonly nodeDirectories: readonly string[];
+  /** The current processes; pids change on restart. */
+  readonly servers: readonly ServerEndpoint[];
   /** Resolves when every node serves. @throws when one stays down, or after a minute. */
   whenServing(): Promise<void>;
-  /** Ends the nodes in order; its folder is removed unless it was given. */
+  /** Shuts the nodes down and deletes the directory, unless the caller supplied it. */
   end(): Promise<void>;
 }
 
 /** Starts a cluster; it may not serve yet when this returns. */
-export async function startProcesses({ folder, dataFolder, environment = {} }: ClusterOptions): Promise<ClusterProcesses> {
-  const home = dataFolder ?? mkdtempSync(join(folder || tmpdir(), "varve-bench-cluster-"));
+export async function startProcesses({ directory, dataDirectory, environment = {} }: ClusterOptions): Promise<ClusterProcesses> {
+  const clusterDirectory = dataDirectory ?? mkdtempSync(join(directory || tmpdir(), "varve-bench-cluster-"));
   const program = varveProgram();
   const cluster = await LocalCluster.open({
-    folder: home,
+    folder: clusterDirectory,
     brokers,
     areRolesApart: false,
     port: 0,
@@ -60,7 +59,7 @@ export async function startProcesses({ folder, dataFolder, environment = {} }: C
   const { supervisor, layout, bootstrap } = cluster;
   const killAll = () => {
     supervisor.killAll();
-    if (dataFolder === undefined) rmSync(home, { recursive: true, force: true });
+    if (dataDirectory === undefined) rmSync(clusterDirectory, { recursive: true, force: true });
   };
   process.once("exit", killAll);
   const startedMs = performance.now();
@@ -70,7 +69,7 @@ export async function startProcesses({ folder, dataFolder, environment = {} }: C
     layout,
     bootstrap,
     startedMs,
-    nodeFolders: layout.nodes.map(({ nodeId }) => nodeFolder(home, nodeId)),
+    nodeDirectories: layout.nodes.map(({ nodeId }) => nodeFolder(clusterDirectory, nodeId)),
     get servers() {
       return layout.nodes.map(({ nodeId, ports: { client, http } }) => ({
         address: `127.0.0.1:${client}`,
@@ -86,12 +85,15 @@ export async function startProcesses({ folder, dataFolder, environment = {} }: C
     async end() {
       await cluster.stop(stopMsMax);
       process.off("exit", killAll);
-      if (dataFolder === undefined) rmSync(home, { recursive: true, force: true });
+      if (dataDirectory === undefined) rmSync(clusterDirectory, { recursive: true, force: true });
     },
   };
 }
 
-/** As `startProcesses`, once every node serves. @throws when one does not come up. */
+/**
+ * Starts a cluster and waits until every node serves.
+ * @throws if one does not start.
+ */
 export async function startCluster(options: ClusterOptions): Promise<ClusterProcesses> {
   const cluster = await startProcesses(options);
   try {
@@ -105,11 +107,11 @@ export async function startCluster(options: ClusterOptions): Promise<ClusterProc
 
 /** Resolves when every replica of the topic is in sync. @throws after a minute. */
 export async function whenInSync({ admin }: Varve, topic: string): Promise<void> {
-  const giveUpMs = performance.now() + inSyncMsMax;
+  const deadlineMs = performance.now() + inSyncMsMax;
   for (;;) {
     const { partitions } = await admin.describeTopic(topic);
     if (partitions.every(({ replicas, inSyncReplicas }) => inSyncReplicas.length === replicas.length)) return;
-    if (performance.now() > giveUpMs) throw new Error(`${topic} is not in sync after ${inSyncMsMax} ms`);
-    await delay(lookMs);
+    if (performance.now() > deadlineMs) throw new Error(`${topic} is not in sync after ${inSyncMsMax} ms`);
+    await delay(pollMs);
   }
 }

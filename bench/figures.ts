@@ -1,12 +1,12 @@
-// From pairs of cells to figures: the median over pairs, the least and the most, and whether the goal is reached.
+// Aggregates samples into a median and range, and compares them with their goal.
 
-/** What a figure must be. Of a pair the ratio is ours divided by the floor's. */
+/** A ratio is the measured value divided by the baseline (`floor`) of the same pair. */
 export type Goal =
   | { readonly kind: "ratio at least" | "ratio at most"; readonly ratio: number }
   | { readonly kind: "at most"; readonly value: number }
-  /** Of every pair, not of their median. */
+  /** Applies to every sample, not just the median. */
   | { readonly kind: "always at most"; readonly value: number }
-  /** For orientation. */
+  /** Reported without a target. */
   | { readonly kind: "shown" };
 
 export interface Measure {
@@ -17,9 +17,9 @@ export interface Measure {
 /** One pair's outcome for one measure. */
 export interface Sample {
   readonly value: number;
-  /** Of the bare loop beside it. */
+  /** The baseline's value. */
   readonly floor?: number;
-  /** The load generator had no time left and the server did: the value says nothing about the server. */
+  /** The load generator was saturated and the server was not, so the value understates the server. */
   readonly isLoadLimited?: boolean;
 }
 
@@ -28,16 +28,16 @@ export interface Figure {
   readonly unit: string;
   /** Median. */
   readonly value: number;
-  /** Median; null without a bare loop. */
+  /** Median of the baseline; null without one. */
   readonly floor: number | null;
-  /** Median of the pairs' ratios, not the ratio of medians: cells of a pair are neighbours in time. */
+  /** Median of the per-pair ratios, which cancels drift in the machine's speed. */
   readonly ratio: number | null;
-  /** Of the ratio; of the value without one. */
+  /** Range of the ratio, or of the value if there is no baseline. */
   readonly min: number;
   readonly max: number;
   readonly reps: number;
   readonly goal: string;
-  /** Null where nothing is asked, or the load generator was the limit. */
+  /** Null if there is no target, or if it was missed because of the load generator. */
   readonly holds: boolean | null;
   readonly note?: string;
 }

@@ -1,4 +1,4 @@
-// The machine that a figure is from, and whether it did something else meanwhile.
+// Describes the benchmark machine and measures interference from other work.
 
 import { readFileSync } from "node:fs";
 import { availableParallelism, cpus, release, totalmem } from "node:os";
@@ -13,41 +13,41 @@ export interface Machine {
   readonly node: string;
 }
 
-/** @param folder where the data lies. */
-export function machine(folder: string): Machine {
+/** @param directory a path on the disk under test. */
+export function machine(directory: string): Machine {
   return {
     processor: cpus()[0]?.model ?? "unknown",
     processors: availableParallelism(),
     memoryGib: Math.round(totalmem() / 2 ** 30),
     kernel: release(),
-    fileSystem: fileSystemOf(folder),
+    fileSystem: fileSystemOf(directory),
     node: process.version,
   };
 }
 
-/** The type of the mount with the longest path above `folder`. */
-function fileSystemOf(folder: string): string {
+/** The file system type of the deepest mount that contains `directory`. */
+function fileSystemOf(directory: string): string {
   let [type, longest] = ["unknown", -1];
   for (const line of readFileSync("/proc/mounts", "utf8").split("\n")) {
     const [, point = "", kind = ""] = line.split(" ");
-    const isAbove = folder === point || folder.startsWith(point.endsWith("/") ? point : `${point}/`);
+    const isAbove = directory === point || directory.startsWith(point.endsWith("/") ? point : `${point}/`);
     if (isAbove && point.length > longest) [type, longest] = [kind, point.length];
   }
   return type;
 }
 
-/** Shares of all processors' time. */
+/** Fractions of total CPU time. */
 export interface Noise {
-  /** Other programs'. The kernel's own threads write back what we wrote, and count as ours. */
+  /** Used by other programs. Kernel threads count as ours, since they do our writeback. */
   readonly foreign: number;
-  /** The host's, for other machines. */
+  /** Taken by the hypervisor. */
   readonly steal: number;
 }
 
-/** Above this share of either a pair is run again. Source: performance.md 13.1. */
+/** A pair is repeated if either fraction exceeds this. */
 export const noiseShareMax = 0.05;
 
-/** Begins to watch. @returns what came of it, once all processes of the pair have ended. */
+/** Starts measuring. Call the result after all processes of the pair have exited. */
 export function watchNoise(): () => Noise {
   const before = { ticks: machineTicks(), own: ownCpuSeconds(), kernel: kernelCpuSeconds() };
   return () => {

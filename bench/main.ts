@@ -1,5 +1,6 @@
-// `npm run bench [-- --rows name,… --pairs 7 --minutes 15 --folder path --quick]`: each row beside its bare loop, as a table and as
-// JSON. A figure is the median of its pairs. It exits with 1 when a row could not be run; a goal that is missed is in the table.
+// Runs the benchmark rows and writes tables and JSON. Exits with 1 if a row fails to run, but not
+// for a missed goal.
+// Usage: npm run bench [-- --rows NAME,… --pairs 7 --minutes 15 --folder PATH --quick]
 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -15,17 +16,17 @@ const flags = readFlags();
 const isQuick = flags.quick;
 const pairsPreset = 7;
 const pairsOf = ({ pairs = pairsPreset }: Row) => (isQuick ? 1 : Number(flags.pairs ?? pairs));
-/** Pairs that are run again because the machine was not ours. */
+/** Extra pairs allowed to replace those disturbed by other work. */
 const noisyPairsMax = isQuick ? 0 : 2;
 const quietWaitMsMax = isQuick ? 0 : 1_000;
 const endMs = performance.now() + Number(flags.minutes) * 60_000;
 const context: RunContext = {
-  folder: flags.folder,
+  directory: flags.folder,
   warmupSeconds: isQuick ? 0.3 : 3,
   seconds: isQuick ? 0.4 : 3,
   isQuick,
 };
-const resultsFolder = join(import.meta.dirname, "results", isQuick ? "local" : "");
+const resultsDirectory = join(import.meta.dirname, "results", isQuick ? "local" : "");
 const facts = machine(flags.folder || tmpdir());
 
 interface Pair {
@@ -33,7 +34,7 @@ interface Pair {
   readonly isNoisy: boolean;
 }
 
-/** Pairs until enough of them were quiet, too many were not, or the time of the bench is over; one at least. */
+/** Runs pairs until enough are undisturbed, or retries or time run out. Always runs one. */
 async function runPairs(row: Row): Promise<readonly Pair[]> {
   const pairsWanted = pairsOf(row);
   const opened = await row.open(context);
@@ -63,7 +64,7 @@ async function runRow(row: Row): Promise<readonly Figure[]> {
   const noisyReps = pairs.filter((pair) => pair.isNoisy).length;
   const at = new Date().toISOString();
   const result = { row: row.name, about: row.about, at, machine: facts, warmupSeconds, seconds, noisyReps, figures };
-  saveResult(resultsFolder, result);
+  saveResult(resultsDirectory, result);
   process.stdout.write(`${tableOf(result)}\n`);
   return figures;
 }
@@ -78,36 +79,37 @@ function readFlags() {
   } as const;
   try {
     const { values } = parseArgs({ options });
-    for (const text of [values.pairs ?? "1", values.minutes]) if (!(Number(text) > 0)) throw new Error(`"${text}" is no number above 0`);
+    for (const text of [values.pairs ?? "1", values.minutes])
+      if (!(Number(text) > 0)) throw new Error(`"${text}" is not a positive number`);
     return values;
   } catch (error) {
-    return refuse(`${(error as Error).message}; the flags are --rows NAME,… --pairs N --minutes N --folder PATH --quick`);
+    return usageError(`${(error as Error).message}; the flags are --rows NAME,… --pairs N --minutes N --folder PATH --quick`);
   }
 }
 
-function refuse(mistake: string): never {
-  process.stderr.write(`${mistake}\n`);
+function usageError(message: string): never {
+  process.stderr.write(`${message}\n`);
   process.exit(2);
 }
 
 function chosenRows(): readonly Row[] {
   const names = flags.rows?.split(",");
   const unknown = names?.filter((name) => !rows.some((row) => row.name === name)) ?? [];
-  if (unknown.length > 0) refuse(`there is no row ${unknown.join(", ")}; there are ${rows.map(({ name }) => name).join(", ")}`);
+  if (unknown.length > 0) usageError(`unknown row ${unknown.join(", ")}; choose from ${rows.map(({ name }) => name).join(", ")}`);
   return names === undefined ? rows : rows.filter((row) => names.includes(row.name));
 }
 
 process.stdout.write(
   `${facts.processors} × ${facts.processor}, ${facts.memoryGib} GiB, ${facts.fileSystem}, Linux ${facts.kernel}, Node ${facts.node}\n\n`,
 );
-let [asked, held, open] = [0, 0, 0];
+let [goals, held, undecided] = [0, 0, 0];
 for (const row of chosenRows()) {
   try {
     for (const { holds, goal } of await runRow(row)) {
       if (goal === "shown") continue;
-      asked += 1;
+      goals += 1;
       if (holds === true) held += 1;
-      if (holds === null) open += 1;
+      if (holds === null) undecided += 1;
     }
   } catch (error) {
     process.exitCode = 1;
@@ -115,5 +117,5 @@ for (const row of chosenRows()) {
     process.stderr.write(`${row.name}: ${error instanceof Error ? error.message : String(error)}\n\n`);
   }
 }
-process.stdout.write(`bench: ${held} of ${asked} goals hold, ${open} undecided\n`);
+process.stdout.write(`bench: ${held} of ${goals} goals hold, ${undecided} undecided\n`);
 process.exit();

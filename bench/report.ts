@@ -1,4 +1,4 @@
-// What the bench prints and keeps: a table to read, and a file of JSON for each row.
+// Formats a row's result as a Markdown table and saves it as JSON.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,19 +13,19 @@ export interface RowResult {
   readonly machine: Machine;
   readonly warmupSeconds: number;
   readonly seconds: number;
-  /** Pairs that count although the machine did something else too: a row with such says little. */
+  /** Pairs included despite interference from other work, which makes the row unreliable. */
   readonly noisyReps: number;
   readonly figures: readonly Figure[];
 }
 
-export function saveResult(folder: string, result: RowResult): void {
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, `${result.row}.json`), `${JSON.stringify(result, null, 2)}\n`);
+export function saveResult(directory: string, result: RowResult): void {
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, `${result.row}.json`), `${JSON.stringify(result, null, 2)}\n`);
 }
 
 export function tableOf({ row, about, noisyReps, figures }: RowResult): string {
   const reps = figures[0]?.reps ?? 0;
-  const noise = noisyReps === 0 ? "" : `; ${noisyReps} beside other work`;
+  const noise = noisyReps === 0 ? "" : `; ${noisyReps} on a busy machine`;
   const lines = figures.map((figure) => {
     const of = figure.ratio === null ? "value" : "ratio";
     const ratio = figure.ratio === null ? "" : short(figure.ratio);

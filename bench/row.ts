@@ -1,34 +1,35 @@
-// What a row of the bench is: measures with their goals, and how one pair of cells is run. The rows are in rows/.
+// The benchmark's structure. A row is one benchmark with its goals (see rows/). A cell is one timed
+// run. A pair is one repetition: Varve's cell and its baseline, back to back.
 
 import { type BareCell, type BareOptions, type BareResult, runCell } from "./bare/protocol.ts";
 import type { Goal, Measure, Sample } from "./figures.ts";
-import type { LoadAnswer, LoadJob } from "./load/protocol.ts";
+import type { LoadJob, LoadResult } from "./load/protocol.ts";
 import { type Load, runLoad } from "./load/run-load.ts";
 
 export interface RunContext {
-  /** On the disk that is measured; empty for the system's folder for temporary files. */
-  readonly folder: string;
-  /** Of every cell, bare loops included. */
+  /** On the disk under test; empty for the system's temporary directory. */
+  readonly directory: string;
+  /** Applies to every cell, including baselines. */
   readonly warmupSeconds: number;
   readonly seconds: number;
-  /** A smoke test: what takes long by itself is made small. */
+  /** Shrinks the workloads for a smoke test. */
   readonly isQuick: boolean;
 }
 
 export type Samples = Readonly<Record<string, Sample>>;
 
 export interface OpenRow {
-  /** @param at counts pairs from 0, so that each side goes first as often as the other. */
+  /** @param at the pair's index, used to alternate which cell runs first. */
   pair(at: number): Promise<Samples>;
   close(): Promise<void>;
 }
 
 export interface Row {
   readonly name: string;
-  /** What is measured, against what. */
+  /** Describes the workload and its baseline. */
   readonly about: string;
   readonly measures: Readonly<Record<string, Measure>>;
-  /** How many it takes when nobody says; the bench's own number when it is not given. */
+  /** Overrides the default number of pairs, unless --pairs is given. */
   readonly pairs?: number;
   /** Prepares what the pairs share. */
   open(context: RunContext): Promise<OpenRow>;
@@ -39,7 +40,7 @@ export function rowOfPairs(row: Omit<Row, "open">, pair: (context: RunContext, a
   return { ...row, open: async (context) => ({ pair: (at) => pair(context, at), close: async () => {} }) };
 }
 
-/** Runs cells one after the other, in the order given or the other way round from pair to pair. */
+/** Runs the cells sequentially, in reverse order for odd pairs. */
 export async function interleaved<T extends readonly unknown[]>(
   at: number,
   cells: { readonly [Key in keyof T]: () => Promise<T[Key]> },
@@ -51,24 +52,24 @@ export async function interleaved<T extends readonly unknown[]>(
 }
 
 export function bareCell(
-  { folder, warmupSeconds, seconds }: RunContext,
+  { directory, warmupSeconds, seconds }: RunContext,
   cell: BareCell,
   options: Partial<BareOptions> = {},
 ): Promise<BareResult> {
-  return runCell(cell, { warmupSeconds, seconds, ...(folder === "" ? {} : { folder }), ...options });
+  return runCell(cell, { warmupSeconds, seconds, ...(directory === "" ? {} : { folder: directory }), ...options });
 }
 
-/** A load without its broker and without the times, which are the context's. */
+/** A job without the fields that the run context supplies. */
 export type LoadOf<Job extends LoadJob> = Job extends LoadJob ? Omit<Job, "servers" | "warmupSeconds" | "seconds"> : never;
 
-export function loadCell({ folder, warmupSeconds, seconds }: RunContext, load: LoadOf<LoadJob>): Promise<LoadAnswer> {
-  return runLoad({ ...load, warmupSeconds, seconds } as Load, folder);
+export function loadCell({ directory, warmupSeconds, seconds }: RunContext, load: LoadOf<LoadJob>): Promise<LoadResult> {
+  return runLoad({ ...load, warmupSeconds, seconds } as Load, directory);
 }
 
 export const shown: Goal = { kind: "shown" };
 
-/** Two halves that both must hold: throughput, and processor time of the broker per byte. */
-export function halves(ratio: number): Readonly<Record<"throughput" | "cpu", Measure>> {
+/** Goals for both throughput and broker CPU time per byte. */
+export function throughputGoals(ratio: number): Readonly<Record<"throughput" | "cpu", Measure>> {
   return {
     throughput: { unit: "MB/s", goal: { kind: "ratio at least", ratio } },
     cpu: { unit: "broker CPU s/GB", goal: { kind: "ratio at most", ratio: 1 / ratio } },
@@ -83,11 +84,11 @@ interface Figures {
   readonly clientCpuSeconds: number;
 }
 
-/** Share of one processor from which a process of one thread is at its limit, and below which it is not. */
+/** Fractions of a core above which a process is saturated, and below which it has headroom. */
 const busyShare = 0.9;
 const idleShare = 0.8;
 
-export function halvesOf(ours: Figures, floor: Figures): Readonly<Record<"throughput" | "cpu", Sample>> {
+export function throughputSamples(ours: Figures, floor: Figures): Readonly<Record<"throughput" | "cpu", Sample>> {
   const isLoadLimited = ours.clientCpuSeconds / ours.seconds >= busyShare && ours.serverCpuSeconds / ours.seconds <= idleShare;
   return {
     throughput: { value: ours.bytesPerSecond / 1e6, floor: floor.bytesPerSecond / 1e6, isLoadLimited },
@@ -95,13 +96,13 @@ export function halvesOf(ours: Figures, floor: Figures): Readonly<Record<"throug
   };
 }
 
-/** What every loaded cell of ours shows beside its goals. */
-export const vitals = {
+/** Reported for every load, without a target. */
+export const commonMeasures = {
   "CPU per million records": { unit: "broker CPU s", goal: shown },
   "loop delay": { unit: "ms, p99", goal: shown },
 } as const satisfies Readonly<Record<string, Measure>>;
 
-export function vitalsOf(ours: LoadAnswer): Samples {
+export function commonSamples(ours: LoadResult): Samples {
   return {
     "CPU per million records": { value: ours.serverCpuSecondsPerMillionRecords },
     ...(ours.loopDelayMs === undefined ? {} : { "loop delay": { value: ours.loopDelayMs } }),

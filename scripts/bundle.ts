@@ -1,21 +1,21 @@
-// Makes one bundle of `varve` and `start`: our packages and the libraries in JavaScript, in a few files instead of hundreds. Native modules
-// and what nobody calls stay where they are. Which bundle is run is program.mjs; why there is one at all: docs/decisions/0009-bundle.md.
+// Bundles the `varve` and `start` commands into a few files for fast startup. program.mjs selects
+// the bundle to run. Design: docs/decisions/0009-bundle.md.
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type Plugin, RolldownMagicString, rolldown } from "rolldown";
-import { bundledSources, bundlesFolder } from "./program.mjs";
+import { bundledSources, bundlesDirectory } from "./program.mjs";
 
-/** Bundles that stay, the newest: a process that runs may still load parts of its own. */
+/** Recent bundles are kept because a running process may still load their chunks. */
 const bundlesKept = 4;
 
-/** Load native code from beside themselves; and the one that grpc-js would load for reflection, half of its code, which no call of ours needs. */
-const outside = /^(?:@node-rs\/crc32|@grpc\/proto-loader)$/;
-/** Level's way to its native code, seen from where it is asked for. */
+/** Not bundled: crc32 loads native code, and proto-loader is large and unused at startup. */
+const externalPackages = /^(?:@node-rs\/crc32|@grpc\/proto-loader)$/;
+/** The import through which Level loads its native code. */
 const levelBinding = { specifier: "./binding", from: `${sep}classic-level${sep}` };
 
-/** What is loaded together lies together, for each file costs a start half a millisecond; the rest is cut where it is imported late. */
+/** Each file costs half a millisecond at startup, so modules that load together share one. */
 const chunks = [
   { name: "shared", test: /\/packages\/(?:model|record|runtime|proto|api|transport-grpc\/src\/(?!grpc-js))\b/, priority: 4 },
   { name: "grpc", test: /\/(?:@grpc\/grpc-js|transport-grpc\/src\/grpc-js)\//, priority: 3 },
@@ -23,9 +23,9 @@ const chunks = [
   { name: "command-line", test: /\/packages\/cli\/src\/(?!commands\/|main\.ts)/, priority: 1 },
 ];
 
-/** A module keeps the place that it has in the sources: what it reads or requires from there is there. */
-const ownPlaces: Plugin = {
-  name: "own-places",
+/** Points `import.meta` at the source file, so that relative reads and requires still resolve. */
+const sourceLocations: Plugin = {
+  name: "source-locations",
   transform: {
     filter: { id: /[\\/](?:packages|examples)[\\/].*\.ts$/, code: /import\.meta\./ },
     handler(code, id) {
@@ -38,8 +38,8 @@ const ownPlaces: Plugin = {
 };
 
 /**
- * grpc-js asks of every address whether it is of IP version 6, for which Node compiles a regular expression in 7 ms. Asked for the version,
- * Node looks for 4 first.
+ * grpc-js calls `isIPv6` on every address, and compiling its regex takes 7 ms. `isIP` tries IPv4
+ * first and usually avoids that.
  */
 const cheapAddresses: Plugin = {
   name: "cheap-addresses",
@@ -53,10 +53,10 @@ const cheapAddresses: Plugin = {
   },
 };
 
-const someOutside: Plugin = {
-  name: "some-outside",
+const externals: Plugin = {
+  name: "externals",
   resolveId: {
-    filter: { id: [outside, /^\.\/binding$/] },
+    filter: { id: [externalPackages, /^\.\/binding$/] },
     async handler(specifier, importer, options) {
       if (specifier === levelBinding.specifier && importer?.includes(levelBinding.from) !== true) return null;
       const resolved = await this.resolve(specifier, importer, { ...options, skipSelf: true });
@@ -66,11 +66,14 @@ const someOutside: Plugin = {
   },
 };
 
-/** @param name of the folder that it gets. @returns the folder. */
+/**
+ * @param name the name of the bundle's directory.
+ * @returns its path.
+ */
 export async function makeBundle(root: string, name: string): Promise<string> {
-  const folder = join(bundlesFolder(root), name);
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
+  const directory = join(bundlesDirectory(root), name);
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory, { recursive: true });
   const build = await rolldown({
     cwd: root,
     input: Object.fromEntries(Object.entries(bundledSources).map(([command, source]) => [command, join(root, source)])),
@@ -78,13 +81,13 @@ export async function makeBundle(root: string, name: string): Promise<string> {
     // The demo imports eagerly what the command imports lazily.
     checks: { ineffectiveDynamicImport: false },
     makeAbsoluteExternalsRelative: false,
-    // A module of Node's that is imported shows all it has, and so loads what it would load late; one that is required does not.
-    // Measured: 29 ms of undici behind node:http, 16 ms behind node:fs.
-    plugins: [ownPlaces, cheapAddresses, someOutside],
+    // The output is CommonJS because importing a Node built-in evaluates all its lazy exports: 29
+    // ms for node:http and 16 ms for node:fs.
+    plugins: [sourceLocations, cheapAddresses, externals],
   });
   try {
     await build.write({
-      dir: folder,
+      dir: directory,
       format: "cjs",
       entryFileNames: "[name].cjs",
       chunkFileNames: "[name]-[hash].cjs",
@@ -95,22 +98,21 @@ export async function makeBundle(root: string, name: string): Promise<string> {
   } finally {
     await build.close();
   }
-  for (const name of readdirSync(folder)) if (name.endsWith(".cjs")) makeNarrow(join(folder, name));
-  return folder;
+  for (const name of readdirSync(directory)) if (name.endsWith(".cjs")) escapeWideCharacters(join(directory, name));
+  return directory;
 }
 
-/** V8 keeps the text of what it runs, and takes two bytes for each character of a text that has one above U+00FF: such ones are escaped. */
-function makeNarrow(path: string): void {
+/** V8 retains source text, at two bytes per character if any is above U+00FF. */
+function escapeWideCharacters(path: string): void {
   const escaped = (wide: string) => `\\u${wide.charCodeAt(0).toString(16).padStart(4, "0")}`;
   writeFileSync(path, readFileSync(path, "utf8").replaceAll(/[\u0100-\uffff]/g, escaped));
 }
 
-/** Removes bundles that nobody runs any more, as far as their age tells. */
 export function removeOldBundles(root: string): void {
-  const folder = bundlesFolder(root);
-  const bundles = readdirSync(folder, { withFileTypes: true })
+  const directory = bundlesDirectory(root);
+  const bundles = readdirSync(directory, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
-    .map(({ name }) => ({ path: join(folder, name), madeMs: statSync(join(folder, name)).mtimeMs }))
-    .sort((one, other) => other.madeMs - one.madeMs);
+    .map(({ name }) => ({ path: join(directory, name), modifiedMs: statSync(join(directory, name)).mtimeMs }))
+    .sort((one, other) => other.modifiedMs - one.modifiedMs);
   for (const { path } of bundles.slice(bundlesKept)) rmSync(path, { recursive: true, force: true });
 }

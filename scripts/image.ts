@@ -1,5 +1,5 @@
-// Lays out what the container image holds, run while the image is built (deploy/Dockerfile): the bundle of `varve`, the packages that it loads from
-// outside itself, and nothing that only a developer needs. The bundle knows them by their paths, so everything keeps its own.
+// Stages the container image's files for deploy/Dockerfile: the `varve` bundle and its runtime
+// dependencies. All keep their absolute paths, because the bundle refers to them.
 
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, realpathSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -15,37 +15,38 @@ interface Manifest {
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
-/** The real folders of all packages that run with the one in `folder`: its dependencies and theirs. */
-function withDependencies(folder: string, found: Set<string> = new Set()): ReadonlySet<string> {
-  if (found.has(folder)) return found;
-  found.add(folder);
-  const { dependencies, optionalDependencies } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as Manifest;
+/** The real paths of a package and its transitive dependencies. */
+function withDependencies(directory: string, found: Set<string> = new Set()): ReadonlySet<string> {
+  if (found.has(directory)) return found;
+  found.add(directory);
+  const { dependencies, optionalDependencies } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8")) as Manifest;
   for (const name of Object.keys({ ...dependencies, ...optionalDependencies })) {
-    // An optional one of another platform is not installed.
-    const installed = installedFolder(folder, name);
+    // Optional dependencies for other platforms are not installed.
+    const installed = resolvePackage(directory, name);
     if (installed !== undefined) withDependencies(installed, found);
   }
   return found;
 }
 
-/** As Node looks for it. */
-function installedFolder(from: string, name: string): string | undefined {
+/** Follows Node's module resolution. */
+function resolvePackage(from: string, name: string): string | undefined {
   const path = join(from, "node_modules", name);
   if (existsSync(path)) return realpathSync(path);
-  return from === dirname(from) ? undefined : installedFolder(dirname(from), name);
+  return from === dirname(from) ? undefined : resolvePackage(dirname(from), name);
 }
 
-/** To the same place in the image. */
+/** Copies a path to the same location in the image. */
 function copy(path: string, image: string): void {
   cpSync(path, join(image, path), { recursive: true, verbatimSymlinks: true });
 }
 
 async function layOut(image: string): Promise<void> {
-  for (const folder of withDependencies(join(root, "packages", "cli"))) {
-    const store = /^.*\/node_modules\/\.pnpm\/[^/]+/.exec(folder)?.[0];
-    // A package of the store lies beside links to its dependencies; of ours only the links and the version are asked for.
+  for (const directory of withDependencies(join(root, "packages", "cli"))) {
+    const store = /^.*\/node_modules\/\.pnpm\/[^/]+/.exec(directory)?.[0];
+    // A pnpm store entry includes its dependency links. Workspace packages are bundled, so they
+    // need only their manifest and links.
     if (store !== undefined) copy(store, image);
-    else for (const name of ["package.json", "node_modules"]) if (existsSync(join(folder, name))) copy(join(folder, name), image);
+    else for (const name of ["package.json", "node_modules"]) if (existsSync(join(directory, name))) copy(join(directory, name), image);
   }
   const bundle = await makeBundle(root, "image");
   await serveOnce(root, bundle);
@@ -58,7 +59,7 @@ async function layOut(image: string): Promise<void> {
 
 const [image] = process.argv.slice(2);
 if (image === undefined) {
-  process.stderr.write("usage: node scripts/image.ts FOLDER\n");
+  process.stderr.write("usage: node scripts/image.ts DIRECTORY\n");
   process.exit(2);
 }
 await layOut(image);

@@ -1,7 +1,6 @@
-// The one door to the repository: `node scripts/launch.mjs start|test|soak|sim|bench|varve|pack …args`, on any Node ≥ 20.
-// It installs what the lockfile pins when that has changed, then hands over to the Node 26 among it: same standard
-// streams, signals passed on, exit code passed back. What the commands do lies in the entries that the table names, or in the bundle
-// that was made of them (program.mjs), which is made anew when the sources have changed.
+// The entry point of every npm script; runs on Node 20 or newer. It installs dependencies and
+// rebuilds the bundle when they are stale, then runs the command on the pinned Node 26.
+// Usage: node scripts/launch.mjs start|test|soak|sim|bench|varve|pack [ARGUMENTS]
 
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -37,24 +36,24 @@ const ENTRIES = {
   varve: bundledSources.varve,
   pack: "scripts/packaging/pack.ts",
 };
-// Run after an install and when the sources have changed: makes the bundle, and leaves compiled code for the first real start.
+// Builds the bundle and fills the compile cache.
 const WARM_UP = "scripts/warm.ts";
 
 const INSTALL = ["install", "--frozen-lockfile", "--reporter=append-only", "--config.confirmModulesPurge=false"];
 const INSTALL_MS_MAX = 15 * 60_000;
 const WARM_UP_MS_MAX = 60_000;
 const LOCK_POLL_MS = 200;
-// Ctrl-C in a terminal arrives once from the terminal and once more from npm; a person's second one comes later.
+// One Ctrl-C arrives twice, from the terminal and from npm. Repeats this close are dropped.
 const REPEATED_SIGNAL_MS = 500;
 
-function say(text) {
+function log(text) {
   process.stderr.write(text);
 }
 
-/** What went wrong outside this program, said without a stack. */
+/** An environment problem, reported without a stack trace. */
 class LaunchError extends Error {}
 
-/** Whoever runs this may not write where installs and bundles go. */
+/** The user cannot write to node_modules. */
 class ReadOnlyError extends LaunchError {}
 
 /** Every file whose change makes an install necessary, in a fixed order. */
@@ -64,7 +63,7 @@ function manifests() {
   return files;
 }
 
-/** One hash over the manifests and the platform: the native modules of one platform are of no use on another. */
+/** Hashes the manifests and the platform, since native modules are platform-specific. */
 function fingerprint() {
   const hash = createHash("sha256").update(`${process.platform} ${process.arch}`);
   for (const file of manifests()) {
@@ -75,7 +74,7 @@ function fingerprint() {
   return hash.digest("hex");
 }
 
-/** The real path of the installed Node when the install is the one that `wanted` describes, else undefined. */
+/** The path of the installed Node, if the install matches the fingerprint `wanted`. */
 function installedNode(wanted) {
   try {
     const stamp = JSON.parse(readFileSync(STAMP, "utf8"));
@@ -99,7 +98,7 @@ function isAlive(pid) {
   }
 }
 
-/** When a process began, which tells it from a later one with its number, as containers have them. Empty where that is not to be seen. */
+/** A process's start time, to detect pid reuse as in restarted containers. Empty without /proc. */
 function startOf(pid) {
   try {
     return readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1).split(" ")[19];
@@ -108,7 +107,7 @@ function startOf(pid) {
   }
 }
 
-/** Runs `install` while no other launcher of this clone does; waits for the other one at most INSTALL_MS_MAX. */
+/** Runs `install` under this clone's lock, waiting up to INSTALL_MS_MAX for it. */
 function underLock(install) {
   try {
     takeLock();
@@ -125,7 +124,7 @@ function underLock(install) {
 
 function takeLock() {
   mkdirSync(MODULES, { recursive: true });
-  const giveUpAt = Date.now() + INSTALL_MS_MAX;
+  const deadline = Date.now() + INSTALL_MS_MAX;
   for (;;) {
     try {
       const file = openSync(LOCK, "wx");
@@ -137,12 +136,12 @@ function takeLock() {
     }
     const holder = lockHolder();
     if (holder === "gone") rmSync(LOCK, { force: true });
-    else if (Date.now() > giveUpAt) throw new LaunchError(`process ${holder} has been installing for too long; end it, or remove ${LOCK}`);
+    else if (Date.now() > deadline) throw new LaunchError(`process ${holder} has been installing for too long; end it, or remove ${LOCK}`);
     else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LOCK_POLL_MS);
   }
 }
 
-/** The pid that holds the lock, or "gone". A lock without a pid is taken as held while it is younger than a poll. */
+/** The holder's pid, or "gone". An empty lock file counts as held for ten polls. */
 function lockHolder() {
   try {
     const text = readFileSync(LOCK, "utf8");
@@ -154,16 +153,16 @@ function lockHolder() {
   }
 }
 
-/** Installs and returns the path of the Node to hand over to. Says one line on stderr; all of pnpm's words on failure. */
+/** Installs dependencies and returns the path of the pinned Node. Shows pnpm's output on failure. */
 function install(wanted) {
   const pnpm = pnpmVersion();
   const startedAt = Date.now();
-  // An install that is cut short leaves neither the old state nor the new one: no stamp may vouch for it.
+  // Remove the stamp first, so that an interrupted install is not taken as complete.
   rmSync(STAMP, { force: true });
-  say(`varve: installing dependencies with ${pnpm} …`);
+  log(`varve: installing dependencies with ${pnpm} …`);
   const run = spawnSync("npx", ["-y", pnpm, ...INSTALL], {
     cwd: ROOT,
-    // npx is a .cmd file there, which only a shell can run.
+    // On Windows, npx is a .cmd file and needs a shell.
     shell: IS_WINDOWS,
     encoding: "utf8",
     maxBuffer: 64 * 1024 * 1024,
@@ -171,8 +170,8 @@ function install(wanted) {
     stdio: ["ignore", "pipe", "pipe"],
   });
   if (run.status !== 0) {
-    say(" failed\n");
-    say(`${run.stdout ?? ""}${run.stderr ?? ""}`);
+    log(" failed\n");
+    log(`${run.stdout ?? ""}${run.stderr ?? ""}`);
     const how = run.error?.message ?? (run.signal === null ? `exit code ${run.status}` : `ended by ${run.signal}`);
     throw new LaunchError(`\`npx -y ${pnpm} ${INSTALL.join(" ")}\` in ${ROOT}: ${how}`);
   }
@@ -180,18 +179,18 @@ function install(wanted) {
   try {
     node = realpathSync(IS_WINDOWS ? join(MODULES, "node", "bin", "node.exe") : join(MODULES, ".bin", "node"));
   } catch (error) {
-    say(" failed\n");
-    throw new LaunchError(`the install brought no Node: ${error.message}`);
+    log(" failed\n");
+    throw new LaunchError(`the install did not provide Node: ${error.message}`);
   }
   if (existsSync(join(ROOT, WARM_UP))) warmUp(node);
   writeFileSync(STAMP, `${JSON.stringify({ fingerprint: wanted, node })}\n`);
-  say(` done in ${((Date.now() - startedAt) / 1000).toFixed(1)} s\n`);
+  log(` done in ${((Date.now() - startedAt) / 1000).toFixed(1)} s\n`);
   return node;
 }
 
 /**
- * Makes bundle and compiled code. Nothing depends on them but the time of a start, so a failure is only told, and noted: however it came
- * about, nobody tries again before a source has changed.
+ * Builds the bundle and compile cache. A failure only slows startup, so it is reported and
+ * recorded, and not retried until a source changes.
  */
 function warmUp(node) {
   const sources = sourcesFingerprint(ROOT);
@@ -203,22 +202,22 @@ function warmUp(node) {
     stdio: ["ignore", "ignore", "pipe"],
   });
   if (run.status === 0) return;
-  say(` (${WARM_UP} failed, starts will be slower: ${failureIn(run)})`);
+  log(` (${WARM_UP} failed, starts will be slower: ${failureIn(run)})`);
   try {
     stampBundle(ROOT, sources);
   } catch (error) {
-    say(` (the next start tries again, for this cannot be noted: ${error.message})`);
+    log(` (cannot record the failure, so the next start retries: ${error.message})`);
   }
 }
 
-/** What ended a program from outside, as its time limit; else the line of its stack that says what it was. */
+/** A one-line reason for a child process's failure. */
 function failureIn({ stderr, error, signal, status }) {
   if (error !== undefined) return error.message;
   if (signal !== null) return `ended by ${signal}`;
   return /^\w*Error.*$/m.exec(stderr)?.[0] ?? (stderr.trim().split("\n").at(-1) || `exit code ${status}`);
 }
 
-/** What a command is run with. The bundle is made anew first when it is one of other sources. */
+/** The command's Node arguments and environment. Rebuilds a stale bundle first. */
 function programFor(node, command) {
   const isBundled = Object.hasOwn(bundledSources, command) && existsSync(join(ROOT, WARM_UP));
   if (!isBundled) return { args: [join(ROOT, ENTRIES[command])], environment: environmentOf(ROOT) };
@@ -226,38 +225,38 @@ function programFor(node, command) {
   if (program.isFresh) return program;
   try {
     return underLock(() => {
-      const made = programOf(ROOT, command);
-      if (made.isFresh) return made;
-      say("varve: the sources have changed; bundling …");
+      const current = programOf(ROOT, command);
+      if (current.isFresh) return current;
+      log("varve: the sources have changed; bundling …");
       const startedAt = Date.now();
       warmUp(node);
-      say(` done in ${((Date.now() - startedAt) / 1000).toFixed(1)} s\n`);
+      log(` done in ${((Date.now() - startedAt) / 1000).toFixed(1)} s\n`);
       return programOf(ROOT, command);
     });
   } catch (error) {
     if (!(error instanceof ReadOnlyError)) throw error;
-    say(`varve: the sources have changed and are run without a bundle, for this start ${error.message}\n`);
+    log(`varve: the sources have changed and are run without a bundle, because this user ${error.message}\n`);
     return program;
   }
 }
 
-/** Where the command's relative paths start: npm moves to the root, but the person stood where INIT_CWD says. */
+/** npm changes to the package root, but the user's relative paths start from INIT_CWD. */
 function workingDirectory(command) {
   if (command !== "varve" && command !== "pack") return ROOT;
   const isRunByNpm = process.env.npm_lifecycle_event === command && process.env.INIT_CWD !== undefined;
   return isRunByNpm ? process.env.INIT_CWD : process.cwd();
 }
 
-/** Becomes the command as far as the outside can tell. Never returns. */
-function handOver(node, command, args) {
+/** Runs the command, forwarding stdio, signals and the exit code. */
+function runCommand(node, command, args) {
   const program = programFor(node, command);
   const child = spawn(node, [...program.args, ...args], {
     cwd: workingDirectory(command),
     env: { ...program.environment, ...process.env },
-    // The channel closes when this process ends, however that comes: then the commands that know of it end too.
+    // The IPC channel closes even if the launcher is killed, which tells the command to exit.
     stdio: ["inherit", "inherit", "inherit", ...(Object.hasOwn(bundledSources, command) ? ["ipc"] : [])],
-    // Its own process group: a signal to the group of this launcher reaches the child through us, hence once.
-    // On Windows the child shares the console and gets Ctrl-C from there; kill() would end it abruptly.
+    // In its own process group, the child gets each signal only once, through the launcher. On
+    // Windows it gets Ctrl-C from the shared console, and kill() would end it abruptly.
     detached: !IS_WINDOWS,
   });
   const passedAtMs = new Map();
@@ -269,25 +268,25 @@ function handOver(node, command, args) {
       if (!IS_WINDOWS) child.kill(signal);
     });
   }
-  child.on("error", (error) => giveUp(new LaunchError(`cannot run ${node}: ${error.message}`)));
+  child.on("error", (error) => exitWithError(new LaunchError(`cannot run ${node}: ${error.message}`)));
   child.on("exit", (code, signal) => process.exit(code ?? 128 + constants.signals[signal]));
 }
 
 function main(command, args) {
   if (command === undefined || !Object.hasOwn(ENTRIES, command)) {
-    say(`usage: node scripts/launch.mjs ${Object.keys(ENTRIES).join("|")} [arguments]\n`);
+    log(`usage: node scripts/launch.mjs ${Object.keys(ENTRIES).join("|")} [arguments]\n`);
     process.exit(2);
   }
-  if (Number.parseInt(process.versions.node, 10) < 20) throw new LaunchError(`Node ${process.versions.node} is too old; take 20 or newer`);
+  if (Number.parseInt(process.versions.node, 10) < 20) throw new LaunchError(`Node ${process.versions.node} is too old; use 20 or newer`);
   const wanted = fingerprint();
   const node = installedNode(wanted) ?? underLock(() => installedNode(wanted) ?? install(wanted));
   if (!existsSync(join(ROOT, ENTRIES[command]))) throw new LaunchError(`${ENTRIES[command]} is not in this clone`);
-  handOver(node, command, args);
+  runCommand(node, command, args);
 }
 
-function giveUp(error) {
+function exitWithError(error) {
   if (!(error instanceof LaunchError)) throw error;
-  say(`varve: ${error.message}\n`);
+  log(`varve: ${error.message}\n`);
   process.exit(1);
 }
 
@@ -295,5 +294,5 @@ try {
   const [command, ...args] = process.argv.slice(2);
   main(command, args);
 } catch (error) {
-  giveUp(error);
+  exitWithError(error);
 }

@@ -3,20 +3,20 @@
 export type BundledCommand = "start" | "varve";
 
 export interface Program {
-  /** Whether the bundle is one of the sources as they are now, or is known not to work. */
+  /** False if no bundle has been attempted since the sources last changed. */
   readonly isFresh: boolean;
-  /** Arguments for Node in front of the command's own. */
+  /** Node arguments that precede the command's own. */
   readonly args: readonly string[];
-  /** What it wants of its environment; what is set there already wins. */
+  /** Defaults; variables that are already set take precedence. */
   readonly environment: Readonly<Record<string, string>>;
 }
 
 export const bundledSources: Readonly<Record<BundledCommand, string>>;
-export function bundlesFolder(root: string): string;
+export function bundlesDirectory(root: string): string;
 export function bundleStamp(root: string): string;
 export function sourcesFingerprint(root: string): string;
-export function stampBundle(root: string, fingerprint: string, folder?: string): void;
+export function stampBundle(root: string, fingerprint: string, directory?: string): void;
 export function programOf(root: string, command: BundledCommand): Program;
 export function freshProgramOf(root: string, command: BundledCommand): Program;
 export function environmentOf(root: string): Readonly<Record<string, string>>;
-export function compileCacheIn(bundleFolder: string): Readonly<Record<string, string>>;
+export function compileCacheIn(bundleDirectory: string): Readonly<Record<string, string>>;

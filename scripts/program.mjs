@@ -1,36 +1,33 @@
-// What the commands `varve` and `start` run: the bundle that the install has made of them, while it is one of the sources as they are now,
-// else the sources. Making it is bundle.ts; the launcher, on any Node ≥ 20, and the bench ask here, so that both run the same thing.
+// Decides what `varve` and `start` run: the bundle if it is current, otherwise the sources. Shared
+// by the launcher (on Node 20 or newer), the tests and the benchmarks.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** What is bundled: the command's name → its source. */
+/** The entry point of each bundled command. */
 export const bundledSources = { start: "examples/demo/start.ts", varve: "packages/cli/src/main.ts" };
 
 /** fdatasync, reads of cold segments, zlib and DNS share this pool; libuv's four let one slow disk starve the rest. */
 const threadpoolThreads = 8;
-/** glibc would give each thread of the pool an arena of its own, and keep in each what was freed there. */
+/** By default glibc gives each pool thread an arena, and each arena retains freed memory. */
 const mallocArenas = 2;
 
-/** Where the bundles lie, each in a folder of its own; it says which one is of which sources. */
-export function bundlesFolder(root) {
+/** Holds one directory per bundle, and the stamp that names the current one. */
+export function bundlesDirectory(root) {
   return join(root, "node_modules", ".cache", "varve-bundle");
 }
 
 export function bundleStamp(root) {
-  return join(bundlesFolder(root), "stamp.json");
+  return join(bundlesDirectory(root), "stamp.json");
 }
 
-/**
- * One hash over the name, size and time of every file that the bundle is made of, in a few milliseconds. The lockfile stands for the
- * libraries.
- */
+/** Hashes the name, size and mtime of every source. The lockfile stands in for the libraries. */
 export function sourcesFingerprint(root) {
   const hash = createHash("sha256").update(root);
   for (const path of bundledFiles(root)) {
-    // Editors keep links there that lead nowhere, and files that are gone a moment later: neither goes into a bundle.
+    // Editors leave dangling symlinks and short-lived files.
     const found = statSync(join(root, path), { throwIfNoEntry: false });
     if (found !== undefined) hash.update(`\0${path} ${found.size} ${found.mtimeMs}`);
   }
@@ -48,29 +45,29 @@ function bundledFiles(root) {
   return files.sort();
 }
 
-/** Says which bundle is of which sources; without a folder, that these sources are run as they are until something in them changes. */
+/** Records the bundle for these sources. Without `folder`, records that bundling failed. */
 export function stampBundle(root, fingerprint, folder) {
   const path = bundleStamp(root);
-  mkdirSync(bundlesFolder(root), { recursive: true });
+  mkdirSync(bundlesDirectory(root), { recursive: true });
   writeFileSync(`${path}.new`, JSON.stringify({ fingerprint, folder }));
   renameSync(`${path}.new`, path);
 }
 
 /**
  * @param command `start` or `varve`.
- * @returns `fresh` false: the sources have changed since the last bundle was made, or none was. `args` for Node, `environment` beside its own.
+ * @returns a `Program`; see program.d.mts.
  */
 export function programOf(root, command) {
   const stamp = readStamp(root);
   const isFresh = stamp?.fingerprint === sourcesFingerprint(root);
-  // Sources of which no bundle could be made have a stamp too, without a folder: nobody tries again before something has changed.
+  // A stamp without `folder` means that bundling failed for these sources.
   if (!isFresh || stamp.folder === undefined)
     return { isFresh, args: [join(root, bundledSources[command])], environment: environmentOf(root) };
-  const folder = join(bundlesFolder(root), stamp.folder);
+  const folder = join(bundlesDirectory(root), stamp.folder);
   return { isFresh, args: [join(folder, `${command}.cjs`)], environment: { ...environmentOf(root), ...compileCacheIn(folder) } };
 }
 
-/** As `programOf`, with a bundle made first where the sources have changed: for the tests and the bench, which run what people run. */
+/** Like `programOf`, but rebuilds a stale bundle first. */
 export function freshProgramOf(root, command) {
   const found = programOf(root, command);
   if (found.isFresh) return found;
@@ -78,7 +75,7 @@ export function freshProgramOf(root, command) {
   return programOf(root, command);
 }
 
-/** With what all commands run. */
+/** Default environment variables for all commands. */
 export function environmentOf(root) {
   return {
     UV_THREADPOOL_SIZE: String(threadpoolThreads),
@@ -87,9 +84,9 @@ export function environmentOf(root) {
   };
 }
 
-/** Beside a bundle lies its compiled code, and goes with it. */
-export function compileCacheIn(bundleFolder) {
-  return { NODE_COMPILE_CACHE: join(bundleFolder, "compiled") };
+/** Keeps the compile cache inside the bundle's directory, so that both are deleted together. */
+export function compileCacheIn(bundleDirectory) {
+  return { NODE_COMPILE_CACHE: join(bundleDirectory, "compiled") };
 }
 
 function readStamp(root) {

@@ -1,5 +1,5 @@
-// Run after an install, and when the sources have changed: makes the bundle of the commands, runs a server out of it that stores and gives
-// back one record, and so leaves the code that a start needs compiled in Node's compile cache. Then the same for the sources, without a server.
+// Builds the bundle, and fills Node's compile cache for both it and the sources. The launcher runs
+// this after an install or a source change.
 
 import { flushCompileCache } from "node:module";
 import { join } from "node:path";
@@ -11,8 +11,8 @@ const root = join(import.meta.dirname, "..");
 
 async function bundle(): Promise<void> {
   const fingerprint = sourcesFingerprint(root);
-  const { folder, name, removeOldBundles } = await bundleOf(fingerprint);
-  await serveOnce(root, folder);
+  const { directory, name, removeOldBundles } = await bundleOf(fingerprint);
+  await serveOnce(root, directory);
   stampBundle(root, fingerprint, name);
   removeOldBundles(root);
 }
@@ -20,16 +20,16 @@ async function bundle(): Promise<void> {
 async function bundleOf(fingerprint: string) {
   const name = `${fingerprint.slice(0, 8)}-${process.pid}`;
   try {
-    // Loaded here, for what it is made with is native code, which may be missing.
+    // Imported lazily, because the bundler's native code may be missing.
     const { makeBundle, removeOldBundles } = await import("./bundle.ts");
-    return { folder: await makeBundle(root, name), name, removeOldBundles };
+    return { directory: await makeBundle(root, name), name, removeOldBundles };
   } catch (error) {
     stampBundle(root, fingerprint);
     throw error;
   }
 }
 
-/** What runs from the sources: tests, the simulator, and all commands where there is no bundle. */
+/** Tests and the simulator run from the sources, as do the commands if there is no bundle. */
 async function warmSources(): Promise<void> {
   for (const command of tree) await command.load();
   await Promise.all([import("../packages/server/src/node.ts"), import("../examples/demo/inventory.ts")]);

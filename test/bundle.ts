@@ -1,4 +1,4 @@
-// Before the first test: the bundle of `varve`, where the sources have changed. Otherwise every file that starts a server would make one.
+// Vitest global setup: rebuilds a stale `varve` bundle once, instead of in every test file.
 
 import { join } from "node:path";
 import { freshProgramOf } from "../scripts/program.mjs";

@@ -1,9 +1,12 @@
-// The flags of the repository's own tools: what nobody knows ends with the usage and exit code 2, not with a stack.
+// Flag parsing for the test tools. Bad usage prints a message and exits with 2.
 
 import process from "node:process";
 import { type ParseArgsConfig, parseArgs } from "node:util";
 
-/** As `parseArgs` of Node. @param usage one line, shown for --help and after a mistake. */
+/**
+ * Wraps Node's `parseArgs`.
+ * @param usage one line, shown for --help and after an error.
+ */
 export function parseFlags<Config extends ParseArgsConfig>(usage: string, config: Config): ReturnType<typeof parseArgs<Config>> {
   if (process.argv.includes("--help")) {
     process.stdout.write(`${usage}\n`);
@@ -12,18 +15,18 @@ export function parseFlags<Config extends ParseArgsConfig>(usage: string, config
   try {
     return parseArgs(config);
   } catch (error) {
-    return refuse(`${error instanceof Error ? error.message : String(error)}\nusage: ${usage}`);
+    return usageError(`${error instanceof Error ? error.message : String(error)}\nusage: ${usage}`);
   }
 }
 
-/** A number from 0 on. What is none ends the process: a run over nothing would look like one that found nothing. */
+/** Parses a non-negative integer or exits, so that a typo cannot cause an empty run that passes. */
 export function countOf(name: string, text: string): number {
   const value = Number(text);
-  if (text === "" || !Number.isSafeInteger(value) || value < 0) refuse(`--${name} is a number from 0 on, not "${text}"`);
+  if (text === "" || !Number.isSafeInteger(value) || value < 0) usageError(`--${name} must be a non-negative integer, not "${text}"`);
   return value;
 }
 
-function refuse(mistake: string): never {
-  process.stderr.write(`${mistake}\n`);
+function usageError(message: string): never {
+  process.stderr.write(`${message}\n`);
   process.exit(2);
 }

@@ -1,5 +1,5 @@
-// Shows what the launcher promises: it installs when and only when a manifest changed, keeps stdout clean, and is as good as
-// the command itself to whoever watches exit codes, signals and streams. `npx` is a stand-in here, so no network is needed.
+// The launcher installs only when a manifest changes, keeps stdout clean, and forwards stdio,
+// signals and exit codes. `npx` is faked, so no network is needed.
 
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -41,11 +41,11 @@ if (what === "stay") {
 const warm = `
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bundlesFolder, bundleStamp, sourcesFingerprint } from "./program.mjs";
+import { bundlesDirectory, bundleStamp, sourcesFingerprint } from "./program.mjs";
 const root = join(import.meta.dirname, "..");
 const fingerprint = sourcesFingerprint(root);
 appendFileSync(join(root, "bundles"), "made\\n");
-mkdirSync(join(bundlesFolder(root), "one"), { recursive: true });
+mkdirSync(join(bundlesDirectory(root), "one"), { recursive: true });
 const end = existsSync(join(root, "broken-bundle")) ? readFileSync(join(root, "broken-bundle"), "utf8") : "";
 if (end === "error") throw new Error("it does not work");
 if (end !== "") {
@@ -53,16 +53,16 @@ if (end !== "") {
   setInterval(() => {}, 1000);
 }
 writeFileSync(bundleStamp(root), JSON.stringify({ fingerprint, folder: "one" }));
-writeFileSync(join(bundlesFolder(root), "one", "varve.cjs"), 'console.log("bundled", process.env.NODE_COMPILE_CACHE)');
+writeFileSync(join(bundlesDirectory(root), "one", "varve.cjs"), 'console.log("bundled", process.env.NODE_COMPILE_CACHE)');
 `;
 
 // As `bundle.ts` and what it makes: a server that refuses every setting of its environment, as the real one does one that it does not know.
 const bundler = `
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { bundlesFolder } from "./program.mjs";
+import { bundlesDirectory } from "./program.mjs";
 export async function makeBundle(root, name) {
-  const folder = join(bundlesFolder(root), name);
+  const folder = join(bundlesDirectory(root), name);
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, "varve.cjs"), \`
     const settings = Object.entries(process.env).filter(([name]) => name.startsWith("VARVE_"));
@@ -182,7 +182,7 @@ test.each(["pnpm-lock.yaml", "pnpm-workspace.yaml", "packages/log/package.json"]
   expect(installs()).toHaveLength(2);
 });
 
-test("a failed install shows what pnpm said on stderr, runs nothing, and is tried again", () => {
+test("a failed install prints pnpm's output, runs nothing and is retried", () => {
   launch(["varve", "say"]);
   writeFileSync(join(clone, "pnpm-lock.yaml"), "changed");
   writeFileSync(join(clone, "broken"), "");
@@ -205,7 +205,7 @@ test("the lock of a launcher that was killed does not stop the next one", () => 
   expect(existsSync(join(clone, "node_modules", ".varve-install.lock"))).toBe(false);
 });
 
-test("nor does it when its number has gone to another process, as in a container that is started again", async () => {
+test("a stale lock is ignored even if its pid was reused, as in a restarted container", async () => {
   writeFileSync(join(clone, "bin", "npx"), "#!/bin/sh\nkill -KILL $PPID\n");
   expect(launch(["varve", "say"]).signal).toBe("SIGKILL");
   writeFileSync(join(clone, "bin", "npx"), npx);
@@ -228,7 +228,7 @@ test("the command gets its arguments, the thread pool and the compile cache; std
   expect(JSON.parse(stdout)).toEqual({ rest: ["--flag", "two words"], threads: "8", cache });
 });
 
-test("the bundle of the sources is run, with its own compile cache, and made anew when a source has changed", () => {
+test("the bundle runs with its own compile cache and is rebuilt when a source changes", () => {
   writeFileSync(join(clone, "scripts", "warm.ts"), warm);
   const bundled = `bundled ${join(clone, "node_modules", ".cache", "varve-bundle", "one", "compiled")}\n`;
   expect(launch(["varve", "say"]).stdout).toBe(bundled);
@@ -246,7 +246,7 @@ test.each([
   { end: "error", told: "starts will be slower: Error: it does not work)" },
   // As by its time limit.
   { end: "SIGTERM", told: "starts will be slower: ended by SIGTERM)" },
-])("where making a bundle ends with $end the sources are run, and nobody tries again before they change", ({ end, told }) => {
+])("if bundling ends with $end, the sources run and it is not retried until they change", ({ end, told }) => {
   writeFileSync(join(clone, "scripts", "warm.ts"), warm);
   writeFileSync(join(clone, "broken-bundle"), end);
   expect(launch(["varve", "exit", "6"])).toMatchObject({ status: 6, stderr: expect.stringContaining(told) });
@@ -256,7 +256,7 @@ test.each([
   expect(launch(["varve", "exit", "6"])).toMatchObject({ status: 6, stderr: expect.stringContaining(told) });
 });
 
-test.each(["EACCES", "EPERM", "EROFS"])("who may not write to node_modules (%s) runs the sources when the bundle is stale", (code) => {
+test.each(["EACCES", "EPERM", "EROFS"])("with read-only node_modules (%s), a stale bundle falls back to the sources", (code) => {
   writeFileSync(join(clone, "scripts", "warm.ts"), warm);
   launch(["varve", "say"]);
   writeFileSync(join(clone, "packages", "cli", "src", "main.ts"), `${command}\n`);
@@ -267,25 +267,25 @@ test.each(["EACCES", "EPERM", "EROFS"])("who may not write to node_modules (%s) 
   expect(bundles()).toHaveLength(1);
 });
 
-test("who may not write to node_modules is told so when an install is needed", () => {
+test("with read-only node_modules, a required install fails with the reason", () => {
   const { status, stderr } = launch(["varve", "say"], { environment: refusingLock("EACCES") });
   expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringMatching(/^varve: cannot write to .*node_modules: EACCES.*\n$/) });
 });
 
-test("a link that leads nowhere, as editors leave them beside a file, is no source", () => {
+test("an editor's dangling symlink is ignored", () => {
   writeFileSync(join(clone, "scripts", "warm.ts"), warm);
   launch(["varve", "say"]);
   symlinkSync("somebody@somewhere.4711:1700000000", join(clone, "packages", "cli", "src", ".#main.ts"));
   expect(launch(["varve", "say"])).toMatchObject({ status: 0, stderr: "", stdout: expect.stringMatching(/^bundled /) });
 });
 
-test("what a person has set of Varve's is kept from the server that tries the bundle", () => {
+test("the user's VARVE_* variables do not reach the bundle's smoke test", () => {
   layOutWarmUp(bundler);
   const { stdout, stderr } = launch(["varve", "say"], { environment: { VARVE_NONSENSE: "1" } });
   expect({ stdout, stderr }).toEqual({ stdout: "bundled, with VARVE_NONSENSE=1\n", stderr: expect.not.stringContaining("failed") });
 });
 
-test("where what makes the bundle cannot be loaded the sources are run, and nobody tries again before they change", () => {
+test("if the bundler cannot load, the sources run and it is not retried until they change", () => {
   layOutWarmUp(`${bundler}throw new Error("no native binding");`);
   expect(launch(["varve", "exit", "6"])).toMatchObject({ status: 6, stderr: expect.stringContaining("Error: no native binding") });
   expect(launch(["varve", "exit", "6"])).toMatchObject({ status: 6, stderr: "" });
@@ -325,7 +325,7 @@ test("a signal reaches the command once, however often it arrives within a momen
   expect(interrupts).toBeLessThanOrEqual(interruptsMax);
 });
 
-test("a command hears of it when its launcher is killed", async () => {
+test("a command is notified when its launcher is killed", async () => {
   launch(["varve", "say"]);
   const child = spawn(process.execPath, [launcher(), "varve", "stay"], { env: environment(), cwd: clone });
   await printed(child, /ready/);
@@ -339,7 +339,7 @@ test("a command hears of it when its launcher is killed", async () => {
   expect(text).toBe("alone\n");
 });
 
-test("an unknown command is answered with the known ones and exit code 2", () => {
+test("an unknown command prints the usage and exits with 2", () => {
   expect(launch(["serve"])).toMatchObject({ status: 2, stdout: "", stderr: expect.stringContaining("start|test|soak|sim|bench|varve") });
 });
 

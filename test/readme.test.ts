@@ -1,4 +1,4 @@
-// The examples on the pages for people are what they say: they compile, and run against a broker or with the cluster that they start themselves.
+// The documented examples compile and run.
 
 import { spawn, spawnSync } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -59,7 +59,7 @@ test("the README's example stores a record and reads it back", async () => {
 
 const examples = selfContainedPages.flatMap((page) => examplesOf(page).map((text, at) => ({ page, number: at + 1, text })));
 
-test.each(examples)("example $number of $page runs, and leaves nothing that keeps its process up", async ({ text }) => {
+test.each(examples)("example $number of $page runs and exits", async ({ text }) => {
   const path = join(testingFolder, "example.ts");
   writeFileSync(path, text);
   expect(await run(path)).toMatchObject({ output: expect.not.stringContaining("Error"), code: 0 });

@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { inWords, type Tally, tallyOfExit, tallyOfLeftOut, tallyOfVitest, withoutSkips } from "./tally.ts";
+import { formatTally, type Tally, tallyOfExit, tallyOfSkip, tallyOfVitest, withoutSkips } from "./tally.ts";
 
 export interface Program {
   readonly name: string;
@@ -38,7 +38,7 @@ export function vitestProgram(name: string, env: Record<string, string>, filters
 export async function runProgram(program: Program): Promise<Tally> {
   const { name, report } = program;
   const skipReason = program.skipReason?.();
-  if (skipReason !== undefined) return tallyOfLeftOut(name, skipReason);
+  if (skipReason !== undefined) return tallyOfSkip(name, skipReason);
   if (report !== undefined) rmSync(report, { force: true });
   const startedAtMs = performance.now();
   const { code, output } = await run(program);
@@ -52,10 +52,10 @@ export async function runProgram(program: Program): Promise<Tally> {
 
 /** Prints `N passed, N failed, N skipped` and sets the exit code. With CI=true a skip is a failure. */
 export function finish(tally: Tally): void {
-  for (const line of new Set(tally.leftOut)) console.log(`skipped: ${line}`);
+  for (const line of new Set(tally.skipReasons)) console.log(`skipped: ${line}`);
   const total = process.env.CI === "true" ? withoutSkips(tally) : tally;
   if (total.skipped < tally.skipped) console.log("CI=true: skipped tests count as failures");
-  console.log(inWords(total));
+  console.log(formatTally(total));
   process.exitCode = total.failed === 0 ? 0 : 1;
 }
 

@@ -1,21 +1,21 @@
-// Turns what a program left behind into numbers: passed, failed, skipped, and a line for each thing left out.
+// Counts passed, failed and skipped tests from exit codes and vitest reports.
 
 export interface Tally {
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
-  /** One line per skipped test or program: what, and why where that is known. */
-  readonly leftOut: readonly string[];
+  /** The name and reason of each skipped test or program. */
+  readonly skipReasons: readonly string[];
 }
 
-export const nothing: Tally = { passed: 0, failed: 0, skipped: 0, leftOut: [] };
+export const nothing: Tally = { passed: 0, failed: 0, skipped: 0, skipReasons: [] };
 
 export function sum(a: Tally, b: Tally): Tally {
   return {
     passed: a.passed + b.passed,
     failed: a.failed + b.failed,
     skipped: a.skipped + b.skipped,
-    leftOut: [...a.leftOut, ...b.leftOut],
+    skipReasons: [...a.skipReasons, ...b.skipReasons],
   };
 }
 
@@ -23,16 +23,16 @@ export function tallyOfExit(code: number): Tally {
   return code === 0 ? { ...nothing, passed: 1 } : { ...nothing, failed: 1 };
 }
 
-export function tallyOfLeftOut(name: string, reason: string): Tally {
-  return { ...nothing, skipped: 1, leftOut: [`${name}: ${reason}`] };
+export function tallyOfSkip(name: string, reason: string): Tally {
+  return { ...nothing, skipped: 1, skipReasons: [`${name}: ${reason}`] };
 }
 
-/** Where skipping is not allowed, what was skipped has failed. */
+/** Counts skips as failures. */
 export function withoutSkips(tally: Tally): Tally {
   return { ...tally, failed: tally.failed + tally.skipped, skipped: 0 };
 }
 
-export function inWords(tally: Tally): string {
+export function formatTally(tally: Tally): string {
   return `${tally.passed} passed, ${tally.failed} failed, ${tally.skipped} skipped`;
 }
 
@@ -46,9 +46,9 @@ interface VitestReport {
 }
 
 /**
- * @param report what vitest's JSON reporter wrote, or undefined when it wrote nothing.
- * @param code vitest's exit code; a failure that no test owns (an unhandled rejection, a file that does not load, no
- *   report at all) counts as one failed test.
+ * @param report vitest's JSON report, if it wrote one.
+ * @param code vitest's exit code. A failure outside any test, such as an unhandled rejection or a
+ * file that does not load, counts as one failed test.
  */
 export function tallyOfVitest(report: string | undefined, code: number): Tally {
   let tally = nothing;
@@ -58,7 +58,7 @@ export function tallyOfVitest(report: string | undefined, code: number): Tally {
       for (const test of file.assertionResults) {
         if (test.status === "passed") tally = sum(tally, tallyOfExit(0));
         else if (test.status === "failed") tally = sum(tally, tallyOfExit(1));
-        else tally = sum(tally, tallyOfLeftOut(`${file.name} › ${test.fullName}`, `marked "${test.status}" in its file`));
+        else tally = sum(tally, tallyOfSkip(`${file.name} › ${test.fullName}`, `marked "${test.status}" in its file`));
       }
     }
   }

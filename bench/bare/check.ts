@@ -1,5 +1,6 @@
-// Checks the yardsticks themselves: each loop against the raw TCP loop of the same minute, by the ratios that performance.md
-// shows. A loop that stays below half of its ratio is written wrong. Run: node bench/bare/check.ts [repetitions] [folder] [longest wait for a quiet machine, ms]
+// Checks that the baselines are not accidentally slow: each must reach half its expected ratio to
+// the raw TCP loop.
+// Usage: node bench/bare/check.ts [REPETITIONS] [DIRECTORY] [IDLE_WAIT_MS]
 
 import { type BareCell, runCell } from "./protocol.ts";
 import { waitForQuiet } from "./quiet.ts";
@@ -7,27 +8,27 @@ import { waitForQuiet } from "./quiet.ts";
 interface Expectation {
   readonly cell: BareCell;
   readonly against: BareCell;
-  /** Bytes per second of the cell divided by those of the other. */
+  /** Expected throughput of `cell` divided by that of `against`. */
   readonly ratio: number;
-  /** Where the ratio is from. */
+  /** The reference workload for which the ratio was measured. */
   readonly source: string;
 }
 
 const expectations: readonly Expectation[] = [
-  { cell: "produce-16k", against: "tcp-16k", ratio: 327 / 1_928, source: "5.2 bidi 16 KiB, depth 8; 10.2" },
-  { cell: "produce-128k", against: "tcp-128k", ratio: 0.3, source: "5.3 upload with wide windows" },
-  { cell: "fetch-1m-unread", against: "tcp-128k", ratio: 1_590 / 2_986, source: "5.2 server stream 1 MiB; 10.2" },
-  { cell: "tcp-16k-durable", against: "tcp-16k", ratio: 1_125 / 1_928, source: "10.2 fsync, 64 x 16 KiB" },
+  { cell: "produce-16k", against: "tcp-16k", ratio: 327 / 1_928, source: "bidi 16 KiB, depth 8" },
+  { cell: "produce-128k", against: "tcp-128k", ratio: 0.3, source: "upload with wide windows" },
+  { cell: "fetch-1m-unread", against: "tcp-128k", ratio: 1_590 / 2_986, source: "server stream 1 MiB" },
+  { cell: "tcp-16k-durable", against: "tcp-16k", ratio: 1_125 / 1_928, source: "fsync, 64 x 16 KiB" },
 ];
 
-/** Cells without a figure in performance.md, for the table. */
+/** Cells that are reported but have no expected ratio. */
 const alsoShown: readonly BareCell[] = ["produce-16k-durable", "fetch-1m", "round-trip-durable", "sync-each-of-100", "node-start"];
 
 const tolerance = 2;
 
 const repetitions = Number(process.argv[2] ?? 7);
 const folder = process.argv[3] ?? "";
-/** How long a cell waits before it runs beside whatever runs. */
+/** How long each cell waits for an idle machine before running anyway. */
 const quietWaitMsMax = Number(process.argv[4] ?? 20_000);
 const cells = [...new Set([...expectations.flatMap(({ cell, against }) => [against, cell]), ...alsoShown])];
 const seen = new Map<
@@ -36,10 +37,10 @@ const seen = new Map<
 >();
 for (const cell of cells) seen.set(cell, { throughput: [], cpu: [], micros: [], ops: [] });
 
-let loudCells = 0;
+let noisyCells = 0;
 for (let repetition = 0; repetition < repetitions; repetition++) {
   for (const cell of cells) {
-    if (!(await waitForQuiet(quietWaitMsMax))) loudCells += 1;
+    if (!(await waitForQuiet(quietWaitMsMax))) noisyCells += 1;
     const result = await runCell(cell, folder === "" ? {} : { folder });
     const figures = figuresOf(cell);
     figures.throughput.push(result.bytesPerSecond / 1e6);
@@ -50,7 +51,7 @@ for (let repetition = 0; repetition < repetitions; repetition++) {
 }
 
 const print = (line: string) => process.stdout.write(`${line}\n`);
-print(`${repetitions} repetitions, ${loudCells} of ${repetitions * cells.length} cells began beside other work\n`);
+print(`${repetitions} repetitions, ${noisyCells} of ${repetitions * cells.length} cells started on a busy machine\n`);
 print("| cell | ops/s | MB/s (min–max) | server s/GB | p50 µs |\n|---|---|---|---|---|");
 for (const cell of cells) {
   const { throughput, cpu, micros, ops } = figuresOf(cell);
@@ -61,7 +62,7 @@ for (const cell of cells) {
 }
 print("\n| cell | against | ratio | expected | holds | source |\n|---|---|---|---|---|---|");
 for (const { cell, against, ratio, source } of expectations) {
-  // Pairs of one repetition are neighbours in time: the median of their ratios, not the ratio of medians.
+  // Use the median of ratios: cells of one repetition ran under similar conditions.
   const others = figuresOf(against).throughput;
   const found = median(figuresOf(cell).throughput.map((value, at) => value / (others[at] ?? Number.NaN)));
   const holds = found * tolerance >= ratio;

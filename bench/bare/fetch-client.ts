@@ -1,4 +1,4 @@
-// grpc-js, bytes down, the driving side: takes what comes.
+// Client of the fetch baseline: counts the messages of a grpc-js server stream.
 
 import { client as connect, fetchMethod, identity } from "./grpc.ts";
 import { Meter } from "./meter.ts";

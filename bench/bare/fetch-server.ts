@@ -1,4 +1,4 @@
-// grpc-js, bytes down: reads messages from a warm file, checks the CRC-32C of every batch in them, and writes as long as there is room.
+// Server of the fetch baseline: streams a cached file over grpc-js, checking each batch's CRC-32C.
 
 import { openSync, readSync, unlinkSync, writeSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { crc32c } from "@node-rs/crc32";
 import { fetchMethod, serve, type WritableCall } from "./grpc.ts";
 import { announce, serverOptions } from "./server-process.ts";
 
-/** Messages that may wait to be sent: enough that the transport always has the next one. */
+/** Enough queued messages to keep the transport busy. */
 const unsentMax = 3;
 
 const options = serverOptions();
@@ -21,7 +21,7 @@ const checksum = crc32c(batch);
 for (let at = 0; at < ringBytes; at += batchBytes) writeSync(file, batch, 0, batchBytes, at);
 
 function handle(call: WritableCall): void {
-  // grpc-js copies a message before it says that it was sent, so a buffer is free again at that moment.
+  // grpc-js has copied a message by the time of its write callback, so the buffer can be reused.
   const free = Array.from({ length: unsentMax }, () => views(Buffer.allocUnsafeSlow(bytes)));
   const sending: (typeof free)[number][] = [];
   let at = 0;
@@ -42,7 +42,7 @@ function handle(call: WritableCall): void {
       if (isRead) {
         readSync(file, message.whole, 0, bytes, at);
         at = at + 2 * bytes > ringBytes ? 0 : at + bytes;
-        for (const view of message.batches) if (crc32c(view) !== checksum) throw new Error("a batch was damaged in its file");
+        for (const view of message.batches) if (crc32c(view) !== checksum) throw new Error("batch CRC mismatch");
       }
       sending.push(message);
       call.write(message.whole, sent);

@@ -1,4 +1,4 @@
-// The other strategy for fsync before ack: every round writes a batch to each of its files and syncs each of them. No network.
+// The baseline for the shared journal: each round writes a batch to every file and fsyncs each one.
 
 import { Meter } from "./meter.ts";
 import type { BareOptions, BareResult } from "./protocol.ts";

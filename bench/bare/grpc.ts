@@ -1,4 +1,4 @@
-// What both grpc-js loops share: identity serialisers, wide windows on both sides, nothing that a loop does not need.
+// grpc-js setup for the baselines: identity serializers and large flow-control windows.
 
 import { subscribe } from "node:diagnostics_channel";
 import type { Http2Session } from "node:http2";
@@ -17,7 +17,10 @@ export function identity(message: Buffer): Buffer {
 export type DuplexCall = ServerDuplexStream<Buffer, Buffer>;
 export type WritableCall = ServerWritableStream<Buffer, Buffer>;
 
-/** @returns the port that the server of one method listens on. */
+/**
+ * Serves one method on loopback.
+ * @returns the port.
+ */
 export function serve(
   method: string,
   type: "bidi" | "serverStream",

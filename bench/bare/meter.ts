@@ -1,16 +1,16 @@
-// What every cell measures: operations and bytes between two moments, and the CPU time of both processes between them.
+// Measures a baseline's throughput, latency, and client and server CPU time.
 
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import type { BareLoop, BareOptions, BareResult } from "./protocol.ts";
 
-/** The kernel's clock ticks per second in /proc/PID/stat: USER_HZ, 100 on every Linux of today. */
+/** USER_HZ, the unit of the CPU times in /proc/PID/stat. */
 const ticksPerSecond = 100;
 
 /** User and system time of a process, all threads. */
 export function cpuSeconds(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-  // The second field is the program's name in parentheses, and may hold blanks.
+  // The second field is the program name in parentheses, which may contain spaces.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
 }
@@ -18,7 +18,7 @@ export function cpuSeconds(pid: number): number {
 export class Meter {
   readonly #loop: BareLoop;
   readonly #options: BareOptions;
-  /** Operations since the start; the loop counts them. */
+  /** The loop increments `ops` and `bytes`. */
   ops = 0;
   bytes = 0;
   readonly #latencies: number[] = [];
@@ -29,12 +29,11 @@ export class Meter {
     this.#options = options;
   }
 
-  /** Notes how long one operation took. */
   latency(micros: number): void {
     if (this.#isCounting) this.#latencies.push(micros);
   }
 
-  /** Warms up, counts, and says what came of it, while the loop runs by itself. */
+  /** Waits out the warm-up and measures one interval. The loop must already be running. */
   async measure(...serverPids: readonly number[]): Promise<BareResult> {
     const serverSeconds = () => serverPids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
     await delay(this.#options.warmupSeconds * 1_000);

@@ -1,10 +1,10 @@
-// How long a Node process takes that does nothing, from spawn to exit: the floor of every start. One after the other.
+// The startup baseline: the time from spawn to exit of an empty Node process.
 
 import { spawnSync } from "node:child_process";
 import { percentiles } from "./meter.ts";
 import type { BareOptions, BareResult } from "./protocol.ts";
 
-/** What counts in its result is `latencyMicros`; it moves no bytes, and its processes are gone before their CPU time could be read. */
+/** The result's byte and CPU figures are 0; use `latencyMicros`. */
 export function runNodeStart(options: BareOptions): BareResult {
   const micros: number[] = [];
   const startMs = performance.now();

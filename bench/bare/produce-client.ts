@@ -1,4 +1,4 @@
-// grpc-js, bytes up, the driving side: keeps `depth` messages in flight, or sends so many a second.
+// Client of the produce baseline: keeps `depth` messages in flight, or sends at a fixed rate.
 
 import { client as connect, identity, produceMethod } from "./grpc.ts";
 import { Meter } from "./meter.ts";
@@ -6,7 +6,7 @@ import type { BareLoop, BareOptions, BareResult } from "./protocol.ts";
 import { startServer } from "./server-process.ts";
 
 const ackBytes = 16;
-/** How often it is looked for messages that are due. */
+/** Polling interval of the fixed-rate schedule. */
 const tickMs = 1;
 
 export async function runProduce(options: BareOptions): Promise<BareResult> {
@@ -16,7 +16,7 @@ export async function runProduce(options: BareOptions): Promise<BareResult> {
   return result;
 }
 
-/** @param serverPids of all processes that do the loop's work, the one at `port` among them. */
+/** @param serverPids every server process whose CPU time counts. */
 export async function driveProduce(loop: BareLoop, options: BareOptions, port: number, serverPids: readonly number[]): Promise<BareResult> {
   const meter = new Meter(loop, options);
   const client = connect(port, options);
@@ -24,7 +24,7 @@ export async function driveProduce(loop: BareLoop, options: BareOptions, port: n
   const message = Buffer.alloc(options.bytes, 1);
   const { depth, perSecond } = options;
   const isTimed = depth === 1 || perSecond > 0;
-  /** When the unanswered messages were due, the oldest first. */
+  /** Scheduled send times of the unacked messages, oldest first. */
   const dueMs: number[] = [];
   const send = (sinceMs: number) => {
     if (isTimed) dueMs.push(sinceMs);

@@ -1,4 +1,4 @@
-// grpc-js, bytes up: checks each message's CRC-32C, writes all messages of a burst at once, answers them in one message.
+// Server of the produce baseline: checks each message's CRC-32C, then writes and acks per burst.
 
 import { crc32c } from "@node-rs/crc32";
 import { type DuplexCall, produceMethod, serve } from "./grpc.ts";
@@ -10,7 +10,7 @@ const acksMax = 4_096;
 
 const options = serverOptions();
 const file = new RingFile(options);
-/** Every message is the same, so that its checksum needs no place of its own in it. */
+/** All messages are identical, so they need not carry their checksum. */
 const checksum = crc32c(Buffer.alloc(options.bytes, 1));
 const acks = Buffer.alloc(ackBytes * acksMax);
 
@@ -21,7 +21,7 @@ function handle(call: DuplexCall): void {
   let isSyncing = false;
 
   call.on("data", (message: Buffer) => {
-    if (crc32c(message) !== checksum) throw new Error("a message was damaged on its way");
+    if (crc32c(message) !== checksum) throw new Error("message CRC mismatch");
     if (burst.push(message) === 1) setImmediate(flush);
     burstBytes += message.length;
   });
@@ -33,10 +33,10 @@ function handle(call: DuplexCall): void {
     file.writeAll(burst, burstBytes);
     burst = [];
     burstBytes = 0;
-    if (!options.durable) answer(messages);
+    if (!options.durable) sendAcks(messages);
     else if (options.blocking) {
       file.syncBlocking();
-      answer(messages);
+      sendAcks(messages);
     } else {
       unsynced += messages;
       sync();
@@ -50,12 +50,12 @@ function handle(call: DuplexCall): void {
     isSyncing = true;
     file.sync(() => {
       isSyncing = false;
-      answer(messages);
+      sendAcks(messages);
       sync();
     });
   }
 
-  function answer(messages: number): void {
+  function sendAcks(messages: number): void {
     for (let left = messages; left > 0; left -= acksMax) call.write(acks.subarray(0, ackBytes * Math.min(left, acksMax)));
   }
 }

@@ -1,20 +1,18 @@
-// How a bare loop is run, by hand or by the bench: one process per cell, options as flags, one line of JSON as the answer.
+// Options and results of the bare loops, the minimal programs that serve as benchmark baselines. A
+// cell is one loop with fixed options. All traffic stays on loopback.
 //
-//   node bench/bare/run.ts <cell or loop> [--flag value …]   the client; starts the loop's server, drives it, prints one BareResult
-//   node bench/bare/<loop>-server.ts '<options as JSON>'      the server; prints {"port":n} when it listens, ends when its stdin ends
-//
-// `runCell` does the first from another program. Loopback only; every cell is bounded by its warm-up and its seconds.
+//   node bench/bare/run.ts CELL|LOOP [--option value …]   prints one BareResult as JSON
+//   node bench/bare/LOOP-server.ts OPTIONS_JSON           prints {"port":n}; exits when stdin ends
 
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
-/** What the loops are, and what they leave out. */
 export const bareLoops = {
   tcp: "raw TCP: socket, file write, 16 bytes of ack per frame; no framing, no checksum",
   produce: "grpc-js bidirectional stream up: CRC-32C of every message, one file write and one ack message per burst",
   replicated:
-    "three processes of produce: the leader sends each message to two followers before its own sync, and answers what all have synced",
+    "three processes of produce: the leader sends each message to two followers before its own sync, and acks what all have synced",
   fetch: "grpc-js server stream down: messages read from a warm file, CRC-32C of every batch in them",
   "file-rounds": "no network: a batch written to each of many files, then one fdatasync of each, again and again",
   "node-start": "no network: a Node process that does nothing, from spawn to exit",
@@ -22,23 +20,23 @@ export const bareLoops = {
 export type BareLoop = keyof typeof bareLoops;
 
 export interface BareOptions {
-  /** Where the loop's file lies: on the disk that is measured. Its files are removed at the end. */
+  /** A directory on the disk under test. The loop removes its files afterwards. */
   readonly folder: string;
   /** Bytes of a frame, of a message, or of a batch of file-rounds. */
   readonly bytes: number;
   /** Frames or messages in flight. */
   readonly depth: number;
-  /** Messages a second, whatever the answers do; latencies are from the moment each was due. 0: as fast as answers come, `depth` in flight. */
+  /** Open-loop send rate, with latency measured from the scheduled time. 0 means closed loop. */
   readonly perSecond: number;
-  /** Answer only what an fdatasync that began after the write has covered. */
+  /** Ack only after an fdatasync that started after the write. */
   readonly durable: boolean;
-  /** With `durable`, sync in the loop's own thread instead of the pool: the fastest for one message in flight. */
+  /** With `durable`, sync on the main thread, which is fastest with one message in flight. */
   readonly blocking: boolean;
-  /** Let the file grow to `ringBytes` and begin again from nothing, instead of overwriting it in place. */
+  /** Append to the file and truncate it at `ringBytes`, instead of overwriting it in place. */
   readonly extend: boolean;
   /** Length of the file that is written to or read from. */
   readonly ringBytes: number;
-  /** Bytes of the batches that a fetched message consists of, each with a checksum of its own; 0: neither read from a file nor checked. */
+  /** Size of each checksummed batch in a fetched message. 0 skips the file read and the CRC. */
   readonly batchBytes: number;
   /** Files of file-rounds; starts of node-start. */
   readonly count: number;
@@ -67,23 +65,23 @@ export const bareDefaults: BareOptions = {
 export interface BareResult {
   readonly loop: BareLoop;
   readonly options: BareOptions;
-  /** Length of the counted time. */
+  /** Duration of the measured interval. */
   readonly seconds: number;
-  /** Acks, messages, rounds or starts in it. */
+  /** Acks, messages, rounds or starts, depending on the loop. */
   readonly ops: number;
   readonly opsPerSecond: number;
   readonly bytesPerSecond: number;
-  /** User and system time of the server process, of several together, from /proc/PID/stat, in hundredths of a second. */
+  /** User and system time of all server processes, with a resolution of 10 ms. */
   readonly serverCpuSeconds: number;
   /** Per 10^9 bytes. */
   readonly serverCpuSecondsPerGb: number;
   readonly clientCpuSeconds: number;
   readonly clientCpuSecondsPerGb: number;
-  /** Where a loop times its operations one by one. */
+  /** Present if the loop times individual operations. */
   readonly latencyMicros?: { readonly p50: number; readonly p90: number; readonly p99: number; readonly max: number };
 }
 
-/** The cells that the bench quotes. A change that improves a ratio never changes them. */
+/** The benchmark's baselines. Never change one to improve a ratio. */
 export const bareCells = {
   "tcp-16k": { loop: "tcp", options: { bytes: 16_384, depth: 8 } },
   "tcp-128k": { loop: "tcp", options: { bytes: 131_072, depth: 8 } },
@@ -102,10 +100,14 @@ export const bareCells = {
 } as const satisfies Readonly<Record<string, { readonly loop: BareLoop; readonly options: Partial<BareOptions> }>>;
 export type BareCell = keyof typeof bareCells;
 
-/** Longest time that a cell may take beyond its own seconds: starting two processes and writing a file of zeros. */
+/** Time allowed for starting the processes and preallocating the file. */
 const overheadMsMax = 60_000;
 
-/** Runs one cell in processes of its own. @param options what to change of it. @throws when it fails or does not end. */
+/**
+ * Runs one cell in child processes.
+ * @param options overrides.
+ * @throws if it fails or times out.
+ */
 export async function runCell(cell: BareCell, options: Partial<BareOptions> = {}): Promise<BareResult> {
   const flags = Object.entries(options).flatMap(([name, value]) => [`--${name}`, String(value)]);
   const seconds = (options.seconds ?? bareDefaults.seconds) + (options.warmupSeconds ?? bareDefaults.warmupSeconds);
@@ -115,19 +117,19 @@ export async function runCell(cell: BareCell, options: Partial<BareOptions> = {}
   return JSON.parse(stdout) as BareResult;
 }
 
-/** @returns what a command line asks for. @throws on a name or a flag that does not exist. */
+/** @throws on an unknown name or flag. */
 export function parseCommand(name: string, flags: readonly string[]): { readonly loop: BareLoop; readonly options: BareOptions } {
   const cell: { readonly loop: BareLoop; readonly options: Partial<BareOptions> } | undefined =
     name in bareCells ? bareCells[name as BareCell] : name in bareLoops ? { loop: name as BareLoop, options: {} } : undefined;
   if (cell === undefined)
-    throw new Error(`no such cell or loop: ${name}; there are ${[...Object.keys(bareCells), ...Object.keys(bareLoops)].join(", ")}`);
+    throw new Error(`no such cell or loop: ${name}; choose from ${[...Object.keys(bareCells), ...Object.keys(bareLoops)].join(", ")}`);
   const options: Record<string, string | number | boolean> = { ...bareDefaults, ...cell.options };
   for (let at = 0; at < flags.length; at += 2) {
     const [flag = "", value = ""] = flags.slice(at, at + 2);
     const option = flag.replace(/^--/, "");
-    const was = options[option];
-    if (was === undefined) throw new Error(`no such flag: ${flag}; there are ${Object.keys(bareDefaults).join(", ")}`);
-    options[option] = typeof was === "string" ? value : typeof was === "boolean" ? value === "true" : Number(value);
+    const current = options[option];
+    if (current === undefined) throw new Error(`no such flag: ${flag}; choose from ${Object.keys(bareDefaults).join(", ")}`);
+    options[option] = typeof current === "string" ? value : typeof current === "boolean" ? value === "true" : Number(value);
   }
   return { loop: cell.loop, options: options as unknown as BareOptions };
 }

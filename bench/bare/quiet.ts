@@ -1,4 +1,4 @@
-// Waits until the machine has nothing else to do: a figure taken beside other work says nothing.
+// Waits for an idle machine, since other work distorts measurements.
 
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 const idleShareMin = 0.9;
 const quietMs = 500;
 
-/** @returns whether it became quiet before `waitMsMax` were over. */
+/** @returns false on timeout. */
 export async function waitForQuiet(waitMsMax: number): Promise<boolean> {
   const deadlineMs = performance.now() + waitMsMax;
   do {

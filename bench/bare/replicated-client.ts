@@ -1,4 +1,5 @@
-// grpc-js, bytes up to a leader that has two followers: starts the three, and drives the leader as produce-client.ts drives its server.
+// Client of the replication baseline: starts a leader and two followers, and produces to the
+// leader.
 
 import { driveProduce } from "./produce-client.ts";
 import type { BareOptions, BareResult } from "./protocol.ts";
@@ -6,7 +7,6 @@ import { startServer } from "./server-process.ts";
 
 const followerCount = 2;
 
-/** What the leader is told beside. */
 export interface LeaderOptions extends BareOptions {
   readonly followerPorts: readonly number[];
 }

@@ -1,5 +1,5 @@
-// The leader of three: does with each message what produce-server.ts does, and sends it on to its followers, which are servers of that kind,
-// as soon as it has come. What all three have synced is answered.
+// Leader of the replication baseline. It forwards each message on arrival to two instances of
+// produce-server.ts, writes it, and acks once all three have fsynced.
 
 import { crc32c } from "@node-rs/crc32";
 import { client, type DuplexCall, identity, produceMethod, serve } from "./grpc.ts";
@@ -20,18 +20,18 @@ function handle(call: DuplexCall): void {
   let burstBytes = 0;
   let written = 0;
   let isSyncing = false;
-  let answered = 0;
-  /** Messages that each of the three has on its disk, the leader first. */
+  let acked = 0;
+  /** Fsynced message count per replica, leader first. */
   const synced = [0, ...options.followerPorts.map(() => 0)];
   const followers = options.followerPorts.map((port, at) => {
     const follower = client(port, options).makeBidiStreamRequest(produceMethod, identity, identity);
     follower.on("error", () => {});
-    follower.on("data", (bytes: Buffer) => has(at + 1, synced[at + 1]! + bytes.length / ackBytes));
+    follower.on("data", (bytes: Buffer) => onSynced(at + 1, synced[at + 1]! + bytes.length / ackBytes));
     return follower;
   });
 
   call.on("data", (message: Buffer) => {
-    if (crc32c(message) !== checksum) throw new Error("a message was damaged on its way");
+    if (crc32c(message) !== checksum) throw new Error("message CRC mismatch");
     for (const follower of followers) follower.write(message);
     if (burst.push(message) === 1) setImmediate(flush);
     burstBytes += message.length;
@@ -53,16 +53,15 @@ function handle(call: DuplexCall): void {
     isSyncing = true;
     file.sync(() => {
       isSyncing = false;
-      has(0, until);
+      onSynced(0, until);
       sync();
     });
   }
 
-  function has(who: number, messages: number): void {
-    synced[who] = messages;
+  function onSynced(replica: number, messages: number): void {
+    synced[replica] = messages;
     const all = Math.min(...synced);
-    for (; answered < all; answered += Math.min(all - answered, acksMax))
-      call.write(acks.subarray(0, ackBytes * Math.min(all - answered, acksMax)));
+    for (; acked < all; acked += Math.min(all - acked, acksMax)) call.write(acks.subarray(0, ackBytes * Math.min(all - acked, acksMax)));
   }
 }
 

@@ -1,5 +1,5 @@
-// The file that a loop writes to: a ring of fixed length, overwritten in place (filled with zeros and synced before the loop
-// begins), or cut to nothing at each turn so that every write extends it.
+// A baseline's output file: either preallocated and overwritten in place, or truncated on each
+// wrap-around so that every write extends it.
 
 import { fdatasync, fdatasyncSync, fsyncSync, ftruncateSync, openSync, unlinkSync, writeSync, writevSync } from "node:fs";
 import { join } from "node:path";
@@ -14,10 +14,10 @@ export class RingFile {
   #at = 0;
 
   constructor({ folder, ringBytes, extend }: BareOptions) {
-    // Several servers of one loop begin at the same moment in one folder.
+    // Several servers may share the directory.
     const path = join(folder, `ring-${process.pid}`);
     this.#descriptor = openSync(path, "w+");
-    // It is the open descriptor's from here on, and gone with the process.
+    // The open descriptor keeps the file alive until the process exits.
     unlinkSync(path);
     this.#byteLength = ringBytes;
     this.#extend = extend;
@@ -28,13 +28,13 @@ export class RingFile {
   }
 
   write(buffer: Uint8Array, byteLength: number): void {
-    this.#turn(byteLength);
+    this.#wrapIfFull(byteLength);
     writeSync(this.#descriptor, buffer, 0, byteLength, this.#at);
     this.#at += byteLength;
   }
 
   writeAll(buffers: Uint8Array[], byteLength: number): void {
-    this.#turn(byteLength);
+    this.#wrapIfFull(byteLength);
     writevSync(this.#descriptor, buffers, this.#at);
     this.#at += byteLength;
   }
@@ -50,7 +50,7 @@ export class RingFile {
     fdatasyncSync(this.#descriptor);
   }
 
-  #turn(byteLength: number): void {
+  #wrapIfFull(byteLength: number): void {
     if (this.#at + byteLength <= this.#byteLength) return;
     if (this.#extend) ftruncateSync(this.#descriptor, 0);
     this.#at = 0;

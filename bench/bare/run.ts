@@ -11,7 +11,7 @@ import { type BareLoop, type BareOptions, type BareResult, parseCommand } from "
 import { runReplicated } from "./replicated-client.ts";
 import { runTcp } from "./tcp-client.ts";
 
-// The pool syncs files side by side. Eight threads were the fastest for a hundred files; it must be said before the first of them starts.
+// Eight threads fsync 100 files fastest. The size must be set before the pool's first use.
 process.env.UV_THREADPOOL_SIZE ??= "8";
 
 const runs: Readonly<Record<BareLoop, (options: BareOptions) => BareResult | Promise<BareResult>>> = {

@@ -1,4 +1,4 @@
-// The server of a loop as a process of its own: started by the client, told its options, ended by the end of its stdin.
+// Runs a baseline's server as a child process, which exits when its stdin closes.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -11,7 +11,10 @@ export interface ServerProcess {
   stop(): Promise<void>;
 }
 
-/** @param name of the file, without `-server.ts`. @throws when it ends before it listens. */
+/**
+ * @param name the file name without `-server.ts`.
+ * @throws if the server exits before listening.
+ */
 export async function startServer(name: string, options: BareOptions): Promise<ServerProcess> {
   const program = join(import.meta.dirname, `${name}-server.ts`);
   const child = spawn(process.execPath, [program, JSON.stringify(options)], { stdio: ["pipe", "pipe", "inherit"] });
@@ -29,7 +32,7 @@ export async function startServer(name: string, options: BareOptions): Promise<S
   };
 }
 
-/** The other end: what a server calls when it listens. */
+/** Called in the child to read the options that `startServer` passed. */
 export function serverOptions(): BareOptions {
   return JSON.parse(process.argv[2] ?? "") as BareOptions;
 }

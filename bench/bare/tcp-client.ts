@@ -1,4 +1,4 @@
-// Raw TCP, the driving side: keeps a window of frames outstanding and refills it with one write.
+// Client of the TCP baseline: keeps a window of frames in flight and refills it with one write.
 
 import { connect } from "node:net";
 import { Meter } from "./meter.ts";

@@ -1,4 +1,5 @@
-// Raw TCP, the answering side: one static receive buffer, one file write and one write of acks per burst. Protocol: performance.md 14.
+// Server of the TCP baseline. It reads fixed-size frames into one static buffer, writes each burst
+// to a file and acks each frame with 16 bytes.
 
 import { type AddressInfo, createServer, Socket } from "node:net";
 import { RingFile } from "./ring-file.ts";
@@ -16,7 +17,7 @@ const server = createServer({ noDelay: true, pauseOnConnect: true }, (accepted) 
   let partialBytes = 0;
   let unsynced = 0;
   let isSyncing = false;
-  // Undocumented: a socket takes `onread` only at its making, so the accepted one's handle is moved into a new one.
+  // Only the constructor accepts `onread`, so move the handle to a new socket (undocumented API).
   const raw = accepted as Socket & { _handle: object | null };
   const handle = Object.assign(raw._handle as object, { reading: false });
   raw._handle = null;
@@ -25,7 +26,7 @@ const server = createServer({ noDelay: true, pauseOnConnect: true }, (accepted) 
   socket.setNoDelay(true);
   socket.resume();
 
-  function answer(frames: number): void {
+  function sendAcks(frames: number): void {
     for (let left = frames; left > 0; left -= acksMax) socket.write(acks.subarray(0, ackBytes * Math.min(left, acksMax)));
   }
 
@@ -36,7 +37,7 @@ const server = createServer({ noDelay: true, pauseOnConnect: true }, (accepted) 
     if (options.durable) {
       unsynced += frames;
       sync();
-    } else if (frames > 0) answer(frames);
+    } else if (frames > 0) sendAcks(frames);
     return true;
   }
 
@@ -47,7 +48,7 @@ const server = createServer({ noDelay: true, pauseOnConnect: true }, (accepted) 
     isSyncing = true;
     file.sync(() => {
       isSyncing = false;
-      answer(frames);
+      sendAcks(frames);
       sync();
     });
   }

@@ -1,5 +1,5 @@
-// One encoder of record batches in a process of its own: records in, finished batches with their checksums out.
-// `node bench/load/encoders.ts '{"encoder","valueBytes","warmupSeconds","seconds"}'` prints {"recordsPerSecond"}.
+// Measures one record batch encoder, including its CRC, and prints {"recordsPerSecond"}.
+// Usage: node bench/load/encoders.ts JOB_JSON
 
 import { createRequire } from "node:module";
 import { BatchBuilder } from "@varve/record";
@@ -14,7 +14,7 @@ interface Job {
   readonly seconds: number;
 }
 
-/** Of values in one batch. */
+/** Total size of the values in one batch. */
 const batchValueBytes = 65_536;
 const keyBytes = 12;
 const bytesMax = 1_048_588;
@@ -25,7 +25,7 @@ interface InputRecord {
   readonly timestampMs: number;
 }
 
-/** Encodes one batch; kafkajs' answers with a promise. */
+/** Encodes one batch. The kafkajs encoder returns a promise. */
 type Encode = () => unknown;
 
 function varve(records: readonly InputRecord[]): Encode {
@@ -47,11 +47,11 @@ async function platformatic(records: readonly InputRecord[]): Promise<Encode> {
     topic: "bench",
     partition: 0,
   }));
-  // Not asked for one contiguous buffer: it writes its parts to the socket.
+  // The result is not concatenated, because this client writes the parts to the socket.
   return () => createRecordsBatch(messages, {});
 }
 
-/** As its produce request does: kafkajs exports none of this. */
+/** Calls the internal modules that kafkajs uses for Produce; it has no public encoder. */
 function kafkajs(records: readonly InputRecord[]): Encode {
   const require = createRequire(import.meta.url);
   const Record = require("kafkajs/src/protocol/recordBatch/record/v0") as (record: object) => object;

@@ -1,5 +1,5 @@
-// A cluster inside this process, as a test starts it, until its first record is acknowledged: `node bench/load/first-record.ts` prints
-// {"elapsedMs","cpuMs"}. Loading the code is not in it: a test file does that once, for all of its tests.
+// Times an in-process cluster from start to first ack, and prints {"elapsedMs","cpuMs"}. Module
+// loading is excluded, because a test file pays for it only once.
 
 import { startCluster } from "@varve/testing";
 

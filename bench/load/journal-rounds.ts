@@ -1,5 +1,6 @@
-// The log alone, without a network: rounds of one batch to each of many partitions, each round begun when all of the last is durable.
-// `node bench/load/journal-rounds.ts '{"folder","partitionCount","batchBytes","warmupSeconds","seconds"}'` prints {"roundsPerSecond"}.
+// Measures the log without a network. Each round appends a batch to every partition and waits until
+// all are durable. Prints {"roundsPerSecond"}.
+// Usage: node bench/load/journal-rounds.ts JOB_JSON
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,10 +10,10 @@ import { batchOfSize } from "@varve/load";
 import { openLogStore, type PartitionLog } from "@varve/log";
 import { defaults, serverConfigTable, topicConfigTable, toTopicId, uuidToText } from "@varve/model";
 import { nodeClock, nodeCompression, nodeDisk, nodeEntropy, nodeLogger, nodeMetrics } from "@varve/runtime/node";
-import { journalGrown } from "../home.ts";
+import { journalGrown } from "../warm-directories.ts";
 
 interface Job {
-  readonly folder: string;
+  readonly directory: string;
   readonly partitionCount: number;
   readonly batchBytes: number;
   readonly warmupSeconds: number;
@@ -21,13 +22,13 @@ interface Job {
 
 const leaderEpoch = 0;
 
-async function run(job: Job, dataFolder: string): Promise<number> {
+async function run(job: Job, dataDirectory: string): Promise<number> {
   const config = defaults(topicConfigTable);
   const server = defaults(serverConfigTable);
   const ports = {
     clock: nodeClock,
     entropy: nodeEntropy(),
-    disk: nodeDisk(dataFolder),
+    disk: nodeDisk(dataDirectory),
     compression: nodeCompression,
     logger: nodeLogger({ level: "warn", descriptor: 2, pretty: false }),
     metrics: nodeMetrics(),
@@ -59,7 +60,7 @@ async function run(job: Job, dataFolder: string): Promise<number> {
   for (let partition = 0; partition < job.partitionCount; partition++) {
     logs.push(await store.create({ topicId, partition }, "rounds", config));
   }
-  await journalGrown(dataFolder, server["journal.files"] * server["journal.file.bytes"]);
+  await journalGrown(dataDirectory, server["journal.files"] * server["journal.file.bytes"]);
   const batch = batchOfSize(job.batchBytes, Math.min(1_000, job.batchBytes - 200), Date.now(), nodeCompression);
 
   let rounds = 0;
@@ -81,9 +82,9 @@ async function run(job: Job, dataFolder: string): Promise<number> {
       });
       for (const log of logs) {
         // The log stamps the batch in place and keeps it.
-        const own = batch.slice();
-        for (let room = log.checkCapacity(own.length); room !== true; room = log.checkCapacity(own.length)) await room;
-        const result = log.appendAsLeader(own, leaderEpoch, Date.now());
+        const copy = batch.slice();
+        for (let capacity = log.checkCapacity(copy.length); capacity !== true; capacity = log.checkCapacity(copy.length)) await capacity;
+        const result = log.appendAsLeader(copy, leaderEpoch, Date.now());
         if (result.kind !== "appended") throw new Error(`an append was ${result.kind}`);
       }
       await allDurable;
@@ -101,11 +102,11 @@ async function run(job: Job, dataFolder: string): Promise<number> {
 }
 
 const job = JSON.parse(process.argv[2] ?? "") as Job;
-const dataFolder = mkdtempSync(join(job.folder || tmpdir(), "varve-bench-rounds-"));
+const dataDirectory = mkdtempSync(join(job.directory || tmpdir(), "varve-bench-rounds-"));
 try {
-  process.stdout.write(`${JSON.stringify({ roundsPerSecond: await run(job, dataFolder) })}\n`);
+  process.stdout.write(`${JSON.stringify({ roundsPerSecond: await run(job, dataDirectory) })}\n`);
 } finally {
-  // The store is not closed, and may make a file meanwhile.
-  rmSync(dataFolder, { recursive: true, force: true, maxRetries: 10 });
+  // The store is still open and may create a file during the removal.
+  rmSync(dataDirectory, { recursive: true, force: true, maxRetries: 10 });
 }
 process.exit(0);

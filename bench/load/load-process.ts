@@ -1,5 +1,6 @@
-// A load generator as a process of its own, so that its processor time is its own: `node bench/load/load-process.ts '<LoadJob as JSON>'`
-// makes the topic, drives the broker, prints one LoadAnswer.
+// The load generator: creates the topic, drives the brokers and prints a LoadResult. It is a
+// separate process so that its CPU time can be measured.
+// Usage: node bench/load/load-process.ts JOB_JSON
 
 import { connect } from "@varve/client";
 import { batchOfSize, FetchLoad, LoadCounts, type LoadFigures, type MeasureOptions, measureLoad, ProduceLoad, SendLoad } from "@varve/load";
@@ -8,14 +9,14 @@ import { recordCountOf } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import type { GrpcCaller } from "@varve/transport-grpc";
 import { callerWhenListening, createTopic, settled } from "../broker-process.ts";
-import type { FetchJob, LoadAnswer, LoadJob, ProduceJob, SendJob } from "./protocol.ts";
+import type { FetchJob, LoadJob, LoadResult, ProduceJob, SendJob } from "./protocol.ts";
 
 const timeoutMs = 30_000;
 const valueBytes = 1_000;
-/** Requests in flight while the log is written that is read afterwards. */
+/** Requests in flight while filling the log for a fetch job. */
 const fillDepth = 16;
 
-/** One stream to each broker that leads something. */
+/** Opens one stream to each partition leader. */
 async function produce(callers: readonly GrpcCaller[], job: ProduceJob): Promise<LoadFigures> {
   const { topic, partitionCount, config, servers } = job;
   if (!job.isExisting) await createTopic(callers[0]!, topic, partitionCount, config, servers.length);
@@ -23,7 +24,7 @@ async function produce(callers: readonly GrpcCaller[], job: ProduceJob): Promise
   const counts = new LoadCounts();
   const batch = batchOfSize(job.batchBytes, valueBytes, Date.now(), nodeCompression);
   const recordCount = recordCountOf(batch, 0);
-  const led = await ledBy(callers, topic);
+  const led = await partitionsByLeader(callers, topic);
   const all = [...led.values()].reduce((sum, { length }) => sum + length, 0);
   const streams = [...led].map(([caller, partitions]) => {
     const share = partitions.length / all;
@@ -40,12 +41,12 @@ async function produce(callers: readonly GrpcCaller[], job: ProduceJob): Promise
   return figures;
 }
 
-/** What each broker leads of a topic; those that lead nothing are not in it. */
-async function ledBy(callers: readonly GrpcCaller[], name: string): Promise<ReadonlyMap<GrpcCaller, readonly PartitionId[]>> {
+/** Groups the topic's partitions by leader. */
+async function partitionsByLeader(callers: readonly GrpcCaller[], name: string): Promise<ReadonlyMap<GrpcCaller, readonly PartitionId[]>> {
   const { signal } = new AbortController();
   const { admin } = callers[0]!;
   const [{ brokers }, [outcome]] = await Promise.all([admin.describeCluster(signal), admin.describeTopics([{ name }], signal)]);
-  if (outcome?.kind !== "ok") throw new Error(`topic ${name}: ${outcome?.failure.message ?? "no answer"}`);
+  if (outcome?.kind !== "ok") throw new Error(`topic ${name}: ${outcome?.failure.message ?? "no response"}`);
   const { topicId, partitions } = outcome.value;
   const led = new Map<GrpcCaller, PartitionId[]>();
   for (const { partition, leader } of partitions) {
@@ -83,7 +84,10 @@ async function fetchLog(caller: GrpcCaller, job: FetchJob): Promise<LoadFigures>
   return figures;
 }
 
-/** Writes `batchCount` batches to each partition. @throws when one is refused. */
+/**
+ * Writes `batchCount` batches to each partition.
+ * @throws if one is rejected.
+ */
 async function fill(caller: GrpcCaller, partitions: readonly PartitionId[], batch: Uint8Array, batchCount: number): Promise<void> {
   const total = batchCount * partitions.length;
   let sent = 0;
@@ -126,14 +130,14 @@ async function send(caller: GrpcCaller, job: SendJob): Promise<LoadFigures> {
   return figures;
 }
 
-/** A scrape begins the next window of the delay. */
+/** Each scrape resets the event loop delay window. */
 async function loopDelayMs(httpAddress: string): Promise<number | undefined> {
   const text = await (await fetch(`http://${httpAddress}/metrics`)).text();
   const match = /^varve_loop_delay_seconds(?:\{[^}]*\})? (\S+)$/m.exec(text);
   return match === null ? undefined : Number(match[1]) * 1_000;
 }
 
-async function run(job: LoadJob): Promise<LoadAnswer> {
+async function run(job: LoadJob): Promise<LoadResult> {
   const callers = await Promise.all(job.servers.map(({ address }) => callerWhenListening(address)));
   const caller = callers[0]!;
   const figures =
@@ -144,5 +148,5 @@ async function run(job: LoadJob): Promise<LoadAnswer> {
 }
 
 process.stdout.write(`${JSON.stringify(await run(JSON.parse(process.argv[2] ?? "") as LoadJob))}\n`);
-// What is still open (connections, streams) is of no more use.
+// Open connections would keep the process alive.
 process.exit(0);

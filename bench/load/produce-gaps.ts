@@ -1,5 +1,5 @@
-// What a client sees of a change of leaders: a record to each partition every few milliseconds through the SDK, and for how long none of a
-// partition was acknowledged.
+// Measures write unavailability: sends to each partition every 10 ms and tracks the longest gap
+// between acks.
 
 import { setTimeout as delay } from "node:timers/promises";
 import type { Producer } from "@varve/client";
@@ -10,7 +10,7 @@ const acknowledgedMsMax = 30_000;
 export class ProduceGaps {
   readonly #producer: Producer;
   readonly #topic: string;
-  /** Of the last acknowledgement of each partition. */
+  /** The time of each partition's last ack. */
   readonly #ackedMs: number[];
   readonly #gapsMs: number[];
   readonly #timer: NodeJS.Timeout;
@@ -28,14 +28,15 @@ export class ProduceGaps {
     clearInterval(this.#timer);
   }
 
-  /** Forgets all gaps; one that is open already counts with all of its length. */
-  begin(): void {
+  /** Clears the gaps. One that is still open will count at its full length. */
+  reset(): void {
     this.#gapsMs.fill(0);
   }
 
   /**
-   * Of each partition the longest time without an acknowledgement since `begin`, once all have had one that was sent after this call.
-   * @throws what a record failed with; after half a minute.
+   * Waits for a fresh ack on every partition.
+   * @returns each partition's longest gap since `reset`.
+   * @throws if a send failed, or after 30 s.
    */
   async settled(): Promise<readonly number[]> {
     const sinceMs = performance.now();

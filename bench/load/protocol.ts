@@ -1,18 +1,18 @@
-// What a load process is told, and what it answers: load-process.ts makes the load, run-load.ts starts it.
+// The jobs that run-load.ts passes to load-process.ts, and their results.
 
 import type { LoadFigures } from "@varve/load";
 
 /** One of the servers under load. */
-export interface ServerPlace {
+export interface ServerEndpoint {
   readonly address: string;
   readonly pid: number;
-  /** Of its HTTP listener, where its metrics are read. */
+  /** Where metrics are scraped. */
   readonly httpAddress: string;
 }
 
 interface Common {
-  /** One, or the brokers of a cluster: a topic has a replica on each. */
-  readonly servers: readonly ServerPlace[];
+  /** The topic gets a replica on each server. */
+  readonly servers: readonly ServerEndpoint[];
   readonly warmupSeconds: number;
   readonly seconds: number;
 }
@@ -23,12 +23,12 @@ export interface ProduceJob extends Common {
   readonly partitionCount: number;
   readonly config: Readonly<Record<string, string>>;
   readonly batchBytes: number;
-  /** In all: a broker has its share of it by what it leads, and so it is with the rate. */
+  /** Total requests in flight. This and the rate are split by each broker's share of leaders. */
   readonly depth: number;
   readonly perSecond?: number;
-  /** The topic is there; `config` is not looked at. */
+  /** The topic already exists, so `config` is ignored. */
   readonly isExisting?: boolean;
-  /** The load ends when so much was written, whatever its seconds. */
+  /** Stops the load early after this many bytes. */
   readonly bytesMax?: number;
 }
 
@@ -36,13 +36,13 @@ export interface FetchJob extends Common {
   readonly kind: "fetch";
   readonly topic: string;
   readonly partitionCount: number;
-  /** Of the log that is written before and read over and over, all partitions together. */
+  /** Total size of the log, which is written once and read repeatedly. */
   readonly logBytes: number;
   readonly batchBytes: number;
   readonly maxBytes: number;
 }
 
-/** The SDK's `send`, one record after the other of each of `depth`. */
+/** Keeps `depth` calls of the SDK's `send` in flight. */
 export interface SendJob extends Common {
   readonly kind: "send";
   readonly topic: string;
@@ -53,7 +53,7 @@ export interface SendJob extends Common {
 
 export type LoadJob = ProduceJob | FetchJob | SendJob;
 
-export interface LoadAnswer extends LoadFigures {
-  /** The server's event loop, 99th percentile while the load ran, where it says; of several the longest. */
+export interface LoadResult extends LoadFigures {
+  /** The highest p99 event loop delay that any server reported. */
   readonly loopDelayMs?: number;
 }

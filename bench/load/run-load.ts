@@ -1,4 +1,4 @@
-// One cell of ours: a fresh broker process on a directory that has seen others, one load process, and both are gone again.
+// Runs one load against newly started brokers on a warm data directory.
 
 import { execFile } from "node:child_process";
 import { join } from "node:path";
@@ -6,46 +6,49 @@ import { promisify } from "node:util";
 import { memoryFlags } from "@varve/runtime/node";
 import { callerWhenListening, spawnBroker } from "../broker-process.ts";
 import { startCluster } from "../cluster-processes.ts";
-import { clusterHomeIn, homeIn, leaveHome } from "../home.ts";
-import type { LoadAnswer, LoadJob, ServerPlace } from "./protocol.ts";
+import { discardWarmDirectories, warmBrokerDirectory, warmClusterDirectory } from "../warm-directories.ts";
+import type { LoadJob, LoadResult, ServerEndpoint } from "./protocol.ts";
 
-/** What of a job does not come from the broker that it is run against. */
+/** A job without its servers. */
 export type Load = LoadJob extends infer Job ? (Job extends LoadJob ? Omit<Job, "servers"> : never) : never;
 
-/** Old segments of a log that is bounded go at once, not at the next of the default's five minutes. */
+/** The default of five minutes would never apply retention during a load. */
 const retentionCheckMs = "100";
-/** Beyond its own seconds: starting two processes, filling a log. */
+/** Time allowed for starting the processes and filling a log. */
 const overheadMsMax = 60_000;
 
-/** @param folder where the broker's data directory lies. @throws when the load fails or does not end. */
-export async function runLoad(load: Load, folder: string): Promise<LoadAnswer> {
+/**
+ * @param directory the parent of the data directory.
+ * @throws if the load fails or times out.
+ */
+export async function runLoad(load: Load, directory: string): Promise<LoadResult> {
   const broker = await spawnBroker({
-    folder,
-    dataFolder: await homeIn(folder),
+    directory,
+    dataDirectory: await warmBrokerDirectory(directory),
     flags: ["--log-retention-check-interval-ms", retentionCheckMs],
   });
   try {
-    const answer = await runLoadOn([broker], load);
+    const result = await runLoadOn([broker], load);
     await deleteTopic(broker.address, load.topic);
-    return answer;
+    return result;
   } catch (error) {
-    leaveHome(folder);
+    discardWarmDirectories(directory);
     throw error;
   } finally {
     await broker.end("SIGTERM");
   }
 }
 
-/** As `runLoad`, with three brokers, each in a process of its own. */
-export async function runClusterLoad(load: Load, folder: string): Promise<LoadAnswer> {
+/** Like `runLoad`, against three broker processes. */
+export async function runClusterLoad(load: Load, directory: string): Promise<LoadResult> {
   const environment = { VARVE_LOG_RETENTION_CHECK_INTERVAL_MS: retentionCheckMs };
-  const cluster = await startCluster({ folder, dataFolder: await clusterHomeIn(folder), environment });
+  const cluster = await startCluster({ directory, dataDirectory: await warmClusterDirectory(directory), environment });
   try {
-    const answer = await runLoadOn(cluster.servers, load);
+    const result = await runLoadOn(cluster.servers, load);
     await deleteTopic(cluster.servers[0]!.address, load.topic);
-    return answer;
+    return result;
   } catch (error) {
-    leaveHome(folder);
+    discardWarmDirectories(directory);
     throw error;
   } finally {
     await cluster.end();
@@ -59,11 +62,11 @@ async function deleteTopic(address: string, name: string): Promise<void> {
 }
 
 /** @param servers one, or all brokers of a cluster. */
-export async function runLoadOn(servers: readonly ServerPlace[], load: Load): Promise<LoadAnswer> {
+export async function runLoadOn(servers: readonly ServerEndpoint[], load: Load): Promise<LoadResult> {
   const job: LoadJob = { ...load, servers: servers.map(({ address, pid, httpAddress }) => ({ address, pid, httpAddress })) };
   const program = [...memoryFlags, join(import.meta.dirname, "load-process.ts"), JSON.stringify(job)];
   const { stdout } = await promisify(execFile)(process.execPath, program, {
     timeout: (load.seconds + load.warmupSeconds) * 1_000 + overheadMsMax,
   });
-  return JSON.parse(stdout) as LoadAnswer;
+  return JSON.parse(stdout) as LoadResult;
 }

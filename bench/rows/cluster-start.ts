@@ -1,4 +1,4 @@
-// From nothing to the first record that three brokers have: as processes with empty directories, and inside a test.
+// Time from a cold start to the first replicated record, for real processes and for a test cluster.
 
 import { execFile } from "node:child_process";
 import { join } from "node:path";
@@ -11,8 +11,8 @@ import { type Row, rowOfPairs, shown } from "../row.ts";
 
 const topic = "bench";
 
-async function processes(folder: string): Promise<{ readonly elapsedMs: number; readonly cpuMs: number }> {
-  const cluster = await startProcesses({ folder });
+async function processes(directory: string): Promise<{ readonly elapsedMs: number; readonly cpuMs: number }> {
+  const cluster = await startProcesses({ directory });
   try {
     const { servers, bootstrap } = cluster;
     const caller = await callerWhenListening(servers[0]!.address);
@@ -45,8 +45,8 @@ export const clusterStart: Row = rowOfPairs(
       "inside a test, processor time": { unit: "ms", goal: shown },
     },
   },
-  async ({ folder }) => {
-    const apart = await processes(folder);
+  async ({ directory }) => {
+    const apart = await processes(directory);
     const within = await inside();
     return {
       "three processes": { value: apart.elapsedMs },

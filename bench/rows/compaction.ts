@@ -24,15 +24,15 @@ export const compaction: Row = rowOfPairs(
       "loop delay": { unit: "ms, p99", goal: shown },
     },
   },
-  async ({ folder, isQuick }) => {
+  async ({ directory, isQuick }) => {
     const keys = isQuick ? 20_000 : 1_000_000;
-    const writer = await spawnBroker({ folder });
+    const writer = await spawnBroker({ directory });
     let cleaner: BrokerProcess | undefined;
     try {
       await fill(writer, keys);
       // A new process, so that the cleaner cannot reuse memory left over from the load.
       await writer.end("SIGTERM");
-      cleaner = await spawnBroker({ folder, dataFolder: writer.dataFolder, flags: ["--log-cleaner-backoff-ms", "100"] });
+      cleaner = await spawnBroker({ directory, dataDirectory: writer.dataDirectory, flags: ["--log-cleaner-backoff-ms", "100"] });
       return await measure(cleaner, keys);
     } finally {
       await cleaner?.remove();

@@ -1,23 +1,23 @@
-// How long a client of a cluster cannot write when a broker goes: killed, or stopped in order. Three brokers, default settings, the SDK.
+// Write unavailability seen by the SDK when one of three brokers is killed or shut down.
 
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "@varve/client";
 import { type ClusterProcesses, startCluster, whenInSync } from "../cluster-processes.ts";
-import { clusterHomeIn } from "../home.ts";
 import { ProduceGaps } from "../load/produce-gaps.ts";
 import { type OpenRow, type Row, type RunContext, type Samples, shown } from "../row.ts";
+import { warmClusterDirectory } from "../warm-directories.ts";
 
 const topic = "bench";
 const partitionCount = 6;
 const pairs = 20;
-/** What comes later than this after a broker has gone has another reason. */
+/** How long to watch for a gap to start after the broker stops. */
 const watchMs = 1_000;
 
-type Going = (cluster: ClusterProcesses, nodeId: number) => Promise<void>;
+type StopBroker = (cluster: ClusterProcesses, nodeId: number) => Promise<void>;
 
-/** Each pair takes the next broker away, and brings it back. */
-async function open({ folder }: RunContext, go: Going): Promise<OpenRow> {
-  const cluster = await startCluster({ folder, dataFolder: await clusterHomeIn(folder) });
+/** Each pair stops and restarts the next broker. */
+async function open({ directory }: RunContext, stopBroker: StopBroker): Promise<OpenRow> {
+  const cluster = await startCluster({ directory, dataDirectory: await warmClusterDirectory(directory) });
   const { supervisor, layout, bootstrap } = cluster;
   const varve = await connect(bootstrap);
   const { admin } = varve;
@@ -29,14 +29,14 @@ async function open({ folder }: RunContext, go: Going): Promise<OpenRow> {
       await admin.electLeaders([], "preferred");
       const { partitions } = await admin.describeTopic(topic);
       await gaps.settled();
-      gaps.begin();
+      gaps.reset();
       await delay(watchMs);
-      const calm = await gaps.settled();
-      gaps.begin();
-      await go(cluster, nodeId);
+      const baseline = await gaps.settled();
+      gaps.reset();
+      await stopBroker(cluster, nodeId);
       await delay(watchMs);
       const away = await gaps.settled();
-      gaps.begin();
+      gaps.reset();
       supervisor.start([nodeId]);
       await cluster.whenServing();
       await whenInSync(varve, topic);
@@ -48,7 +48,7 @@ async function open({ folder }: RunContext, go: Going): Promise<OpenRow> {
         "it followed": { value: longest(false) },
         "it followed, worst": { value: longest(false) },
         "when it comes back": { value: Math.max(...back) },
-        "when nothing happens": { value: Math.max(...calm) },
+        "when nothing happens": { value: Math.max(...baseline) },
       };
     },
     async close() {
@@ -62,7 +62,7 @@ async function open({ folder }: RunContext, go: Going): Promise<OpenRow> {
 
 export const gapKill: Row = {
   name: "gap-kill",
-  about: "the longest time without an acknowledgement in partitions of which a broker was killed (kill -9), 3 brokers, acks=all",
+  about: "longest gap between acks after a broker is killed (kill -9), 3 brokers, acks=all",
   measures: {
     "it led": { unit: "ms", goal: { kind: "at most", value: 1_000 } },
     "it led, worst": { unit: "ms", goal: { kind: "always at most", value: 3_000 } },
@@ -79,7 +79,7 @@ const stopMsMax = 60_000;
 
 export const gapStop: Row = {
   name: "gap-stop",
-  about: "the longest time without an acknowledgement in partitions of which a broker was stopped in order (SIGTERM), 3 brokers, acks=all",
+  about: "longest gap between acks after a broker is shut down (SIGTERM), 3 brokers, acks=all",
   measures: {
     "it led": { unit: "ms", goal: { kind: "at most", value: 200 } },
     "it led, worst": { unit: "ms", goal: shown },

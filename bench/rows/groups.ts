@@ -12,11 +12,11 @@ import { interleaved, type OpenRow, type Row, type RunContext, shown } from "../
 
 /** Opens a row whose pairs share one broker and one client. */
 async function onOneBroker(
-  { folder }: RunContext,
+  { directory }: RunContext,
   prepare: (varve: Varve, broker: BrokerProcess) => Promise<OpenRow["pair"]>,
 ): Promise<OpenRow> {
   await using stack = new AsyncDisposableStack();
-  const broker = stack.adopt(await spawnBroker({ folder }), (process) => process.remove());
+  const broker = stack.adopt(await spawnBroker({ directory }), (process) => process.remove());
   const pair = await prepare(stack.use(await connect(broker.address)), broker);
   const resources = stack.move();
   return { pair, close: () => resources.disposeAsync() };
@@ -101,8 +101,8 @@ export const groupTakeover: Row = {
     "after a leave": { unit: "ms", goal: { kind: "at most", value: 200 } },
     "after SIGKILL": { unit: "ms", goal: { kind: "at most", value: 2_000 } },
   },
-  async open({ folder }) {
-    const { bootstrap, end } = await startCluster({ folder });
+  async open({ directory }) {
+    const { bootstrap, end } = await startCluster({ directory });
     await using varve = await connect(bootstrap);
     await varve.admin.createTopic({ name: "bench", partitions: 1 });
     await varve.send("bench", { value: "waiting" });

@@ -1,32 +1,32 @@
-// What a thousand partitions cost a cluster of three, against a hundred: everything may grow with their number, and nothing faster.
+// Compares 1,000 partitions with 100 on three brokers. Each cost may grow at most linearly.
 
 import { setTimeout as delay } from "node:timers/promises";
 import { connect, type Varve } from "@varve/client";
 import { cpuSeconds, residentBytes } from "@varve/load";
 import { settled } from "../broker-process.ts";
 import { type ClusterProcesses, startCluster, whenInSync } from "../cluster-processes.ts";
-import { clusterHomeIn } from "../home.ts";
 import { interleaved, type Row, type RunContext, rowOfPairs, type Samples } from "../row.ts";
+import { warmClusterDirectory } from "../warm-directories.ts";
 
 const topic = "many";
 const [many, few] = [1_000, 100];
-/** Logs that were written to are synced behind the journal; idle is what comes after. */
+/** Wait for the background segment flushes before measuring idle cost. */
 const backgroundMs = 20_000;
 const idleSeconds = 10;
 const quickIdleSeconds = 1;
-const lookMs = 5;
+const pollMs = 5;
 const createMsMax = 60_000;
 
 const names = ["create", "idle cpu", "memory", "controller killed", "broker back"] as const;
 type Costs = Readonly<Record<(typeof names)[number], number>>;
 
-async function costsOf(partitions: number, { folder, isQuick }: RunContext): Promise<Costs> {
-  const cluster = await startCluster({ folder, dataFolder: await clusterHomeIn(folder) });
+async function costsOf(partitions: number, { directory, isQuick }: RunContext): Promise<Costs> {
+  const cluster = await startCluster({ directory, dataDirectory: await warmClusterDirectory(directory) });
   const varve = await connect(cluster.bootstrap, { requestTimeoutMs: createMsMax });
   try {
     const startMs = performance.now();
     await varve.admin.createTopic({ name: topic, partitions, replicationFactor: cluster.servers.length });
-    // Whoever is told that there is a topic may still wait for a replica of it.
+    // Creation can return before all replicas exist, so also write to each partition.
     const producer = varve.producer();
     await Promise.all(Array.from({ length: partitions }, (_, partition) => producer.send(topic, { value: "first", partition })));
     const createMs = performance.now() - startMs;
@@ -41,7 +41,7 @@ async function costsOf(partitions: number, { folder, isQuick }: RunContext): Pro
   }
 }
 
-/** Of all nodes together. */
+/** Idle CPU and memory, summed over all nodes. */
 async function idle({ servers }: ClusterProcesses, seconds: number): Promise<{ readonly cpuShare: number; readonly bytes: number }> {
   const sumOf = (measure: (pid: number) => number) => servers.reduce((sum, { pid }) => sum + measure(pid), 0);
   await Promise.all(servers.map(({ pid }) => settled(pid)));
@@ -50,13 +50,13 @@ async function idle({ servers }: ClusterProcesses, seconds: number): Promise<{ r
   return { cpuShare: (sumOf(cpuSeconds) - before) / seconds, bytes: sumOf(residentBytes) };
 }
 
-/** Until others lead all that it led, as clients are told; and from its new start until all that it holds is in sync. */
+/** Kills the active controller. Times the failover of its partitions, then its restart and catch-up. */
 async function loseController(cluster: ClusterProcesses, varve: Varve): Promise<{ readonly killedMs: number; readonly backMs: number }> {
   const { controllerId } = await varve.admin.describeCluster();
   const startMs = performance.now();
   await cluster.supervisor.kill(controllerId);
   const isOver = ({ leader }: { readonly leader: number | undefined }) => leader !== undefined && leader !== controllerId;
-  while (!(await varve.admin.describeTopic(topic)).partitions.every(isOver)) await delay(lookMs);
+  while (!(await varve.admin.describeTopic(topic)).partitions.every(isOver)) await delay(pollMs);
   const killedMs = performance.now() - startMs;
   const backFromMs = performance.now();
   cluster.supervisor.start([controllerId]);

@@ -1,5 +1,4 @@
-// The server as a process: from its start to the first durable acknowledgement, what it needs while nobody asks anything, and its restart on
-// a log of a gigabyte.
+// Server startup time, idle footprint, and restart time with a 1 GB log.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -18,14 +17,14 @@ import {
   settled,
   spawnBroker,
 } from "../broker-process.ts";
-import { journalGrown } from "../home.ts";
 import { runLoadOn } from "../load/run-load.ts";
 import { bareCell, type OpenRow, type Row, type Samples, shown } from "../row.ts";
+import { journalGrown } from "../warm-directories.ts";
 
 const topic = "bench";
 const timeoutMs = 30_000;
 
-/** One batch of one record, durable when it resolves. */
+/** Resolves when one record is durable. */
 function produceOne(caller: GrpcCaller, id: PartitionId): Promise<void> {
   const batch = batchOfSize(1_152, 1_000, Date.now(), nodeCompression);
   return new Promise((resolve, reject) => {
@@ -41,11 +40,11 @@ function produceOne(caller: GrpcCaller, id: PartitionId): Promise<void> {
 
 async function findTopic(caller: GrpcCaller): Promise<PartitionId> {
   const [outcome] = await caller.admin.describeTopics([{ name: topic }], new AbortController().signal);
-  if (outcome?.kind !== "ok") throw new Error(`topic ${topic}: ${outcome?.failure.message ?? "no answer"}`);
+  if (outcome?.kind !== "ok") throw new Error(`topic ${topic}: ${outcome?.failure.message ?? "no response"}`);
   return { topicId: outcome.value.topicId, partition: 0 };
 }
 
-/** Starts a broker and produces one record. @returns it, and how long it took from just before its process was made. */
+/** Starts a broker and measures the time from spawn to the first ack. */
 async function startToAck(
   options: BrokerOptions,
   partition: (caller: GrpcCaller) => Promise<PartitionId>,
@@ -67,10 +66,9 @@ async function firstAckMs(options: BrokerOptions): Promise<number> {
   return elapsedMs;
 }
 
-/** Without the compiled code that the install leaves beside the program. */
 const noCompileCache = { NODE_COMPILE_CACHE: "", NODE_DISABLE_COMPILE_CACHE: "1" };
 
-/** Ended processes of Node that do nothing, for the floor of one pair. */
+/** Empty Node processes timed for each pair's baseline. */
 const bareStarts = 5;
 
 export const start: Row = {
@@ -83,12 +81,12 @@ export const start: Row = {
     "compile cache off": { unit: "ms", goal: shown },
   },
   async open(context): Promise<OpenRow> {
-    const { folder } = context;
+    const { directory } = context;
     return {
       async pair(): Promise<Samples> {
-        const warmMs = await firstAckMs({ folder });
+        const warmMs = await firstAckMs({ directory });
         const bare = await bareCell(context, "node-start", { count: bareStarts });
-        const coldMs = await firstAckMs({ folder, environment: noCompileCache });
+        const coldMs = await firstAckMs({ directory, environment: noCompileCache });
         const floor = bare.latencyMicros!.p50 / 1_000;
         return {
           "compile cache warm": { value: warmMs },
@@ -106,18 +104,18 @@ const quickIdleSeconds = 2;
 
 export const idle: Row = {
   name: "idle",
-  about: "a server that nobody asks anything, once its first seconds are over: resident memory and processor time",
+  about: "an idle server after startup: resident memory and processor time",
   measures: {
     memory: { unit: "MB RSS", goal: { kind: "at most", value: 90 } },
     cpu: { unit: "% of a processor", goal: { kind: "at most", value: 0.5 } },
   },
   async open(context): Promise<OpenRow> {
-    const { folder, isQuick } = context;
+    const { directory, isQuick } = context;
     const seconds = isQuick ? quickIdleSeconds : idleSeconds;
     return {
       async pair(): Promise<Samples> {
-        const { broker } = await startToAck({ folder }, newTopic);
-        await journalGrown(broker.dataFolder);
+        const { broker } = await startToAck({ directory }, newTopic);
+        await journalGrown(broker.dataDirectory);
         await settled(broker.pid);
         const before = cpuSeconds(broker.pid);
         await delay(seconds * 1_000);
@@ -133,7 +131,7 @@ export const idle: Row = {
 
 const logBytes = 1_000_000_000;
 const quickLogBytes = 50_000_000;
-/** Of load before each crash. */
+/** Duration of the load before each crash. */
 const loadSeconds = 1;
 
 export const restart: Row = {
@@ -144,9 +142,9 @@ export const restart: Row = {
     "after kill -9 under load": { unit: "ms", goal: { kind: "ratio at most", ratio: 3 } },
   },
   async open(context): Promise<OpenRow> {
-    const { folder, isQuick } = context;
-    const dataFolder = mkdtempSync(join(folder || tmpdir(), "varve-bench-restart-"));
-    const options: BrokerOptions = { folder, dataFolder };
+    const { directory, isQuick } = context;
+    const dataDirectory = mkdtempSync(join(directory || tmpdir(), "varve-bench-restart-"));
+    const options: BrokerOptions = { directory, dataDirectory };
     const load = {
       kind: "produce",
       topic,
@@ -162,7 +160,7 @@ export const restart: Row = {
     await first.end("SIGTERM");
     return {
       async pair(): Promise<Samples> {
-        const floor = await firstAckMs({ folder });
+        const floor = await firstAckMs({ directory });
         const clean = await startToAck(options, findTopic);
         const loaded = runLoadOn([clean.broker], { ...load, seconds: 2 * loadSeconds }).catch(() => undefined);
         await delay(loadSeconds * 1_000);
@@ -176,11 +174,11 @@ export const restart: Row = {
         };
       },
       async close() {
-        rmSync(dataFolder, { recursive: true, force: true });
+        rmSync(dataDirectory, { recursive: true, force: true });
       },
     };
   },
 };
 
-/** A disk that takes less than 17 MB/s makes a smaller log. */
+/** A disk slower than 17 MB/s gets a smaller log. */
 const fillSecondsMax = 60;

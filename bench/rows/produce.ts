@@ -1,11 +1,24 @@
-// Pre-encoded batches up a produce stream: without fsync against the bare loop, and with fsync against the same without.
+// Produce throughput and latency with pre-encoded batches, with and without fsync.
 
 import type { ProduceJob } from "../load/protocol.ts";
-import { bareCell, halves, halvesOf, interleaved, type LoadOf, loadCell, type Row, rowOfPairs, shown, vitals, vitalsOf } from "../row.ts";
+import {
+  bareCell,
+  commonMeasures,
+  commonSamples,
+  interleaved,
+  type LoadOf,
+  loadCell,
+  type Row,
+  rowOfPairs,
+  shown,
+  throughputGoals,
+  throughputSamples,
+} from "../row.ts";
 
 /**
- * A log of one partition keeps between 64 and 128 MiB, as much as the bare loop's file. A guest of a hypervisor pays for memory that it
- * has never touched, or gave back: a log that grows without end would measure the host. See docs/decisions/0010-the-same-file-write.md.
+ * Keeps the log between 64 and 128 MiB, like the baseline's file. In a VM, touching fresh memory is
+ * slow, so an unbounded log would measure the hypervisor. See
+ * docs/decisions/0010-the-same-file-write.md.
  */
 const boundedLog = { "segment.bytes": "67108864", "retention.bytes": "67108864" } as const;
 
@@ -28,25 +41,25 @@ function againstBare(name: string, cell: "produce-16k" | "produce-128k", batchBy
       name,
       about: `produce, pre-encoded batches of ${batchBytes / 1_024} KiB, 8 in flight, durability=replicated, against the bare bidi loop`,
       measures: {
-        ...halves(ratio),
+        ...throughputGoals(ratio),
         "throughput, file overwritten in place": { unit: "MB/s", goal: shown },
         "cpu, file overwritten in place": { unit: "broker CPU s/GB", goal: shown },
-        ...vitals,
+        ...commonMeasures,
       },
     },
     async (context, at) => {
       const [ours, bare, inPlace] = await interleaved(at, [
         () => loadCell(context, produceLoad("replicated", { batchBytes, depth: 8 })),
-        // The same file write as a log's: at the end of a file that grows.
+        // Appends to a growing file, as a log does.
         () => bareCell(context, cell, { extend: true }),
         () => bareCell(context, cell),
       ] as const);
-      const beside = halvesOf(ours, inPlace);
+      const againstInPlace = throughputSamples(ours, inPlace);
       return {
-        ...halvesOf(ours, bare),
-        "throughput, file overwritten in place": beside.throughput,
-        "cpu, file overwritten in place": beside.cpu,
-        ...vitalsOf(ours),
+        ...throughputSamples(ours, bare),
+        "throughput, file overwritten in place": againstInPlace.throughput,
+        "cpu, file overwritten in place": againstInPlace.cpu,
+        ...commonSamples(ours),
       };
     },
   );
@@ -60,11 +73,11 @@ export const produceFsync: Row = rowOfPairs(
     name: "produce-16k-fsync",
     about: "produce with fsync before ack, batches of 16 KiB, 64 in flight, against the same without fsync",
     measures: {
-      ...halves(0.7),
+      ...throughputGoals(0.7),
       "throughput, bare with fdatasync": { unit: "MB/s", goal: shown },
       "latency p50": { unit: "ms", goal: shown },
       "latency p99": { unit: "ms", goal: shown },
-      ...vitals,
+      ...commonMeasures,
     },
   },
   async (context, at) => {
@@ -74,11 +87,11 @@ export const produceFsync: Row = rowOfPairs(
       () => bareCell(context, "produce-16k-durable"),
     ] as const);
     return {
-      ...halvesOf(fsync, relaxed),
+      ...throughputSamples(fsync, relaxed),
       "throughput, bare with fdatasync": { value: fsync.bytesPerSecond / 1e6, floor: bare.bytesPerSecond / 1e6 },
       "latency p50": { value: fsync.latencyMicros!.p50 / 1_000 },
       "latency p99": { value: fsync.latencyMicros!.p99 / 1_000 },
-      ...vitalsOf(fsync),
+      ...commonSamples(fsync),
     };
   },
 );
@@ -88,14 +101,14 @@ const openLoopPerSecond = 2_000;
 export const openLoop: Row = rowOfPairs(
   {
     name: "open-loop",
-    about: `${openLoopPerSecond} batches of 16 KiB a second with fsync before ack, whatever the answers do; latency from the moment each was due`,
+    about: `${openLoopPerSecond} batches of 16 KiB a second with fsync before ack, open loop; latency from the moment each was due`,
     measures: {
       "batches done": { unit: "per second", goal: shown },
       p50: { unit: "ms", goal: shown },
       p99: { unit: "ms", goal: shown },
       "p99.9": { unit: "ms", goal: shown },
       max: { unit: "ms", goal: shown },
-      ...vitals,
+      ...commonMeasures,
     },
   },
   async (context) => {
@@ -107,7 +120,7 @@ export const openLoop: Row = rowOfPairs(
       p99: { value: p99 / 1_000 },
       "p99.9": { value: p999 / 1_000 },
       max: { value: max / 1_000 },
-      ...vitalsOf(ours),
+      ...commonSamples(ours),
     };
   },
 );

@@ -21,12 +21,12 @@ export const replay: Row = {
     "peak memory": { unit: "MB", goal: { kind: "ratio at most", ratio: 1.25 } },
   },
   pairs: 3,
-  async open({ folder, isQuick }) {
+  async open({ directory, isQuick }) {
     const perPartition = isQuick ? 3_000 : 150_000;
     const records = perPartition * partitions;
     await using setup = new AsyncDisposableStack();
-    const state = setup.use(await mkdtempDisposable(join(folder || tmpdir(), "varve-replay-")));
-    const broker = setup.adopt(await spawnBroker({ folder }), async (started) => void (await started.end("SIGTERM")));
+    const state = setup.use(await mkdtempDisposable(join(directory || tmpdir(), "varve-replay-")));
+    const broker = setup.adopt(await spawnBroker({ directory }), async (started) => void (await started.end("SIGTERM")));
     const varve = setup.use(await connect(broker.address));
     await retry(() => varve.admin.createTopic({ name: "source", partitions }));
     const producer = varve.producer();

@@ -1,12 +1,11 @@
-// Three brokers on one machine, every record on all of them before it is answered: throughput against three bare processes that do the same
-// and against a promise of memory alone, and the latency at a rate that nobody finds hard.
+// Throughput and latency with acks=all on three brokers that share one machine.
 
 import type { ProduceJob } from "../load/protocol.ts";
 import { runClusterLoad } from "../load/run-load.ts";
 import {
   bareCell,
-  halves,
-  halvesOf,
+  commonMeasures,
+  commonSamples,
   interleaved,
   type LoadOf,
   loadCell,
@@ -14,8 +13,8 @@ import {
   type RunContext,
   rowOfPairs,
   shown,
-  vitals,
-  vitalsOf,
+  throughputGoals,
+  throughputSamples,
 } from "../row.ts";
 import { produceLoad } from "./produce.ts";
 
@@ -23,49 +22,49 @@ const partitionCount = 6;
 /** As in the bare loop. */
 const depth = 48;
 
-function clusterCell({ folder, warmupSeconds, seconds }: RunContext, load: LoadOf<ProduceJob>) {
-  return runClusterLoad({ ...load, warmupSeconds, seconds }, folder);
+function clusterCell({ directory, warmupSeconds, seconds }: RunContext, load: LoadOf<ProduceJob>) {
+  return runClusterLoad({ ...load, warmupSeconds, seconds }, directory);
 }
 
 const batches = { batchBytes: 65_536, depth, partitionCount };
 
 /**
- * Longer than any load: the file only grows, so that every page of it is one that nobody has touched since the last load. Those of the cluster's
- * eighteen logs are, too, until each has been cut once, which no load of a few seconds comes to.
+ * Large enough that the baseline always writes to fresh pages. So do the cluster's 18 logs, which
+ * do not reach their retention limit in a short load.
  */
-const neverCutBytes = 2 ** 40;
+const unboundedBytes = 2 ** 40;
 
 export const replicated: Row = rowOfPairs(
   {
     name: "replicated-64k",
     about: `3 brokers, acks=all, fsync, ${partitionCount} partitions, batches of 64 KiB, ${depth} in flight, against 3 bare processes`,
     measures: {
-      ...halves(0.6),
+      ...throughputGoals(0.6),
       "throughput, file overwritten in place": { unit: "MB/s", goal: shown },
       "cpu, file overwritten in place": { unit: "broker CPU s/GB", goal: shown },
       "throughput, file never cut": { unit: "MB/s", goal: shown },
       "cpu, file never cut": { unit: "broker CPU s/GB", goal: shown },
       "latency p50": { unit: "ms", goal: shown },
-      ...vitals,
+      ...commonMeasures,
     },
   },
   async (context, at) => {
-    const [ours, bare, inPlace, neverCut] = await interleaved(at, [
+    const [ours, bare, inPlace, unbounded] = await interleaved(at, [
       () => clusterCell(context, produceLoad("fsync", batches)),
       () => bareCell(context, "replicated-64k", { extend: true }),
       () => bareCell(context, "replicated-64k"),
-      () => bareCell(context, "replicated-64k", { extend: true, ringBytes: neverCutBytes }),
+      () => bareCell(context, "replicated-64k", { extend: true, ringBytes: unboundedBytes }),
     ] as const);
-    const beside = halvesOf(ours, inPlace);
-    const onFreshMemory = halvesOf(ours, neverCut);
+    const againstInPlace = throughputSamples(ours, inPlace);
+    const onFreshMemory = throughputSamples(ours, unbounded);
     return {
-      ...halvesOf(ours, bare),
-      "throughput, file overwritten in place": beside.throughput,
-      "cpu, file overwritten in place": beside.cpu,
+      ...throughputSamples(ours, bare),
+      "throughput, file overwritten in place": againstInPlace.throughput,
+      "cpu, file overwritten in place": againstInPlace.cpu,
       "throughput, file never cut": onFreshMemory.throughput,
       "cpu, file never cut": onFreshMemory.cpu,
       "latency p50": { value: ours.latencyMicros!.p50 / 1_000 },
-      ...vitalsOf(ours),
+      ...commonSamples(ours),
     };
   },
 );
@@ -74,38 +73,38 @@ export const replicatedFsync: Row = rowOfPairs(
   {
     name: "replicated-fsync",
     about: "the load of replicated-64k against the same with durability=replicated",
-    measures: { ...halves(0.6), ...vitals },
+    measures: { ...throughputGoals(0.6), ...commonMeasures },
   },
   async (context, at) => {
     const [fsync, memory] = await interleaved(at, [
       () => clusterCell(context, produceLoad("fsync", batches)),
       () => clusterCell(context, produceLoad("replicated", batches)),
     ] as const);
-    return { ...halvesOf(fsync, memory), ...vitalsOf(fsync) };
+    return { ...throughputSamples(fsync, memory), ...commonSamples(fsync) };
   },
 );
 
 const perSecond = 2_000;
 const recordBytes = 1_152;
-/** Without any other work on the machine: what is left is the way itself. */
+/** Measures the latency of the path itself, without queueing. */
 const oneInFlight = produceLoad("fsync", { batchBytes: recordBytes, depth: 1 });
 
 export const replicatedLatency: Row = rowOfPairs(
   {
     name: "replicated-latency",
-    about: `${perSecond} records of 1 KiB a second, acks=all, fsync, whatever the answers do: 3 brokers against one`,
+    about: `${perSecond} records of 1 KiB a second, acks=all, fsync, open loop: 3 brokers against one`,
     measures: {
       p50: { unit: "ms", goal: shown },
       p99: { unit: "ms", goal: shown },
       max: { unit: "ms", goal: shown },
       "p50, one in flight": { unit: "ms", goal: shown },
       "p50 of the bare loops": { unit: "ms", goal: shown },
-      ...vitals,
+      ...commonMeasures,
     },
   },
   async (context, at) => {
     const load = { ...produceLoad("fsync", { batchBytes: recordBytes, depth: 512, partitionCount }), perSecond };
-    const [three, one, calmThree, calmOne, bareThree, bareOne] = await interleaved(at, [
+    const [three, one, serialThree, serialOne, bareThree, bareOne] = await interleaved(at, [
       () => clusterCell(context, load),
       () => loadCell(context, load),
       () => clusterCell(context, oneInFlight),
@@ -118,12 +117,12 @@ export const replicatedLatency: Row = rowOfPairs(
       p50: { value: ours.p50 / 1_000, floor: alone.p50 / 1_000 },
       p99: { value: ours.p99 / 1_000, floor: alone.p99 / 1_000 },
       max: { value: ours.max / 1_000, floor: alone.max / 1_000 },
-      "p50, one in flight": { value: calmThree.latencyMicros!.p50 / 1_000, floor: calmOne.latencyMicros!.p50 / 1_000 },
+      "p50, one in flight": { value: serialThree.latencyMicros!.p50 / 1_000, floor: serialOne.latencyMicros!.p50 / 1_000 },
       "p50 of the bare loops": {
         value: bareThree.latencyMicros!.p50 / 1_000,
         floor: bareOne.latencyMicros!.p50 / 1_000,
       },
-      ...vitalsOf(three),
+      ...commonSamples(three),
     };
   },
 );

@@ -1,13 +1,24 @@
-// The SDK: its encoder against those of the Kafka clients for Node, and one record in flight against a bare round trip with one fdatasync.
+// SDK benchmarks: the encoder against other Node clients, and `send` latency and throughput.
 
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { Measure } from "../figures.ts";
 import type { EncoderName } from "../load/encoders.ts";
-import { bareCell, interleaved, loadCell, type Row, type RunContext, rowOfPairs, type Samples, shown, vitals, vitalsOf } from "../row.ts";
+import {
+  bareCell,
+  commonMeasures,
+  commonSamples,
+  interleaved,
+  loadCell,
+  type Row,
+  type RunContext,
+  rowOfPairs,
+  type Samples,
+  shown,
+} from "../row.ts";
 
-/** An encoder is at its speed soon, and there are six cells in a pair. */
+/** Short, because encoders warm up quickly and each pair has six cells. */
 const encoderTimes = { warmupSeconds: 0.5, seconds: 0.7 };
 
 async function encode({ isQuick }: RunContext, encoder: EncoderName, valueBytes: number): Promise<number> {
@@ -83,8 +94,8 @@ export const oneInFlight: Row = rowOfPairs(
 export const sdkProduce: Row = rowOfPairs(
   {
     name: "sdk-produce",
-    about: "the SDK's send of records of 1 KiB with 2,000 unanswered, acks=all, fsync, one partition",
-    measures: { records: { unit: "per second", goal: shown }, "latency p99": { unit: "ms", goal: shown }, ...vitals },
+    about: "the SDK's send of records of 1 KiB with 2,000 in flight, acks=all, fsync, one partition",
+    measures: { records: { unit: "per second", goal: shown }, "latency p99": { unit: "ms", goal: shown }, ...commonMeasures },
   },
   async (context) => {
     const ours = await loadCell(context, {
@@ -97,7 +108,7 @@ export const sdkProduce: Row = rowOfPairs(
     return {
       records: { value: ours.recordsPerSecond },
       "latency p99": { value: ours.latencyMicros!.p99 / 1_000 },
-      ...vitalsOf(ours),
+      ...commonSamples(ours),
     };
   },
 );

@@ -1,4 +1,4 @@
-// Batches that are wrong in one field each: a good one is built, bent, and given a checksum that holds unless that is what is wrong.
+// Record batches with one invalid field each. The CRC is valid unless it is the field under test.
 
 import { crc32c } from "@platformatic/kafka";
 import { type Codec, codecs } from "@varve/model";
@@ -7,7 +7,6 @@ import { nodeCompression } from "@varve/runtime/node";
 
 const bytesMax = 8_000_000;
 
-/** A batch of these values with the time `timestampMs`. */
 export function batchOf(
   values: readonly (string | Uint8Array)[],
   options: { readonly timestampMs?: number; readonly codec?: Codec; readonly producer?: BatchProducer } = {},
@@ -18,19 +17,19 @@ export function batchOf(
   return Buffer.from(builder.finish({ codec, producer }));
 }
 
-/** The batch with something else in it, under a checksum that holds. */
-export function bent(batch: Buffer, bend: (bytes: Buffer) => void): Buffer {
+/** Copies the batch, applies `mutate` and recomputes the CRC. */
+export function mutated(batch: Buffer, mutate: (bytes: Buffer) => void): Buffer {
   const bytes = Buffer.from(batch);
-  bend(bytes);
+  mutate(bytes);
   bytes.writeUInt32BE(crc32c(bytes.subarray(21)), 17);
   return bytes;
 }
 
-/** A batch whose records are these bytes, compressed as its codec says, whatever is in them. */
+/** Wraps arbitrary bytes as the records of a batch, compressed with `codec`. */
 export function batchOfBytes(records: Uint8Array, recordCount: number, codec: Codec = "none"): Buffer {
   const payload = codec === "none" ? records : nodeCompression.compress(codec, records);
   const header = batchOf(["x"]).subarray(0, 61);
-  return bent(Buffer.concat([header, payload]), (bytes) => {
+  return mutated(Buffer.concat([header, payload]), (bytes) => {
     bytes.writeInt32BE(bytes.length - 12, 8);
     bytes.writeInt16BE(codecs.indexOf(codec), 21);
     bytes.writeInt32BE(recordCount - 1, 23);
@@ -47,12 +46,11 @@ export interface BadBatch {
 const good = batchOf(["one", "two", "three"]);
 const hourMs = 3_600_000;
 
-/** Source of the cases: correctness.md 9.2, "Record batch v2". */
 export const badBatches: readonly BadBatch[] = [
   { what: "no byte", code: "INVALID_RECORD", batch: Buffer.alloc(0) },
   { what: "60 bytes of a header", code: "INVALID_RECORD", batch: good.subarray(0, 60) },
   { what: "a batch without its last byte", code: "INVALID_RECORD", batch: good.subarray(0, -1) },
-  { what: "a byte behind the batch", code: "INVALID_RECORD", batch: Buffer.concat([good, Buffer.of(0)]) },
+  { what: "a byte after the batch", code: "INVALID_RECORD", batch: Buffer.concat([good, Buffer.of(0)]) },
   { what: "two batches", code: "INVALID_RECORD", batch: Buffer.concat([good, good]) },
   { what: "zeros", code: "UNSUPPORTED_FOR_MESSAGE_FORMAT", batch: Buffer.alloc(200) },
   { what: "0xff over and over", code: "CORRUPT_MESSAGE", batch: Buffer.alloc(200, 0xff) },
@@ -60,7 +58,7 @@ export const badBatches: readonly BadBatch[] = [
   { what: "a flipped bit", code: "CORRUPT_MESSAGE", batch: flipped(good, good.length - 1) },
   { what: "a wrong checksum", code: "CORRUPT_MESSAGE", batch: flipped(good, 17) },
   ...[0, -1, -2_147_483_648, 48].map((length) => withLength(length, "CORRUPT_MESSAGE")),
-  // The longest of them and its twelve more bytes are no int32.
+  // The largest length overflows int32 when the 12-byte prefix is added.
   ...[good.length - 11, 2_147_483_635, 2_147_483_647].map((length) => withLength(length, "INVALID_RECORD")),
   ...[0, 1].map((magic) => withMagic(magic, "UNSUPPORTED_FOR_MESSAGE_FORMAT")),
   ...[3, 127, -1].map((magic) => withMagic(magic, "CORRUPT_MESSAGE")),
@@ -73,12 +71,12 @@ export const badBatches: readonly BadBatch[] = [
   ...[0, -1, -2_147_483_648, 2, 4, 2_147_483_647].map((count) => ({
     what: `a count of ${count} over three records`,
     code: "INVALID_RECORD",
-    batch: bent(good, (bytes) => bytes.writeInt32BE(count, 57)),
+    batch: mutated(good, (bytes) => bytes.writeInt32BE(count, 57)),
   })),
   ...[-1, 0, 3, 2_147_483_647].map((delta) => ({
     what: `a last offset delta of ${delta} over three records`,
     code: "INVALID_RECORD",
-    batch: bent(good, (bytes) => bytes.writeInt32BE(delta, 23)),
+    batch: mutated(good, (bytes) => bytes.writeInt32BE(delta, 23)),
   })),
   { what: "no record in a batch of one", code: "INVALID_RECORD", batch: batchOfBytes(Buffer.alloc(0), 1) },
   ...(["none", "gzip"] as const).map((codec) => ({
@@ -89,18 +87,18 @@ export const badBatches: readonly BadBatch[] = [
   ...[1n, -1n, 2n ** 53n, 2n ** 63n - 1n].map((offset) => ({
     what: `a base offset of ${offset}`,
     code: "INVALID_RECORD",
-    batch: bent(good, (bytes) => bytes.writeBigInt64BE(offset, 0)),
+    batch: mutated(good, (bytes) => bytes.writeBigInt64BE(offset, 0)),
   })),
   { what: "a time two hours ahead", code: "INVALID_TIMESTAMP", batch: batchOf(["x"], { timestampMs: Date.now() + 2 * hourMs }) },
   ...[2n ** 63n - 1n, -(2n ** 63n), 2n ** 53n].map((time) => ({
     what: `a time of ${time}`,
     code: "INVALID_TIMESTAMP",
-    batch: bent(good, (bytes) => bytes.writeBigInt64BE(time, 35)),
+    batch: mutated(good, (bytes) => bytes.writeBigInt64BE(time, 35)),
   })),
   ...[-2n, -(2n ** 63n), 2n ** 53n].map((id) => ({
     what: `a producer id of ${id}`,
     code: "INVALID_RECORD",
-    batch: bent(good, (bytes) => bytes.writeBigInt64BE(id, 43)),
+    batch: mutated(good, (bytes) => bytes.writeBigInt64BE(id, 43)),
   })),
   { what: "a producer epoch of -1", code: "INVALID_RECORD", batch: withProducer(7n, -1, 0) },
   { what: "a base sequence of -1", code: "INVALID_RECORD", batch: withProducer(7n, 0, -1) },
@@ -113,19 +111,19 @@ function flipped(batch: Buffer, at: number): Buffer {
 }
 
 function withLength(length: number, code: string): BadBatch {
-  return { what: `a length of ${length}`, code, batch: bent(good, (bytes) => bytes.writeInt32BE(length, 8)) };
+  return { what: `a length of ${length}`, code, batch: mutated(good, (bytes) => bytes.writeInt32BE(length, 8)) };
 }
 
 function withMagic(magic: number, code: string): BadBatch {
-  return { what: `magic ${magic}`, code, batch: bent(good, (bytes) => bytes.writeInt8(magic, 16)) };
+  return { what: `magic ${magic}`, code, batch: mutated(good, (bytes) => bytes.writeInt8(magic, 16)) };
 }
 
 function withAttributes(bits: number, code: string): BadBatch {
-  return { what: `attributes of ${bits}`, code, batch: bent(good, (bytes) => bytes.writeInt16BE(bits, 21)) };
+  return { what: `attributes of ${bits}`, code, batch: mutated(good, (bytes) => bytes.writeInt16BE(bits, 21)) };
 }
 
 function withProducer(id: bigint, epoch: number, sequence: number): Buffer {
-  return bent(good, (bytes) => {
+  return mutated(good, (bytes) => {
     bytes.writeBigInt64BE(id, 43);
     bytes.writeInt16BE(epoch, 51);
     bytes.writeInt32BE(sequence, 53);

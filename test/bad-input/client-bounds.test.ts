@@ -1,4 +1,4 @@
-// Shows what is one past the bounds of the SDK: settings, addresses, the producer's buffer, and those who wait for room in it.
+// The SDK just past its limits: settings, addresses, the producer's buffer and its waiters.
 
 import { type Bounds, connect, connectBounds, consumerBounds, producerBounds, type Varve } from "@varve/client";
 import { expect, test } from "vitest";
@@ -17,7 +17,7 @@ const tables: readonly (readonly [string, Readonly<Record<string, Bounds>>])[] =
   ["consumer", consumerBounds],
 ];
 
-test("a setting below its least value, above its greatest, or no whole number is INVALID_CONFIG, and names its bounds", () =>
+test("an out-of-range or fractional setting is INVALID_CONFIG and names its bounds", () =>
   withVarve(async (varve, address) => {
     const open = async (kind: string, settings: Readonly<Record<string, number>>) => {
       if (kind === "producer") await varve.producer(settings).close();
@@ -45,7 +45,7 @@ test("a hundred addresses may be named, one more is INVALID_CONFIG", () =>
     await expect(connect([...hundred, address])).rejects.toMatchObject({ code: "INVALID_CONFIG" });
   }));
 
-test("when the buffer is full a post is refused and a send waits; one more than may wait is refused, the others are stored", () =>
+test("with a full buffer, post fails and send waits, up to the waiter limit", () =>
   withVarve(async (varve) => {
     await using producer = varve.producer({ bufferBytes: 50_000, batchBytes: 16_384, waitingSendsMax: 2 });
     const record = { value: "x".repeat(4_000), partition: 0 };
@@ -77,7 +77,7 @@ test("a record of one byte more than a batch may hold is MESSAGE_TOO_LARGE, and 
     expect(bytes).toBeGreaterThan(9_900);
   }));
 
-test("a producer writes to 10,000 topics, to one more it refuses, and to those that it knows it goes on", () =>
+test("a producer rejects its 10,001st topic and keeps writing to the others", () =>
   onRealServer(async ({ address }) => {
     await using varve = await connect(address, { unknownTopicMs: 0 });
     await varve.admin.createTopic({ name: "orders" });

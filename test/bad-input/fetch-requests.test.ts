@@ -1,4 +1,4 @@
-// Shows what a whole server says to reads, look-ups and deletions that are wrong: to each its own code, and the next good one is answered.
+// Invalid fetch, list-offsets and delete-records requests get specific errors and do no harm.
 
 import { errorName } from "@varve/model";
 import { expect, test } from "vitest";
@@ -52,7 +52,7 @@ function codesOf(results: readonly NaiveMessage[] | string): unknown {
   return results.map(({ errorCode, batches }) => (errorCode === 0 ? batches.length : errorName(errorCode)));
 }
 
-test("topics, partitions, epochs and offsets that are not there have their codes, beside a good entry that is read", () =>
+test("unknown topics, partitions, epochs and offsets fail without affecting a valid entry", () =>
   withRecords(async ({ topicId, fetch }) => {
     const entry = { topicId, partition: 0, fromOffset: 0, maxBytes: 1_000_000 };
     const bytes = batchOf(["a", "b", "c"]).length;
@@ -83,7 +83,7 @@ test("offsets below 0 and beyond 2^53, ids of a wrong length and partitions name
     expect(codesOf(await fetch([entry]))).toEqual([batchOf(["a", "b", "c"]).length]);
   }));
 
-test("waits, sizes and credit beyond any bound are cut to the server's own, and 0 is 0", () =>
+test("excessive waits, sizes and credit are clamped, and 0 stays 0", () =>
   withRecords(async ({ topicId, fetch }) => {
     const entry = { topicId, partition: 0, fromOffset: 0 };
     const bytes = batchOf(["a", "b", "c"]).length;
@@ -94,7 +94,7 @@ test("waits, sizes and credit beyond any bound are cut to the server's own, and 
     expect(codesOf(await fetch([{ ...entry, maxBytes: 1 }], { minBytes: 4_294_967_295, maxWaitMs: 10, maxBytes: 1 }))).toEqual([bytes]);
   }));
 
-test("a wait that nobody waits for any more ends with its stream, whether it is cancelled or its topic goes", () =>
+test("a waiting fetch ends when its stream is cancelled or its topic is deleted", () =>
   withRecords(async ({ server, clients, topicId }) => {
     const entries = [{ topicId, partition: 0, fromOffset: 3, maxBytes: 1_000_000 }];
     const waiting = Array.from({ length: 20 }, () => {
@@ -115,7 +115,7 @@ test("a wait that nobody waits for any more ends with its stream, whether it is 
     for (const { stream } of waiting) stream.end();
   }));
 
-test("look-ups of offsets: what is not there has its code, what is no position or no time is INVALID_REQUEST", () =>
+test("list-offsets reports unknown targets, and a bad position or timestamp is INVALID_REQUEST", () =>
   withRecords(async ({ clients: { admin }, topicId }) => {
     const list = async (entry: NaiveMessage) => {
       const { results } = await callNaively(admin, "ListOffsets", { entries: [{ topicId, partition: 0, ...entry }] });

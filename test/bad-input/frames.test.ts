@@ -1,5 +1,5 @@
-// Shows a whole server under bytes that are no requests: frames that are cut, glued, garbled or lie about their length, headers of a megabyte.
-// While they come a good client goes on writing; all that it was told is there afterwards, and nothing else.
+// The server receives truncated, merged, garbled and oversized frames while a valid client writes.
+// Afterwards the log holds exactly that client's acked records.
 
 import { type ClientHttp2Session, type ClientHttp2Stream, connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp } from "node:net";
@@ -112,7 +112,7 @@ const goodRequest = (topicId: Buffer) =>
     entries: [{ topicId, partition: 0, batch: batchOf(["never"]) }],
   });
 
-test("a write that is cut at any byte, its stream reset or half-closed, is not carried out", () =>
+test("a write truncated at any byte by a reset or half-close is not stored", () =>
   besideAGoodClient((address, topicId) =>
     withHttp2(address, async (session) => {
       const whole = frame(goodRequest(topicId));
@@ -123,7 +123,7 @@ test("a write that is cut at any byte, its stream reset or half-closed, is not c
     }),
   ));
 
-test("frames of garbage, of lengths that lie and of other encodings end their stream with an error and cost nobody else anything", () =>
+test("garbage, wrong lengths and unknown encodings fail only their own stream", () =>
   besideAGoodClient((address, topicId) =>
     withHttp2(address, async (session) => {
       const request = goodRequest(topicId);
@@ -147,7 +147,7 @@ test("frames of garbage, of lengths that lie and of other encodings end their st
     }),
   ));
 
-test("random bytes as messages of every method are refused or mean nothing, a thousand times over", () =>
+test("a thousand random messages across all methods are rejected or have no effect", () =>
   besideAGoodClient((address) =>
     withHttp2(address, async (session) => {
       let state = 7;
@@ -170,7 +170,7 @@ test("random bytes as messages of every method are refused or mean nothing, a th
     }),
   ));
 
-test("header blocks of a megabyte and sockets that speak anything else are closed or left alone", () =>
+test("megabyte headers and other protocols are disconnected or ignored", () =>
   besideAGoodClient(async (address) => {
     const [host, port] = address.split(":") as [string, string];
     const sockets = [

@@ -1,5 +1,4 @@
-// Shows what is one past the bounds of a broker's logs: producers and batches that are remembered, memory and files, the journal's size, the
-// disk's room. Each time the log goes on, and what it was told is there.
+// The log just past its limits on producer state, memory, open files, journal size and disk space.
 
 import { type LogStore, type LogStoreOptions, openLogStore, type PartitionLog, type ReadResult } from "@varve/log";
 import { defaults, type Offset, type TopicConfig, toOffset, topicConfigTable, toTopicId } from "@varve/model";
@@ -78,7 +77,7 @@ async function read(log: PartitionLog, from: number): Promise<ReadResult> {
   return log.read(toOffset(from), 1, log.logEnd);
 }
 
-test("of 10,001 producers of a partition the one that has not written for longest is forgotten, the others are not", () =>
+test("the 10,001st producer of a partition evicts only the least recently used one", () =>
   withLogs(machine(), async (logs) => {
     const log = await make(logs, 0, { durability: "replicated" });
     for (let id = 0; id < 10_000; id += 1) await append(log, produced(id, 0));
@@ -88,7 +87,7 @@ test("of 10,001 producers of a partition the one that has not written for longes
     expect(await append(log, produced(0, 0))).toMatchObject({ failure: { code: "UNKNOWN_PRODUCER_ID" } });
   }));
 
-test("a producer's last five batches are known when they come again, the sixth from last is out of order", () =>
+test("a producer's last five batches are deduplicated, and the sixth is out of order", () =>
   withLogs(machine(), async (logs) => {
     const log = await make(logs);
     for (let sequence = 0; sequence < 6; sequence += 1) await append(log, produced(7, sequence));
@@ -97,7 +96,7 @@ test("a producer's last five batches are known when they come again, the sixth f
     expect(await append(log, produced(7, 6))).toMatchObject({ kind: "appended", baseOffset: 6 });
   }));
 
-test("a producer that has not written for its time is forgotten, one that has is not", () =>
+test("an idle producer expires and an active one does not", () =>
   withLogs(
     machine(),
     async (logs, { clock }) => {
@@ -115,7 +114,7 @@ test("a producer that has not written for its time is forgotten, one that has is
     { producerExpiryMs: 60_000 },
   ));
 
-test("with as many bytes waiting for their sync as may wait, an append is to wait, and there is room after the round", () =>
+test("at the limit of unsynced bytes, an append waits for the next group commit", () =>
   withLogs(
     machine(),
     async (logs, ports) => {
@@ -135,7 +134,7 @@ test("with as many bytes waiting for their sync as may wait, an append is to wai
     { journalWaitingBytesMax: 65_536 },
   ));
 
-test("what is appended beyond the journal's files uses them again: the journal never grows past them, and nothing is lost", async () => {
+test("the journal reuses its files without growing or losing data", async () => {
   const host = machine();
   const journalBytes = async (ports: MachinePorts) => {
     let bytes = 0;
@@ -160,7 +159,7 @@ test("what is appended beyond the journal's files uses them again: the journal n
   await withLogs(host, async (logs) => expect(logs.get({ topicId, partition: 0 })!.logEnd).toBe(400));
 });
 
-test("batches beyond the memory for the newest are read from the disk, the newest from memory", () =>
+test("batches evicted from the tail cache are read from disk", () =>
   withLogs(
     machine(),
     async (logs, ports) => {
@@ -175,7 +174,7 @@ test("batches beyond the memory for the newest are read from the disk, the newes
     { tailBytesMax: 65_536 },
   ));
 
-test("segments beyond the files that may be open are read all the same, in any order", async () => {
+test("more segments than the open file limit can be read in any order", async () => {
   // The machine itself would refuse the files that the logs must not have open.
   const host = machine({ openFilesMax: 60 });
   await withLogs(
@@ -198,7 +197,7 @@ test("segments beyond the files that may be open are read all the same, in any o
   expect(host.trace.counts.get("disk.fault.too-many-files")).toBeUndefined();
 });
 
-test("writes are refused before the disk is full, reads go on, and writes resume when there is room", async () => {
+test("writes are rejected before the disk is full and resume when space is freed; reads continue", async () => {
   const host = machine({ capacityBytes: 8_388_608 });
   await withLogs(
     host,
@@ -222,7 +221,7 @@ test("writes are refused before the disk is full, reads go on, and writes resume
   );
 });
 
-test("of 65 damaged ranges each is told apart from what is good between them, the one that was forgotten too", async () => {
+test("each of 65 corrupt ranges is isolated, including the one evicted from memory", async () => {
   const host = machine();
   const batch = plain("x".repeat(100));
   const batches = 131;
@@ -249,7 +248,7 @@ test("of 65 damaged ranges each is told apart from what is good between them, th
   );
 });
 
-test("of 65,537 leader epochs the oldest is forgotten, the others still say where they end", () =>
+test("the 65,537th leader epoch evicts the oldest, and the others keep their end offsets", () =>
   withLogs(machine(), async (logs) => {
     const log = await make(logs, 0, { durability: "replicated" });
     const batch = plain("x");
@@ -261,7 +260,7 @@ test("of 65,537 leader epochs the oldest is forgotten, the others still say wher
     expect(log.endOfEpoch(65_536)).toEqual({ epoch: 65_536, endOffset: 65_537 });
   }));
 
-test("more readers than a log remembers read on where each of them was", () =>
+test("more readers than cached positions all resume correctly", () =>
   withLogs(
     machine(),
     async (logs, ports) => {
@@ -280,7 +279,7 @@ test("more readers than a log remembers read on where each of them was", () =>
     { tailBytesMax: 0 },
   ));
 
-test("more logs than are recovered or closed at once are all recovered, and all closed", async () => {
+test("more logs than the concurrency limit are all recovered and closed", async () => {
   const host = machine();
   const partitions = Array.from({ length: 20 }, (_, partition) => partition);
   const fill = async (logs: LogStore, ports: MachinePorts) => {
@@ -304,7 +303,7 @@ test("more logs than are recovered or closed at once are all recovered, and all 
   });
 });
 
-test("a batch that would make a segment larger than its bound, or its index, begins the next one", async () => {
+test("a batch that would overflow a segment or its index rolls the segment", async () => {
   for (const config of [{ "segment.bytes": 4_096 }, { "segment.index.bytes": 24, "index.interval.bytes": 0 }]) {
     const host = machine();
     await withLogs(host, async (logs) => {

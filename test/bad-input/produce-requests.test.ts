@@ -1,5 +1,4 @@
-// Shows what a whole server says to writes that are wrong: to each its own code, nothing of them in the log, and the next good write on the
-// same stream is stored where it should be.
+// Invalid produce requests get specific errors, store nothing and leave the stream usable.
 
 import { errorName } from "@varve/model";
 import { expect, test } from "vitest";
@@ -64,7 +63,7 @@ function withWriter(play: (scene: Scene) => Promise<void>, config: Readonly<Reco
   );
 }
 
-test("every bad batch of the table has its code and leaves no trace, and the good write behind each is stored", () =>
+test("each invalid batch gets its error code and is not stored, and the next valid one is", () =>
   withWriter(async ({ topicId, writer }) => {
     const answers: Record<string, unknown> = {};
     let stored = 0;
@@ -100,7 +99,7 @@ test("a batch that is larger than a whole segment is RECORD_LIST_TOO_LARGE", () 
     { "segment.bytes": "4096" },
   ));
 
-test("a sequence that leaves a gap, goes back or comes from an older epoch has its code; a repeated batch is stored once", () =>
+test("sequence gaps, regressions and old epochs are rejected, and a duplicate is stored once", () =>
   withWriter(async ({ clients, topicId, writer }) => {
     const { producerId: id } = await callNaively(clients.admin, "InitProducerId", {});
     const write = (epoch: number, baseSequence: number) =>
@@ -116,7 +115,7 @@ test("a sequence that leaves a gap, goes back or comes from an older epoch has i
     expect(await write(1, 4)).toEqual([4]);
   }));
 
-test("topics, partitions and epochs that are not there have their codes, beside a good entry that is stored", () =>
+test("unknown topics, partitions and epochs fail without affecting a valid entry", () =>
   withWriter(async ({ topicId, writer }) => {
     const batch = () => batchOf(["x"]);
     const entries = [
@@ -143,7 +142,7 @@ test("topics, partitions and epochs that are not there have their codes, beside 
     expect(await writer.write([{ topicId, partition: 1, leaderEpoch: 0, batch: batch() }])).toEqual([0]);
   }));
 
-test("ids of a wrong length, a partition named twice and acks that nobody knows are INVALID_REQUEST, and nothing is stored", () =>
+test("wrong-length ids, duplicate partitions and unknown acks are INVALID_REQUEST and store nothing", () =>
   withWriter(async ({ topicId, writer }) => {
     const good = { topicId, partition: 0, batch: batchOf(["x"]) };
     for (const length of [0, 15, 17, 300]) {
@@ -154,7 +153,7 @@ test("ids of a wrong length, a partition named twice and acks that nobody knows 
     expect(await writer.write([good])).toEqual([0]);
   }));
 
-test("the same correlation twice ends the stream; what was taken before it is stored, and another stream works", () =>
+test("a duplicate correlation id ends only its stream, and earlier writes are kept", () =>
   withWriter(async ({ clients, topicId, writer }) => {
     const stream = clients.data.Produce!();
     const recording = recordNaively(stream);
@@ -168,7 +167,7 @@ test("the same correlation twice ends the stream; what was taken before it is st
     expect(offset).toBeLessThan(20);
   }));
 
-test("a topic that is deleted while it is written to answers UNKNOWN_TOPIC_ID, also after another took its name", () =>
+test("writes to a deleted topic get UNKNOWN_TOPIC_ID, even after its name is reused", () =>
   withWriter(async ({ clients, topicId, writer }) => {
     const entry = (id: Buffer) => ({ topicId: id, partition: 0, batch: batchOf(["x"]) });
     expect(await writer.write([entry(topicId)])).toEqual([0]);

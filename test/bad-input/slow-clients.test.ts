@@ -1,5 +1,5 @@
-// Shows that a slow or stuck client slows nobody else: a whole server in a simulated world, two clients that write and follow at a steady
-// pace, and the same again beside one that does not read, vanishes in the middle of a message, floods or parks all that it may.
+// A slow, stuck or flooding client does not delay others. Each case compares the simulated latency
+// of two steady clients with and without it.
 
 import type { FetchResult, ProduceResult } from "@varve/api";
 import {
@@ -278,11 +278,11 @@ function median(values: readonly number[]): number {
 
 const alone = run(undefined);
 
-test("the same run has the same hash, so that what is measured here is the same everywhere", async () => {
+test("the measurement is deterministic", async () => {
   expect((await run(undefined)).hash).toBe((await alone).hash);
 });
 
-test.for(slownesses)("beside a client that $what the others' median is at most 1.2 times that without it", async (slowness) => {
+test.for(slownesses)("a client that $what raises the others' median latency by at most a fifth", async (slowness) => {
   const without = await alone;
   const beside = await run(slowness);
   for (const times of [without, beside])

@@ -1,5 +1,4 @@
-// Shows what a whole server says to administration that is wrong: names, counts, configurations, order. Nothing of it is left behind, in the
-// metadata or on the disk, and the next good request works.
+// Invalid admin requests get specific errors and leave no trace in the metadata or on disk.
 
 import { readdir } from "node:fs/promises";
 import { errorName } from "@varve/model";
@@ -48,7 +47,7 @@ test.for([
   { what: "100,000 characters", name: "x".repeat(100_000) },
   { what: "letters of other alphabets", name: "заказы" },
   { what: "half of a surrogate pair", name: "\ud800" },
-])("a topic named with $what is INVALID_TOPIC_EXCEPTION, and asked for it is not there", ({ name }) =>
+])("a topic named with $what is INVALID_TOPIC_EXCEPTION and is not created", ({ name }) =>
   withAdmin(async (admin, { dataFolder }) => {
     const before = await madeForTopics(dataFolder);
     expect(await create(admin, { name })).toBe("INVALID_TOPIC_EXCEPTION");
@@ -86,7 +85,7 @@ test("names that differ in dot and underscore only collide", () =>
     expect(await names(admin)).toEqual(["a.b"]);
   }));
 
-test("counts of partitions and replicas: 0 is the default, what lies outside their bounds has its code", () =>
+test("a partition or replica count of 0 means the default, and one out of range is rejected", () =>
   withAdmin(async (admin) => {
     const wrong: readonly (readonly [NaiveMessage, string])[] = [
       [{ partitionCount: -1 }, "INVALID_PARTITIONS"],
@@ -107,7 +106,7 @@ test("counts of partitions and replicas: 0 is the default, what lies outside the
     expect((await callNaively(admin, "DescribeTopics", { names: ["t"] })).topics[0].partitions).toHaveLength(2);
   }));
 
-test("configurations: unknown keys, keys that every object has, and values outside their bounds are INVALID_CONFIG and change nothing", () =>
+test("unknown keys, Object.prototype keys and out-of-range values are INVALID_CONFIG and change nothing", () =>
   withAdmin(async (admin) => {
     expect(await create(admin, { name: "t" })).toBe("created");
     const config = async () => (await callNaively(admin, "DescribeConfigs", { topicName: "t" })).entries;
@@ -142,7 +141,7 @@ test("configurations: unknown keys, keys that every object has, and values outsi
     expect(Object.hasOwn(Object.prototype, "no.such.key")).toBe(false);
   }));
 
-test("what is wrong with long texts is said in few words: a message is a header of the answer, and headers are bounded", () =>
+test("errors about long inputs stay short enough for a response header", () =>
   withAdmin(async (admin) => {
     expect(await create(admin, { name: "t" })).toBe("created");
     const unset = Array.from({ length: 50 }, (_, number) => `${"x".repeat(10_000)}${number}`);
@@ -151,7 +150,7 @@ test("what is wrong with long texts is said in few words: a message is a header 
     expect((error as { readonly details: string }).details.length).toBeLessThanOrEqual(4_096);
   }));
 
-test("requests in the wrong order or twice: each has its code, and the state is that of the first", () =>
+test("repeated or out-of-order requests fail without changing state", () =>
   withAdmin(async (admin) => {
     const drop = async (request: NaiveMessage) => {
       const { topics } = await callNaively(admin, "DeleteTopics", request);

@@ -1,4 +1,4 @@
-// Shows what a client that never reads costs a whole server over real gRPC: a bounded part of what it asked for, and nobody else anything.
+// A gRPC client that never reads holds bounded server memory and does not block other clients.
 
 import { connect as connectHttp2 } from "node:http2";
 import { setFlagsFromString } from "node:v8";
@@ -30,7 +30,7 @@ function liveBufferBytes(): number {
   return process.memoryUsage().arrayBuffers;
 }
 
-test("sixteen streams that ask for 6 GiB and read nothing keep a bounded part of it, and others are served meanwhile and afterwards", () =>
+test("sixteen streams that request 6 GiB and read nothing hold bounded memory while others are served", () =>
   onRealServer((server) =>
     onNaiveClients(server.address, async ({ admin, data }) => {
       const created = await callNaively(admin, "CreateTopics", { topics: [{ name: "orders" }] });

@@ -1,4 +1,4 @@
-// The parts of kafkajs that make and read record batches, which it ships without types: as much of them as these tests use.
+// Types for the internal kafkajs modules that encode and decode record batches.
 
 declare module "kafkajs/src/protocol/encoder.js" {
   export default class Encoder {

@@ -1,5 +1,5 @@
-// Shows that the .proto files are all that anybody needs to use a whole server: a client that proto-loader and grpc-js build from them at
-// run time, with batches that kafkajs makes, creates a topic, produces, fetches and administers, with none of our code on its side.
+// The .proto files are enough to use a server: this client has only grpc-js, proto-loader and the
+// kafkajs batch codec.
 
 import * as grpc from "@grpc/grpc-js";
 import { expect, test } from "vitest";
@@ -55,7 +55,7 @@ test("it creates a topic, produces what kafkajs encodes, fetches it and decodes 
     fetched.end();
   }));
 
-test("it finds offsets by time and deletes records, and reading goes on where the log now begins", () =>
+test("it finds offsets by timestamp, deletes records and reads from the new log start", () =>
   withNaiveClients(async ({ admin, data }) => {
     const created = await callNaively(admin, "CreateTopics", { topics: [{ name: "orders" }] });
     const topicId: Buffer = created.topics[0].topicId;

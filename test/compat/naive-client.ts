@@ -1,5 +1,5 @@
-// A client that knows nothing but the .proto files: proto-loader and grpc-js make it at run time, and none of our code is in it. It sends
-// whatever it is told to, so that bad input reaches a server as a stranger would send it.
+// A gRPC client built from the .proto files at run time, with no Varve code. It validates nothing,
+// so tests can use it to send bad input.
 
 import { fileURLToPath } from "node:url";
 import * as grpc from "@grpc/grpc-js";
@@ -11,7 +11,7 @@ const definition = loadSync(["varve/v1/admin.proto", "varve/v1/data.proto"], {
   enums: String,
   defaults: true,
 });
-// What proto-loader gives has types only once they are generated; this client has none, on purpose.
+// This client deliberately uses no generated types.
 // biome-ignore lint/suspicious/noExplicitAny: see above.
 const contract = grpc.loadPackageDefinition(definition) as any;
 
@@ -34,14 +34,14 @@ export interface NaiveClients {
   readonly data: NaiveClient;
 }
 
-/** Both services of a server, on a connection of their own each. */
-export async function onNaiveClients<T>(address: string, play: (clients: NaiveClients) => Promise<T>): Promise<T> {
-  // Without a pool of their own clients of one process would share a connection.
+/** Runs `body` with Admin and Data clients, each on its own connection. */
+export async function onNaiveClients<T>(address: string, body: (clients: NaiveClients) => Promise<T>): Promise<T> {
+  // By default, grpc-js clients in one process share a connection.
   const options = { "grpc.use_local_subchannel_pool": 1 };
   const { Admin, Data } = contract.varve.v1;
   const clients = [Admin, Data].map((Service) => new Service(address, grpc.credentials.createInsecure(), options) as NaiveClient);
   try {
-    return await play({ admin: clients[0]!, data: clients[1]! });
+    return await body({ admin: clients[0]!, data: clients[1]! });
   } finally {
     for (const client of clients) client.close();
   }
@@ -68,11 +68,11 @@ export async function failureOf(called: Promise<NaiveMessage>): Promise<string |
 
 export interface NaiveRecording {
   readonly messages: readonly NaiveMessage[];
-  /** Of a stream that has ended. */
+  /** Set when the stream ends. */
   status: grpc.StatusObject | undefined;
 }
 
-/** Reads a stream from now on. */
+/** Collects a stream's messages and final status. */
 export function recordNaively(stream: NaiveStream): NaiveRecording {
   const messages: NaiveMessage[] = [];
   const recording: NaiveRecording = { messages, status: undefined };

@@ -1,5 +1,4 @@
-// Record batches as two Kafka clients from npm make and read them: @platformatic/kafka with every codec, kafkajs with those it brings along.
-// Nothing of ours is in here; what they give is put into one form, so that a test can compare.
+// Wraps the record batch codecs of @platformatic/kafka and kafkajs in one interface.
 
 import { type CompressionAlgorithmValue, crc32c, createRecordsBatch, Reader, readRecordsBatches } from "@platformatic/kafka";
 import Decoder from "kafkajs/src/protocol/decoder.js";
@@ -7,7 +6,7 @@ import encodeRecord from "kafkajs/src/protocol/recordBatch/record/v0/index.js";
 import decodeBatch from "kafkajs/src/protocol/recordBatch/v0/decoder.js";
 import kafkajsBatch from "kafkajs/src/protocol/recordBatch/v0/index.js";
 
-/** What goes into a batch. Times are milliseconds. */
+/** Timestamps are in milliseconds. */
 export interface OutsideRecord {
   readonly timestamp: number;
   readonly key: string | null;
@@ -15,10 +14,9 @@ export interface OutsideRecord {
   readonly headers: readonly (readonly [key: string, value: string])[];
 }
 
-/** What came out of one. */
 export type ReadRecord = OutsideRecord & { readonly offset: number };
 
-/** A client of others: how it writes one batch, and how it reads many. */
+/** `encode` writes one batch; `decode` reads any number. */
 export interface OutsideClient {
   readonly name: string;
   readonly codecs: readonly CompressionAlgorithmValue[];
@@ -33,7 +31,7 @@ export const platformatic: OutsideClient = {
     const messages = records.map(({ timestamp, key, value, headers }) => ({
       topic: "any",
       timestamp: BigInt(timestamp),
-      // A client without a key passes none; an absent value is what a Kafka tombstone is.
+      // This client expects a null key to be omitted. A null value is a tombstone.
       ...(key === null ? {} : { key: Buffer.from(key) }),
       value: bytesOf(value) as Buffer,
       headers: new Map(headers.map(([name, content]) => [Buffer.from(name), Buffer.from(content)])),
@@ -100,7 +98,7 @@ export const kafkajs: OutsideClient = {
   },
 };
 
-/** The checksum that a batch should have, by their arithmetic: they do not check it when they read. */
+/** Computes the CRC with third-party code, because neither decoder verifies it. */
 export function checksumOf(batch: Uint8Array): number {
   return crc32c(Buffer.from(batch.subarray(21)));
 }

@@ -1,5 +1,4 @@
-// A whole server for a test: `server`'s own composition over a real disk, in a folder of its own, and real gRPC on the loopback.
-// It also says what a bad client may have left behind: errors in the log, gauges, and whether the process would have had to end.
+// Runs a server in the test process, with a temporary data directory and gRPC on loopback.
 
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -10,31 +9,33 @@ import { nodeClock, nodeCompression, nodePorts } from "@varve/runtime/node";
 import { startServer } from "@varve/server";
 import { type GrpcCaller, grpcCaller, loadGrpcNetwork } from "@varve/transport-grpc";
 
-/** How long the other side may take before a test calls it lost. No statement about speed. */
-const patienceMs = 30_000;
+/** Only catches hangs. */
+const timeoutMs = 30_000;
 
 export interface RealServer {
   readonly address: string;
   readonly dataFolder: string;
-  /** What the log said at level error, and why the process would have ended: a good server has none, whatever its clients do. */
+  /** Error log lines and fatal errors. No client input should cause any. */
   readonly errors: readonly string[];
-  /** A gauge's value. */
   gauge(name: string): number;
-  /** A client of ours with a connection of its own, closed at the end. */
+  /** Opens a new connection, which is closed when the test ends. */
   connect(): Promise<GrpcCaller>;
 }
 
 export const never: AbortSignal = new AbortController().signal;
 
-/** Plays a scene with a server, stops it, and fails when it has logged an error. */
-export async function onRealServer(play: (server: RealServer) => Promise<void>, changes: Partial<ServerConfig> = {}): Promise<void> {
+/**
+ * Runs `body` against a new server.
+ * @throws if the server logged an error.
+ */
+export async function onRealServer(body: (server: RealServer) => Promise<void>, changes: Partial<ServerConfig> = {}): Promise<void> {
   const dataFolder = await mkdtemp(join(tmpdir(), "varve-test-"));
   const errors: string[] = [];
   const gauges = new Map<string, () => number>();
   const callers: GrpcCaller[] = [];
   const config = {
     ...defaults(serverConfigTable),
-    ...small,
+    ...testSettings,
     "data.dir": dataFolder,
     listener: ["127.0.0.1:0"],
     ...changes,
@@ -47,10 +48,10 @@ export async function onRealServer(play: (server: RealServer) => Promise<void>, 
     metrics: metricsInto(gauges),
   });
   try {
-    const fatal = (reason: string, error: Error) => errors.push(`the process ends: ${reason}: ${error.stack ?? error.message}`);
+    const fatal = (reason: string, error: Error) => errors.push(`fatal: ${reason}: ${error.stack ?? error.message}`);
     const running = await startServer(config, { ...ports, loadNetwork: async () => network }, { fatal }, never);
     try {
-      await play({
+      await body({
         address: running.address,
         dataFolder,
         errors,
@@ -71,8 +72,7 @@ export async function onRealServer(play: (server: RealServer) => Promise<void>, 
   if (errors.length > 0) throw new Error(`the server logged errors:\n${errors.join("\n")}`);
 }
 
-/** What a test needs of a disk and of a shutdown is little. */
-const small = {
+const testSettings = {
   "http.listener": "",
   "journal.files": 2,
   "journal.file.bytes": 4_194_304,
@@ -99,11 +99,10 @@ function metricsInto(gauges: Map<string, () => number>): Metrics {
   };
 }
 
-/** Makes a topic. @returns its id. */
 export async function createTopic(caller: GrpcCaller, name: string, config: Readonly<Record<string, string>> = {}): Promise<TopicId> {
   const topic = { name, partitionCount: 1, replicationFactor: undefined, config: new Map(Object.entries(config)) };
   const [outcome] = await caller.admin.createTopics([topic], false, never);
-  if (outcome?.kind !== "ok") throw new Error(`the topic ${name} was not made: ${outcome?.failure.message}`);
+  if (outcome?.kind !== "ok") throw new Error(`the topic ${name} was not created: ${outcome?.failure.message}`);
   return outcome.value.topicId;
 }
 
@@ -118,9 +117,9 @@ export async function segmentPaths(dataFolder: string, topicId: TopicId): Promis
 
 /** Resolves when `condition` holds. */
 export async function eventually(condition: () => boolean | Promise<boolean>, what: string): Promise<void> {
-  const untilMs = nodeClock.monotonicMs() + patienceMs;
+  const untilMs = nodeClock.monotonicMs() + timeoutMs;
   while (!(await condition())) {
-    if (nodeClock.monotonicMs() > untilMs) throw new Error(`did not come about: ${what}`);
+    if (nodeClock.monotonicMs() > untilMs) throw new Error(`timed out waiting for: ${what}`);
     await new Promise((done) => setTimeout(done, 2));
   }
 }

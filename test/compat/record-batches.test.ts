@@ -1,5 +1,5 @@
-// Shows that our record batches are Kafka's: other clients' decoders read the segment files of a broker, and batches that their encoders
-// made are stored and come back byte for byte, through a whole server.
+// Record batches are Kafka-compatible: third-party decoders read a broker's segments, and
+// third-party batches round-trip byte for byte.
 
 import { readFile } from "node:fs/promises";
 import type { FetchResult, ProduceResult } from "@varve/api";

@@ -1,12 +1,12 @@
-// Shows that the package.json files and the imports agree, that versions are pinned once, and that the parts are built in.
+// package.json files match the imports, and versions are pinned in one place.
 
 import { expect, test } from "vitest";
 import {
-  builtOfItsParts,
   declaredIsImported,
   importsAreDeclared,
+  requiredLibrariesAreUsed,
   rootListsTheCommandsLibraries,
-  versionsStandInTheCatalog,
+  versionsAreInCatalog,
 } from "./dependencies.ts";
 import { planted, repository } from "./tree.ts";
 
@@ -38,7 +38,7 @@ test("everything that is declared is imported", () => {
   expect(declaredIsImported(repository())).toEqual([]);
 });
 
-test("a dependency that nobody or only a test imports is found", () => {
+test("an unused or test-only dependency is reported", () => {
   const tree = planted({
     "package.json": json({ devDependencies: { typescript: "catalog:", "fast-check": "catalog:" } }),
     "packages/log/package.json": json({ dependencies: { level: "catalog:", pino: "catalog:" }, devDependencies: { yaml: "catalog:" } }),
@@ -48,26 +48,26 @@ test("a dependency that nobody or only a test imports is found", () => {
     "test/a.test.ts": 'import "kafkajs/src/protocol";',
   });
   expect(declaredIsImported(tree)).toEqual([
-    "packages/log/package.json: level: nobody imports it, so remove it",
+    "packages/log/package.json: level: no file imports it, so remove it",
     'packages/log/package.json: pino: only tests import it, so move it to "devDependencies"',
     "packages/log/package.json: yaml: no test imports it, so remove it",
-    "test/package.json: yaml: nobody imports it, so remove it",
-    "package.json: fast-check: nobody imports it, so remove it",
+    "test/package.json: yaml: no file imports it, so remove it",
+    "package.json: fast-check: no file imports it, so remove it",
   ]);
 });
 
-test("every version stands in the catalog, pinned and used", () => {
-  expect(versionsStandInTheCatalog(repository())).toEqual([]);
+test("every version is pinned in the catalog and used", () => {
+  expect(versionsAreInCatalog(repository())).toEqual([]);
 });
 
-test("a version of its own, a range and an entry without use are found", () => {
+test("a version outside the catalog, a range and an unused entry are reported", () => {
   const tree = planted({
     "package.json": json({ devDependencies: { vitest: "^5.0.0" } }),
     "packages/log/package.json": json({ dependencies: { "@varve/model": "^0.1.0", level: "catalog:" } }),
     "pnpm-workspace.yaml":
       'packages:\n  - packages/*\n\ncatalog:\n  "@grpc/grpc-js": 1.14.7\n  level: ^10.0.0\n\noverrides:\n  x: ^1.0.0\n',
   });
-  expect(versionsStandInTheCatalog(tree)).toEqual([
+  expect(versionsAreInCatalog(tree)).toEqual([
     'package.json: vitest is "^5.0.0"; write "catalog:"',
     'packages/log/package.json: @varve/model is "^0.1.0"; write "workspace:*"',
     "pnpm-workspace.yaml: @grpc/grpc-js: no package.json uses it, so remove it",
@@ -75,20 +75,20 @@ test("a version of its own, a range and an entry without use are found", () => {
   ]);
 });
 
-test("production code imports each part that the product is built of", () => {
-  expect(builtOfItsParts(repository())).toEqual([]);
+test("production code imports every required library", () => {
+  expect(requiredLibrariesAreUsed(repository())).toEqual([]);
 });
 
-test("a part that only tests import, or of which only the types are imported, is missed", () => {
+test("test-only and type-only imports of a required library do not count", () => {
   const tree = planted({
     "packages/runtime/src/node/store.ts":
       'import { Level } from "level"; import type { Logger } from "pino"; await import("@grpc/grpc-js");',
     "packages/proto/src/load.ts": 'import { loadSync } from "@grpc/proto-loader";',
     "packages/proto/test/load.test.ts": 'import protobuf from "protobufjs";',
   });
-  expect(builtOfItsParts(tree)).toEqual([
-    "protobufjs: no file under packages/*/src imports it; the product is built of it",
-    "pino: no file under packages/*/src imports it; the product is built of it",
+  expect(requiredLibrariesAreUsed(tree)).toEqual([
+    "protobufjs: no file under packages/*/src imports it; it is a required library",
+    "pino: no file under packages/*/src imports it; it is a required library",
   ]);
 });
 

@@ -1,11 +1,10 @@
-// What the package.json files promise against what the files import: nothing missing, nothing left over, one version of
-// everything, and the parts that the product is built of really built in.
+// Checks package.json files against imports: no missing, unused or unpinned dependency.
 
 import { sourceOf } from "./source.ts";
 import { packageOf, partOf, type Rule, sources, type Tree } from "./tree.ts";
 
-/** Each carries a piece of the product, so production code imports it. */
-const builtOf = ["@grpc/grpc-js", "@grpc/proto-loader", "protobufjs", "level", "pino"];
+/** Libraries that production code is required to use. */
+const requiredLibraries = ["@grpc/grpc-js", "@grpc/proto-loader", "protobufjs", "level", "pino"];
 
 /** Dependencies of the root that are run, or imported by scripts/, which is no package. */
 const programs = ["node", "@biomejs/biome", "@types/node", "rolldown-plugin-dts", "typescript", "vitest"];
@@ -21,7 +20,7 @@ function manifestOf(tree: Tree, path: string): Manifest {
 
 const namesOf = (versions: Readonly<Record<string, string>> | undefined): readonly string[] => Object.keys(versions ?? {});
 
-/** `@varve/log/contract` → `@varve/log`; undefined for a path, a Node module and a package's own name for itself. */
+/** `@varve/log/contract` → `@varve/log`; undefined for relative paths and Node built-ins. */
 function dependencyOf(specifier: string): string | undefined {
   if (specifier.startsWith(".") || specifier.startsWith("node:")) return undefined;
   return /^(@[^/]+\/)?[^/]+/.exec(specifier)?.[0];
@@ -38,65 +37,65 @@ interface Use {
   readonly isProduction: boolean;
 }
 
-function usesIn(tree: Tree, folder: string): readonly Use[] {
+function usesIn(tree: Tree, directory: string): readonly Use[] {
   return sources(tree)
-    .filter((path) => path.startsWith(`${folder}/`))
+    .filter((path) => path.startsWith(`${directory}/`))
     .flatMap((path) =>
       sourceOf(tree.read(path)).imports.flatMap(({ specifier, line }) => {
         const name = dependencyOf(specifier);
-        // Contract suites lie in src because other packages run them, but they are tests.
-        const isProduction = partOf(path) === "src" && !path.startsWith(`${folder}/src/contract/`);
+        // Contract suites are tests, but live in src so that other packages can run them.
+        const isProduction = partOf(path) === "src" && !path.startsWith(`${directory}/src/contract/`);
         return name === undefined ? [] : [{ path, line, name, isProduction }];
       }),
     );
 }
 
-/** What is imported is declared: by production code under `dependencies`, by tests there, under `devDependencies` or at the root. */
+/** Production imports must be in `dependencies`. Tests may also use local or root `devDependencies`. */
 export const importsAreDeclared: Rule = (tree) => {
   const atRoot = namesOf(manifestOf(tree, "package.json").devDependencies);
-  return packagesOf(tree).flatMap((folder) => {
-    const { dependencies, devDependencies } = manifestOf(tree, `${folder}/package.json`);
-    const own = `@varve/${folder.replace("packages/", "")}`;
+  return packagesOf(tree).flatMap((directory) => {
+    const { dependencies, devDependencies } = manifestOf(tree, `${directory}/package.json`);
+    const own = `@varve/${directory.replace("packages/", "")}`;
     const forTests = [...namesOf(dependencies), ...namesOf(devDependencies), ...atRoot, own];
-    return usesIn(tree, folder).flatMap(({ path, line, name, isProduction }) => {
+    return usesIn(tree, directory).flatMap(({ path, line, name, isProduction }) => {
       if ((isProduction ? namesOf(dependencies) : forTests).includes(name)) return [];
       return [
-        `${path}:${line}: imports ${name}: add it to "${isProduction ? "dependencies" : "devDependencies"}" of ${folder}/package.json`,
+        `${path}:${line}: imports ${name}: add it to "${isProduction ? "dependencies" : "devDependencies"}" of ${directory}/package.json`,
       ];
     });
   });
 };
 
-/** What is declared is imported: `dependencies` by production code, `devDependencies` by tests, the root's by anyone or run. */
+/** Production code must import each of `dependencies`, and some file each of `devDependencies`. */
 export const declaredIsImported: Rule = (tree) => {
   const found: string[] = [];
   const everywhere = new Set<string>();
-  for (const folder of packagesOf(tree)) {
-    const { dependencies, devDependencies } = manifestOf(tree, `${folder}/package.json`);
-    const uses = usesIn(tree, folder);
+  for (const directory of packagesOf(tree)) {
+    const { dependencies, devDependencies } = manifestOf(tree, `${directory}/package.json`);
+    const uses = usesIn(tree, directory);
     for (const use of uses) everywhere.add(use.name);
-    const byProduction = new Set(uses.filter((use) => use.isProduction || !folder.startsWith("packages/")).map((use) => use.name));
+    const byProduction = new Set(uses.filter((use) => use.isProduction || !directory.startsWith("packages/")).map((use) => use.name));
     const byAny = new Set(uses.map((use) => use.name));
     for (const name of namesOf(dependencies)) {
       if (byProduction.has(name)) continue;
-      const way = byAny.has(name) ? 'only tests import it, so move it to "devDependencies"' : "nobody imports it, so remove it";
-      found.push(`${folder}/package.json: ${name}: ${way}`);
+      const advice = byAny.has(name) ? 'only tests import it, so move it to "devDependencies"' : "no file imports it, so remove it";
+      found.push(`${directory}/package.json: ${name}: ${advice}`);
     }
     for (const name of namesOf(devDependencies)) {
-      if (!byAny.has(name)) found.push(`${folder}/package.json: ${name}: no test imports it, so remove it`);
+      if (!byAny.has(name)) found.push(`${directory}/package.json: ${name}: no test imports it, so remove it`);
     }
   }
   for (const name of namesOf(manifestOf(tree, "package.json").devDependencies)) {
-    if (!programs.includes(name) && !everywhere.has(name)) found.push(`package.json: ${name}: nobody imports it, so remove it`);
+    if (!programs.includes(name) && !everywhere.has(name)) found.push(`package.json: ${name}: no file imports it, so remove it`);
   }
   return found;
 };
 
-/** Versions stand in the catalog, exactly; a package.json points at it. */
-export const versionsStandInTheCatalog: Rule = (tree) => {
+/** Versions are pinned in the pnpm catalog, which each package.json refers to. */
+export const versionsAreInCatalog: Rule = (tree) => {
   const found: string[] = [];
   const used = new Set<string>();
-  for (const path of ["package.json", ...packagesOf(tree).map((folder) => `${folder}/package.json`)]) {
+  for (const path of ["package.json", ...packagesOf(tree).map((directory) => `${directory}/package.json`)]) {
     const { dependencies, devDependencies } = manifestOf(tree, path);
     for (const [name, version] of Object.entries({ ...(path === "package.json" ? {} : dependencies), ...devDependencies })) {
       const wanted = name.startsWith("@varve/") ? "workspace:*" : "catalog:";
@@ -129,21 +128,21 @@ export const rootListsTheCommandsLibraries: Rule = (tree) => {
   ];
 };
 
-/** The `catalog:` block: lines `name: version`, indented, names quoted where they begin with an at sign. */
+/** Parses the `name: version` lines of the `catalog:` block. */
 function catalogOf(tree: Tree): readonly (readonly [string, string])[] {
   const text = tree.has("pnpm-workspace.yaml") ? tree.read("pnpm-workspace.yaml") : "";
   const block = /^catalog:\n((?:[ \t]+.*\n|\n)*)/m.exec(text)?.[1] ?? "";
   return [...block.matchAll(/^\s+"?([^":\s]+)"?:\s*(\S+)\s*$/gm)].map((match) => [match[1]!, match[2]!] as const);
 }
 
-/** Production code imports every part that the product is said to be built of, and more than its types. */
-export const builtOfItsParts: Rule = (tree) => {
+/** Type-only imports do not count. */
+export const requiredLibrariesAreUsed: Rule = (tree) => {
   const imported = new Set<string>();
   for (const path of sources(tree)) {
     if (partOf(path) !== "src" || !path.startsWith("packages/")) continue;
     for (const { specifier, kind } of sourceOf(tree.read(path)).imports) if (kind !== "type") imported.add(dependencyOf(specifier) ?? "");
   }
-  return builtOf
+  return requiredLibraries
     .filter((name) => !imported.has(name))
-    .map((name) => `${name}: no file under packages/*/src imports it; the product is built of it`);
+    .map((name) => `${name}: no file under packages/*/src imports it; it is a required library`);
 };

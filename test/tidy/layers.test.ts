@@ -1,25 +1,25 @@
-// Shows that imports go down only: in the source files, in the package.json files, and in the table that says so.
+// Packages import only from lower layers.
 
 import { expect, test } from "vitest";
-import { importsGoDown, manifestsGoDown, rooms, tableIsSound } from "./layers.ts";
+import { importsGoDown, manifestsGoDown, packageRules, tableIsSound } from "./layers.ts";
 import { planted, repository } from "./tree.ts";
 
-const manifests = Object.fromEntries(Object.keys(rooms).map((room) => [`packages/${room}/package.json`, "{}"]));
+const manifests = Object.fromEntries(Object.keys(packageRules).map((rule) => [`packages/${rule}/package.json`, "{}"]));
 
 function importing(path: string, code: string): readonly string[] {
   return importsGoDown(planted({ ...manifests, [path]: code }));
 }
 
 test("the table has only imports that go down", () => {
-  expect(tableIsSound(rooms)).toEqual([]);
+  expect(tableIsSound(packageRules)).toEqual([]);
 });
 
-test("a table with an import upwards, sideways or into nothing is refused", () => {
-  const room = (layer: number, ...mayImport: string[]) => ({ layer, job: "planted", mayImport });
-  expect(tableIsSound({ a: room(0, "b"), b: room(1), c: room(1, "b"), d: room(2, "x") })).toEqual([
+test("a table with an upward, sideways or unknown dependency is rejected", () => {
+  const rule = (layer: number, ...mayImport: string[]) => ({ layer, job: "planted", mayImport });
+  expect(tableIsSound({ a: rule(0, "b"), b: rule(1), c: rule(1, "b"), d: rule(2, "x") })).toEqual([
     "a (layer 0) may import b (layer 1), which is not below it",
     "c (layer 1) may import b (layer 1), which is not below it",
-    "d may import x, which is no room",
+    "d may import x, which is not in the table",
   ]);
 });
 
@@ -31,13 +31,13 @@ test("every package.json of the repository keeps to the table", () => {
   expect(manifestsGoDown(repository())).toEqual([]);
 });
 
-test("an import upwards is answered with what the room may import and with the way out", () => {
+test("an upward import is reported with the allowed imports and a fix", () => {
   expect(importing("packages/log/src/log.ts", '\nimport type { Broker } from "@varve/broker";')).toEqual([
-    "packages/log/src/log.ts:2: log (layer 2) may import model, runtime, record, not broker (layer 4, answers requests; turns metadata changes into partitions and groups): imports go down only, never sideways. Let whoever composes the two pass in what is needed, or move the code to the room whose job it is.",
+    "packages/log/src/log.ts:2: log (layer 2) may import model, runtime, record, not broker (layer 4, handles requests; turns metadata changes into partitions and groups): imports go down only, never sideways. Inject the dependency from a higher layer, or move the code.",
   ]);
 });
 
-test("an import sideways, lazily, or of a lower room that the table does not grant is refused", () => {
+test("sideways, lazy and unlisted downward imports are rejected", () => {
   expect(importing("packages/partition/src/a.ts", 'import { c } from "@varve/controller";')).toHaveLength(1);
   expect(importing("packages/partition/src/a.ts", 'await import("@varve/transport-grpc");')).toHaveLength(1);
   expect(importing("packages/record/src/a.ts", 'export * from "@varve/raft";')).toHaveLength(1);
@@ -49,7 +49,7 @@ test("a package's tests may import sim, its production code may not", () => {
   expect(importing("packages/log/src/a.ts", 'import { s } from "@varve/sim";')).toHaveLength(1);
 });
 
-test("a path into another package, an unknown package and an unknown entry point are refused", () => {
+test("a path into another package, an unknown package and an unknown entry point are rejected", () => {
   expect(importing("packages/log/src/a.ts", 'import { b } from "../../record/src/b.ts";')).toEqual([
     'packages/log/src/a.ts:1: "../../record/src/b.ts" leaves packages/log: import the package by its name, or move the file',
   ]);
@@ -58,7 +58,7 @@ test("a path into another package, an unknown package and an unknown entry point
   expect(importing("test/a.test.ts", 'import { b } from "@varve/record/src/crc.ts";')).toHaveLength(1);
 });
 
-test("bench and tests ask scripts/ what is run; packages do not", () => {
+test("bench and tests may import scripts/program.mjs; packages may not", () => {
   expect(importing("bench/a.ts", 'import { b } from "../scripts/program.mjs";')).toEqual([]);
   expect(importing("bench/a.ts", 'import { b } from "../examples/demo/start.ts";')).toHaveLength(1);
   expect(importing("packages/cli/src/a.ts", 'import { b } from "../../../scripts/program.mjs";')).toHaveLength(1);
@@ -69,7 +69,7 @@ test("a contract suite is imported by tests only", () => {
   expect(importing("packages/sim/src/a.ts", 'import { disk } from "@varve/runtime/contract";')).toHaveLength(1);
 });
 
-test("Node is reached by those who start a process, lazily by client and by server's composition, by nobody else", () => {
+test("only process entry points import /node eagerly; client and server may do so lazily", () => {
   const eager = 'import { nodePorts } from "@varve/runtime/node";';
   const lazy = 'const { nodePorts } = await import("@varve/runtime/node");';
   expect(importing("packages/cli/src/main.ts", eager)).toEqual([]);
@@ -80,7 +80,7 @@ test("Node is reached by those who start a process, lazily by client and by serv
   expect(importing("packages/broker/src/broker.ts", lazy)).toHaveLength(1);
 });
 
-test("a package.json that reaches upwards, names no room or offers another entry point is refused", () => {
+test("a package.json with an upward dependency, no layer or an unknown entry point is rejected", () => {
   const broken = planted({
     "packages/log/package.json": JSON.stringify({
       dependencies: { "@varve/broker": "workspace:*", level: "catalog:" },
@@ -90,8 +90,8 @@ test("a package.json that reaches upwards, names no room or offers another entry
     "packages/extras/package.json": "{}",
   });
   expect(manifestsGoDown(broken)).toEqual([
-    "packages/extras/package.json: extras is in no layer; add it to the design and to test/tidy/layers.ts",
+    "packages/extras/package.json: extras is in no layer; add it to test/tidy/layers.ts",
     expect.stringContaining("packages/log/package.json: log (layer 2) may import model, runtime, record, not broker"),
-    'packages/log/package.json: "./internal" is no entry point; there are ., ./contract, ./package.json',
+    'packages/log/package.json: "./internal" is not an entry point; there are ., ./contract, ./package.json',
   ]);
 });

@@ -1,24 +1,23 @@
-// Who may import whom: the table of the design ("The tree") as data, and the rule that holds every import and every
-// package.json to it. Its sentences are what a violation is answered with.
+// The package layers, and the rules that check every import and package.json against them.
 
 import { type Import, sourceOf } from "./source.ts";
 import { packageOf, partOf, type Rule, sources, type Tree } from "./tree.ts";
 
-export interface Room {
+export interface PackageRule {
   readonly layer: number;
-  /** What the package is for, so that a violation can say where the code belongs. */
+  /** The package's purpose, quoted in violation messages. */
   readonly job: string;
   readonly mayImport: readonly string[];
 }
 
-// biome-ignore format: two lines rather than a tower
+// biome-ignore format: keeps the list compact
 const below5 = [
   "model", "proto", "raft", "record", "runtime", "log", "metadata", "api", "controller", "partition", "coordinator", "group",
   "transport-grpc", "transport-kafka", "broker",
 ] as const;
 
-export const rooms: Readonly<Record<string, Room>> = {
-  model: { layer: 0, job: "our words: ids, offsets, error table, configuration tables", mayImport: [] },
+export const packageRules: Readonly<Record<string, PackageRule>> = {
+  model: { layer: 0, job: "shared types: ids, offsets, error table, configuration tables", mayImport: [] },
   runtime: { layer: 1, job: "the outside world as ports, and their Node implementations", mayImport: ["model"] },
   record: { layer: 1, job: "record batches as bytes", mayImport: ["model"] },
   raft: { layer: 1, job: "consensus; no I/O, no clock, no promises", mayImport: ["model"] },
@@ -27,7 +26,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   log: { layer: 2, job: "one partition on one disk", mayImport: ["model", "runtime", "record"] },
   metadata: { layer: 2, job: "metadata records → immutable image and delta", mayImport: ["model", "proto"] },
   coordinator: { layer: 2, job: "runs a state machine on a partition of an internal topic", mayImport: ["model", "runtime", "record"] },
-  sim: { layer: 2, job: "the ports of runtime, made of memory and a seed", mayImport: ["model", "runtime"] },
+  sim: { layer: 2, job: "deterministic in-memory ports", mayImport: ["model", "runtime"] },
   controller: {
     layer: 3,
     job: "the quorum that owns cluster metadata",
@@ -43,7 +42,7 @@ export const rooms: Readonly<Record<string, Room>> = {
   "transport-kafka": { layer: 3, job: "the api behind the Kafka wire protocol", mayImport: ["model", "runtime", "record", "api"] },
   broker: {
     layer: 4,
-    job: "answers requests; turns metadata changes into partitions and groups",
+    job: "handles requests; turns metadata changes into partitions and groups",
     mayImport: ["model", "runtime", "record", "log", "metadata", "api", "partition", "coordinator", "group"],
   },
   client: { layer: 4, job: "producer, consumer, admin: the SDK", mayImport: ["model", "runtime", "record", "api", "transport-grpc"] },
@@ -54,15 +53,15 @@ export const rooms: Readonly<Record<string, Room>> = {
   testing: { layer: 6, job: "a whole cluster inside a test", mayImport: ["server", "client", "sim", ...below5] },
 };
 
-/** The simulator, with what a test must name to use it; a package's own tests may import these, its src never sim. */
+/** Any package's tests may import these to use the simulator. */
 const simForTests = ["sim", "runtime", "model"];
 
-/** Rooms with an entry for Node beside the one for any ports. */
-const nodeRooms: readonly string[] = ["runtime", "server"];
+/** Packages with a `/node` entry point. */
+const packagesWithNodeEntry: readonly string[] = ["runtime", "server"];
 
 /**
- * Who may reach Node through a room's `/node`, by path: everyone else is given ports. `lazy` means inside a function,
- * by `await import(…)`, so that loading the module loads no Node.
+ * The files that may import a `/node` entry point; all others receive ports. The first match wins.
+ * `lazy` allows only `await import(…)`, so that loading the file loads no Node built-ins.
  */
 const nodeEntry: readonly { readonly path: RegExp; readonly how: "any" | "lazy" }[] = [
   { path: /^packages\/client\/src\//, how: "lazy" },
@@ -74,53 +73,54 @@ const nodeEntry: readonly { readonly path: RegExp; readonly how: "any" | "lazy" 
 ];
 
 interface Reference {
-  readonly room: string;
+  readonly name: string;
   readonly entry: string;
 }
 
-/** `@varve/log/contract` → log, contract; undefined for what is no package of ours. */
-export function roomOf(specifier: string): Reference | undefined {
+/** `@varve/log/contract` → log, contract; undefined for third-party packages. */
+export function parseSpecifier(specifier: string): Reference | undefined {
   const match = /^@varve\/([^/]+)(?:\/(.+))?$/.exec(specifier);
-  return match === null ? undefined : { room: match[1]!, entry: match[2] ?? "." };
+  return match === null ? undefined : { name: match[1]!, entry: match[2] ?? "." };
 }
 
 function mayImport(from: string, to: string, part: "src" | "test"): boolean {
   if (from === to && part === "test") return true;
   // Packages built on the SDK are tested against a whole cluster.
-  if (to === "testing" && part === "test") return rooms[from]!.mayImport.includes("client");
-  return rooms[from]!.mayImport.includes(to) || (part === "test" && simForTests.includes(to));
+  if (to === "testing" && part === "test") return packageRules[from]!.mayImport.includes("client");
+  return packageRules[from]!.mayImport.includes(to) || (part === "test" && simForTests.includes(to));
 }
 
-function sentence(from: string, to: string): string {
-  const { layer, mayImport: allowed } = rooms[from]!;
+function describeViolation(from: string, to: string): string {
+  const { layer, mayImport: allowed } = packageRules[from]!;
   const list = allowed.length === 0 ? "nothing" : allowed.join(", ");
-  const way = rooms[to]!.layer >= layer ? "imports go down only, never sideways" : "this room does without it";
-  return `${from} (layer ${layer}) may import ${list}, not ${to} (layer ${rooms[to]!.layer}, ${rooms[to]!.job}): ${way}. Let whoever composes the two pass in what is needed, or move the code to the room whose job it is.`;
+  const reason = packageRules[to]!.layer >= layer ? "imports go down only, never sideways" : "the table does not allow this dependency";
+  return `${from} (layer ${layer}) may import ${list}, not ${to} (layer ${packageRules[to]!.layer}, ${packageRules[to]!.job}): ${reason}. Inject the dependency from a higher layer, or move the code.`;
 }
 
 function violationOf(tree: Tree, path: string, reference: Import): string | undefined {
   const { specifier } = reference;
-  const target = roomOf(specifier);
-  const folder = packageOf(path);
-  if (target === undefined) return specifier.startsWith(".") ? crossing(path, folder, specifier) : undefined;
-  const to = rooms[target.room];
-  if (to === undefined) return `there is no package @varve/${target.room}; the rooms are in test/tidy/layers.ts`;
-  if (!tree.has(`packages/${target.room}/package.json`)) return `packages/${target.room} does not exist yet`;
-  const from = folder?.startsWith("packages/") ? folder.slice("packages/".length) : undefined;
+  const target = parseSpecifier(specifier);
+  const directory = packageOf(path);
+  if (target === undefined) return specifier.startsWith(".") ? relativeImportViolation(path, directory, specifier) : undefined;
+  const to = packageRules[target.name];
+  if (to === undefined) return `there is no package @varve/${target.name}; the packages are listed in test/tidy/layers.ts`;
+  if (!tree.has(`packages/${target.name}/package.json`)) return `packages/${target.name} does not exist yet`;
+  const from = directory?.startsWith("packages/") ? directory.slice("packages/".length) : undefined;
   const part = partOf(path) === "src" ? "src" : "test";
-  if (from !== undefined && rooms[from] !== undefined && !mayImport(from, target.room, part)) return sentence(from, target.room);
+  if (from !== undefined && packageRules[from] !== undefined && !mayImport(from, target.name, part))
+    return describeViolation(from, target.name);
   return entryViolation(path, target, reference);
 }
 
-/** Says what `varve` runs. scripts/ is no package, and who starts Varve as a person does (bench, test) asks it. */
+/** bench/ and test/ may import this file by path, because scripts/ is not a package. */
 const programFile = "scripts/program.mjs";
 
-function crossing(path: string, folder: string | undefined, specifier: string): string | undefined {
-  if (folder === undefined) return undefined;
+function relativeImportViolation(path: string, directory: string | undefined, specifier: string): string | undefined {
+  if (directory === undefined) return undefined;
   const resolved = new URL(specifier, `file:///${path}`).pathname.slice(1);
-  if (resolved.startsWith(`${folder}/`)) return undefined;
-  if (resolved === programFile && !folder.startsWith("packages/")) return undefined;
-  return `"${specifier}" leaves ${folder}: import the package by its name, or move the file`;
+  if (resolved.startsWith(`${directory}/`)) return undefined;
+  if (resolved === programFile && !directory.startsWith("packages/")) return undefined;
+  return `"${specifier}" leaves ${directory}: import the package by its name, or move the file`;
 }
 
 function entryViolation(path: string, target: Reference, reference: Import): string | undefined {
@@ -130,19 +130,19 @@ function entryViolation(path: string, target: Reference, reference: Import): str
     case "contract":
       return partOf(path) === "test" ? undefined : "a contract suite is for tests: import it from a test only";
     case "node": {
-      if (!nodeRooms.includes(target.room)) return `only ${nodeRooms.join(" and ")} have a /node entry, ${target.room} has none`;
+      if (!packagesWithNodeEntry.includes(target.name))
+        return `only ${packagesWithNodeEntry.join(" and ")} have a /node entry, ${target.name} has none`;
       const allowed = nodeEntry.find((row) => row.path.test(path))?.how;
       if (allowed === "any" || (allowed === "lazy" && reference.kind !== "static")) return undefined;
       return allowed === "lazy"
-        ? `@varve/${target.room}/node is loaded here by "await import(…)" only, so that this module runs in simulation`
-        : `@varve/${target.room}/node is for those who start a process (client, server's node entry, cli, load, tests, bench): take the ports as an argument`;
+        ? `@varve/${target.name}/node is loaded here by "await import(…)" only, so that this module runs in simulation`
+        : `@varve/${target.name}/node is only for code that starts a process (client, server's node entry, cli, load, tests, bench): take the ports as an argument`;
     }
     default:
-      return `"${target.entry}" is no entry point: import from "@varve/${target.room}" (or its /contract, or runtime's /node)`;
+      return `"${target.entry}" is not an entry point: import from "@varve/${target.name}" (or its /contract, or runtime's /node)`;
   }
 }
 
-/** Every import of every source file keeps to the table. */
 export const importsGoDown: Rule = (tree) =>
   sources(tree).flatMap((path) =>
     sourceOf(tree.read(path)).imports.flatMap((reference) => {
@@ -157,12 +157,12 @@ interface Manifest {
   readonly exports?: Readonly<Record<string, unknown>>;
 }
 
-/** Every package.json of a room keeps to the table, and offers no entry points but the known ones. */
+/** Checks each package's declared dependencies and entry points. */
 export const manifestsGoDown: Rule = (tree) =>
   tree.paths.flatMap((path) => {
     const from = /^packages\/([^/]+)\/package\.json$/.exec(path)?.[1];
     if (from === undefined) return [];
-    if (rooms[from] === undefined) return [`${path}: ${from} is in no layer; add it to the design and to test/tidy/layers.ts`];
+    if (packageRules[from] === undefined) return [`${path}: ${from} is in no layer; add it to test/tidy/layers.ts`];
     const manifest = JSON.parse(tree.read(path)) as Manifest;
     const found: string[] = [];
     for (const [names, part] of [
@@ -170,25 +170,25 @@ export const manifestsGoDown: Rule = (tree) =>
       [manifest.devDependencies, "test"],
     ] as const) {
       for (const name of Object.keys(names ?? {})) {
-        const to = roomOf(name)?.room;
+        const to = parseSpecifier(name)?.name;
         if (to === undefined) continue;
-        if (rooms[to] === undefined) found.push(`${path}: there is no package ${name}`);
-        else if (!mayImport(from, to, part)) found.push(`${path}: ${sentence(from, to)}`);
+        if (packageRules[to] === undefined) found.push(`${path}: there is no package ${name}`);
+        else if (!mayImport(from, to, part)) found.push(`${path}: ${describeViolation(from, to)}`);
       }
     }
-    const entries = [".", "./contract", "./package.json", ...(nodeRooms.includes(from) ? ["./node"] : [])];
+    const entries = [".", "./contract", "./package.json", ...(packagesWithNodeEntry.includes(from) ? ["./node"] : [])];
     for (const entry of Object.keys(manifest.exports ?? {})) {
-      if (!entries.includes(entry)) found.push(`${path}: "${entry}" is no entry point; there are ${entries.join(", ")}`);
+      if (!entries.includes(entry)) found.push(`${path}: "${entry}" is not an entry point; there are ${entries.join(", ")}`);
     }
     return found;
   });
 
-/** The table itself: each room imports only rooms of lower layers, so that no circle can close. */
-export function tableIsSound(table: Readonly<Record<string, Room>>): readonly string[] {
+/** Checks that the table allows only imports from lower layers, which rules out cycles. */
+export function tableIsSound(table: Readonly<Record<string, PackageRule>>): readonly string[] {
   return Object.entries(table).flatMap(([from, { layer, mayImport: allowed }]) =>
     allowed.flatMap((to) => {
       const other = table[to];
-      if (other === undefined) return [`${from} may import ${to}, which is no room`];
+      if (other === undefined) return [`${from} may import ${to}, which is not in the table`];
       return other.layer < layer ? [] : [`${from} (layer ${layer}) may import ${to} (layer ${other.layer}), which is not below it`];
     }),
   );

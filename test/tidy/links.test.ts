@@ -1,11 +1,11 @@
 // Relative links in Markdown files resolve.
 
 import { expect, test } from "vitest";
-import { linksLeadSomewhere } from "./links.ts";
+import { linksResolve } from "./links.ts";
 import { planted, repository } from "./tree.ts";
 
 test("every link inside the repository leads somewhere", () => {
-  expect(linksLeadSomewhere(repository())).toEqual([]);
+  expect(linksResolve(repository())).toEqual([]);
 });
 
 test("a link to a missing file and to a missing heading are found; code, folders, the web and real headings are not", () => {
@@ -19,10 +19,10 @@ test("a link to a missing file and to a missing heading are found; code, folders
     "[reference]: lost.md",
   ];
   const tree = planted({ "docs/a.md": page.join("\n"), "docs/sub/b.md": "## Second & part\n", "proto/varve/v1/data.proto": "" });
-  expect(linksLeadSomewhere(tree)).toEqual([
-    'docs/a.md:6: "gone.md" leads nowhere: there is no docs/gone.md',
-    'docs/a.md:6: "sub/b.md#third" leads nowhere: docs/sub/b.md has no heading for #third',
-    'docs/a.md:6: "p.svg" leads nowhere: there is no docs/p.svg',
-    'docs/a.md:7: "lost.md" leads nowhere: there is no docs/lost.md',
+  expect(linksResolve(tree)).toEqual([
+    'docs/a.md:6: "gone.md" is broken: there is no docs/gone.md',
+    'docs/a.md:6: "sub/b.md#third" is broken: docs/sub/b.md has no heading for #third',
+    'docs/a.md:6: "p.svg" is broken: there is no docs/p.svg',
+    'docs/a.md:7: "lost.md" is broken: there is no docs/lost.md',
   ]);
 });

@@ -7,7 +7,7 @@ function pages(tree: Tree): readonly string[] {
   return tree.paths.filter((path) => path.endsWith(".md") && !isFixture(path));
 }
 
-/** The lines of a page with code blocks emptied and code spans blanked: what is left is prose, line numbers kept. */
+/** Blanks out code blocks and code spans, preserving line numbers. */
 function prose(text: string): readonly string[] {
   let fence: string | undefined;
   return text.split("\n").map((line) => {
@@ -36,22 +36,22 @@ function anchorsOf(text: string): ReadonlySet<string> {
   return anchors;
 }
 
-function isThere(tree: Tree, path: string): boolean {
-  const folder = path.replace(/\/$/, "");
-  return folder === "." || tree.has(folder) || tree.paths.some((other) => other.startsWith(`${folder}/`));
+function exists(tree: Tree, path: string): boolean {
+  const directory = path.replace(/\/$/, "");
+  return directory === "." || tree.has(directory) || tree.paths.some((other) => other.startsWith(`${directory}/`));
 }
 
 function linkProblem(tree: Tree, page: string, target: string): string | undefined {
   if (/^[a-z][a-z0-9+.-]*:/i.test(target)) return undefined;
   const [path, anchor] = target.split("#") as [string, string?];
   const file = path === "" ? page : posix.normalize(path.startsWith("/") ? path.slice(1) : posix.join(posix.dirname(page), path));
-  if (!isThere(tree, file)) return `"${target}" leads nowhere: there is no ${file}`;
+  if (!exists(tree, file)) return `"${target}" is broken: there is no ${file}`;
   if (anchor === undefined || !file.endsWith(".md")) return undefined;
-  return anchorsOf(tree.read(file)).has(anchor) ? undefined : `"${target}" leads nowhere: ${file} has no heading for #${anchor}`;
+  return anchorsOf(tree.read(file)).has(anchor) ? undefined : `"${target}" is broken: ${file} has no heading for #${anchor}`;
 }
 
-/** Links inside the repository lead to a file, a folder or a heading that is there. */
-export const linksLeadSomewhere: Rule = (tree) =>
+/** Every relative link must point to an existing file, directory or heading. */
+export const linksResolve: Rule = (tree) =>
   pages(tree).flatMap((page) =>
     prose(tree.read(page)).flatMap((line, at) => {
       const targets = [...line.matchAll(/\]\(\s*<?([^)\s>]+)>?[^)]*\)/g), ...line.matchAll(/^\s*\[[^\]]+\]:\s*<?(\S+?)>?\s*$/g)];

@@ -1,4 +1,4 @@
-// Shows that only the rooms named for it touch Node, clocks, chance, the process and the console.
+// Only the exempt directories use Node built-ins, clocks, randomness, `process` and `console`.
 
 import { expect, test } from "vitest";
 import { portsOnly } from "./outside-world.ts";
@@ -11,9 +11,9 @@ test("the repository touches the outside world only where it may", () => {
   expect(portsOnly(repository())).toEqual([]);
 });
 
-test("a clock in a pure room is answered with the port to take", () => {
+test("a direct clock read is reported with the port to use", () => {
   expect(inLog("\nconst now = Date.now();")).toEqual([
-    "packages/log/src/a.ts:2: Date is the outside world: take a Clock (runtime/src/clock.ts)",
+    "packages/log/src/a.ts:2: Date bypasses the ports: take a Clock (runtime/src/clock.ts)",
   ]);
 });
 
@@ -34,7 +34,7 @@ test.each([
   'console.log("");',
   "names.sort((a, b) => a.localeCompare(b));",
   "`text ${Date.now()} text`;",
-])("a pure room may not say: %s", (code) => {
+])("deterministic code may not contain: %s", (code) => {
   expect(inLog(code)).toHaveLength(1);
 });
 
@@ -45,11 +45,11 @@ test.each([
   "interface Batch { process: () => void; performance?: number }",
   "for (const batch of batches) process(batch);",
   "Math.max(1, 2);",
-])("a pure room may say: %s", (code) => {
+])("deterministic code may contain: %s", (code) => {
   expect(inLog(code)).toEqual([]);
 });
 
-test("the rooms that are the shell may, and so may tests", () => {
+test("exempt directories and tests may use the platform", () => {
   const code = 'import { open } from "node:fs"; setTimeout(open, Date.now());';
   for (const path of [
     "runtime/src/node/disk.ts",

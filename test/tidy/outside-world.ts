@@ -1,11 +1,11 @@
-// Who may touch the outside world: Node's modules, clocks, timers, chance, the process, the console. Every other room is
-// given ports, so that it runs in simulation and a seed repeats it.
+// Keeps production code deterministic: outside the listed directories, it must use ports instead of
+// Node built-ins, clocks, randomness, `process` and `console`.
 
 import { type Source, sourceOf, type Token } from "./source.ts";
 import { partOf, type Rule, sources } from "./tree.ts";
 
-/** The rooms that may. A package's tests, test/, bench/ and scripts/ may too: nobody simulates them. */
-const rooms = [
+/** Tests, benchmarks and scripts are exempt too. */
+const exemptDirectories = [
   "packages/runtime/src/node/",
   "packages/transport-grpc/src/grpc-js/",
   "packages/server/src/",
@@ -17,14 +17,14 @@ const rooms = [
 
 const portOf = {
   time: "take a Clock (runtime/src/clock.ts)",
-  chance: "take an Entropy (runtime/src/entropy.ts)",
+  randomness: "take an Entropy (runtime/src/entropy.ts)",
   bytes: "use Uint8Array and DataView",
   process: "take the value as an argument; what belongs to a process lives in server or cli",
   log: "take a Logger (runtime/src/logger.ts)",
   order: "compare code units, so that every machine and seed sorts alike",
 } as const;
 
-/** Names of the platform's globals → what to use instead. */
+/** Forbidden globals, with the advice to print. */
 const globals: Readonly<Record<string, string>> = {
   Date: portOf.time,
   performance: portOf.time,
@@ -36,19 +36,19 @@ const globals: Readonly<Record<string, string>> = {
   clearImmediate: portOf.time,
   queueMicrotask: portOf.time,
   Temporal: portOf.time,
-  crypto: portOf.chance,
+  crypto: portOf.randomness,
   Buffer: portOf.bytes,
   process: portOf.process,
   globalThis: portOf.process,
   console: portOf.log,
-  WeakRef: "own what you hold and dispose it; when garbage goes is no one's to say",
-  FinalizationRegistry: "own what you hold and dispose it; when garbage goes is no one's to say",
+  WeakRef: "dispose explicitly; garbage collection is not deterministic",
+  FinalizationRegistry: "dispose explicitly; garbage collection is not deterministic",
   Intl: portOf.order,
 };
 
-/** Members that do the same through another name. */
+/** Forbidden members of allowed globals. */
 const members: Readonly<Record<string, string>> = {
-  "Math.random": portOf.chance,
+  "Math.random": portOf.randomness,
   "AbortSignal.timeout": portOf.time,
   "Atomics.wait": portOf.time,
 };
@@ -59,7 +59,7 @@ function isMember(tokens: readonly Token[], at: number): boolean {
   return tokens[at - 1]?.text === "." || tokens[at - 1]?.text === "?.";
 }
 
-/** `{ process: 1 }`, `process(batch)`, `function process`: a name of our own that happens to be one of the platform's. */
+/** Detects a local name that matches a global, as in `{ process: 1 }` or `process(batch)`. */
 function isOwnName(tokens: readonly Token[], at: number): boolean {
   const next = tokens[at + 1]?.text;
   if (next === ":" || (next === "?" && tokens[at + 2]?.text === ":")) return true;
@@ -90,10 +90,9 @@ function findings(source: Source): readonly Finding[] {
   return found;
 }
 
-/** Production code outside the rooms above names nothing of the platform. */
 export const portsOnly: Rule = (tree) =>
   sources(tree)
-    .filter((path) => partOf(path) === "src" && !rooms.some((room) => path.startsWith(room)))
+    .filter((path) => partOf(path) === "src" && !exemptDirectories.some((directory) => path.startsWith(directory)))
     .flatMap((path) =>
-      findings(sourceOf(tree.read(path))).map(({ line, what, instead }) => `${path}:${line}: ${what} is the outside world: ${instead}`),
+      findings(sourceOf(tree.read(path))).map(({ line, what, instead }) => `${path}:${line}: ${what} bypasses the ports: ${instead}`),
     );

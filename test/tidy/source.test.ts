@@ -1,4 +1,4 @@
-// Shows that the rules see what is code and only that: comments, strings, templates and regular expressions told apart.
+// The tokenizer tells code from comments, strings, templates and regular expressions.
 
 import { expect, test } from "vitest";
 import { sourceOf } from "./source.ts";
@@ -19,12 +19,12 @@ test("words in comments, strings, templates and regular expressions are not code
   expect(words(text)).toEqual(["const", "a", "const", "b", "now", "deep", "x", "x", "const", "c", "test", "a", "Infinity"]);
 });
 
-test("a token knows its line, also behind a template of several lines", () => {
+test("line numbers stay correct after a multi-line template", () => {
   const { tokens } = sourceOf("const a = `one\ntwo`;\n/* three\nfour */ b;\n");
   expect(tokens.find((token) => token.text === "b")?.line).toBe(4);
 });
 
-test("imports are found in every form, with the way in which they run", () => {
+test("every form of import is found and classified", () => {
   const text = [
     'import "./effect.ts";',
     'import { a, type B } from "./static.ts";',

@@ -1,12 +1,12 @@
-// Extracts the tokens and imports of a source file for the repository rules.
-// TypeScript's own scanner splits the text; deciding where a slash or a brace begins something else is done here.
+// Extracts the tokens and imports of a source file for the repository rules. TypeScript's scanner
+// does the lexing; this file tells it where regexes and template continuations start.
 
 import { SyntaxKind } from "typescript/unstable/ast";
 import { createScanner } from "typescript/unstable/ast/scanner";
 
 export interface Token {
   readonly kind: "word" | "text" | "sign" | "comment";
-  /** The word or sign as written; the value of a string or template part; a comment with its slashes. */
+  /** The source text, or the value for strings and template parts. */
   readonly text: string;
   readonly line: number;
 }
@@ -26,7 +26,7 @@ export interface Source {
 
 const parsed = new Map<string, Source>();
 
-/** @param text of a TypeScript or JavaScript module. */
+/** Tokenizes a TypeScript or JavaScript module. Results are cached. */
 export function sourceOf(text: string): Source {
   const known = parsed.get(text);
   if (known !== undefined) return known;
@@ -47,10 +47,10 @@ function endsValue(token: Token | undefined): boolean {
 }
 
 function tokensOf(text: string): readonly Token[] {
-  // A first line that names an interpreter is no code; it stays as an empty line, so that the numbers hold.
+  // Blank out a shebang, preserving line numbers.
   const scanner = createScanner(false, undefined, text.replace(/^#!.*/, ""));
   const tokens: Token[] = [];
-  // One entry per open brace: whether it belongs to a template, whose text goes on after it closes.
+  // One entry per open brace: true if it opens a template substitution.
   const braces: boolean[] = [];
   let line = 1;
   let lineCountedTo = 0;
@@ -90,7 +90,7 @@ function tokenOf(kind: SyntaxKind, written: string, value: string, line: number)
   }
 }
 
-// How many tokens an import clause may have before its `from`; no clause of ours comes near.
+// Bounds the search for an import clause's `from`.
 const clauseTokensMax = 2000;
 
 function importsOf(tokens: readonly Token[]): readonly Import[] {
@@ -116,7 +116,7 @@ function importsOf(tokens: readonly Token[]): readonly Import[] {
   return imports;
 }
 
-/** Whether `createRequire(import.meta.url)("name")` stands here, from its first to its tenth token. */
+/** Whether the ten tokens from `at` spell `createRequire(import.meta.url)("name"`. */
 function isRequireHere(tokens: readonly Token[], at: number): boolean {
   const signs = tokens.slice(at + 1, at + 9).map((token) => token.text);
   return signs.join("") === "(import.meta.url)(" && tokens[at + 9]?.kind === "text";

@@ -1,48 +1,48 @@
-// The repository as the rules see it: paths and texts. A rule reads only this, so it can be shown to fail on a planted tree.
+// A read-only view of the repository for the rules, with an in-memory version for testing them.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 
 export interface Tree {
-  /** Every file, as a path from the top with `/` between its parts, sorted. */
+  /** Sorted file paths from the repository root, with `/` separators. */
   readonly paths: readonly string[];
   /** The text of a file. @throws when the tree has no such file. */
   read(path: string): string;
   has(path: string): boolean;
 }
 
-/** A rule of the house: one line per violation, which names the file and says what to write instead. */
+/** Returns one line per violation, naming the file and the fix. */
 export type Rule = (tree: Tree) => readonly string[];
 
-/** What installing, running and testing leave behind; .gitignore says the same to git. */
-const leftBehind = new Set([".git", "node_modules", ".cache", ".data"]);
+/** Generated directories; mirrors .gitignore. */
+const ignoredNames = new Set([".git", "node_modules", ".cache", ".data"]);
 
-const top: string = fileURLToPath(new URL("../..", import.meta.url));
+const root: string = fileURLToPath(new URL("../..", import.meta.url));
 
-function filesBelow(folder: string): readonly string[] {
-  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
-    if (leftBehind.has(entry.name)) return [];
-    const path = join(folder, entry.name);
-    return entry.isDirectory() ? filesBelow(path) : [relative(top, path).split(sep).join("/")];
+function filesBelow(directory: string): readonly string[] {
+  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+    if (ignoredNames.has(entry.name)) return [];
+    const path = join(directory, entry.name);
+    return entry.isDirectory() ? filesBelow(path) : [relative(root, path).split(sep).join("/")];
   });
 }
 
-function isLeftBehind(path: string): boolean {
+function isIgnored(path: string): boolean {
   return path.startsWith("bench/results/local/") || (path.endsWith(".log") && !path.includes("/fixtures/"));
 }
 
-/** The files of this clone. Texts are read when a rule asks for them, once. */
+/** This clone's files, read lazily and cached. */
 export function repository(): Tree {
-  const paths = filesBelow(top)
-    .filter((path) => !isLeftBehind(path))
+  const paths = filesBelow(root)
+    .filter((path) => !isIgnored(path))
     .sort();
   const texts = new Map<string, string>();
   return {
     paths,
     has: (path) => paths.includes(path),
     read(path) {
-      const text = texts.get(path) ?? readFileSync(join(top, path), "utf8");
+      const text = texts.get(path) ?? readFileSync(join(root, path), "utf8");
       texts.set(path, text);
       return text;
     },
@@ -76,7 +76,7 @@ export function sources(tree: Tree): readonly string[] {
   return tree.paths.filter(isSource);
 }
 
-/** The package folder that a path lies in (`packages/log`, `test`, `bench`), or undefined. */
+/** The package directory that contains the path: `packages/log`, `test` or `bench`, for example. */
 export function packageOf(path: string): string | undefined {
   return /^(packages\/[^/]+|test|bench)\//.exec(path)?.[1];
 }

@@ -8,7 +8,7 @@ test("every production file is reached from an entry point", () => {
   expect(everyFileIsReached(repository())).toEqual([]);
 });
 
-test("a file that only a test or only another lost file imports is found, a worker named by its path is not", () => {
+test("files imported only by tests or unused files are reported, but not a worker referenced by path", () => {
   const tree = planted({
     "packages/log/package.json": JSON.stringify({ exports: { ".": "./src/index.ts", "./package.json": "./package.json" } }),
     "packages/log/src/index.ts": 'export * from "./log.ts";',

@@ -1,5 +1,5 @@
-// Shows batches that are good for whoever looks at their header alone, as a broker does when it stores them, and bad for whoever opens them:
-// look-ups by time and consumers name what is wrong within bounded memory, and go on behind it.
+// Batches with a valid header but malformed records. The broker stores them; timestamp lookups and
+// consumers report them in bounded memory and continue past them.
 
 import { gzipSync, zstdCompressSync } from "node:zlib";
 import { connect, DamagedRecordsError } from "@varve/client";
@@ -8,7 +8,7 @@ import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
 import { callNaively, type NaiveClients, onNaiveClients, recordNaively } from "../compat/naive-client.ts";
 import { eventually, onRealServer } from "../compat/real-server.ts";
-import { batchOf, batchOfBytes, bent } from "./batches.ts";
+import { batchOf, batchOfBytes, mutated } from "./batches.ts";
 
 const timestampMs = 1_760_000_000_000;
 const later = timestampMs + 1_000;
@@ -38,7 +38,7 @@ const broken: readonly { readonly what: string; readonly batch: Buffer; readonly
   { what: "nothing at all, compressed", batch: batchOfBytes(Buffer.alloc(0), 1, "gzip"), code: "INVALID_RECORD" },
   ...(["gzip", "snappy", "lz4", "zstd"] as const).map((codec, index) => ({
     what: `noise under ${codec}`,
-    batch: bent(batchOfBytes(Buffer.alloc(100, 0xa7), 1), (bytes) => bytes.writeInt16BE(index + 1, 21)),
+    batch: mutated(batchOfBytes(Buffer.alloc(100, 0xa7), 1), (bytes) => bytes.writeInt16BE(index + 1, 21)),
     code: "INVALID_RECORD" as const,
   })),
   { what: "64 MiB of zeros in 64 KiB of gzip", batch: bomb(1, gzipSync(Buffer.alloc(67_108_864))), code: "INVALID_RECORD" },
@@ -46,11 +46,11 @@ const broken: readonly { readonly what: string; readonly batch: Buffer; readonly
 ];
 
 function bomb(codec: number, payload: Buffer): Buffer {
-  return bent(batchOfBytes(payload, 1_000), (bytes) => bytes.writeInt16BE(codec, 21));
+  return mutated(batchOfBytes(payload, 1_000), (bytes) => bytes.writeInt16BE(codec, 21));
 }
 
 function withTime(batch: Buffer): Buffer {
-  return bent(batch, (bytes) => {
+  return mutated(batch, (bytes) => {
     bytes.writeBigInt64BE(BigInt(timestampMs), 27);
     bytes.writeBigInt64BE(BigInt(timestampMs), 35);
   });
@@ -73,7 +73,7 @@ async function store({ admin, data }: NaiveClients, batch: Buffer): Promise<{ re
   return { topicId, resumeAt: answers()[2].results[0].baseOffset };
 }
 
-test.for(broken)("$what: stored, named by whoever opens it, and stepped over", ({ batch, code }) =>
+test.for(broken)("$what: stored, reported when decoded, and skipped", ({ batch, code }) =>
   onRealServer((server) =>
     onNaiveClients(server.address, async (clients) => {
       const { topicId, resumeAt } = await store(clients, batch);
@@ -116,7 +116,7 @@ function zstdFrame(log: number, content: Uint8Array): Buffer {
   return Buffer.concat([Buffer.of(0x28, 0xb5, 0x2f, 0xfd, 0, (log - 10) << 3, block & 255, block >> 8, block >> 16), content]);
 }
 
-test("a zstd window of 128 MiB is opened, as Kafka's clients may write it; a wider one is refused whatever is in it", () => {
+test("a 128 MiB zstd window, which Kafka clients may write, is accepted, and a larger one is rejected", () => {
   const open = (log: number) => nodeCompression.decompress("zstd", zstdFrame(log, record), 1_000);
   expect(Buffer.compare(open(27), record)).toBe(0);
   expect(() => open(28)).toThrow(DecompressionError);
