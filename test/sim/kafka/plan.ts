@@ -27,7 +27,7 @@ export interface KafkaPlan {
   readonly members: readonly ClassicMemberPlan[];
 }
 
-/** One SDK producer and one SDK consumer remain, so each protocol reads what the other wrote. */
+/** One SDK client of each kind remains, so each protocol reads what the other wrote. */
 export function drawKafkaConfiguration(seedRandom: Random): Configuration {
   const cluster = drawClusterConfiguration(seedRandom);
   const random = seedRandom.stream("kafka");
@@ -41,6 +41,7 @@ export function drawKafkaConfiguration(seedRandom: Random): Configuration {
     topics: cluster.topics.map((topic) => (topic.name === groupTopic ? { ...topic, partitionCount: groupPartitions.length } : topic)),
     producers: cluster.producers.slice(0, 1),
     consumers: cluster.consumers.slice(0, 1),
+    groups: { ...cluster.groups!, members: cluster.groups!.members.slice(0, 1) },
     kafka: {
       bootstrap: servers.flatMap(({ config }) => config["kafka.listener"]),
       producers: drawProducers(random.stream("producers"), 2, pace).map((plan, at) => ({
