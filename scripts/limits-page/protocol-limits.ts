@@ -141,6 +141,7 @@ export const protocolSections: readonly Section[] = [
       constant(kafkaLimits, "autoCreatedTopicsMax", "Topics created per Metadata request", "the client's retry creates the rest"),
       constant(kafkaLimits, "adminTimeoutMsMax", "Requested admin timeout; also the default", "capped"),
       constant(kafkaLimits, "changedTopicsMax", "Topics changed per admin request", "POLICY_VIOLATION for all of them"),
+      constant(kafkaLimits, "adminNamesMax", "Resources, or nonexistent partitions, per admin request", "connection closed"),
       constant(kafkaLimits, "configEntriesMax", "Config keys per topic in a request", "INVALID_REQUEST"),
       constant(kafkaLimits, "assignedReplicasMax", "Replicas in a topic's manual assignment", "INVALID_REPLICA_ASSIGNMENT"),
       constant(kafkaLimits, "partitionReplicasMax", "Replicas in a partition's manual assignment", "INVALID_REPLICA_ASSIGNMENT"),

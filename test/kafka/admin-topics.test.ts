@@ -1,8 +1,10 @@
 // Creating, describing and deleting topics over the Kafka protocol.
 
+import { nodeTcp } from "@varve/runtime/node";
 import { schemas } from "@varve/transport-kafka";
 import { afterAll, expect, test } from "vitest";
 import { codes, type NewTopic, startAdminCluster, topic } from "./admin-cluster.ts";
+import { connectWire } from "./wire-client.ts";
 
 const { CreateTopics, CreatePartitions, DeleteTopics, DeleteRecords, DescribeTopicPartitions, DescribeLogDirs, DescribeProducers } =
   schemas;
@@ -100,6 +102,25 @@ test("a written partition shows its producer and size, and its records can be de
   expect(codes(await deleteBelow("compacted", 0))).toEqual(["POLICY_VIOLATION"]);
   expect(await deleteBelow("data", 1)).toMatchObject([{ errorCode: 0, lowWatermark: 1 }]);
   expect(await deleteBelow("data", -1)).toMatchObject([{ errorCode: 0, lowWatermark: 3 }]);
+});
+
+test("AlterReplicaLogDirs accepts only the directory that DescribeLogDirs reports", async () => {
+  await create(topic("moved", [[brokerId], [otherId]]));
+  const { logDir } = (await call(DescribeLogDirs, 4, {})).results[0]!;
+  const moveTo = async (path: string) => {
+    const { results } = await call(schemas.AlterReplicaLogDirs, 2, { dirs: [{ path, topics: [{ name: "moved", partitions: [0, 1] }] }] });
+    return codes(results[0]!.partitions);
+  };
+  expect(await moveTo(logDir)).toEqual(["NONE", "REPLICA_NOT_AVAILABLE"]);
+  expect(await moveTo("/elsewhere")).toEqual(["LOG_DIR_NOT_FOUND", "LOG_DIR_NOT_FOUND"]);
+});
+
+test("a flood of made-up topics or partitions closes the connection", async () => {
+  const indexes = Array.from({ length: 20_001 }, (_, at) => at);
+  for (const topics of [indexes.map((at) => ({ name: `${at}` })), [{ name: "absent", partitionIndexes: indexes }]]) {
+    using client = await connectWire(nodeTcp, admin.cluster.kafkaBootstrap[0]!);
+    await expect(client.call(DescribeProducers, 0, { topics })).rejects.toMatchObject({ code: "NETWORK_EXCEPTION" });
+  }
 });
 
 test("a request too large for one controller call is split, and its response is bounded", async () => {

@@ -281,6 +281,8 @@ export const errorTable = {
   REBALANCE_IN_PROGRESS: { code: 27, retriable: false, about: "The group is rebalancing. The member must rejoin." },
   MEMBER_ID_REQUIRED: { code: 79, retriable: false, about: "The member must join again with the member id from this response." },
   FENCED_INSTANCE_ID: { code: 82, retriable: false, about: "A newer member has taken over this instance id. Give each process its own." },
+  REPLICA_NOT_AVAILABLE: { code: 9, retriable: true, about: "The broker has no replica of the partition." },
+  LOG_DIR_NOT_FOUND: { code: 57, retriable: false, about: "The path is not the broker's data directory." },
   MISMATCHED_ENDPOINT_TYPE: {
     code: 114,
     retriable: false,

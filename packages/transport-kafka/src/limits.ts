@@ -30,6 +30,8 @@ export const autoCreatedTopicsMax = 100;
 export const adminTimeoutMsMax = 120_000;
 /** Topics that one admin request may change. With more, all fail with POLICY_VIOLATION. */
 export const changedTopicsMax = 10_000;
+/** Distinct resources, and nonexistent partitions, in one admin request. More close the connection. */
+export const adminNamesMax = 20_000;
 /** Settings of one topic in one request. */
 export const configEntriesMax = 100;
 /** Replicas in the manual assignment of one topic, and of one partition. */

@@ -2,6 +2,7 @@
 
 export * from "./alter-configs.ts";
 export * from "./alter-partition-reassignments.ts";
+export * from "./alter-replica-log-dirs.ts";
 export * from "./api-versions.ts";
 export * from "./consumer-group-describe.ts";
 export * from "./consumer-group-heartbeat.ts";

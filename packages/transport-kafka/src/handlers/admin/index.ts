@@ -3,6 +3,7 @@
 import type { Handler } from "../../handler.ts";
 import { alterConfigs } from "./alter-configs.ts";
 import { alterPartitionReassignments } from "./alter-partition-reassignments.ts";
+import { alterReplicaLogDirs } from "./alter-replica-log-dirs.ts";
 import { createPartitions } from "./create-partitions.ts";
 import { createTopics } from "./create-topics.ts";
 import { deleteRecords } from "./delete-records.ts";
@@ -20,6 +21,7 @@ import { listPartitionReassignments } from "./list-partition-reassignments.ts";
 
 export const adminHandlers: readonly Handler[] = [
   alterConfigs,
+  alterReplicaLogDirs,
   alterPartitionReassignments,
   createPartitions,
   createTopics,

@@ -5,7 +5,7 @@ import type { PartitionId } from "@varve/model";
 import type { RequestContext } from "../../../handler.ts";
 import { type BatchCall, callInBatches } from "./batches.ts";
 import { failed, unknownTopic } from "./errors.ts";
-import { groupBy, mapSliced } from "./items.ts";
+import { checkNameCount, groupBy, mapSliced } from "./items.ts";
 
 interface Indexed {
   readonly partitionIndex: number;
@@ -66,11 +66,13 @@ export async function eachPartition<Item extends Indexed, Entry, Value>(
 ): Promise<readonly TopicItems<Indexed & { readonly outcome: Outcome<Value> }>[]> {
   const { api, clock } = context;
   const topics = await distinctPartitions(context, requested);
+  let unknownCount = 0;
   const entries = await mapSliced(clock, topics, ({ name, partitions }) => {
     const topic = api.viewTopic(name);
     return partitions.map((item) => {
+      const state = topic?.partitions.get(item.partitionIndex);
+      if (state === undefined) checkNameCount(++unknownCount, "partitions that do not exist");
       if (topic === undefined) return unknownTopic;
-      const state = topic.partitions.get(item.partitionIndex);
       if (state === undefined) return unknownPartition;
       return operation.toEntry({ id: { topicId: topic.topicId, partition: item.partitionIndex }, topic, state }, item);
     });

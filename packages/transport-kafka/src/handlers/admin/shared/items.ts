@@ -1,9 +1,19 @@
 // Walks the items of a request: once per name, and without blocking the event loop.
 
 import { type Clock, TimeSlicer } from "@varve/runtime";
+import { adminNamesMax } from "../../../limits.ts";
+import { ProtocolError } from "../../../wire/protocol-error.ts";
 
 /** Longer than any valid name. V8 hashes very long strings by length, which makes a Map quadratic. */
 const keyLengthMax = 512;
+
+/**
+ * Encoding a response blocks the event loop, so made-up names must not inflate it.
+ * @throws {ProtocolError}
+ */
+export function checkNameCount(count: number, what: string): void {
+  if (count > adminNamesMax) throw new ProtocolError(`the request names more than ${adminNamesMax} ${what}`);
+}
 
 /** Groups items with the same key, in order of first occurrence. */
 export function groupBy<Item>(items: Iterable<Item>, keyOf: (item: Item) => string): readonly (readonly [Item, ...Item[]])[] {
@@ -13,6 +23,7 @@ export function groupBy<Item>(items: Iterable<Item>, keyOf: (item: Item) => stri
     const group = groups.get(key);
     if (group === undefined) groups.set(key, [item]);
     else group.push(item);
+    checkNameCount(groups.size, "resources");
   }
   return [...groups.values()];
 }
