@@ -1,0 +1,161 @@
+// Sends mutated Kafka frames to a real broker over in-memory sockets. Fails if the broker crashes,
+// logs an error, sends an undecodable response, never finishes a request, or retains memory.
+
+import assert from "node:assert/strict";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { monitorEventLoopDelay } from "node:perf_hooks";
+import { setImmediate, setTimeout as sleep } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { connect } from "@varve/client";
+import { defaults, serverConfigTable } from "@varve/model";
+import { nodeCompression, nodeMetrics, nodePorts } from "@varve/runtime/node";
+import { startServer } from "@varve/server";
+import { Random } from "@varve/sim";
+import { loadGrpcNetwork } from "@varve/transport-grpc";
+import { decodeResponse, handlers, serveKafka } from "@varve/transport-kafka";
+import { countOf, parseFlags } from "../../flags.ts";
+import { mutatedFrame, topics } from "./frames.ts";
+
+const { values } = parseFlags("node test/kafka/fuzz/main.ts [--frames N] [--seed N]", {
+  options: { frames: { type: "string", default: "1000000" }, seed: { type: "string", default: "1" } },
+});
+const frameCount = countOf("frames", values.frames);
+const random = new Random(countOf("seed", values.seed));
+const retainedBytesMax = 128 << 20;
+/** A client gives up on a long poll or an incomplete frame after this long. */
+const patienceMs = 150;
+
+const errors = new Set<string>();
+const logger = {
+  debug() {},
+  info() {},
+  warn() {},
+  error: (message, fields) => errors.add(`${message}: ${fields?.error?.stack}`),
+  with: () => logger,
+};
+const listening = Promise.withResolvers();
+const tcp = {
+  async listen(address, accept) {
+    listening.resolve(accept);
+    return { address, close() {} };
+  },
+};
+
+/** A flipped bit can validly ask for thousands of partitions. Those requests are only validated. */
+function withSmallTopics({ api, ...endpoint }) {
+  const createTopics = (wanted, validateOnly, signal) =>
+    api.createTopics(wanted, validateOnly || wanted.some(({ partitionCount }) => partitionCount > 8), signal);
+  const createPartitions = (name, count, validateOnly, ...rest) => api.createPartitions(name, count, validateOnly || count > 8, ...rest);
+  return { ...endpoint, api: { ...api, createTopics, createPartitions } };
+}
+
+const directory = await mkdtemp(join(tmpdir(), "varve-fuzz-"));
+const metrics = nodeMetrics();
+const server = await startServer(
+  {
+    ...defaults(serverConfigTable),
+    "data.dir": directory,
+    listener: ["127.0.0.1:0"],
+    "kafka.listener": ["127.0.0.1:1"],
+    "http.listener": "",
+    "auto.create.topics.enable": true,
+    "tail.bytes": 1 << 20,
+    "offsets.topic.num.partitions": 2,
+  },
+  {
+    ...nodePorts({ dataFolder: directory, compression: nodeCompression, logger, metrics }),
+    tcp,
+    loadNetwork: loadGrpcNetwork,
+    kafkaTransport: { serveKafka: (options) => serveKafka({ ...options, endpoints: options.endpoints.map(withSmallTopics) }) },
+  },
+  { fatal: (reason, error) => logger.error(reason, { error }) },
+  new AbortController().signal,
+);
+const accept = await listening.promise;
+const known = { topicIds: [], memberIds: [] };
+const responded = new Map<string, number>();
+
+/** @returns the response frame, if there is one. */
+async function exchange(frame: Uint8Array): Promise<Uint8Array | undefined> {
+  const { promise, resolve } = Promise.withResolvers<Uint8Array | undefined>();
+  const close = () => resolve(undefined);
+  const write = (chunks, done) => {
+    queueMicrotask(done);
+    resolve(Buffer.concat(chunks).subarray(4));
+  };
+  const events = accept({
+    localAddress: "127.0.0.1:1",
+    remoteAddress: "127.0.0.1:2",
+    write,
+    pause() {},
+    resume() {},
+    end: close,
+    destroy: close,
+    reset: close,
+  });
+  const timer = setTimeout(close, patienceMs);
+  events.data(frame);
+  const response = await promise;
+  clearTimeout(timer);
+  events.closed();
+  return response;
+}
+
+async function sendOne(): Promise<void> {
+  const frame = mutatedFrame(random, known);
+  const bytes = await exchange(frame);
+  if (bytes === undefined) return;
+  const header = new DataView(frame.buffer);
+  const { schema } = handlers.get(header.getInt16(4));
+  const version = header.getUint16(6);
+  const { response } = decodeResponse(schema, version > schema.versions.max ? 0 : version, bytes);
+  responded.set(schema.name, (responded.get(schema.name) ?? 0) + 1);
+  if (response.memberId) known.memberIds = [response.memberId, ...known.memberIds.slice(0, 3)];
+  if (schema.name !== "Metadata" || version < 10) return;
+  for (const { name, topicId, errorCode } of response.topics) {
+    if (errorCode === 0 && topics.includes(name)) known.topicIds[topics.indexOf(name)] = topicId;
+  }
+}
+
+function liveBytes(): number {
+  setFlagsFromString("--expose-gc");
+  runInNewContext("gc(); gc()");
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
+}
+
+try {
+  await using varve = await connect(server.address);
+  for (const name of topics) known.topicIds.push((await varve.admin.createTopic({ name, partitions: 3 })).topicId);
+  const bytesBefore = liveBytes();
+  const loopDelay = monitorEventLoopDelay();
+  loopDelay.enable();
+  let sent = 0;
+  const client = async () => {
+    while (sent++ < frameCount) await sendOne().then(() => setImmediate());
+  };
+  await Promise.all(Array.from({ length: 64 }, client));
+  loopDelay.disable();
+
+  // A connection counts until its last request has finished.
+  for (let polls = 0; !(await metrics.expose()).text.includes("\nvarve_kafka_connections 0\n"); polls += 1) {
+    assert(polls < 600, "a request never finished");
+    await sleep(100);
+  }
+  await varve.admin.createTopic({ name: "afterwards", partitions: 1 });
+  assert.equal((await varve.send("afterwards", { value: "still serving" })).offset, 0);
+  assert.deepEqual([...errors], []);
+  assert.equal(responded.size, handlers.size, "some API never responded");
+  const retainedBytes = liveBytes() - bytesBefore;
+  assert(retainedBytes < retainedBytesMax, `${retainedBytes} bytes were retained`);
+  const responses = [...responded.values()].reduce((sum, count) => sum + count);
+  console.log(
+    `fuzz: ${frameCount} frames, ${responses} responses, ${retainedBytes >> 20} MiB retained, longest event loop stall ${Math.round(loopDelay.max / 1e6)} ms`,
+  );
+} finally {
+  await server.stop();
+  await rm(directory, { recursive: true, force: true });
+}
