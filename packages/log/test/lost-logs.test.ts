@@ -89,7 +89,7 @@ test("a possible only copy stays in quarantine, even on a full disk", async () =
   expect(under.disk.contents(`quarantine/kept-1/${folder}/00000000000000000000.log`).length).toBeGreaterThan(300);
 });
 
-test.each(["flipBit", "spoil"] as const)("a corrupt clean-shutdown marker (%s) only causes a recovery", async (how) => {
+test.each(["flipBit", "markBadSector"] as const)("a corrupt clean-shutdown marker (%s) only causes a recovery", async (how) => {
   const under = await twoLogs("clean");
   under.disk[how](".varve_cleanshutdown", 15);
   expect(await opened(under, (store) => [store.startedClean, [...store.logs()].map(({ logEnd }) => logEnd)])).toEqual([false, [3, 3]]);

@@ -34,7 +34,7 @@ export class LogBook {
     return this.#lines
       .map(({ timeMs, incarnation, level, message, fields }) => {
         const pairs = Object.entries(fields).map(([name, value]) => ` ${name}=${value instanceof Error ? value.message : value}`);
-        return `${timeMs.toFixed(3)} ms  incarnation ${incarnation}  ${level}  ${message}${pairs.join("")}`;
+        return `${timeMs.toFixed(3)} ms  life ${incarnation}  ${level}  ${message}${pairs.join("")}`;
       })
       .join("\n");
   }

@@ -4,7 +4,7 @@
 export const requestBytesMax = 33_554_432;
 /** A connection with nothing in flight may read a request of this size even when the memory pool is full. */
 export const unpooledRequestBytesMax = 65_536;
-/** Array elements and tagged fields in one request. More close the connection. */
+/** Array elements and tagged fields in one request; a string of over 16 kB counts as thousands. More close the connection. */
 export const elementsPerMessageMax = 200_000;
 /** Pipelined requests of one connection. The broker then stops reading from it. */
 export const requestsInFlightMax = 128;

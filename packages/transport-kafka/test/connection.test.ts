@@ -106,6 +106,13 @@ test("a malformed request is logged with its client and API, after earlier reque
   expect(logged).toMatchObject([{ clientId: "shop", api: "Metadata v1", cause: expect.stringContaining("more than 200000 elements") }]);
 });
 
+test("a request with many very long names is rejected", async () => {
+  const { connect, logged } = await startRig();
+  connect().send(Metadata, 1, { topics: Array(50).fill({ name: "x".repeat(20_000) }) });
+  await tick();
+  expect(logged).toMatchObject([{ cause: expect.stringContaining("elements") }]);
+});
+
 test("a too new ApiVersions request gets the version 0 error response", async () => {
   const socket = (await startRig()).connect();
   socket.send(ApiVersions, 99, {});

@@ -19,6 +19,8 @@ export interface Encoding {
 }
 
 const stringBytesMax = 0x7fff;
+/** V8 hashes longer strings by length alone, so many of them would make a Map quadratic. */
+const hashedStringBytesMax = 16_000;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -70,6 +72,7 @@ export function stringCodec(encoding: Encoding): Codec<string | null> {
     zero: "",
     read(reader, length) {
       if (length > stringBytesMax) throw reader.error(`a string has ${length} bytes`);
+      if (length > hashedStringBytesMax) reader.charge(length >> 2);
       return decoder.decode(reader.view(length));
     },
     write(writer, text, writeLength) {

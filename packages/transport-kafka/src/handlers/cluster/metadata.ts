@@ -1,7 +1,7 @@
 // Metadata: brokers, partition leaders, and automatic topic creation.
 
 import type { TopicReference } from "@varve/api";
-import { type ErrorCode, errorTable, failureOf, offsetsTopicName, validateTopicName } from "@varve/model";
+import { type ErrorCode, errorTable, offsetsTopicName, topicNameProblem } from "@varve/model";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { autoCreatedTopicsMax } from "../../limits.ts";
 import { Metadata } from "../../schemas/index.ts";
@@ -38,7 +38,7 @@ export const metadata: Handler<typeof Metadata> = {
         const reference = references[at]!;
         if ("topicId" in reference) return { ...reference, name: null, errorCode: errorNumber(outcome.failure.code) };
         const { name } = reference;
-        const code = nameError(name) ?? creationErrors?.get(name) ?? outcome.failure.code;
+        const code = topicNameProblem(name) === undefined ? (creationErrors?.get(name) ?? outcome.failure.code) : "INVALID_TOPIC_EXCEPTION";
         return { name, errorCode: errorNumber(code) };
       }),
     };
@@ -64,7 +64,7 @@ async function createMissing(
 ): Promise<ReadonlyMap<string, ErrorCode>> {
   const names = references
     .flatMap((reference) => ("name" in reference && api.findTopic(reference) === undefined ? [reference.name] : []))
-    .filter((name) => name !== offsetsTopicName && nameError(name) === undefined);
+    .filter((name) => name !== offsetsTopicName && topicNameProblem(name) === undefined);
   const errors = new Map<string, ErrorCode>(names.map((name) => [name, "LEADER_NOT_AVAILABLE"]));
   if (names.length === 0) return errors;
   const topics = names
@@ -81,13 +81,4 @@ async function createMissing(
     if (code !== "TOPIC_ALREADY_EXISTS" && !errorTable[code].retriable) errors.set(names[at]!, code);
   }
   return errors;
-}
-
-function nameError(name: string): ErrorCode | undefined {
-  try {
-    validateTopicName(name);
-    return undefined;
-  } catch (error) {
-    return failureOf(error).code;
-  }
 }
