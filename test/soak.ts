@@ -41,6 +41,7 @@ const steps: Readonly<Record<string, Step>> = {
     const env = { VARVE_PROPERTY_RUNS: "5000", VARVE_FAULT_SEEDS: "100", VARVE_FIRST_SEED: String(firstSeed + pass * 100) };
     return [{ ...vitestProgram("fuzz", env, propertyTests), isShown: false }];
   },
+  frames: (pass) => [command(`test/kafka/fuzz/main.ts --frames 200000 --seed ${firstSeed + pass}`)],
   kills: () => [command("test/system/kill-cycles.ts --cycles 50")],
   network: (pass) => [{ ...command(`test/system/cycles/main.ts --cycles 20 --first ${pass * 20}`), skipReason: whyNoNamespaces }],
   bugs: (pass) =>

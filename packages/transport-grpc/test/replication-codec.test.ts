@@ -164,32 +164,29 @@ test.for(sides)(
   },
 );
 
-test.for(sides)(
-  "$name: a truncated message is rejected, unless it ends between two entries",
-  ({ messages, encode, decode, expected }) => {
-    fc.assert(
-      fc.property(messages, (message) => {
-        const whole = encode(message);
-        const { entries } = expected(message) as { readonly entries: readonly object[] };
-        let most = 0;
-        for (let length = 0; length < Math.min(whole.length, 2_000); length += 1) {
-          let decoded: { readonly entries: readonly object[] };
-          try {
-            decoded = decode(whole.subarray(0, length)) as typeof decoded;
-          } catch (error) {
-            expect(error).toMatchObject({ code: "INVALID_REQUEST" });
-            continue;
-          }
-          expect(decoded.entries).toEqual(entries.slice(0, decoded.entries.length));
-          most += 1;
+test.for(sides)("$name: a truncated message is rejected, unless it ends between two entries", ({ messages, encode, decode, expected }) => {
+  fc.assert(
+    fc.property(messages, (message) => {
+      const whole = encode(message);
+      const { entries } = expected(message) as { readonly entries: readonly object[] };
+      let most = 0;
+      for (let length = 0; length < Math.min(whole.length, 2_000); length += 1) {
+        let decoded: { readonly entries: readonly object[] };
+        try {
+          decoded = decode(whole.subarray(0, length)) as typeof decoded;
+        } catch (error) {
+          expect(error).toMatchObject({ code: "INVALID_REQUEST" });
+          continue;
         }
-        // One for each border between fields of the message, the one before the first included.
-        expect(most).toBeLessThanOrEqual(entries.length + 1);
-      }),
-      { numRuns: 30 },
-    );
-  },
-);
+        expect(decoded.entries).toEqual(entries.slice(0, decoded.entries.length));
+        most += 1;
+      }
+      // One for each border between fields of the message, the one before the first included.
+      expect(most).toBeLessThanOrEqual(entries.length + 1);
+    }),
+    { numRuns: 30 },
+  );
+});
 
 test.for(sides)("$name: corrupt bytes are decoded or rejected with INVALID_REQUEST", ({ messages, encode, decode }) => {
   fc.assert(
