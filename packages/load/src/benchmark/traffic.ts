@@ -98,7 +98,8 @@ export class Traffic {
     const isTailed = this.#workload.mode === "e2e";
     for (;;) {
       await sleep(trimPollMs, undefined, { signal });
-      if (this.sent - this.#deleted < retainedRecordsMax(this.#workload) / 2) continue;
+      const finished = isTailed ? this.received : this.acked;
+      if (finished - this.#deleted < retainedRecordsMax(this.#workload) / 2) continue;
       const entries = this.#consumedOffsets.map((offset, partition) => ({ partition, before: isTailed ? offset : undefined }));
       const logStarts = await admin.deleteRecords(this.#topic, entries, { signal });
       this.#deleted = logStarts.reduce((sum: number, offset) => sum + offset, 0);
