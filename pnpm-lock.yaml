@@ -192,9 +192,6 @@ importers:
       '@varve/load':
         specifier: workspace:*
         version: link:../packages/load
-      '@varve/log':
-        specifier: workspace:*
-        version: link:../packages/log
       '@varve/model':
         specifier: workspace:*
         version: link:../packages/model

@@ -1,33 +1,31 @@
 // Runs the benchmark rows and writes tables and JSON. Exits with 1 if a row fails to run, but not
-// for a missed goal.
-// Usage: npm run bench [-- --rows NAME,… --pairs 7 --minutes 15 --folder PATH --quick]
+// for a missed goal. See docs/bench.md.
 
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { waitForQuiet } from "./bare/quiet.ts";
 import { type Figure, figureOf, type Sample } from "./figures.ts";
+import { readFlags, selectRows } from "./flags.ts";
 import { machine, noiseShareMax, watchNoise } from "./machine.ts";
 import { saveResult, tableOf } from "./report.ts";
 import type { Row, RunContext, Samples } from "./row.ts";
 import { rows } from "./rows/index.ts";
 
 const flags = readFlags();
-const isQuick = flags.quick;
+const { isQuick, directory } = flags;
 const pairsPreset = 7;
-const pairsOf = ({ pairs = pairsPreset }: Row) => (isQuick ? 1 : Number(flags.pairs ?? pairs));
+const pairsOf = ({ pairs = pairsPreset }: Row) => (isQuick ? 1 : (flags.pairs ?? pairs));
 /** Extra pairs allowed to replace those disturbed by other work. */
 const noisyPairsMax = isQuick ? 0 : 2;
 const quietWaitMsMax = isQuick ? 0 : 1_000;
-const endMs = performance.now() + Number(flags.minutes) * 60_000;
+const endMs = performance.now() + (flags.minutes ?? 15) * 60_000;
 const context: RunContext = {
-  directory: flags.folder,
+  directory,
   warmupSeconds: isQuick ? 0.3 : 3,
-  seconds: isQuick ? 0.4 : 3,
+  seconds: isQuick ? 0.4 : (flags.seconds ?? 3),
   isQuick,
 };
 const resultsDirectory = join(import.meta.dirname, "results", isQuick ? "local" : "");
-const facts = machine(flags.folder || tmpdir());
+const facts = machine(directory);
 
 interface Pair {
   readonly samples: Samples;
@@ -69,53 +67,30 @@ async function runRow(row: Row): Promise<readonly Figure[]> {
   return figures;
 }
 
-function readFlags() {
-  const options = {
-    rows: { type: "string" },
-    pairs: { type: "string" },
-    minutes: { type: "string", default: "15" },
-    folder: { type: "string", default: "" },
-    quick: { type: "boolean", default: false },
-  } as const;
-  try {
-    const { values } = parseArgs({ options });
-    for (const text of [values.pairs ?? "1", values.minutes])
-      if (!(Number(text) > 0)) throw new Error(`"${text}" is not a positive number`);
-    return values;
-  } catch (error) {
-    return usageError(`${(error as Error).message}; the flags are --rows NAME,… --pairs N --minutes N --folder PATH --quick`);
+async function runRows(): Promise<void> {
+  let [goals, held, undecided] = [0, 0, 0];
+  for (const row of selectRows(rows, flags.rows)) {
+    try {
+      for (const { holds, goal } of await runRow(row)) {
+        if (goal === "shown") continue;
+        goals += 1;
+        if (holds === true) held += 1;
+        if (holds === null) undecided += 1;
+      }
+    } catch (error) {
+      process.exitCode = 1;
+      process.stdout.write(`${row.name}: could not be run\n`);
+      process.stderr.write(`${row.name}: ${error instanceof Error ? error.message : String(error)}\n\n`);
+    }
   }
+  process.stdout.write(`bench: ${held} of ${goals} goals hold, ${undecided} undecided\n`);
 }
 
-function usageError(message: string): never {
-  process.stderr.write(`${message}\n`);
-  process.exit(2);
-}
-
-function chosenRows(): readonly Row[] {
-  const names = flags.rows?.split(",");
-  const unknown = names?.filter((name) => !rows.some((row) => row.name === name)) ?? [];
-  if (unknown.length > 0) usageError(`unknown row ${unknown.join(", ")}; choose from ${rows.map(({ name }) => name).join(", ")}`);
-  return names === undefined ? rows : rows.filter((row) => names.includes(row.name));
-}
-
+// Exit handlers stop the brokers and remove their data.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(130));
 process.stdout.write(
   `${facts.processors} × ${facts.processor}, ${facts.memoryGib} GiB, ${facts.fileSystem}, Linux ${facts.kernel}, Node ${facts.node}\n\n`,
 );
-let [goals, held, undecided] = [0, 0, 0];
-for (const row of chosenRows()) {
-  try {
-    for (const { holds, goal } of await runRow(row)) {
-      if (goal === "shown") continue;
-      goals += 1;
-      if (holds === true) held += 1;
-      if (holds === null) undecided += 1;
-    }
-  } catch (error) {
-    process.exitCode = 1;
-    process.stdout.write(`${row.name}: could not be run\n`);
-    process.stderr.write(`${row.name}: ${error instanceof Error ? error.message : String(error)}\n\n`);
-  }
-}
-process.stdout.write(`bench: ${held} of ${goals} goals hold, ${undecided} undecided\n`);
+if (flags.isVersus) await (await import("./versus/compare.ts")).compare(flags);
+else await runRows();
 process.exit();

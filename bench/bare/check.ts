@@ -22,7 +22,7 @@ const expectations: readonly Expectation[] = [
 ];
 
 /** Cells that are reported but have no expected ratio. */
-const alsoShown: readonly BareCell[] = ["produce-16k-durable", "fetch-1m", "round-trip-durable", "sync-each-of-100", "node-start"];
+const alsoShown: readonly BareCell[] = ["produce-16k-durable", "fetch-1m", "round-trip-durable", "node-start"];
 
 const tolerance = 2;
 

@@ -14,7 +14,6 @@ export const bareLoops = {
   replicated:
     "three processes of produce: the leader sends each message to two followers before its own sync, and acks what all have synced",
   fetch: "grpc-js server stream down: messages read from a warm file, CRC-32C of every batch in them",
-  "file-rounds": "no network: a batch written to each of many files, then one fdatasync of each, again and again",
   "node-start": "no network: a Node process that does nothing, from spawn to exit",
 } as const;
 export type BareLoop = keyof typeof bareLoops;
@@ -22,7 +21,7 @@ export type BareLoop = keyof typeof bareLoops;
 export interface BareOptions {
   /** A directory on the disk under test. The loop removes its files afterwards. */
   readonly folder: string;
-  /** Bytes of a frame, of a message, or of a batch of file-rounds. */
+  /** Bytes of a frame or message. */
   readonly bytes: number;
   /** Frames or messages in flight. */
   readonly depth: number;
@@ -38,7 +37,7 @@ export interface BareOptions {
   readonly ringBytes: number;
   /** Size of each checksummed batch in a fetched message. 0 skips the file read and the CRC. */
   readonly batchBytes: number;
-  /** Files of file-rounds; starts of node-start. */
+  /** Starts of node-start. */
   readonly count: number;
   /** HTTP/2 windows of both sides. */
   readonly windowBytes: number;
@@ -67,7 +66,7 @@ export interface BareResult {
   readonly options: BareOptions;
   /** Duration of the measured interval. */
   readonly seconds: number;
-  /** Acks, messages, rounds or starts, depending on the loop. */
+  /** Acks, messages or starts, depending on the loop. */
   readonly ops: number;
   readonly opsPerSecond: number;
   readonly bytesPerSecond: number;
@@ -95,7 +94,6 @@ export const bareCells = {
   "round-trip-durable": { loop: "produce", options: { bytes: 1_024, depth: 1, durable: true, blocking: true, ringBytes: 1_048_576 } },
   "paced-1k": { loop: "produce", options: { bytes: 1_152, perSecond: 2_000, durable: true } },
   "paced-1k-replicated": { loop: "replicated", options: { bytes: 1_152, perSecond: 2_000, durable: true } },
-  "sync-each-of-100": { loop: "file-rounds", options: { bytes: 16_384, count: 100, extend: true } },
   "node-start": { loop: "node-start", options: { count: 20 } },
 } as const satisfies Readonly<Record<string, { readonly loop: BareLoop; readonly options: Partial<BareOptions> }>>;
 export type BareCell = keyof typeof bareCells;

@@ -4,14 +4,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runFetch } from "./fetch-client.ts";
-import { runFileRounds } from "./file-rounds.ts";
 import { runNodeStart } from "./node-start.ts";
 import { runProduce } from "./produce-client.ts";
 import { type BareLoop, type BareOptions, type BareResult, parseCommand } from "./protocol.ts";
 import { runReplicated } from "./replicated-client.ts";
 import { runTcp } from "./tcp-client.ts";
 
-// Eight threads fsync 100 files fastest. The size must be set before the pool's first use.
+// As many threads as a broker has. The size must be set before the pool's first use.
 process.env.UV_THREADPOOL_SIZE ??= "8";
 
 const runs: Readonly<Record<BareLoop, (options: BareOptions) => BareResult | Promise<BareResult>>> = {
@@ -19,7 +18,6 @@ const runs: Readonly<Record<BareLoop, (options: BareOptions) => BareResult | Pro
   produce: runProduce,
   replicated: runReplicated,
   fetch: runFetch,
-  "file-rounds": runFileRounds,
   "node-start": runNodeStart,
 };
 

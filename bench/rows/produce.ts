@@ -1,4 +1,4 @@
-// Produce throughput and latency with pre-encoded batches, with and without fsync.
+// Produce throughput with pre-encoded batches, against the bare loop.
 
 import type { ProduceJob } from "../load/protocol.ts";
 import {
@@ -67,60 +67,3 @@ function againstBare(name: string, cell: "produce-16k" | "produce-128k", batchBy
 
 export const produce16k: Row = againstBare("produce-16k", "produce-16k", 16_384, 0.7);
 export const produce128k: Row = againstBare("produce-128k", "produce-128k", 131_072, 0.8);
-
-export const produceFsync: Row = rowOfPairs(
-  {
-    name: "produce-16k-fsync",
-    about: "produce with fsync before ack, batches of 16 KiB, 64 in flight, against the same without fsync",
-    measures: {
-      ...throughputGoals(0.7),
-      "throughput, bare with fdatasync": { unit: "MB/s", goal: shown },
-      "latency p50": { unit: "ms", goal: shown },
-      "latency p99": { unit: "ms", goal: shown },
-      ...commonMeasures,
-    },
-  },
-  async (context, at) => {
-    const [fsync, relaxed, bare] = await interleaved(at, [
-      () => loadCell(context, produceLoad("fsync", { depth: 64 })),
-      () => loadCell(context, produceLoad("replicated", { depth: 64 })),
-      () => bareCell(context, "produce-16k-durable"),
-    ] as const);
-    return {
-      ...throughputSamples(fsync, relaxed),
-      "throughput, bare with fdatasync": { value: fsync.bytesPerSecond / 1e6, floor: bare.bytesPerSecond / 1e6 },
-      "latency p50": { value: fsync.latencyMicros!.p50 / 1_000 },
-      "latency p99": { value: fsync.latencyMicros!.p99 / 1_000 },
-      ...commonSamples(fsync),
-    };
-  },
-);
-
-const openLoopPerSecond = 2_000;
-
-export const openLoop: Row = rowOfPairs(
-  {
-    name: "open-loop",
-    about: `${openLoopPerSecond} batches of 16 KiB a second with fsync before ack, open loop; latency from the moment each was due`,
-    measures: {
-      "batches done": { unit: "per second", goal: shown },
-      p50: { unit: "ms", goal: shown },
-      p99: { unit: "ms", goal: shown },
-      "p99.9": { unit: "ms", goal: shown },
-      max: { unit: "ms", goal: shown },
-      ...commonMeasures,
-    },
-  },
-  async (context) => {
-    const ours = await loadCell(context, { ...produceLoad("fsync", { depth: 512 }), perSecond: openLoopPerSecond });
-    const { p50, p99, p999, max } = ours.latencyMicros!;
-    return {
-      "batches done": { value: ours.opsPerSecond, floor: openLoopPerSecond },
-      p50: { value: p50 / 1_000 },
-      p99: { value: p99 / 1_000 },
-      "p99.9": { value: p999 / 1_000 },
-      max: { value: max / 1_000 },
-      ...commonSamples(ours),
-    };
-  },
-);

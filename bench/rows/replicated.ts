@@ -69,21 +69,6 @@ export const replicated: Row = rowOfPairs(
   },
 );
 
-export const replicatedFsync: Row = rowOfPairs(
-  {
-    name: "replicated-fsync",
-    about: "the load of replicated-64k against the same with durability=replicated",
-    measures: { ...throughputGoals(0.6), ...commonMeasures },
-  },
-  async (context, at) => {
-    const [fsync, memory] = await interleaved(at, [
-      () => clusterCell(context, produceLoad("fsync", batches)),
-      () => clusterCell(context, produceLoad("replicated", batches)),
-    ] as const);
-    return { ...throughputSamples(fsync, memory), ...commonSamples(fsync) };
-  },
-);
-
 const perSecond = 2_000;
 const recordBytes = 1_152;
 /** Measures the latency of the path itself, without queueing. */

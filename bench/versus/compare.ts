@@ -1,0 +1,85 @@
+// `npm run bench -- --vs kafka`: runs each row on Varve and Apache Kafka in turn. See docs/bench.md.
+
+import type { ChildProcess } from "node:child_process";
+import { subscribe } from "node:diagnostics_channel";
+import { mkdtempSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { inspect } from "node:util";
+import { whyNoKafka } from "../../scripts/kafka/jvm.ts";
+import { type Flags, selectRows } from "../flags.ts";
+import { machine } from "../machine.ts";
+import { saveResult } from "./report/save.ts";
+import { renderTable } from "./report/table.ts";
+import type { Contender, Row, Series } from "./row.ts";
+import { rows } from "./rows/index.ts";
+import { Testbed } from "./testbed.ts";
+
+interface CompareOptions extends Flags {
+  readonly pairs: number;
+  readonly seconds: number;
+}
+
+/** A failed row is reported and sets the exit code; the remaining rows still run. */
+export async function compare(flags: Flags): Promise<void> {
+  const selected = selectRows(rows, flags.rows);
+  const options = { ...flags, pairs: flags.pairs ?? (flags.isQuick ? 1 : 5), seconds: flags.seconds ?? 1 };
+  // kafkajs sets a negative timeout when its request queue is empty.
+  process.removeAllListeners("warning").on("warning", ({ name, message }) => {
+    if (name !== "TimeoutNegativeWarning") process.stderr.write(`${name}: ${message}\n`);
+  });
+  const whyNot = whyNoKafka();
+  if (whyNot !== undefined) process.stdout.write(`${whyNot}: running Varve alone, without the java-* rows. docs/ is not updated.\n\n`);
+  const canRun = ({ system, client }: Contender) => whyNot === undefined || (system === "Varve" && client !== "Java");
+  const testbed = new Testbed(mkdtempSync(join(options.directory, "varve-versus-")));
+  cleanUpOnExit(testbed.directory);
+  const failed: string[] = [];
+  for (const row of selected) {
+    const contenders = row.section.contenders.filter(canRun);
+    if (contenders.length === 0) continue;
+    const startMs = performance.now();
+    process.stdout.write(`${row.name}\n`);
+    try {
+      const series = await runRow(row, contenders, testbed, options);
+      const result = { at: new Date().toISOString(), machine: machine(options.directory), seconds: options.seconds, series };
+      saveResult(row, result, options.isQuick || whyNot !== undefined);
+      process.stdout.write(`${renderTable([{ ...row, ...result }])}\ntook ${Math.round((performance.now() - startMs) / 1_000)} s\n\n`);
+    } catch (error) {
+      failed.push(row.name);
+      process.stderr.write(`${row.name} failed: ${inspect(error)}\n${testbed.logs}\n\n`);
+      await testbed.stop();
+    }
+  }
+  await testbed.stop();
+  if (failed.length === 0) return;
+  process.stderr.write(`To repeat the failed rows: --rows ${failed.join(",")}\n`);
+  process.exitCode = 1;
+}
+
+async function runRow(row: Row, contenders: readonly Contender[], testbed: Testbed, options: CompareOptions): Promise<readonly Series[]> {
+  const { pairs, seconds, isQuick } = options;
+  await using resources = new AsyncDisposableStack();
+  const prepared = [];
+  // Kafka warms up first, so that its compile queue drains while Varve warms up.
+  for (const contender of contenders.toReversed()) {
+    const { run, ...preparation } = await row.prepare(contender, { testbed, seconds, isQuick, resources });
+    const series: Series = { label: contender.label, ...preparation, samples: [] };
+    prepared.unshift({ run, series });
+  }
+  for (let pair = 0; pair < pairs; pair++) {
+    for (const { run, series } of pair % 2 === 0 ? prepared : prepared.toReversed()) {
+      const sample = await run(pair);
+      series.samples.push(Object.fromEntries(row.metrics.map((metric) => [metric, sample[metric]])));
+    }
+  }
+  return prepared.map(({ series }) => series);
+}
+
+/** Tracks this process's children from their creation, to include brokers that are still starting. */
+function cleanUpOnExit(directory: string): void {
+  const children: ChildProcess[] = [];
+  subscribe("child_process", (message) => children.push((message as { process: ChildProcess }).process));
+  process.once("exit", () => {
+    for (const child of children) if (child.pid !== undefined) child.kill("SIGKILL");
+    rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+  });
+}

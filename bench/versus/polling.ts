@@ -1,0 +1,25 @@
+// Retries and deadlines, so that an unattended run cannot hang.
+
+import { setTimeout as sleep } from "node:timers/promises";
+
+const timeoutMs = 120_000;
+const backoffMs = 20;
+
+/** Calls `attempt` until it neither throws nor returns false. */
+export async function until(what: string, attempt: () => unknown): Promise<void> {
+  let cause: unknown;
+  for (const deadlineMs = performance.now() + timeoutMs; performance.now() < deadlineMs; await sleep(backoffMs)) {
+    try {
+      if ((await attempt()) !== false) return;
+    } catch (error) {
+      cause = error;
+    }
+  }
+  throw new Error(`timed out waiting for ${what}`, { cause });
+}
+
+export function withTimeout<T>(what: string, promise: Promise<T>): Promise<T> {
+  const expiry = Promise.withResolvers<never>();
+  const timer = setTimeout(() => expiry.reject(new Error(`timed out waiting for ${what}`)), timeoutMs);
+  return Promise.race([promise, expiry.promise]).finally(() => clearTimeout(timer));
+}
