@@ -112,14 +112,14 @@ function violationOf(tree: Tree, path: string, reference: Import): string | unde
   return entryViolation(path, target, reference);
 }
 
-/** bench/ and test/ may import this file by path, because scripts/ is not a package. */
-const programFile = "scripts/program.mjs";
+/** bench/ and test/ may import these files by path, because scripts/ is not a package. */
+const sharedScripts = /^scripts\/(program\.mjs$|kafka\/)/;
 
 function relativeImportViolation(path: string, directory: string | undefined, specifier: string): string | undefined {
   if (directory === undefined) return undefined;
   const resolved = new URL(specifier, `file:///${path}`).pathname.slice(1);
   if (resolved.startsWith(`${directory}/`)) return undefined;
-  if (resolved === programFile && !directory.startsWith("packages/")) return undefined;
+  if (sharedScripts.test(resolved) && !directory.startsWith("packages/")) return undefined;
   return `"${specifier}" leaves ${directory}: import the package by its name, or move the file`;
 }
 
