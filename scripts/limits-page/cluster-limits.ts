@@ -14,6 +14,7 @@ import * as peerLink from "../../packages/controller/src/quorum/peer-link.ts";
 import * as quarantine from "../../packages/controller/src/quorum/quarantine.ts";
 import * as snapshotStream from "../../packages/controller/src/quorum/snapshot-stream.ts";
 import * as recordRules from "../../packages/metadata/src/record-rules.ts";
+import * as listeners from "../../packages/model/src/listeners.ts";
 import * as topicName from "../../packages/model/src/topic-name.ts";
 import * as followerStream from "../../packages/partition/src/replication/follower-stream.ts";
 import * as leaderStream from "../../packages/partition/src/replication/leader-stream.ts";
@@ -68,7 +69,8 @@ export const clusterSections: readonly Section[] = [
         "it fences them instead",
       ),
       constant(controllerLimits, "producerIdBlockLength", "Producer ids per allocation", "broker requests another block"),
-      constant(recordRules, "brokerAddressesMax", "Advertised addresses per broker", "INVALID_REQUEST"),
+      constant(recordRules, "brokerAddressesMax", "gRPC listeners per broker", "INVALID_REQUEST"),
+      constant(listeners, "namedListenersMax", "Kafka listeners per broker", "The broker does not start"),
       constant(recordRules, "failureDomainLengthMax", "Rack or host name length", "INVALID_REQUEST"),
       constant(recordRules, "addressLengthMax", "Broker address length", "rejected"),
       constant(recordRules, "configTextLengthMax", "Config key or value length", "rejected"),
