@@ -10,7 +10,7 @@ import { text } from "node:stream/consumers";
 import { loadServerConfig } from "@varve/server";
 import { startNodeServer } from "@varve/server/node";
 import { afterAll, beforeAll } from "vitest";
-import { run, type World } from "../src/process/program.ts";
+import { type ProcessContext, run } from "../src/process/program.ts";
 import { Output } from "../src/terminal/output.ts";
 
 export const folder = mkdtempSync(join(tmpdir(), "varve-program-"));
@@ -55,7 +55,7 @@ export async function varve(...words: readonly string[]): Promise<Ended> {
 }
 
 /** Runs a command whose standard output is `stream`. */
-export async function varveInto(stream: Writable, words: readonly string[], world: Partial<World> = {}): Promise<Omit<Ended, "out">> {
+export async function varveInto(stream: Writable, words: readonly string[], world: Partial<ProcessContext> = {}): Promise<Omit<Ended, "out">> {
   const failed = (error: Error) => {
     throw error;
   };

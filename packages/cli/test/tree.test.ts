@@ -5,7 +5,7 @@ import { serverConfigTable } from "@varve/model";
 import { environmentName } from "@varve/server";
 import { describe, expect, test } from "vitest";
 import { type Command, flagVariable } from "../src/definition/command.ts";
-import { defaultOf, parseFlag, usageOf, type Written } from "../src/definition/flags.ts";
+import { defaultOf, parseFlag, type RawValue, usageOf } from "../src/definition/flags.ts";
 import { groups, tree } from "../src/definition/tree.ts";
 
 const each = tree.map((command) => [command.path.join(" "), command] as const);
@@ -109,7 +109,7 @@ test.each([
   ["quiet", "false", { value: false }],
 ])("--%s %j is understood", (name, written, expected) => {
   const produce = tree.find(({ path }) => path[0] === "produce")!;
-  expect(parseFlag(`--${name}`, produce.flags[name]!, written as Written)).toEqual(expected);
+  expect(parseFlag(`--${name}`, produce.flags[name]!, written as RawValue)).toEqual(expected);
 });
 
 test("a flag's usage shows its short form, its name and what it takes", () => {
