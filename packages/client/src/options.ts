@@ -132,7 +132,7 @@ export const groupBounds = {
   },
   processingTimeoutMs: { default: 300_000, min: 1, max: 86_400_000, about: "Time limit for one loop body, handler call or callback." },
   commitIntervalMs: { default: 1_000, min: 0, max: 600_000, about: "Finished records are committed in the background after this delay." },
-  closeTimeoutMs: { default: 30_000, min: 0, max: 3_600_000, about: "How long closing waits for records in hand." },
+  closeTimeoutMs: { default: 30_000, min: 0, max: 3_600_000, about: "How long closing waits for records in progress." },
 } as const;
 groupBounds satisfies BoundsTable;
 

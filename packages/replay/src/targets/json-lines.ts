@@ -1,4 +1,4 @@
-// Buffers records as JSON lines, in the format that `varve produce --format json` reads.
+// Buffers records as JSON lines, in the format that `varve produce --input json` reads.
 
 import type { ConsumerRecord } from "@varve/client";
 import type { OutputTarget } from "../spec.ts";
