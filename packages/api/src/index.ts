@@ -1,4 +1,4 @@
-// The operations that a cluster offers, to clients and between its nodes, in no protocol.
+// The cluster's client and inter-node operations, independent of any wire protocol.
 
 export * from "./admin.ts";
 export * from "./broker-api.ts";

@@ -54,7 +54,7 @@ export class ReplicatedState<State, Record> {
     const { clock, compression } = ports;
     const state = machine.initial();
     const reader = new RecordReader(compression);
-    const steps = new TimeSlicer(clock);
+    const slicer = new TimeSlicer(clock);
     for await (const chunk of log.readAll()) {
       for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
         reader.open(chunk, at);
@@ -63,7 +63,7 @@ export class ReplicatedState<State, Record> {
           if (key === null) throw new ClusterError("INVALID_RECORD", `the record at offset ${reader.offset} has no key`);
           machine.replay(state, machine.decode({ key, value }));
         }
-        if (steps.shouldYield) await steps.yieldNow();
+        if (slicer.shouldYield) await slicer.yieldNow();
       }
     }
     return new ReplicatedState(ports, log, machine, state);

@@ -199,7 +199,7 @@ export class GroupShard {
   async #forEachGroup(update: (group: Group) => void): Promise<boolean> {
     const { clock } = this.#options;
     let isComplete = true;
-    const steps = new TimeSlicer(clock);
+    const slicer = new TimeSlicer(clock);
     for (const group of this.#store.state.values()) {
       this.signal.throwIfAborted();
       try {
@@ -208,7 +208,7 @@ export class GroupShard {
         failureOf(error);
         isComplete = false;
       }
-      if (steps.shouldYield) await steps.yieldNow();
+      if (slicer.shouldYield) await slicer.yieldNow();
     }
     return isComplete;
   }

@@ -342,7 +342,7 @@ export class Raft {
       case "append":
       case "heartbeat":
       case "snapshot":
-        // A leader that knows nothing of this term would never let this node back in; and this node's term is not given up.
+        // Make the stale leader step down. This node cannot lower its term, so it could not rejoin otherwise.
         this.#state.send(from, { kind: "term-is-over" });
         return false;
       case "pre-vote-request":

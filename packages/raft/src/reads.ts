@@ -1,5 +1,5 @@
 // Linearizable reads by ReadIndex: the leader records its commit index, then confirms its
-// leadership with a round of heartbeats. Uses no clock. Source: Raft 8; Raft thesis, 6.4.
+// leadership with a round of heartbeats. Uses no clock. See the Raft paper, §8, and thesis, §6.4.
 
 import type { NodeId } from "@varve/model";
 import type { MessageOf } from "./message.ts";

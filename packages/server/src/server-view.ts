@@ -21,7 +21,7 @@ export interface ControllerView extends MetadataView {
 /** One replica. */
 export interface PartitionView {
   readonly id: PartitionId;
-  /** "idle": it neither leads nor knows whom to follow. */
+  /** "idle": the replica is neither leader nor follower. */
   readonly role: "leader" | "follower" | "idle";
   /** Meaningless while idle, and undefined before the first role. */
   readonly leaderEpoch: number | undefined;

@@ -97,7 +97,7 @@ export class FetchStream implements ServedStream {
     if (!this.#isWritable && quietMs >= streamStallMsMax) {
       this.#reject("stalled", "THROTTLING_QUOTA_EXCEEDED", `the client read no response for ${streamStallMsMax} ms`);
     } else if (this.#correlations.size === 0 && quietMs >= streamIdleMsMax) {
-      this.#context.metrics.refusals.add(1, { reason: "idle" });
+      this.#context.metrics.rejections.add(1, { reason: "idle" });
       this.#finish({ status: "UNAVAILABLE", message: `the stream was idle for ${streamIdleMsMax} ms` });
     } else if (this.#heldBatchesSinceMs !== undefined && nowMs - this.#heldBatchesSinceMs >= streamStallMsMax) {
       this.#dropHeldBatches();
@@ -123,7 +123,7 @@ export class FetchStream implements ServedStream {
     if (decoded.kind === "invalid") {
       this.#respond({ correlation, results: failures(decoded.entryCount, decoded.failure) }, undefined);
     } else if (this.#context.fetches.count > this.#context.limits.fetchesInProcessMax) {
-      this.#context.metrics.refusals.add(1, { reason: "in-flight" });
+      this.#context.metrics.rejections.add(1, { reason: "in-flight" });
       const message = `the server holds ${this.#context.limits.fetchesInProcessMax} fetch requests, which is the limit`;
       const failure = { code: "THROTTLING_QUOTA_EXCEEDED", message } as const;
       this.#respond({ correlation, results: failures(decoded.request.entries.length, failure) }, undefined);
@@ -251,7 +251,7 @@ export class FetchStream implements ServedStream {
   }
 
   #reject(reason: RejectionReason, code: ErrorCode, message: string): void {
-    this.#context.metrics.refusals.add(1, { reason });
+    this.#context.metrics.rejections.add(1, { reason });
     this.#finish(failedStatus(code, message));
   }
 

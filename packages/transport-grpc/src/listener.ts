@@ -224,7 +224,7 @@ class GrpcServer implements GrpcListener {
     const isData = method === produceMethod || method === fetchMethod;
     const exceeded = this.#exceededLimit(peer, isData);
     if (exceeded !== undefined) {
-      this.#metrics.refusals.add(1, { reason: "streams" });
+      this.#metrics.rejections.add(1, { reason: "streams" });
       return failedStatus("THROTTLING_QUOTA_EXCEEDED", exceeded);
     }
     const served = this.#serve(stream, endpoint, (ended) => this.#ended(ended, peer, isData));

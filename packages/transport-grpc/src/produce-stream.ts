@@ -88,7 +88,7 @@ export class ProduceStream implements ServedStream {
     if (!this.#isWritable && quietMs >= streamStallMsMax) {
       this.#reject("stalled", "THROTTLING_QUOTA_EXCEEDED", `the client read no response for ${streamStallMsMax} ms`);
     } else if (this.#inFlight === 0 && quietMs >= streamIdleMsMax) {
-      this.#context.metrics.refusals.add(1, { reason: "idle" });
+      this.#context.metrics.rejections.add(1, { reason: "idle" });
       this.#finish({ status: "UNAVAILABLE", message: `the stream was idle for ${streamIdleMsMax} ms` });
     } else if (this.#inFlight === 0 && this.#share.heldBytes === 0) {
       this.#share.rest();
@@ -112,7 +112,7 @@ export class ProduceStream implements ServedStream {
     } else if (this.#share.take(bytes.length)) {
       this.#produce(decoded.correlation, decoded.request, bytes.length);
     } else {
-      this.#context.metrics.refusals.add(1, { reason: "memory" });
+      this.#context.metrics.rejections.add(1, { reason: "memory" });
       const message = "the server's produce memory is full and this stream holds more than its share";
       const failure = { code: "THROTTLING_QUOTA_EXCEEDED", message } as const;
       this.#respond(decoded.correlation, acks, 0, failures(decoded.request.entries.length, failure));
@@ -199,7 +199,7 @@ export class ProduceStream implements ServedStream {
   }
 
   #reject(reason: RejectionReason, code: ErrorCode, message: string): void {
-    this.#context.metrics.refusals.add(1, { reason });
+    this.#context.metrics.rejections.add(1, { reason });
     this.#finish(failedStatus(code, message));
   }
 

@@ -98,7 +98,7 @@ export class UnaryCall implements ServedStream {
   }
 
   #reject(message: string): void {
-    this.#context.metrics.refusals.add(1, { reason: "malformed" });
+    this.#context.metrics.rejections.add(1, { reason: "malformed" });
     this.#finish(failedStatus("INVALID_REQUEST", message));
   }
 

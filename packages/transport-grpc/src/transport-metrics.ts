@@ -11,7 +11,7 @@ export interface TransportMetrics {
   readonly receivedBytes: Counter<"method">;
   readonly sentBytes: Counter<"method">;
   /** Requests rejected and streams closed for a protocol violation or an exceeded limit. */
-  readonly refusals: Counter<"reason">;
+  readonly rejections: Counter<"reason">;
 }
 
 /** @param prefix `varve_grpc` for the client listener, `varve_cluster` for the cluster listener. */
@@ -26,7 +26,7 @@ export function transportMetrics(
     requests: metrics.counter({ name: `${prefix}_requests_total`, help: "Requests accepted.", labels: ["method"] }),
     receivedBytes: metrics.counter({ name: `${prefix}_received_bytes_total`, help: "Bytes of messages received.", labels: ["method"] }),
     sentBytes: metrics.counter({ name: `${prefix}_sent_bytes_total`, help: "Bytes of messages sent.", labels: ["method"] }),
-    refusals: metrics.counter({
+    rejections: metrics.counter({
       name: `${prefix}_refusals_total`,
       help: "Requests rejected and streams closed for a protocol violation or an exceeded limit.",
       labels: ["reason"],

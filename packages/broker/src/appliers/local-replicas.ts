@@ -114,7 +114,7 @@ export class LocalReplicas {
   }
 
   async #schedule(dirty: PartitionSet): Promise<void> {
-    const steps = new TimeSlicer(this.#options.clock);
+    const slicer = new TimeSlicer(this.#options.clock);
     this.#removeTopics([...dirty.keys()]);
     let left = 1;
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -125,7 +125,7 @@ export class LocalReplicas {
     for (const id of idsOf(dirty)) {
       left += 1;
       this.#creations.add(id, onFinished);
-      if (steps.shouldYield) await steps.yieldNow();
+      if (slicer.shouldYield) await slicer.yieldNow();
     }
     onFinished();
     return promise;

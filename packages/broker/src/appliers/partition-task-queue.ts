@@ -24,7 +24,7 @@ interface Task {
 
 export class PartitionTaskQueue {
   readonly #options: PartitionTaskQueueOptions;
-  readonly #steps: TimeSlicer;
+  readonly #slicer: TimeSlicer;
   /** In FIFO order, at most one per partition key. */
   readonly #waiting = new Map<string, Task>();
   readonly #running = new Map<string, Task>();
@@ -33,7 +33,7 @@ export class PartitionTaskQueue {
 
   constructor(options: PartitionTaskQueueOptions) {
     this.#options = options;
-    this.#steps = new TimeSlicer(options.clock);
+    this.#slicer = new TimeSlicer(options.clock);
   }
 
   hasTasks(topicId: TopicId): boolean {
@@ -86,7 +86,7 @@ export class PartitionTaskQueue {
 
   async #run(key: string, task: Task): Promise<void> {
     const isDone = await this.#options.task(task.id);
-    if (this.#steps.shouldYield) await this.#steps.yieldNow();
+    if (this.#slicer.shouldYield) await this.#slicer.yieldNow();
     this.#running.delete(key);
     this.#end(task, isDone);
     this.#startTasks();

@@ -41,14 +41,14 @@ export class TopicsApplier {
    */
   async apply(image: MetadataImage): Promise<{ readonly settled: Promise<void> }> {
     const { nodeId, incarnation, partitions, replication, logger, clock } = this.#options;
-    const steps = new TimeSlicer(clock);
+    const slicer = new TimeSlicer(clock);
     const wasUnregistered = this.#isUnregistered;
     this.#isUnregistered = image.brokers.get(nodeId)?.incarnation !== incarnation;
     if (this.#isUnregistered) {
       // Leave the logs alone until this incarnation is registered again.
       if (!wasUnregistered)
         logger.warn("this incarnation is not registered, so its partitions are idle; is a second process using this node.id?");
-      if (!wasUnregistered) await this.#assignAll([...partitions.all()], steps);
+      if (!wasUnregistered) await this.#assignAll([...partitions.all()], slicer);
       return { settled: this.#replicas.reconcile() };
     }
     const delta = deltaBetween(this.#image, image);
@@ -58,8 +58,8 @@ export class TopicsApplier {
     for (const { after: topic, configChanged } of delta.topicsChanged) {
       if (configChanged) applyTopicConfig(partitions.ofTopic(topic.topicId), topic);
     }
-    await this.#assignAll(wasUnregistered ? [...partitions.all()] : affectedPartitions(delta, partitions), steps);
-    await this.#markDirtyLogs(delta, steps);
+    await this.#assignAll(wasUnregistered ? [...partitions.all()] : affectedPartitions(delta, partitions), slicer);
+    await this.#markDirtyLogs(delta, slicer);
     return { settled: this.#replicas.reconcile() };
   }
 
@@ -83,10 +83,10 @@ export class TopicsApplier {
     this.#replicas.close();
   }
 
-  async #assignAll(partitions: Iterable<Partition>, steps: TimeSlicer): Promise<void> {
+  async #assignAll(partitions: Iterable<Partition>, slicer: TimeSlicer): Promise<void> {
     for (const partition of partitions) {
       this.#assign(partition);
-      if (steps.shouldYield) await steps.yieldNow();
+      if (slicer.shouldYield) await slicer.yieldNow();
     }
   }
 
@@ -134,14 +134,14 @@ export class TopicsApplier {
   }
 
   /** Marks the logs that may need to be created, reconfigured or removed. */
-  async #markDirtyLogs({ before, after, topicsRemoved, topicsAdded, topicsChanged }: MetadataDelta, steps: TimeSlicer): Promise<void> {
+  async #markDirtyLogs({ before, after, topicsRemoved, topicsAdded, topicsChanged }: MetadataDelta, slicer: TimeSlicer): Promise<void> {
     for (const { topicId } of topicsRemoved) this.#replicas.markDirty(topicId);
     for (const change of after.removedTopics.changesSince(before.removedTopics)) {
       if (change.kind !== "removed") this.#replicas.markDirty(change.key);
     }
     for (const { topicId, partitions } of topicsAdded) {
       this.#replicas.markDirty(topicId, partitions.keys());
-      if (steps.shouldYield) await steps.yieldNow();
+      if (slicer.shouldYield) await slicer.yieldNow();
     }
     for (const { after: topic, configChanged, partitions } of topicsChanged) {
       const moved = partitions.filter((change) => change.kind !== "changed" || !isSameList(change.before.replicas, change.after.replicas));

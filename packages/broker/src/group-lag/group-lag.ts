@@ -54,9 +54,9 @@ async function sumLag(options: GroupLagOptions, cache: BoundsCache): Promise<rea
 
 /** Skips offsets of deleted topics. */
 async function eachOffset({ clock, image, offsets }: GroupLagOptions, visit: (position: GroupPosition) => void): Promise<void> {
-  const steps = new TimeSlicer(clock);
+  const slicer = new TimeSlicer(clock);
   for (const position of offsets()) {
     if (image().topics.has(position.id.topicId)) visit(position);
-    if (steps.shouldYield) await steps.yieldNow();
+    if (slicer.shouldYield) await slicer.yieldNow();
   }
 }

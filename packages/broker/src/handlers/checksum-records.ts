@@ -25,7 +25,7 @@ export async function checksumRecords(
   const name = `${partition.topicName}-${id.partition}`;
   const { cleanedOffset } = partition.log.cleaning;
   const chain = new ChecksumChain(compression);
-  const steps = new TimeSlicer(clock);
+  const slicer = new TimeSlicer(clock);
   let sum: Sum = { checksum: 0, byteLength: 0 };
   let firstOffset = Number.POSITIVE_INFINITY;
   let nextOffset = from;
@@ -55,7 +55,7 @@ export async function checksumRecords(
         if (sum.byteLength > 0 && next.byteLength > Math.max(sum.byteLength, checksumBytesMax)) return result();
         sum = next;
         nextOffset = (lastOffsetOf(batch, 0) + 1) as Offset;
-        if (steps.shouldYield) await steps.yieldNow();
+        if (slicer.shouldYield) await slicer.yieldNow();
       }
     }
   }

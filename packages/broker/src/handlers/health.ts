@@ -19,7 +19,7 @@ export async function describeHealth(
   const leaderless = new Affected();
   const underReplicated = new Affected();
   const belowMinInSync = new Affected();
-  const steps = new TimeSlicer(clock);
+  const slicer = new TimeSlicer(clock);
   for (const topicId of topicIds.values()) {
     const topic = topics.get(topicId)!;
     for (const [partition, state] of topic.partitions) {
@@ -28,7 +28,7 @@ export async function describeHealth(
       if (inSyncReplicas.length < replicas.length) underReplicated.add(topic, partition);
       if (isBelowMinInSync(topic, state)) belowMinInSync.add(topic, partition);
     }
-    if (steps.shouldYield) await steps.yieldNow();
+    if (slicer.shouldYield) await slicer.yieldNow();
   }
   const { controllers, activeId } = await link.probeQuorum(signal);
   return {

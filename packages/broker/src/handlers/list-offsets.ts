@@ -74,7 +74,7 @@ async function byTime(
   signal: AbortSignal,
 ): Promise<Outcome<ListedOffset>> {
   const { leaderEpoch } = leadership;
-  const steps = new TimeSlicer(context.clock);
+  const slicer = new TimeSlicer(context.clock);
   let from: Offset | undefined;
   for (;;) {
     signal.throwIfAborted();
@@ -92,7 +92,7 @@ async function byTime(
       // it.
       return { kind: "ok", value: { offset: found.from, timestampMs: undefined, leaderEpoch } };
     }
-    if (found.kind === "out-of-range") return { kind: "failed", failure: moved(partition) };
+    if (found.kind === "out-of-range") return { kind: "failed", failure: boundsChanged(partition) };
     const { logStart } = partition.log;
     const batch = found.chunks[0]!;
     try {
@@ -106,7 +106,7 @@ async function byTime(
     }
     // The matching records were deleted, or the header overstates the batch's max timestamp.
     from = found.nextOffset;
-    if (steps.shouldYield) await steps.yieldNow();
+    if (slicer.shouldYield) await slicer.yieldNow();
   }
 }
 
@@ -125,7 +125,7 @@ function firstAtTime(
   return undefined;
 }
 
-function moved(partition: Partition): Failure {
+function boundsChanged(partition: Partition): Failure {
   return {
     code: "OFFSET_NOT_AVAILABLE",
     message: `${partition.topicName}-${partition.id.partition}: the log's bounds changed during the lookup`,

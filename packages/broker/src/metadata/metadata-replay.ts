@@ -75,13 +75,13 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
 
   async #replayWaiting(): Promise<void> {
     this.#isReplaying = true;
-    const steps = new TimeSlicer(this.#clock);
+    const slicer = new TimeSlicer(this.#clock);
     for (let update = this.#waiting.shift(); update !== undefined; update = this.#waiting.shift()) {
       this.#waitingBytes -= update.records.length + messageBytes;
       const before = this.#imageBefore(update);
       if (before === undefined) return this.#reject(`a ${update.kind} of index ${update.index} does not follow index ${this.index}`);
       try {
-        const image = await this.#replay(before, update, steps);
+        const image = await this.#replay(before, update, slicer);
         if (this.#isClosed) return;
         this.#replayed(update, image);
       } catch (error) {
@@ -92,11 +92,11 @@ export class MetadataReplay implements PeerStreamEvents<MetadataUpdate> {
     this.#isReplaying = false;
   }
 
-  async #replay(before: MetadataImage, { records }: MetadataUpdate, steps: TimeSlicer): Promise<MetadataImage> {
+  async #replay(before: MetadataImage, { records }: MetadataUpdate, slicer: TimeSlicer): Promise<MetadataImage> {
     let image = before;
     for (const record of decodeRecords(records)) {
       image = replay(image, record);
-      if (steps.shouldYield) await steps.yieldNow();
+      if (slicer.shouldYield) await slicer.yieldNow();
       if (this.#isClosed) break;
     }
     return image;

@@ -53,7 +53,7 @@ export class TopicPrinter {
       this.#resumeAt?.set(batch.partition, next);
       if (flags.follow || consumer instanceof GroupConsumer) await output.flush();
       if (output.isFull) await output.ready();
-      // Leaving the loop does not commit the batch in hand.
+      // Leaving the loop does not commit the current batch.
       if (consumer instanceof GroupConsumer && (this.#hasEnough || skipsRecords(pass))) await this.#commit(consumer, batch, next);
       if (this.#hasEnough) break;
     }

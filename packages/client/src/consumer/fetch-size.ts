@@ -1,10 +1,10 @@
-// Sizes the fetches from one broker to the link. A response is delivered whole, and delays the
+// Adapts the fetch size to a broker's bandwidth. A response is delivered whole, and delays the
 // heartbeats and commits behind it, so on a slow link it must be small.
 
 const targetMs = 2_000;
 const bytesMin = 32_768;
 const firstBytes = 262_144;
-/** Limits the effect of a shaper that lets a short burst through. */
+/** Limits the effect of a traffic shaper that lets a short burst through. */
 const growthMax = 4;
 
 export class FetchSize {

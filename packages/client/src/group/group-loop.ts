@@ -13,7 +13,7 @@ import { Watchdog } from "./watchdog.ts";
 // than `fastMs` apart, the next `untimedItemsMax` items are delivered without one.
 const fastMs = 0.05;
 const untimedItemsMax = 7;
-/** If an untimed item is in hand this long after the last reading, its time limit starts then. */
+/** If an untimed item is still in progress this long after the last clock reading, its time limit starts then. */
 const untimedCheckMs = 100;
 
 /** How a loop splits batches into the items that it delivers. */

@@ -52,7 +52,7 @@ export interface GroupOptions extends Omit<ConsumerOptions, "partitions"> {
   readonly processingTimeoutMs?: number | undefined;
   /** Finished records are committed in the background after this delay. Default 1,000. */
   readonly commitIntervalMs?: number | undefined;
-  /** How long closing waits for records in hand. Default 30,000. */
+  /** How long closing waits for records in progress. Default 30,000. */
   readonly closeTimeoutMs?: number | undefined;
   /** Runs before the first record of newly assigned partitions. */
   readonly onAssigned?: RebalanceCallback | undefined;

@@ -18,11 +18,11 @@ export interface StartContext {
   readonly options: GroupOptions;
   readonly session: Session;
   readonly committer: Committer;
-  /** `partition.next` is known, and records may be delivered. */
+  /** Called once `partition.next` is known and records may be delivered. */
   readonly located: (partition: OwnedPartition, end: Offset | undefined) => void;
 }
 
-/** Resolves when every partition is located or released. @throws Why the session ended. */
+/** Resolves when every partition is located or released. @throws the error that ended the session. */
 export async function findStartPositions(start: StartContext, partitions: readonly OwnedPartition[]): Promise<void> {
   const { context, session } = start;
   const topics = toTopicPartitions(partitions.map(({ id }) => id));

@@ -110,7 +110,7 @@ export class BatchQueue {
     return isNew;
   }
 
-  /** The last batch, which holds the record that was appended just now. */
+  /** The last batch, which holds the most recently appended record. */
   get lastBatch(): PendingBatch | undefined {
     return this.#waiting.at(-1);
   }

@@ -6,7 +6,7 @@ import type { Offset, PartitionId, TopicId } from "@varve/model";
 import type { OwnedPartition } from "../assignment.ts";
 
 export interface StoredOffset {
-  /** Tells a recreated topic from its namesake. */
+  /** Distinguishes a recreated topic from an earlier one with the same name. */
   readonly topicId: TopicId;
   /** Negative if a Kafka client has reset the position. */
   readonly offset: Offset;

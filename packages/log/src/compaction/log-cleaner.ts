@@ -56,13 +56,13 @@ export class LogCleaner {
       // Half of the reserve is available, so compaction can free space while writes are rejected.
       freeBytesMin: diskFreeBytesMin / 2,
     };
-    const steps = new TimeSlicer(clock);
+    const slicer = new TimeSlicer(clock);
     for (let hasMore = true; hasMore; ) {
       hasMore = false;
       for (const log of [...logs()]) {
         if (!log.isCleanable) continue;
         if (await this.#clean(log, resources)) hasMore = true;
-        if (steps.shouldYield) await steps.yieldNow();
+        if (slicer.shouldYield) await slicer.yieldNow();
       }
     }
   }

@@ -205,12 +205,12 @@ class Pass {
       if (end <= range.from || base >= range.below) continue;
       this.#check(segment);
       const done = await scanBatches(state.context, path, { bytes: 0, offset: base }, bytes, verify, async (run) => {
-        const steps = new TimeSlicer(clock);
+        const slicer = new TimeSlicer(clock);
         for (let at = 0; at < run.length && baseOffsetOf(run, at) < range.below; at += batchSize(run, at)) {
           if (lastOffsetOf(run, at) < range.from) continue;
           const pending = visit(run.subarray(at, at + batchSize(run, at)));
           if (pending !== undefined) await pending;
-          if (steps.shouldYield) await steps.yieldNow();
+          if (slicer.shouldYield) await slicer.yieldNow();
         }
         this.#readBytes += run.length;
         this.#check(segment);

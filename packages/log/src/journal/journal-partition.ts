@@ -1,5 +1,5 @@
 // One partition's journal state: its newest frames, durable end and recovery point. No I/O; the
-// committer and the flusher drive it.
+// committer and the flusher drive it. docs/formats/journal.md defines frames and LSNs.
 
 import { invariant, type Offset, type PartitionId } from "@varve/model";
 import type { LogPosition } from "../segments/position.ts";
@@ -52,7 +52,7 @@ export class JournalPartition {
   /** Counts truncations and resets. */
   truncations = 0;
   isTruncating = false;
-  /** The `drop` frame and its progress: queued, durable, or directory durably deleted. */
+  /** The `drop` frame and its progress: queued ("put"), durable, or directory durably deleted ("gone"). */
   drop: { readonly lsn: number; readonly state: "put" | "durable" | "gone" } | undefined;
 
   /** @param recoveryPoint the log end, which must be synced. */

@@ -18,7 +18,7 @@ import type { SegmentedLog } from "../segments/segmented-log.ts";
 import { recordLostLogs } from "./lost-logs.ts";
 import { RedoWriter } from "./redo.ts";
 
-/** Logs that are opened or synced at the same time. */
+/** The maximum number of logs opened or synced concurrently. */
 export const recoveriesAtOnceMax = 8;
 
 export interface RecoveredLog {

@@ -1,4 +1,5 @@
-// Syncs a log's dirty files and reports the position that is now durable.
+// Syncs a log's dirty segments and side files (indexes and producer snapshots), and reports the
+// durable position.
 
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
 import { replaceFile, syncIfExists } from "../io/files.ts";

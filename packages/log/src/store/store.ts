@@ -49,7 +49,7 @@ export interface OpenedDirectory {
   readonly starts: ReadonlyMap<string, LogStartPoint>;
 }
 
-/** Logs that are closed at the same time. */
+/** The maximum number of logs closed concurrently. */
 export const closesAtOnceMax = 8;
 /** Backoff after a deletion hits a transient disk error. */
 const dropRetryMs = 1_000;

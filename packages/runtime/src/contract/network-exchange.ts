@@ -183,7 +183,7 @@ export function exchangeContract(run: Rig<NetworkStage>): void {
         const connection = harness.connect(listener.address);
         const rejected = harness.open(connection);
         rejected.write(Uint8Array.of(1));
-        await harness.until("the refusal", () => rejected.status !== undefined);
+        await harness.until("the rejection", () => rejected.status !== undefined);
         expect(rejected.status).toMatchObject({
           status: "RESOURCE_EXHAUSTED",
           message: "come back later",
@@ -200,7 +200,7 @@ export function exchangeContract(run: Rig<NetworkStage>): void {
         const listener = await harness.listen(echo, { methods: [methods.call], bulkMethods: [] });
         const client = harness.open(harness.connect(listener.address), methods.bulk);
         client.write(Uint8Array.of(1));
-        await harness.until("the refusal", () => client.status !== undefined);
+        await harness.until("the rejection", () => client.status !== undefined);
         expect(client.status?.status).toBe("UNIMPLEMENTED");
         expect(harness.accepted).toEqual([]);
       }));

@@ -136,12 +136,12 @@ async function expectCallSucceeds(harness: NetworkHarness, connection: MessageCo
       for (const bytes of server.messages) server.write(bytes);
       server.do((stream) => stream.finish(ok));
     }
-    await harness.until("the answer", () => client.status !== undefined);
+    await harness.until("the response", () => client.status !== undefined);
     if (client.status?.status === "OK") {
       expect(client.messages).toEqual([Uint8Array.of(7)]);
       return;
     }
     await quietly(harness.clock);
   }
-  throw new Error(`no call was answered in ${attemptsMax} attempts`);
+  throw new Error(`no call got a response in ${attemptsMax} attempts`);
 }

@@ -108,7 +108,7 @@ export function pressureContract(run: Rig<NetworkStage>): void {
         const [bystander] = await harness.pair(connection);
         const [tooLong, tooLongServer] = await harness.pair(connection);
         tooLong.write(pattern(100_001));
-        await harness.until("the refusal", () => tooLong.status !== undefined && tooLongServer.status !== undefined);
+        await harness.until("the rejection", () => tooLong.status !== undefined && tooLongServer.status !== undefined);
         expect(tooLong.status?.status).toBe("RESOURCE_EXHAUSTED");
         expect(tooLongServer.messages).toEqual([]);
 
@@ -120,7 +120,7 @@ export function pressureContract(run: Rig<NetworkStage>): void {
         back.write(pattern(50_000));
         await harness.until("the longest back", () => tooLongBack.messages.length === 1);
         back.write(pattern(50_001));
-        await harness.until("the refusal back", () => tooLongBack.status !== undefined);
+        await harness.until("the response's rejection", () => tooLongBack.status !== undefined);
         expect(tooLongBack.status?.status).toBe("RESOURCE_EXHAUSTED");
 
         bystander.write(Uint8Array.of(1));

@@ -43,7 +43,7 @@ export class HeartbeatStream implements ServedStream {
       for (const heartbeat of heartbeats) void this.#serve(heartbeat, Math.ceil(bytes.length / heartbeats.length));
     } catch (error) {
       const { code, message } = toClusterError(error);
-      metrics.refusals.add(1, { reason: "malformed" });
+      metrics.rejections.add(1, { reason: "malformed" });
       this.#finish(failedStatus(code, message));
     }
   }
@@ -74,10 +74,10 @@ export class HeartbeatStream implements ServedStream {
     if (this.#lifetime.signal.aborted) return;
     const { limits, metrics } = this.#context;
     if (nowMs - (this.#fullSinceMs ?? nowMs) >= limits.streamStallMsMax) {
-      metrics.refusals.add(1, { reason: "stalled" });
+      metrics.rejections.add(1, { reason: "stalled" });
       this.#finish(failedStatus("THROTTLING_QUOTA_EXCEEDED", `the client read no responses for ${limits.streamStallMsMax} ms`));
     } else if (this.#pending === 0 && this.#unsent.size === 0 && nowMs - this.#activeAtMs >= limits.streamIdleMsMax) {
-      metrics.refusals.add(1, { reason: "idle" });
+      metrics.rejections.add(1, { reason: "idle" });
       this.#finish({ status: "UNAVAILABLE", message: `the stream was idle for ${limits.streamIdleMsMax} ms` });
     }
   }
@@ -92,7 +92,7 @@ export class HeartbeatStream implements ServedStream {
     let outcome: HeartbeatResult["outcome"];
     try {
       if (this.#pending > heartbeatsPerStreamMax || total.count > heartbeatsInProcessMax || total.bytes > heartbeatBytesInProcessMax) {
-        metrics.refusals.add(1, { reason: "in-flight" });
+        metrics.rejections.add(1, { reason: "in-flight" });
         throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", "too many heartbeats are pending");
       }
       outcome = { kind: "ok", value: await this.#groups.heartbeat(toHeartbeatRequest(heartbeat), signal) };

@@ -133,7 +133,7 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
 
   #reject(error: ClusterError): void {
     const isIdentityMismatch = error.code === "INCONSISTENT_CLUSTER_ID" || error.code === "BROKER_NOT_AVAILABLE";
-    this.#context.metrics.refusals.add(1, { reason: isIdentityMismatch ? "stranger" : "malformed" });
+    this.#context.metrics.rejections.add(1, { reason: isIdentityMismatch ? "stranger" : "malformed" });
     this.close(error);
   }
 

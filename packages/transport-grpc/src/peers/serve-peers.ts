@@ -136,7 +136,7 @@ class PeerServer implements PeerListener {
     const streams = this.#streamsOfPeer.get(peer) ?? 0;
     const { connectionsMax } = this.#limits;
     if (streams === 0 && this.#streamsOfPeer.size >= connectionsMax) {
-      this.#context.metrics.refusals.add(1, { reason: "streams" });
+      this.#context.metrics.rejections.add(1, { reason: "streams" });
       return failedStatus("THROTTLING_QUOTA_EXCEEDED", `the node has ${connectionsMax} connections with open streams, which is the limit`);
     }
     const serve = this.#handlers.get(method);
