@@ -56,7 +56,7 @@ writeFileSync(bundleStamp(root), JSON.stringify({ fingerprint, folder: "one" }))
 writeFileSync(join(bundlesDirectory(root), "one", "varve.cjs"), 'console.log("bundled", process.env.NODE_COMPILE_CACHE)');
 `;
 
-// As `bundle.ts` and what it makes: a server that refuses every setting of its environment, as the real one does one that it does not know.
+// Stubs `bundle.ts` and its output: a server that treats every environment setting as unknown.
 const bundler = `
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -119,7 +119,7 @@ function launch(args: readonly string[], more: { readonly input?: string; readon
   return spawnSync(process.execPath, [launcher(), ...args], { env, cwd: clone, encoding: "utf8", input: more.input ?? "" });
 }
 
-/** As a file system that does not let the launcher make its lock. Whoever is root may write anywhere, so permissions would not do. */
+/** Makes creating the launcher's lock fail. File permissions would not stop root. */
 function refusingLock(code: string): NodeJS.ProcessEnv {
   const path = join(clone, "refuse.mjs");
   writeFileSync(

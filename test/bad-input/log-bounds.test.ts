@@ -35,7 +35,7 @@ function machine(limits: { readonly capacityBytes?: number; readonly openFilesMa
   return diskOnly({ seed: 3, turn: () => new Promise((resolve) => setImmediate(resolve)), ...limits });
 }
 
-/** Plays one life of a machine with its logs. */
+/** Runs one incarnation of a machine with its logs. */
 async function withLogs<T>(
   host: DiskOnly,
   play: (logs: LogStore, ports: MachinePorts) => Promise<T>,
@@ -175,7 +175,7 @@ test("batches evicted from the tail cache are read from disk", () =>
   ));
 
 test("more segments than the open file limit can be read in any order", async () => {
-  // The machine itself would refuse the files that the logs must not have open.
+  // The machine's descriptor limit catches any excess open files.
   const host = machine({ openFilesMax: 60 });
   await withLogs(
     host,

@@ -34,7 +34,7 @@ const betweenWritesMs = 5;
 const runMsMax = 600_000;
 
 interface Times {
-  /** From a write to its answer. */
+  /** From a write to its ack. */
   readonly writeMs: number[];
   /** From a write to its arrival at a client that follows. */
   readonly arrivalMs: number[];

@@ -10,11 +10,11 @@ import { eventually, onRealServer } from "../compat/real-server.ts";
 import { batchOf } from "./batches.ts";
 
 const mebibyte = 1_048_576;
-/** Streams of one connection, requests on each, and what each answer would hold: 6 GiB in all. */
+/** Streams per connection, requests per stream and bytes per response: 6 GiB in all. */
 const streams = 16;
 const requests = 100;
 const answerBytes = 4 * mebibyte;
-/** What the server may hold of it: for each stream what may wait to be sent, one answer past that and one that waits; with room to spare. */
+/** The server's memory bound: per stream, the send buffer and two responses, plus a margin. */
 const heldBytesMax = streams * (2 + 4 + 4) * mebibyte + 64 * mebibyte;
 
 function framed(message: Buffer): Buffer {
@@ -45,7 +45,7 @@ test("sixteen streams that request 6 GiB and read nothing hold bounded memory wh
       for (let correlation = 1; correlation <= 5; correlation += 1) await write(correlation);
       const before = liveBufferBytes();
 
-      // Plain HTTP/2: a gRPC library would take messages into its own memory, in this very process, before anybody reads them.
+      // Plain HTTP/2, because a gRPC client would buffer unread messages in this same process.
       const session = connectHttp2(`http://${server.address}`);
       const entries = [{ topicId, partition: 0, fromOffset: 0, maxBytes: answerBytes }];
       for (let number = 0; number < streams; number += 1) {

@@ -32,7 +32,7 @@ async function start(serveHttp: () => Promise<HttpListener>, signal: AbortSignal
   return startServer(config, { ...ports, loadNetwork: loadGrpcNetwork }, { fatal, serveHttp }, signal);
 }
 
-/** Probes that somebody counts. */
+/** Probes that are counted. */
 function probes() {
   const counted = { opened: 0, closed: 0 };
   const open = async (): Promise<HttpListener> => {

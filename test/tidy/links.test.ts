@@ -8,7 +8,7 @@ test("every link inside the repository leads somewhere", () => {
   expect(linksResolve(repository())).toEqual([]);
 });
 
-test("a link to a missing file and to a missing heading are found; code, folders, the web and real headings are not", () => {
+test("links to missing files and headings are reported; code, directories, URLs and valid headings are not", () => {
   const page = [
     "# A page, really",
     "[here](#a-page-really) [there](sub/b.md#second--part) [folder](../proto) [web](https://example.org/x) `[code](nowhere.md)`",

@@ -48,12 +48,12 @@ class Metadata {
     this.commit([{ ...partitionRecord({ ...ids, ...this.#members() }), kind: "partition-change" }]);
   }
 
-  /** The metadata knows this life of the broker again. */
+  /** Registers this incarnation of the broker again. */
   recall(): void {
     this.commit([brokerRecord(brokerId, { epoch: this.image.lastBrokerEpoch + 1, incarnation })]);
   }
 
-  /** Another life of any broker, now and then somewhere else; of this one, too: then the number is somebody else's for a while. */
+  /** Registers a new incarnation of any broker, sometimes at a new address. It may take over this broker's id. */
   #registration(): MetadataRecord {
     const node = this.#random.pick(nodes);
     const epoch = this.image.lastBrokerEpoch + 1;

@@ -57,12 +57,12 @@ export function machine(seed = 1): DiskOnly {
 }
 
 export interface RigOptions extends Partial<LogStoreOptions> {
-  /** Absent: `controller`, in the broker's process, and nobody else. */
+  /** Defaults to `controller` alone, in the broker's process. */
   readonly cluster?: BrokerCluster;
   readonly broker?: Partial<BrokerOptions>;
 }
 
-/** Runs `script` with a broker that has started, in one life of `host`. */
+/** Runs `script` with a started broker, in one incarnation of `host`. */
 export async function withBroker<T>(
   host: DiskOnly,
   controller: FakeController,
@@ -90,7 +90,7 @@ export async function withBroker<T>(
     const sleep = (ms: number) => new Promise<void>((resolve) => clock.setTimer(ms, resolve));
     const commit = async (...records: MetadataRecord[]) => {
       controller.commit(...records);
-      // Answered when everything that was committed before is in force on the broker.
+      // Resolves once the broker has applied all earlier commits.
       await broker.api(0).alterConfigs({ topicName: "", set: new Map(), unset: [], validateOnly: false }, signal);
       await sleep(1);
     };

@@ -28,7 +28,7 @@ async function write({ broker }: Rig) {
   return result!.kind === "stored" ? "stored" : result!.failure.code;
 }
 
-/** Another broker copies the partition from the one under test: says how far it has come. @throws the refusal of its stream. */
+/** Acts as a follower of the broker under test and reports its progress. @throws if its stream is rejected. */
 function follower({ broker }: Rig, nodeId: NodeId, incarnation: string) {
   const sent: LeaderMessage[] = [];
   let closed: ClusterError | undefined;
@@ -94,7 +94,7 @@ test("commits wait for an added member even if the response is lost and the retr
   const asked: (readonly NodeId[])[] = [];
   controller.api.alterInSync = async (_id, _epoch, changes) => {
     asked.push(changes[0]!.inSyncReplicas.map(({ nodeId }) => nodeId));
-    // It is committed, and the controller ends before it answers; the next one knows the partition epoch behind it, this broker does not yet.
+    // The controller commits, then dies before responding. Its successor has the new partition epoch; this broker does not.
     if (asked.length === 1) throw new ClusterError("NETWORK_EXCEPTION", "the connection broke");
     return changes.map(() => ({ kind: "failed", failure: { code: "INVALID_UPDATE_VERSION", message: "partition epoch 0 is over" } }));
   };

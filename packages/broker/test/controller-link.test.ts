@@ -42,7 +42,7 @@ async function withLink(
 }
 
 describe("an idempotent request", () => {
-  test("goes to the controller in this process first, then to the others, and from then on to the one that answered", async () => {
+  test("tries the local controller first, then the others, and remembers the one that responded", async () => {
     const asked: number[] = [];
     const others = [1, 2, 3].map((nodeId) =>
       controller(nodeId, {
@@ -79,11 +79,13 @@ describe("an idempotent request", () => {
     expect(attempts).toBe(3);
   });
 
-  test.each(["NETWORK_EXCEPTION", "BROKER_NOT_AVAILABLE", "REQUEST_TIMED_OUT"] as const)("is asked of the next one after %s", (code) =>
-    withLink([controller(1, { heartbeat: failing(code) }), controller(2, { heartbeat: async () => alive })], async ({ link }) => {
-      expect(await link.heartbeat(heartbeat, signal)).toEqual(alive);
-      expect(link.likelyId).toBe(2);
-    }),
+  test.each(["NETWORK_EXCEPTION", "BROKER_NOT_AVAILABLE", "REQUEST_TIMED_OUT"] as const)(
+    "is retried on the next controller after %s",
+    (code) =>
+      withLink([controller(1, { heartbeat: failing(code) }), controller(2, { heartbeat: async () => alive })], async ({ link }) => {
+        expect(await link.heartbeat(heartbeat, signal)).toEqual(alive);
+        expect(link.likelyId).toBe(2);
+      }),
   );
 
   test("abandons a stalled remote controller after two seconds", () => {
@@ -98,7 +100,7 @@ describe("an idempotent request", () => {
     });
   });
 
-  test("ends with NOT_CONTROLLER when none is active for ten seconds, and with its signal before", () =>
+  test("fails with NOT_CONTROLLER after ten seconds without an active controller, or earlier on abort", () =>
     withLink([controller(1), controller(2)], async ({ link, clock }) => {
       const beganMs = clock.monotonicMs();
       await expect(link.heartbeat(heartbeat, signal)).rejects.toMatchObject({ code: "NOT_CONTROLLER" });
@@ -135,7 +137,7 @@ describe("a change", () => {
     });
   });
 
-  test.each(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"] as const)("is sent once, and %s handed on: it may have taken effect", (code) => {
+  test.each(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"] as const)("is not retried after %s, since it may have taken effect", (code) => {
     let sent = 0;
     const deleteTopics = () => {
       sent += 1;
@@ -148,7 +150,7 @@ describe("a change", () => {
     });
   });
 
-  test("that is not answered for thirty seconds is REQUEST_TIMED_OUT", () =>
+  test("fails with REQUEST_TIMED_OUT after thirty seconds without a response", () =>
     withLink(
       [controller(1, { deleteTopics: never })],
       async ({ link, clock }) => {
@@ -192,7 +194,7 @@ describe("under random controller and network faults", () => {
     unknown: number;
   }
 
-  /** Three controllers of which one leads at a time, or none; requests and answers are lost, and the metadata comes late. */
+  /** Three controllers, at most one active. Requests and responses are lost, and metadata is delayed. */
   async function history(seed: number): Promise<Tally> {
     const random = new Random(seed, "history");
     const tally: Tally = { made: 0, refused: 0, unknown: 0 };

@@ -58,7 +58,7 @@ function countReads(log: PartitionLog) {
   return { all: () => places.length, from: (offset: number) => places.filter((place) => place === offset).length };
 }
 
-/** So many fetches wait at the end of a log, and one record wakes them. @returns `most`: how many were gathering their answers at once. */
+/** Wakes many long-polling fetches with one record. @returns `most`: the peak number of concurrent reads. */
 function wakeAtOnce(count: number, maxBytes: number, value: string) {
   return run(async ({ broker, logs, sleep }) => {
     let gathering = 0;
@@ -174,7 +174,7 @@ describe("a write", () => {
 });
 
 describe("a fetch", () => {
-  test("waits for its bytes, and is answered when they are committed", () =>
+  test("waits until minBytes are committed", () =>
     run(async ({ broker, sleep }) => {
       const waiting = broker.api(0).fetch(fetchOf(0, { maxWaitMs: 60_000 }), signal);
       await sleep(1_000);
@@ -198,7 +198,7 @@ describe("a fetch", () => {
     expect(most).toBeLessThanOrEqual(Math.ceil(turnBudgetBytes / valueBytes));
   });
 
-  test("that wants more than fits into its answer does not wait for it", () =>
+  test("does not wait for more bytes than fit in its response", () =>
     run(async ({ broker, sleep }) => {
       for (const value of ["a", "b", "c"])
         await broker.api(0).produce({ ...produceAll, entries: [entry(batchOf([value.repeat(400)]))] }, signal);
@@ -282,7 +282,7 @@ describe("a fetch", () => {
       expect(valuesOf(await fetching)).toEqual(["a".repeat(40_000)]);
     }));
 
-  test("that comes between an append and its commit is answered by that commit", async () => {
+  test("that arrives between an append and its commit is completed by that commit", async () => {
     const host = machine();
     await withBroker(host, new FakeController(topicRecords()), async ({ broker, sleep }) => {
       host.disk.stall(2_000);
@@ -348,7 +348,7 @@ test("a deletion that a follower does not confirm times out", () =>
     expect(await deleting).toMatchObject([{ kind: "failed", failure: { code: "REQUEST_TIMED_OUT" } }]);
   }));
 
-test("producer ids are handed out once each, block after block", () =>
+test("producer ids are allocated in blocks and never repeat", () =>
   run(async ({ broker }) => {
     const ids = [await broker.api(0).initProducerId(signal), await broker.api(0).initProducerId(signal)];
     expect(ids.map(({ producerId }) => producerId)).toEqual([1000, 1001]);

@@ -8,7 +8,7 @@ import { brokerRecord, FakeController } from "./fake-controller.ts";
 
 const refuse = (code: ErrorCode) => Promise.reject(new ClusterError(code, "as the test says"));
 
-/** Refuses the first registrations. */
+/** Rejects the first registrations. */
 function reluctant(code: ErrorCode, times: number): FakeController {
   const controller = new FakeController();
   const { registerBroker } = controller.api;
@@ -118,7 +118,7 @@ function led(replicas = [1, 2]): FakeController {
   return new FakeController([brokerRecord(2, { epoch: 1 }), topic!, partitionRecord({ replicas, leader: 1 })]);
 }
 
-/** Gives the partition to broker 2, as the controller does when it hears that this one drains. */
+/** Makes broker 2 the leader, as the controller does when this broker drains. */
 function handOver(controller: FakeController): void {
   const state = partitionRecord({ replicas: [1, 2], leader: 2, leaderEpoch: 1, partitionEpoch: 1 });
   controller.commit({ ...state, kind: "partition-change" });
@@ -137,7 +137,7 @@ async function drainMs({ broker, sleep }: Rig): Promise<number> {
   }
 }
 
-test("a broker that drains is done when others lead what it led", () =>
+test("draining completes when all leaderships have moved", () =>
   withBroker(machine(), led(), async (rig) => {
     const { controller } = rig;
     const { heartbeat } = controller.api;
@@ -152,7 +152,7 @@ test("a broker that drains is done when others lead what it led", () =>
     expect(tookMs).toBeLessThan(600);
   }));
 
-test("a broker drains at once where nobody else could lead: it is alone, or all others are gone or drain themselves", async () => {
+test("draining completes at once if no other broker can lead", async () => {
   await withBroker(machine(), new FakeController(topicRecords()), async (rig) => {
     expect(await drainMs(rig)).toBe(0);
     expect(rig.controller.heartbeats).toEqual([]);

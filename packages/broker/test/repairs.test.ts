@@ -28,7 +28,7 @@ const granted: Reply = async (replicas) => replicas.map(({ leaderEpoch }) => ({ 
 const refused: Reply = async (replicas) =>
   replicas.map(() => ({ kind: "failed", failure: { code: "ELIGIBLE_LEADERS_NOT_AVAILABLE", message: "nobody" } }));
 
-/** Repairs of a broker whose first `count` partitions turn out to be damaged, with a controller that answers as the test wants. */
+/** A broker whose first `count` partitions are corrupt, with a scripted controller. */
 function damaged(reply: Reply, count = 1) {
   const turn = () => new Promise<void>((done) => setImmediate(done));
   const world = createWorld({ seed: 1, turn, compression: {} as never });
@@ -74,7 +74,7 @@ test("a follower is suspended in later epochs, and recreates its log in the gran
   expect([repairs.count, repairs.actionFor(id, later)]).toEqual([0, "serve"]);
 });
 
-test("a leader leads on until another one does", async () => {
+test("a leader keeps leading until it is replaced", async () => {
   const { repairs } = damaged(() => new Promise(() => {}));
   const leading = { ...image, leader: 1 };
   expect(repairs.actionFor(id, { ...leading, leaderEpoch: 4 })).toBe("serve");

@@ -25,7 +25,7 @@ const written = (epoch: number | undefined) => ({
   entries: [{ id: ordersPartition, leaderEpoch: epoch, batch: batchOf(["a"]) }],
 });
 
-test("partitions that a topic is given later are led as well", () =>
+test("partitions added to a topic get a leadership too", () =>
   withBroker(machine(), new FakeController(topicRecords()), async ({ broker, commit }) => {
     const [, , second] = topicRecords(orders, "orders", 2);
     await commit(second!);
@@ -61,7 +61,7 @@ test("a failed deletion report is retried after five seconds", () =>
     expect(controller.confirmed).toEqual([orders]);
   }));
 
-test("the controller is told of a thousand removed topics at once, then of the rest", async () => {
+test("deleted topics are reported to the controller 1,000 at a time", async () => {
   const told: number[] = [];
   const topicIds = Array.from({ length: reportedTopicsMax + 1 }, (_, at) => String(at) as TopicId);
   const outcome = await machine().run(async ({ clock, logger }) => {
@@ -125,7 +125,7 @@ test("a broker-only node leads a new topic by the time its creation returns", as
   await withBroker(machine(), controller, script, { cluster: controller.remoteCluster, clusterId });
 });
 
-test("the logs of a large topic are made and removed several at a time, and never more than the bound", () =>
+test("a large topic's logs are created and deleted with bounded concurrency", () =>
   withBroker(machine(), new FakeController(topicRecords()), async ({ broker, commit, logs, sleep }) => {
     let [running, most] = [0, 0];
     const watched = <Result>(change: (...given: never[]) => Promise<Result>) => {
@@ -147,7 +147,7 @@ test("the logs of a large topic are made and removed several at a time, and neve
     expect([broker.partitionCount, [...logs.logs()].length, most]).toEqual([1, 1, concurrentRemovalsMax]);
   }));
 
-test("a partition that comes back waits for its old log to go, and no other partition does", () =>
+test("only a re-added partition waits for its old log to be deleted", () =>
   withBroker(machine(), new FakeController(topicRecords()), async ({ broker, commit, logs, sleep }) => {
     const payments = topicId(8);
     let go = () => {};

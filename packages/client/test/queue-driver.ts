@@ -28,7 +28,7 @@ interface Stream {
   isOpen: boolean;
   /** Sent, and not yet read by the leader. */
   readonly toLeader: Message[];
-  /** Sent and not answered, as far as the producer knows. */
+  /** In flight, as far as the producer knows. */
   readonly unanswered: Set<Message>;
   /** Responses in transit. */
   readonly toProducer: { readonly message: Message; readonly result: ProduceResult }[];

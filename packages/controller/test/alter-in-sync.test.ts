@@ -66,7 +66,7 @@ test.each([
     { inSyncReplicas: [...members(1, 2), { nodeId: 3, incarnation: uuidOf(7) }] },
     "INELIGIBLE_REPLICA",
   ],
-] as const)("refuses %s", (_, rest, code) => {
+] as const)("rejects %s", (_, rest, code) => {
   const { records, response } = ask(change(rest));
   expect([records, values(response)]).toEqual([[], [code]]);
 });

@@ -95,7 +95,7 @@ test("a stopping broker is drained by its heartbeat and fenced on exit", () =>
     expect(lines(controller.image)[1]).toBe("2 3* 1+ @1");
   }));
 
-test("a process that was killed and started again registers at once; a second one with the id of a living one does not", () =>
+test("a restarted broker registers at once, but a duplicate of a live broker is rejected", () =>
   onStage(async ({ peers, join, wait }) => {
     await expect(join(2, 20)).rejects.toMatchObject({ code: "DUPLICATE_BROKER_REGISTRATION" });
     peers.end(addressOf(2));

@@ -79,7 +79,7 @@ export class ModelPartition {
     if (end > this.acked.length) this.acked = this.log(leader!).records.slice(0, end);
   }
 
-  /** What the leader would ask for: some who are in sync may go, whoever has caught up by what it has heard may come. */
+  /** An ISR that the leader could propose: members may leave, and followers that reported catching up may join. */
   wish(state: PartitionState, leader: ModelBroker, image: MetadataImage, random: Random): InSyncChange {
     const others = state.replicas.filter((node) => node !== leader.id);
     const members = others.flatMap((nodeId) => {
@@ -105,13 +105,13 @@ export class ModelPartition {
   }
 }
 
-/** One broker's process, life after life. */
+/** One broker across its incarnations. */
 export class ModelBroker {
   readonly id: number;
   incarnation = "";
   directory = 0;
   isRunning = false;
-  /** Whether each life since its last registration has ended by a clean stop. */
+  /** Whether every shutdown since its last registration was clean. */
   isClean = true;
   private lives = 0;
 

@@ -97,7 +97,7 @@ test.each([
   expect(lines(register(replicated, registration(1, uuidOf(7), rest)))).toEqual([expected]);
 });
 
-test("a broker that has lost some of its partitions is neither in sync nor eligible there, and leads none of them, also when it is the last", () => {
+test("a replica with a lost log leaves the ISR and ELR and cannot lead, even if it is the last", () => {
   const lostPartitions = [0, 1].map((partition) => ({ topicId: topicIdOf(1), partition }));
   const again = registration(2, uuidOf(7), { lostPartitions });
   expect(lines(register(cluster, again))).toEqual(["1* 2 3+ @0", "2 3* 1+ @1", "3* 1+ 2 @0"]);
@@ -172,7 +172,7 @@ test.each([
   ["a host of 256 characters", { ...good, host: "h".repeat(256) }, "its host has 256"],
   ["an incarnation that is no UUID", { ...good, incarnation: "seven" }, "its incarnation: a UUID has 22 characters"],
   ["a directory that is no UUID", { ...good, directoryId: "" }, "its directory: a UUID has 22 characters"],
-] as const)("refuses a registration with %s", (_, request, words) => {
+] as const)("rejects a registration with %s", (_, request, words) => {
   expect(refusal(() => registerBroker(cluster, request, nobody))).toEqual(["INVALID_REQUEST", expect.stringContaining(words)]);
 });
 
@@ -199,7 +199,7 @@ test("a heartbeat that changes nothing writes nothing, and says how many partiti
   expect(heartbeat(cluster, beat, true)).toEqual({ records: [], response: { isFenced: false, leaderCount: 1 } });
 });
 
-test("a fenced broker is back with its next heartbeat, and leads what waited for it", () => {
+test("a heartbeat unfences a broker, which then leads its leaderless partitions", () => {
   const two = withTopics(clusterOf(1, 2), 1, newTopic("orders", { partitionCount: 2, replicationFactor: 1 }));
   const fenced = fence(two, 1);
   expect(lines(fenced)).toEqual(["1~ @1", "2* @0"]);
@@ -211,7 +211,7 @@ test("a fenced broker is back with its next heartbeat, and leads what waited for
 test.each([
   ["wants to stop", { isDraining: true }],
   ["is unwell", { problem: "a sync takes 4 s" }],
-])("a broker that %s leads nothing that another one can, and stays in sync", (_, said) => {
+])("a broker that %s hands over its leaderships where possible and stays in the ISR", (_, said) => {
   const { records, response } = heartbeat(cluster, { ...beat, ...said }, true);
   const drained = replayAll(cluster, records);
   expect([response, lines(drained)]).toEqual([{ isFenced: false, leaderCount: 0 }, ["1+ 2* 3+ @1", "2* 3+ 1+ @0", "3* 1+ 2+ @0"]]);

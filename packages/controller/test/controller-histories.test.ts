@@ -12,7 +12,7 @@ import { ScriptedLog } from "./scripted-log.ts";
 const options = {
   nodeId: 0,
   connect: undefined,
-  // Nobody sends heartbeats here.
+  // These tests send no heartbeats.
   sessionTimeoutMs: 600_000,
   clusterId,
   defaults: onePartition,
@@ -26,11 +26,11 @@ interface ModelTopic {
   /** Of each partition: how often its leader has registered since it was there. */
   readonly leaderEpochs: readonly number[];
   readonly retentionMs: number | undefined;
-  /** Known once the answer was seen. */
+  /** Known once the response has arrived. */
   readonly topicId: string | undefined;
 }
 
-/** What a user knows about the cluster: nothing but answers. */
+/** A model of the cluster, built only from responses. */
 interface Model {
   readonly topics: ReadonlyMap<string, ModelTopic>;
   readonly nextProducerId: number;
@@ -117,7 +117,7 @@ const unlessRefused = [
   },
 ] as const;
 
-/** The image in the model's words; ids that nobody was told of are left out. */
+/** The image in the model's form, without ids that no response revealed. */
 function seen(image: MetadataImage, told: Model): Model {
   const topics = [...image.topicIds]
     .sort(([one], [other]) => (one < other ? -1 : 1))

@@ -71,7 +71,7 @@ test("a leader without a majority gives no definite response, even to a no-op", 
     expect(asked.map(({ outcome }) => outcome)).toEqual(Array(2).fill({ code: "NOT_CONTROLLER" }));
   }));
 
-test("requests that write nothing are answered without an entry", () =>
+test("a request that changes nothing appends no entry", () =>
   onStage(async ({ log, controller }) => {
     const before = log.entries.length;
     expect(await controller.api.createTopics([newTopic("a")], true, patient)).toMatchObject([{ kind: "ok" }]);
@@ -112,7 +112,7 @@ test("a request during a leadership transfer fails as not written", () =>
     const asked = [watch(create(controller, "a")), watch(create(controller, "b"))];
     await rest();
     expect(asked.map(({ outcome }) => outcome)).toEqual(Array(2).fill({ code: "NOT_CONTROLLER" }));
-    // Nobody took it.
+    // No controller took over.
     log.isHandingOver = false;
     log.isPrompt = true;
     expect(await create(controller, "a")).toMatchObject([{ kind: "ok" }]);
@@ -160,7 +160,7 @@ test("only requests beyond the queue limit are rejected", () =>
     expect(new Set(blocks.map(({ first }) => first)).size).toBe(waitingRequestsMax);
   }));
 
-test("a batch that has its fill of records leaves the rest to the next one", () =>
+test("a full batch defers further requests to the next one", () =>
   onStage(async ({ log, controller, rest }) => {
     const big = newTopic("big", { partitionCount: batchRecordsMax });
     const asked = [watch(controller.api.createTopics([big], false, patient)), watch(create(controller, "small"))];
@@ -205,7 +205,7 @@ test("a storage failure is reported once, leaves in-flight outcomes unknown and 
     expect(names(controller)).toEqual([]);
   }));
 
-test("a follower sees the present image, then each committed one with its index, before anything is answered", () =>
+test("a follower gets the current image, then each committed one with its index, before the response is sent", () =>
   onStage(async ({ log, controller, rest }) => {
     log.isPrompt = true;
     await create(controller, "before");

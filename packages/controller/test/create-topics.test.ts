@@ -54,7 +54,7 @@ test("a topic is written with its configuration and its partitions, led by their
   });
 });
 
-test("what is not asked for comes from the defaults, with no more replicas than there are brokers", () => {
+test("omitted values use the defaults, with the replication factor capped at the broker count", () => {
   const defaults = { partitionCount: 6, replicationFactor: 3 };
   const factor = (image: typeof alone) => {
     const { response } = createTopics(image, { topics: [newTopic("a")], validateOnly: false, topicIds: [topicIdOf(1)], defaults });
@@ -111,7 +111,7 @@ test.each([
     '"retention" is not a topic configuration',
   ],
   ["a bad value", newTopic("a", { config: new Map([["segment.ms", "soon"]]) }), "INVALID_CONFIG", 'not "soon"'],
-] as const)("refuses %s", (_, topic, code, words) => {
+] as const)("rejects %s", (_, topic, code, words) => {
   const image = withTopics(alone, 1, newTopic("taken"));
   expect(refusal(image, topic)).toEqual([code, expect.stringContaining(words)]);
 });
@@ -130,7 +130,7 @@ test("config problems are reported in one error of bounded size", () => {
   expect(long.endsWith("; and 80 more")).toBe(true);
 });
 
-test("a topic that does not say how many replicas it wants has one on each broker that is up, at most the default", () => {
+test("the default replication factor is capped at the number of live brokers", () => {
   const image = withBroker(clusterOf(1, 2, 3, 4), 2, { isFenced: true });
   expect(lines(withTopics(image, 1, newTopic("a", { partitionCount: 3 })))).toEqual(["1* 3+ 4+ @0", "3* 4+ 1+ @0", "4* 1+ 3+ @0"]);
   const two = withBroker(image, 4, { isFenced: true });
@@ -167,7 +167,7 @@ interface NameRow {
 }
 const names: readonly NameRow[] = JSON.parse(readFileSync(new URL("fixtures/topic-name.json", import.meta.url), "utf8"));
 
-test.each(names)("the name $name is taken or refused as Kafka does", ({ name, valid }) => {
+test.each(names)("the name $name is accepted or rejected as in Kafka", ({ name, valid }) => {
   const [outcome] = create(alone, [newTopic(name)]).response;
   if (valid) expect(outcome?.kind).toBe("ok");
   else expect(outcome).toMatchObject({ kind: "failed", failure: { code: "INVALID_TOPIC_EXCEPTION" } });
@@ -221,7 +221,7 @@ test("a request creates replicas up to its limit, and so does the cluster", () =
   ]);
 });
 
-test("the largest change of a cluster, of a broker that has a replica of everything, fits into a message between nodes", () => {
+test("the largest possible metadata change fits in one inter-node message", () => {
   const ids = Array.from({ length: replicasMax / partitionsMax }, (_, at) => 2 ** 31 - 1 - at);
   const sets = { replicas: ids, inSyncReplicas: ids, eligibleReplicas: [], targetReplicas: ids, addingReplicas: ids, leader: ids[0] };
   const epochs = { leaderEpoch: 2 ** 31 - 1, partitionEpoch: 2 ** 31 - 1 };
@@ -230,7 +230,7 @@ test("the largest change of a cluster, of a broker that has a replica of everyth
   expect(encodeRecords([change]).length * partitionsMax).toBeLessThan(16_711_680);
 });
 
-test("a cluster takes its last topic and its last partition, and not one more", () => {
+test("the cluster's topic and partition limits are exact", () => {
   let image = alone;
   for (let round = 0; round < topicsMax / requestTopicsMax; round += 1) {
     const topics = Array.from({ length: requestTopicsMax }, (_, at) => newTopic(`t${round}-${at}`, { partitionCount: 10 }));

@@ -171,7 +171,7 @@ class History {
     this.decide(
       (image) => registerBroker(image, registration(id, incarnation, { directoryId, startedClean: isClean }), isAlive),
       () => {
-        // The one loss that nobody asks for: memory was promised, and the last that had it lost it.
+        // The only permitted loss without an operator: with durability=replicated, the last copy was in memory.
         for (const [at, partition] of this.partitions.entries()) {
           const isLast = held[at]!.length === 1 && held[at]![0] === id;
           const { topic, state } = this.stateOf(partition);
@@ -189,7 +189,7 @@ class History {
     }
   }
 
-  /** Its log is worth nothing any more, and begins anew when the controller lets it. */
+  /** The log is corrupt, and is recreated once the controller approves. */
   private reportDamage(partition: ModelPartition, broker: ModelBroker): void {
     if (!this.isKnown(broker)) return;
     const { id } = partition;
@@ -303,7 +303,7 @@ class History {
       if ((this.owners.get(key) ?? owner) !== owner) throw new Error(`${where}: led by ${owner}, and by ${this.owners.get(key)} before`);
       this.owners.set(key, owner);
 
-      // P6 and P9, LeaderCandidateCompleteness: whoever may lead now or later holds what was acknowledged.
+      // P6 and P9, LeaderCandidateCompleteness: every electable replica holds all acknowledged records.
       for (const node of [...inSyncReplicas, ...eligibleReplicas]) {
         if (!this.isKnown(this.brokers[node]!)) continue;
         const held = partition.ackedBy(node);

@@ -17,7 +17,7 @@ const cluster = withPartition(
   { leader: 1, inSyncReplicas: [1, 2] },
 );
 
-test("preferred replicas take back what they can, each partition with its own outcome", () => {
+test("a preferred election returns an outcome per partition", () => {
   const { records, response } = electLeaders(cluster, [id(0), id(1), id(2), id(9), id(0, 9), id(0)], "preferred");
   expect(values(response)).toEqual([
     { id: id(0), leader: 1 },

@@ -60,7 +60,7 @@ test("added partitions follow the existing ones, with the same replication facto
   expect([...grown.topics.get(orders)!.partitions.values()].map(({ replicas }) => replicas[0])).toEqual([1, 2, 3, 1]);
 });
 
-test("new partitions have as many replicas as the old ones are to have, and are led by brokers that are up", () => {
+test("new partitions use the target replication factor of the existing ones, and get live leaders", () => {
   const three = withTopics(clusterOf(1, 2, 3), 1, newTopic("orders", { replicationFactor: 1 }));
   const moving = withPartition(three, 0, { replicas: [1, 2, 3], targetReplicas: [2, 3], addingReplicas: [2, 3] });
   expect(lines(replayAll(moving, createPartitions(moving, more(3)).records)).slice(1)).toEqual(["2* 3+ @0", "3* 1+ @0"]);
@@ -87,7 +87,7 @@ test.each([
   ["none", more(0), "INVALID_PARTITIONS", "1 to 10000 partitions, not 0"],
   ["more than a topic may have", more(topicPartitionsMax + 1), "INVALID_PARTITIONS", "not 10001"],
   ["more for no topic", { ...more(4), topicName: "none" }, "UNKNOWN_TOPIC_OR_PARTITION", 'no topic "none"'],
-] as const)("refuses %s", (_, request, code, words) => {
+] as const)("rejects %s", (_, request, code, words) => {
   expect(refusal(() => createPartitions(cluster, request))).toEqual([code, expect.stringContaining(words)]);
 });
 
@@ -177,7 +177,7 @@ test("a cluster is given its id once", () => {
   expect(initCluster({ ...cluster, clusterId: undefined }, uuidOf(5)).records).toEqual([{ kind: "cluster", clusterId: uuidOf(5) }]);
 });
 
-test("a broker that has dropped its logs of removed topics is taken off their holders, once", () => {
+test("a broker that confirms a topic's deletion is removed from its holders, once", () => {
   const removed = replayAll(cluster, deleteTopics(cluster, [{ name: "orders" }, { name: "payments" }]).records);
   const [holder, ...others] = removed.removedTopics.get(orders)!;
   const { records } = confirmRemoval(removed, holder!, [orders, orders, topicIdOf(77)]);

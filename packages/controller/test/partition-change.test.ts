@@ -111,7 +111,7 @@ const moving = (replicas: readonly number[], targetReplicas: readonly number[], 
   change: { assignment: { replicas, targetReplicas, addingReplicas } },
 });
 
-test("new replicas come beside the old ones, and take their place when all of them are in sync", () => {
+test("a reassignment adds the new replicas, and drops the old ones once all new ones are in the ISR", () => {
   const begun = after(parsed("1* 2+ 3+ @7"), moving([1, 2, 3, 4, 5], [4, 5], [4, 5]))!;
   expect(line(begun)).toBe("1* 2+ 3+ 4 5 @7 > 4 5");
   const half = after(begun, { change: { inSyncReplicas: [1, 2, 3, 4] } })!;
@@ -130,13 +130,13 @@ test("a replica with a lost log is elected last until it rejoins the ISR", () =>
   expect(alone).not.toHaveProperty("lostReplicas");
 });
 
-test("replicas that are wanted in another order change their order only", () => {
+test("a reassignment to the same replicas only reorders them", () => {
   expect(line(after(parsed("1* 2+ 3+ @7"), moving([1, 2, 3], [3, 2, 1], []))!)).toBe("3+ 2+ 1* @7");
 });
 
 test("a partition of one replica takes writes while it gets two more, and needs two in sync from then on", () => {
   const begun = after(parsed("1* @7"), moving([1, 2, 3], [1, 2, 3], [2, 3]))!;
-  // One is enough still, so nobody who leaves is eligible.
+  // The effective min ISR is still 1, so a departing replica does not join the ELR.
   const left = after(after(begun, { change: { inSyncReplicas: [1, 2] } })!, { down: [2] })!;
   expect(line(left)).toBe("1* 2 3 @7 > 1 2 3");
   const done = after(left, { change: { inSyncReplicas: [1, 2, 3] } })!;

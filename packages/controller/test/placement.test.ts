@@ -38,7 +38,7 @@ function brokersWith(key: "rack" | "host", domains: readonly string[]) {
   return domains.reduce((image, domain, at) => withBroker(image, at + 1, { [key]: domain } as Partial<BrokerImage>), clusterOf(...ids));
 }
 
-test("partitions go round the racks, and round the brokers by id where none is named", () => {
+test("placement is round-robin over racks, or over broker ids without racks", () => {
   const order = (image: ReturnType<typeof clusterOf>) => placementOrder(image, 1).map(({ id }) => id);
   expect(order(clusterOf(1, 2, 3, 4))).toEqual([1, 2, 3, 4]);
   expect(order(brokersWith("rack", ["a", "a", "b", "b"]))).toEqual([1, 3, 2, 4]);

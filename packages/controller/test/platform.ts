@@ -22,7 +22,7 @@ export async function inProcess<Value>(script: (ports: TestPorts) => Promise<Val
   return outcome.value;
 }
 
-/** Node 0 is the whole quorum: nobody else votes, so nobody is waited for. */
+/** Node 0 is the sole voter. */
 export const alone = { nodeId: 0, voters: [], electionTimeoutMs: 1000, connect: undefined } as const;
 
 /** The signal of someone who waits as long as it takes. */

@@ -9,11 +9,11 @@ import { machineOf, portsOf } from "./platform.ts";
 
 const options = { nodeId: 1, folder: "controller", voters: [], electionTimeoutMs: 1_000, connect: undefined };
 
-/** What one history was promised, over all its lives. */
+/** What must survive, across all incarnations of one history. */
 class Promises {
-  /** Texts that were answered "committed", or that a later life has found. */
+  /** Texts that were acknowledged as committed, or that a later incarnation recovered. */
   committed: readonly string[] = [];
-  /** A proposal without an answer: its texts are there together or not at all, as the next life decides for good. */
+  /** A proposal with an unknown outcome. It is atomic, and the next recovery settles it. */
   unknown: readonly string[] = [];
   private count = 0;
 
@@ -28,7 +28,7 @@ class Promises {
     this.unknown = [];
   }
 
-  /** What a life has found at its start. */
+  /** Checks what an incarnation recovered. */
   found({ texts, installed, entries }: Listening): void {
     expect(texts.slice(0, this.committed.length)).toEqual(this.committed);
     expect([[], this.unknown]).toContainEqual(texts.slice(this.committed.length));
@@ -39,7 +39,7 @@ class Promises {
   }
 }
 
-/** One life: opens the log, proposes so many times, takes snapshots, closes. @returns whether it came to its end. */
+/** One incarnation: opens the log, proposes, takes snapshots and closes. @returns whether it finished. */
 async function live(machine: DiskOnly, promises: Promises, proposals: number): Promise<boolean> {
   const outcome = await machine.run(async (bare) => {
     const log = await openQuorum(portsOf(bare), options);
@@ -70,7 +70,7 @@ function die(machine: DiskOnly, second: Death | undefined): void {
   if (second !== undefined) machine.machine.kill(second);
 }
 
-/** How many operations a life takes that nothing ends. */
+/** Counts the operations of a run without a crash. */
 async function effectsOf(count: number): Promise<number> {
   const machine = machineOf(0);
   await live(machine, new Promises(), count);

@@ -46,7 +46,7 @@ test("a new log leads at once, and delivers what is proposed before it says that
   });
 });
 
-test("a start syncs one slot, and nothing more before something is proposed; that takes one batch and its slot", async () => {
+test("startup syncs only one slot, and a proposal syncs one batch and its slot", async () => {
   const machine = machineOf(1);
   await withLog(machine, (log, heard) => commit(log, heard, ["a"], ["b"]));
   machine.machine.kill("process");
@@ -189,13 +189,13 @@ test.each([
   [0, "batch 4 was synced, and the store ends at batch 3: it lost what was acknowledged"],
   [1, "entry/0000000000000004 is missing"],
   [3, "entry/0000000000000001 is missing"],
-])("a batch that the store has lost, %i before the last, is found", async (fromLast, words) => {
+])("a lost batch, %i before the last, is detected", async (fromLast, words) => {
   const machine = await fourBatches();
   expect(machine.machine.stores.loseBatch("controller/store", fromLast)).toBe(true);
   await openingFails(machine, words);
 });
 
-test("a lost snapshot is found, also once the entries before it are deleted", async () => {
+test("a lost snapshot is detected, even after the entries before it are deleted", async () => {
   for (const isFollowed of [false, true]) {
     const machine = machineOf(1);
     await withLog(machine, async (log, heard) => {
@@ -224,7 +224,7 @@ test("a store without its slots is rejected", async () => {
   await openingFails(machine, "neither controller/slot-0 nor controller/slot-1 is valid");
 });
 
-test("slots from an older copy are found", async () => {
+test("stale slots are detected", async () => {
   const machine = machineOf(1);
   await withLog(machine, (log, heard) => commit(log, heard, ["a"]));
   const old = [0, 1].map((number) => machine.disk.contents(`controller/slot-${number}`));

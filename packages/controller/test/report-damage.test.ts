@@ -13,7 +13,7 @@ const id = { topicId: topicIdOf(1), partition: 0 };
 test.each([
   ["a follower", 2, "1* 2 3+ @1"],
   ["the leader", 1, "1 2* 3+ @1"],
-])("%s with a damaged log is counted on no more, and what it has said is of an epoch that is over", (_, brokerId, expected) => {
+])("%s with a corrupt log is no longer electable, and a new leader epoch fences its progress", (_, brokerId, expected) => {
   const { records, response } = reportDamage(cluster, brokerId, brokerId, [{ id, leaderEpoch: 0 }]);
   expect([values(response), lines(replayAll(cluster, records))]).toEqual([[{ leaderEpoch: 1 }], [expected]]);
 });

@@ -25,7 +25,7 @@ export class ScriptedLog implements ControllerLog {
   /** How often the lead was offered. */
   resigned = 0;
   listener: MetadataLogListener | undefined;
-  /** A majority answers when it is asked who leads. */
+  /** Whether a majority confirms the leadership. */
   isReached = true;
   private pending: Proposal | undefined;
   private unconfirmed: PromiseWithResolvers<number> | undefined;

@@ -21,7 +21,7 @@ interface Stage {
   readonly wait: (ms: number) => Promise<void>;
   /** Heartbeats of these brokers, each second, while time goes on. */
   readonly beat: (ms: number, ...brokers: readonly number[]) => Promise<void>;
-  /** The loop of this process stands still, and all timers with it. */
+  /** Stalls this process's event loop, including its timers. */
   readonly stall: (ms: number) => void;
 }
 
@@ -179,7 +179,7 @@ test("a heartbeat confirms liveness only while the stream stays open", () =>
     expect([isAlive(1), isAlive(2)]).toEqual([false, false]);
     await beat(1000, 1, 2, 3);
     expect([isAlive(1), isAlive(2)]).toEqual([true, true]);
-    // What answers now may be the next process at that address, which must not wait for the one before.
+    // A new incarnation may now be at that address, and must not wait for the old session.
     peers.breakStreams(addressOf(2));
     await wait(100);
     expect([isAlive(2), peers.streamCount(addressOf(2))]).toEqual([false, 1]);
@@ -206,7 +206,7 @@ test("a registration confirms liveness and replaces the previous session", () =>
     sessions.follow(next.brokers);
     await wait(10);
     expect([sessions.isAlive(before), sessions.isAlive(next.brokers.get(2)!), peers.streamCount(addressOf(2))]).toEqual([false, true, 1]);
-    // Heartbeats of the old epoch are nobody's.
+    // Heartbeats from the old epoch are ignored.
     await beat(8000, 1, 2, 3);
     expect(gone.map(([broker]) => broker)).toEqual([2]);
     sessions.follow(replay(next, { kind: "remove-broker", brokerId: 2 }).brokers);

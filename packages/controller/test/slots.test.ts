@@ -25,7 +25,7 @@ const fields = (...list: readonly (readonly [value: number, size: number])[]) =>
     list.flatMap(([value, size]) => Array.from({ length: size }, (_, at) => Math.floor(value / 256 ** (size - 1 - at)) % 256)),
   );
 
-test("a slot lies in 64 bytes as drawn: magic, checksum, version, vote, batch, term, commit index, end of the log, zeros", () => {
+test("a slot has the documented 64-byte layout", () => {
   const body = fields([2, 4], [5, 4], [258, 8], [3, 8], [70_000, 8], [70_001, 8], [2, 8], [0, 8]);
   expect(encodeSlot(slot, compression)).toEqual(
     Uint8Array.from([...new TextEncoder().encode("VSLT"), ...fields([compression.crc32c(body), 4]), ...body]),
@@ -117,7 +117,7 @@ test("a slot that was only in the page cache is on the disk once it was read", a
   expect(found).toMatchObject({ value: { newest: { batch: 1 } } });
 });
 
-test("a stored value names its key and its batch under its checksum, as drawn", () => {
+test("a stored value's checksum covers its key and batch number", () => {
   const body = Uint8Array.from([...fields([5, 2]), ...new TextEncoder().encode("state"), ...fields([9, 8]), 1, 2, 3]);
   const value = encodeValue("state", 9, Uint8Array.of(1, 2, 3), compression);
   expect(value).toEqual(Uint8Array.from([...fields([compression.crc32c(body), 4]), ...body]));
@@ -140,7 +140,7 @@ test("a misplaced, corrupt or truncated value is rejected", () => {
 const voters = { voters: [4, 258], learners: [] };
 const votersBytes = [...fields([2, 1], [2, 4], [4, 4], [258, 4], [0, 4], [0, 4])];
 
-test("the state lies in 72 bytes and its members as drawn, with and without a snapshot, and an unknown version is named", () => {
+test("the state has the documented layout, with and without a snapshot, and an unknown version is reported", () => {
   const state = {
     hardState: { term: 3, vote: undefined, commitIndex: 70_000, lostEnd: { index: 80_000, term: 1 } },
     lastIndex: 70_001,

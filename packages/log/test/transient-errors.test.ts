@@ -89,7 +89,7 @@ test("power loss while retrying a creation does not restore the older directory"
     await under.run(async (ports) => {
       const store = await open(ports);
       under.disk.failNext("disk.sync-folder", "", "too-many-files");
-      // What the other one syncs is the directory, with the folder that is about to go.
+      // The other operation syncs the data directory, including the entry that is about to be removed.
       const made = [0, 1].map((number) => store.create(partition(number), "orders", config));
       expect((await Promise.allSettled(made)).map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
       const again = made.map((_, number) => store.get(partition(number)) ?? store.create(partition(number), "orders", config));

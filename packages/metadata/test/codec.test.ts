@@ -9,7 +9,7 @@ import { brokerRecord, histories, partitionState, topicIdOf, uuidOf } from "./ra
 
 const id = new Uint8Array(16).fill(7);
 
-test("every kind of record comes back as it was, with ids as text", () => {
+test("every kind of record round-trips, with ids as text", () => {
   const records: readonly MetadataRecord[] = [
     { kind: "cluster", clusterId: uuidOf(1) },
     brokerRecord(0, 2 ** 53 - 1, { clusterAddress: "10.0.0.1:7071", rack: "a", host: "m1", isFenced: true }),
@@ -99,7 +99,7 @@ test.each([
   ["a configuration value of 5,000 characters", { topicConfig: { topicId: id, key: "k", value: "v".repeat(5000) } }, "value"],
   ["a holder named twice", { removedTopic: { topicId: id, holders: [1, 1] } }, "twice"],
   ["next producer id 0", { producerIds: { nextProducerId: 0 } }, "next_producer_id"],
-] as const)("refuses %s", (_, message, named) => {
+] as const)("rejects %s", (_, message, named) => {
   const bytes = encodeMetadataRecord(message);
   expect(() => decodeRecord(bytes)).toThrow(InvariantError);
   expect(() => decodeRecord(bytes)).toThrow(named);
@@ -119,7 +119,7 @@ test.each<[string, MetadataRecord, string]>([
   ["a broker that nobody can reach", brokerRecord(1, 1, { addresses: [] }), "addresses"],
   ["a cluster id that is no UUID", { kind: "cluster", clusterId: "orders" }, "cluster_id"],
   ["a topic named ..", { kind: "topic", topicId: topicIdOf(3), name: ".." }, "reserved"],
-])("does not write what it would refuse to read: %s", (_, record, named) => {
+])("does not encode what it would reject when decoding: %s", (_, record, named) => {
   expect(() => encodeRecord(record)).toThrow(InvariantError);
   expect(() => encodeRecord(record)).toThrow(named);
 });

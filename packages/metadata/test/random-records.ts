@@ -111,7 +111,7 @@ function next(image: MetadataImage, freshId: TopicId, what: number, which: numbe
   return { kind: "producer-ids", nextProducerId: image.nextProducerId + 1 + how };
 }
 
-/** What may become of a partition: nobody in sync, one of them, a reassignment that begins or is through, or all of them again. */
+/** A random partition change: an empty, single or full ISR, or the start or end of a reassignment. */
 function changed(replicas: readonly number[], how: number): PartitionState {
   const [first, ...rest] = replicas;
   const added = Math.max(...replicas) + 1;

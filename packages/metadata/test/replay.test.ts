@@ -71,12 +71,12 @@ test("min ISR is capped at the replica count, excluding adding replicas", () => 
   expect(of([1, 2, 3], { targetReplicas: [1, 2, 3], addingReplicas: [2, 3] })).toBe(1);
 });
 
-test("a removed topic takes its name, its partitions and its place among colliding names with it", () => {
+test("removing a topic frees its name, partitions and collision entry", () => {
   const after = replay(image, { kind: "remove-topic", topicId: orders });
   expect([after.topics.size, after.topicIds.size, after.collidingNames.size, after.partitionCount]).toEqual([0, 0, 0, 0]);
 });
 
-test("a configuration is the defaults with what was set laid over them, until it is unset", () => {
+test("topic configs override the defaults until unset", () => {
   expect(topicConfigOf(image, orders)).toBe(defaultTopicConfig);
   const set = replay(image, { kind: "topic-config", topicId: orders, key: "retention.ms", value: "5000" });
   expect(topicConfigOf(set, orders)).toEqual({ ...defaultTopicConfig, "retention.ms": 5000 });
@@ -114,7 +114,7 @@ const impossible: readonly (readonly [string, MetadataRecord])[] = [
   ["a next producer id that does not rise", { kind: "producer-ids", nextProducerId: 1000 }],
 ];
 
-test.each(impossible)("refuses %s, and leaves the image as it was", (_, record) => {
+test.each(impossible)("rejects %s, and leaves the image unchanged", (_, record) => {
   const before = [...snapshotRecords(image)];
   expect(() => replay(image, record)).toThrow(InvariantError);
   expect([...snapshotRecords(image)]).toEqual(before);
@@ -128,7 +128,7 @@ const numbers = ({ clusterId, partitionCount, replicaCount, lastBrokerEpoch, nex
   nextProducerId,
 });
 
-test("the snapshot of any image rebuilds it, and is the same whatever way led there", () => {
+test("a snapshot rebuilds its image, and does not depend on the history", () => {
   fc.assert(
     fc.property(histories, (records) => {
       const made = replayAll(emptyImage, records);
@@ -162,7 +162,7 @@ test("after any history the counts and the index of names agree with the topics"
   );
 });
 
-test("a removed topic is remembered until every broker that held it has said that it is gone", () => {
+test("a removed topic is tracked until all its holders confirm the deletion", () => {
   const removed = replay(image, { kind: "remove-topic", topicId: orders });
   expect(removed.topics.has(orders)).toBe(false);
   expect([...removed.removedTopics]).toEqual([[orders, [1, 2]]]);

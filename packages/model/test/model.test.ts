@@ -73,7 +73,7 @@ describe("UUIDs", () => {
 describe("topic configuration", () => {
   test("every public Kafka key exists and has Kafka's default", () => {
     // Where we differ on purpose: segment.bytes may be smaller (tests and tiny topics), "for ever" is 2^53 - 1,
-    // and what is acknowledged survives the loss of a broker without anybody asking for it.
+    // and by default, acknowledged records survive the loss of a broker.
     const safer = new Map([["min.insync.replicas", "2"]]);
     const ours = new Map(Object.entries(topicConfigTable));
     for (const row of fixture<{ name: string; default: string }>("config-topic")) {

@@ -142,7 +142,7 @@ test("sends no position to a leader older than the log", async () => {
   expect(sent.take()).toEqual([]);
 });
 
-test("watermarks are learned as far as the log goes", async () => {
+test("watermarks are capped at the log end", async () => {
   const { log, partition, hear, batches, pass } = copying();
   await pass();
   hear(batches(0, 0, 3, { highWatermark: 9, logStart: 1 }));
@@ -234,7 +234,7 @@ describe("a log under backpressure", () => {
     expect([learned, log.logStart, log.logEnd]).toEqual([[3], 2, 3]);
   });
 
-  test("takes nothing of an epoch that is over by then", async () => {
+  test("ignores data from an epoch that has since ended", async () => {
     const { log, partition, hear, batches, pass } = copying();
     await pass();
     let relieve = () => {};

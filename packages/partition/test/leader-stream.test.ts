@@ -127,7 +127,7 @@ describe("batches", () => {
     expect(bytesOf(sent.take()).flat()).toContain(`1: ${3 * batchBytes}`);
   });
 
-  test("that are larger than a message have one for themselves", async () => {
+  test("that exceed the message size are sent alone", async () => {
     const { sent, position, say, append, pass } = served(2);
     say(replicationCreditBytesMax, position(0, 0, undefined), position(1, 0, undefined));
     await pass();
@@ -270,13 +270,13 @@ describe("a position", () => {
     ]);
   });
 
-  test("in another epoch than the leader's is refused", async () => {
+  test("in another epoch than the leader's is rejected", async () => {
     const code = async (epoch: number) => (await answerTo(({ say, position }) => say(10_000, position(0, 3, 4, 1, epoch))))[0];
     expect(await code(4)).toMatchObject({ kind: "refused", leaderEpoch: 4, failure: { code: "FENCED_LEADER_EPOCH" } });
     expect(await code(6)).toMatchObject({ kind: "refused", leaderEpoch: 6, failure: { code: "UNKNOWN_LEADER_EPOCH" } });
   });
 
-  test("of a partition that is not here is refused", async () => {
+  test("of an unknown partition is rejected", async () => {
     const answers = await answerTo(({ say, position }) => say(10_000, position(7, 0, undefined)));
     expect(answers).toMatchObject([{ kind: "refused", failure: { code: "UNKNOWN_TOPIC_OR_PARTITION" } }]);
   });
@@ -334,7 +334,7 @@ describe("what a follower reports", () => {
     expect(partition.highWatermark).toBe(0);
   });
 
-  test("says whether it could join the in-sync set", () => {
+  test("shows whether it can join the ISR", () => {
     const { partition, joining, position, progress, say } = written();
     partition.lead({ ...state, leaderEpoch: 6, partitionEpoch: 1, inSyncReplicas: [1] });
     say(0, position(0, 1, 5, 2, 6));

@@ -29,7 +29,7 @@ describe("with durability=fsync", () => {
     expect(leadership.highWatermark).toBe(1);
   });
 
-  test("a write is answered once everything up to it is durable, and writes are answered in order", () => {
+  test("writes are acked in order, once durable", () => {
     const { log, leadership } = led();
     const answered: number[] = [];
     for (const end of [1, 2, 3]) {
@@ -59,7 +59,7 @@ describe("with durability=fsync", () => {
     expect(leadership.waiting).toBe(0);
   });
 
-  test("what is committed already is answered at once", () => {
+  test("an already committed write is acked at once", () => {
     const { log, leadership } = led();
     leadership.append(batch, 0);
     log.syncTo(1);
@@ -91,7 +91,7 @@ describe("with fewer replicas in sync than min.insync.replicas", () => {
     expect(led({ "min.insync.replicas": 2 }).leadership.tooFewInSync).toBeUndefined();
   });
 
-  test("lowering the bound lets the high watermark move", () => {
+  test("lowering min.insync.replicas lets the high watermark advance", () => {
     const { log, leadership } = led({ "min.insync.replicas": 2 }, two);
     leadership.append(batch, 0);
     log.syncTo(1);
@@ -107,7 +107,7 @@ describe("with followers", () => {
     return all;
   }
 
-  test("a write is answered when it is on the disks of all that are in sync", () => {
+  test("a write is acked once it is durable on the whole ISR", () => {
     const { log, leadership, hear } = written(2);
     const answered: number[] = [];
     for (const end of [1, 2]) leadership.whenCommitted(toOffset(end), () => answered.push(end));
@@ -140,7 +140,7 @@ describe("with followers", () => {
     expect([leadership.highWatermark, leadership.endUnknown]).toEqual([3, undefined]);
   });
 
-  test("a replica that was taken out of the set is not waited for, once the metadata says so", () => {
+  test("writes stop waiting for a replica once the metadata removes it from the ISR", () => {
     const { log, leadership, hear } = written(1);
     log.syncTo(1);
     hear(2, 1);
@@ -150,7 +150,7 @@ describe("with followers", () => {
     expect(leadership.inSyncReplicas).toEqual([1, 2]);
   });
 
-  test("metadata that is not newer changes no set", () => {
+  test("stale metadata does not change the ISR", () => {
     const { leadership } = led({}, { ...three, partitionEpoch: 4 });
     leadership.update({ ...three, partitionEpoch: 4, inSyncReplicas: [1] });
     leadership.update({ ...three, partitionEpoch: 3, inSyncReplicas: [1] });

@@ -69,7 +69,7 @@ describe("a partition", () => {
     expect(orders.led(6)).toMatchObject({ leadership: { epochStart: 1 } });
   });
 
-  test("follows in one epoch once, and an epoch that is over appends nothing", () => {
+  test("becomes a follower once per epoch, and appends nothing from an old epoch", () => {
     const { partition: orders } = partition();
     const followership = orders.follow({ leader: 2, leaderEpoch: 5 })!;
     expect(orders.follow({ leader: 2, leaderEpoch: 5 })).toBe(followership);
@@ -122,7 +122,7 @@ describe("a partition", () => {
     expect(orders.whenWritable(1, () => {}).kind).toBe("refused");
   });
 
-  test("closing it tells those who wait for commits and those who wait for records", () => {
+  test("closing it wakes pending writes and fetches", () => {
     const { partition: orders } = partition();
     orders.lead(alone);
     const heard: string[] = [];

@@ -79,7 +79,7 @@ const message: fc.Arbitrary<Message> = fc
   .tuple(fc.record({ from: node, to: node, term: number }), body)
   .map(([envelope, what]) => ({ ...envelope, ...what }) as Message);
 
-/** @returns what decoding answers, or the code of the error that it throws. Any other error fails the test. */
+/** @returns the decoded value or the error's code. Any other error fails the test. */
 function tried<Value>(decode: () => Value): Value | string {
   try {
     return decode();
@@ -89,7 +89,7 @@ function tried<Value>(decode: () => Value): Value | string {
   }
 }
 
-test("a message comes out as it went in", () => {
+test("a message round-trips", () => {
   fc.assert(
     fc.property(message, (sent) => {
       expect(decodeMessage(encodeMessage(sent))).toEqual(sent);
@@ -107,7 +107,7 @@ test("messages round-trip wherever the writer's buffer grows", () => {
   }
 });
 
-test("an entry's content comes out as it went in", () => {
+test("an entry's content round-trips", () => {
   fc.assert(
     fc.property(content, (stored) => {
       expect(decodeContent(encodeContent(stored))).toEqual(stored);
@@ -160,7 +160,7 @@ test("a node that is in a configuration twice is rejected", () => {
   expect(tried(() => decodeContent(encodeContent(twice)))).toBe("INVALID_REQUEST");
 });
 
-test("the layout is what it was: nodes of two builds talk to each other", () => {
+test("the wire layout is stable across versions", () => {
   const entry = { index: 6, term: 3, content: { kind: "payload", bytes: Uint8Array.of(0xab) } as const };
   const sent: Message = { kind: "append", from: 1, to: 2, term: 3, prevIndex: 5, prevTerm: 2, commitIndex: 4, entries: [entry] };
   expect(Buffer.from(encodeMessage(sent)).toString("hex")).toBe(

@@ -101,7 +101,7 @@ test("invalid messages are dropped", () => {
   expect([raft.term, raft.hasReady]).toEqual([0, false]);
 });
 
-test("reads that waited for a voter which is removed are answered", () => {
+test("removing a voter completes the reads that waited for it", () => {
   const quorum = new Quorum([1, 2, 3, 4], generator(1));
   const leader = quorum.elect(1);
   quorum.isolate(3);

@@ -18,7 +18,7 @@ test("a majority is more than half", () => {
   expect([1, 2, 3, 4, 5, 6, 7].map(majority)).toEqual([1, 2, 2, 3, 3, 4, 4]);
 });
 
-test("any two majorities of the same voters, and of voters before and after one change, meet", () => {
+test("any two majorities intersect, also across one membership change", () => {
   for (let size = 1; size <= 6; size++) {
     const before = Array.from({ length: size }, (_, at) => at);
     for (const after of [before, [...before, size], ...(size > 1 ? [before.slice(1)] : [])]) {

@@ -45,7 +45,7 @@ export class Member {
   readonly #options: RaftOptions;
   /** Nothing that it writes ends before this event. */
   stuckUntil = 0;
-  /** Its clock stands still before this event, as that of a process that was stopped does. */
+  /** The node gets no ticks before this event, like a paused process. */
   asleepUntil = 0;
   commitSeen = 0;
   /** It led this term when it was last looked at. */

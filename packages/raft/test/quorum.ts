@@ -15,7 +15,7 @@ export class Quorum {
   /** Pairs that do not reach each other, as "from>to". */
   readonly cut: Set<string> = new Set();
   readonly counts: Map<string, number> = new Map();
-  /** Committed by somebody: the term and the text of each entry. */
+  /** The term and text of each entry that any node has committed. */
   readonly #committed: { readonly term: number; readonly text: string; readonly configuration: Configuration | undefined }[] = [];
   readonly #leaders = new Map<number, NodeId>();
   readonly #votes = new Map<string, NodeId>();
@@ -140,13 +140,13 @@ export class Quorum {
 
   /**
    * It begins again with an empty disk, and knows nothing of itself. The same holds for what it had said.
-   * @param voters that its settings name now; those of its beginning when nobody has changed them.
+   * @param voters the configured voters; the initial ones by default.
    */
   restartWithoutDisk(member: Member, voters?: readonly NodeId[]): void {
     this.count("lost disk");
     this.network = this.network.filter(({ from }) => from !== member.id);
     const heardTerm = Math.max(...[...this.members.values()].filter((other) => other !== member).map(({ disk }) => disk.hardState.term));
-    // A vote for itself in a term that nobody has heard of is no promise to anybody.
+    // A self-vote in a term that no peer has seen is not binding.
     for (const key of [...this.#votes.keys()]) {
       const [id, term] = key.split("/").map(Number);
       if (id === member.id && term! > heardTerm) this.#votes.delete(key);
@@ -162,7 +162,7 @@ export class Quorum {
     member.raft.read(this.#contexts);
   }
 
-  /** Everything happens at once and nothing is lost, until nobody has anything to do. */
+  /** Delivers everything, without delay or loss, until all nodes are idle. */
   settle(): void {
     for (let steps = 0; steps < 100_000; steps++) {
       const busy = this.alive.find((member) => member.writing !== undefined || member.raft.hasReady);
@@ -175,7 +175,7 @@ export class Quorum {
     throw new Violation("liveness", "the quorum does not come to rest");
   }
 
-  /** So many ticks for everybody, with everything that follows from each. */
+  /** Ticks all nodes, settling after each tick. */
   tick(ticks = 1): void {
     for (let tick = 0; tick < ticks; tick++) {
       for (const { raft } of this.alive) raft.tick();
@@ -218,7 +218,7 @@ export class Quorum {
     this.cut.clear();
   }
 
-  /** After every event: I1, I6 to I11; that nobody cuts at or below its commit index (I5) is an invariant of the log itself. */
+  /** Checks I1 and I6 to I11 after every event. The log itself asserts I5: no truncation of committed entries. */
   check(): void {
     for (const member of this.alive) {
       const { raft } = member;
@@ -268,7 +268,7 @@ export class Quorum {
     }
   }
 
-  /** I10, I11: in force is what the log says last, and a snapshot bears what was committed by then. */
+  /** I10, I11: the log's latest configuration applies, and a snapshot carries the one committed at its index. */
   #checkConfigurations({ id, raft: { log } }: Member): void {
     const { snapshot, firstIndex, lastIndex, configuration } = log;
     const changes = log.slice(firstIndex, lastIndex, Number.POSITIVE_INFINITY).filter(({ content }) => content.kind === "configuration");
@@ -284,7 +284,7 @@ export class Quorum {
   }
 
   #checkLeader({ id, raft, disk }: Member): void {
-    // The only voter leads at once; should it die before its vote is on its disk, it has told nobody, and another may lead that term.
+    // A sole voter leads at once. If it dies before persisting its vote, it has sent nothing, so another may lead that term.
     if (disk.hardState.term !== raft.term) return;
     const known = this.#leaders.get(raft.term);
     if (known === undefined) {
@@ -320,13 +320,13 @@ export class Quorum {
     }
   }
 
-  /** Whoever commits it first leads: its configuration counts. */
+  /** The first node to commit an entry is the leader, so its configuration applies. */
   #checkDurable({ id, raft }: Member, index: number, term: number): void {
     const { voters } = raft.log.configuration;
     const having = voters.filter((voter) => {
       const disk = this.members.get(voter)?.disk;
       if (disk === undefined) return false;
-      // What it had and lost still keeps it from voting for anybody who has not got it.
+      // A node that lost the entry still votes only for candidates that have it.
       const { lostEnd } = disk.hardState;
       if (lostEnd !== undefined && isAtLeastAsUpToDate(lostEnd, { index, term })) return true;
       return disk.snapshot.index >= index || disk.entries.some((entry) => entry.index === index && entry.term === term);

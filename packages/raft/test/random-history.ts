@@ -166,7 +166,7 @@ function ask(quorum: Quorum, member: Member, random: (bound: number) => number, 
   quorum.check();
 }
 
-/** As whoever has committed most knows them. */
+/** According to the node with the highest commit index. */
 function presentVoters(quorum: Quorum): readonly NodeId[] {
   const [first] = [...quorum.members.values()].sort((one, other) => other.raft.log.commitIndex - one.raft.log.commitIndex);
   const { log } = first!.raft;
@@ -206,8 +206,8 @@ function cutOrHeal(quorum: Quorum, member: Member, random: (bound: number) => nu
 }
 
 /**
- * A leader sleeps, the others elect another one; then a voter that made it one loses its disk, and from now on hears only whoever slept. Chance
- * alone would bring that about once in many thousand histories.
+ * Pauses a leader while the others elect a new one. One of those voters then loses its disk and can
+ * reach only the old leader. Random events alone would produce this once in many thousand histories.
  */
 function defect(quorum: Quorum, random: (bound: number) => number, { isBlank }: Weather, event: number): void {
   const [newer, older] = [...quorum.leaders].sort((one, other) => other.raft.term - one.raft.term);
@@ -230,7 +230,7 @@ function defect(quorum: Quorum, random: (bound: number) => number, { isBlank }: 
 function healed(quorum: Quorum, random: (bound: number) => number): void {
   quorum.heal();
   for (const member of quorum.members.values()) {
-    // Whoever its settings name may be gone: an operator names those who are there.
+    // Its configured voters may all be gone, so an operator lists the current ones.
     if (member.raft.isInquiring) {
       member.crash(false);
       quorum.restartWithoutDisk(member, presentVoters(quorum));

@@ -127,14 +127,14 @@ test("disjoint-majorities-add: a voter counts from the moment that its change is
   expect(raft.proposeChange({ kind: "promote", node: 3 })).toBeUndefined();
   const { commitIndex } = raft.log;
   quorum.settle();
-  // Two of two were enough before; now it is two of three, and nobody answers.
+  // The majority is now two of three, and no follower responds.
   expect(raft.log.commitIndex).toBe(commitIndex);
   quorum.heal();
   quorum.tick(5);
   expect(quorum.member(3).raft.log.configuration.voters).toEqual([1, 2, 3]);
 });
 
-test("snapshot-uncommitted-membership: a snapshot bears the configuration of its own index", () => {
+test("snapshot-uncommitted-membership: a snapshot carries the configuration at its own index", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   quorum.isolate(1);
@@ -192,7 +192,7 @@ test("reconfig-before-term-entry: a new leader changes nothing before its first 
   expect(raft.proposeChange({ kind: "remove", node: 3 })).toBe("the leader has not committed an entry in its term yet");
 });
 
-test("readindex-retry: an answer to an earlier read does not answer a later one", () => {
+test("readindex-retry: an ack for an earlier read does not complete a later one", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   quorum.read(leader);
@@ -206,7 +206,7 @@ test("readindex-retry: an answer to an earlier read does not answer a later one"
   expect(leader.raft.ready().reads).toHaveLength(1);
 });
 
-test("readindex-pause: a leader that was deposed while it slept answers no read", () => {
+test("readindex-pause: a leader deposed while paused serves no read", () => {
   const quorum = three();
   const old = quorum.elect(1);
   quorum.isolate(1);
@@ -236,7 +236,7 @@ test("stalled-disk-leader: a leader with a stalled disk is replaced", () => {
   expect(quorum.leaders).toHaveLength(1);
 });
 
-test("apply-off-by-one: behind a snapshot the next entry is the one after it", () => {
+test("apply-off-by-one: delivery resumes at the entry after a snapshot", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   quorum.isolate(3);

@@ -71,7 +71,7 @@ test("Raft 5.2: a split vote is resolved by the next election", () => {
   expect(quorum.elect().raft.isLeader).toBe(true);
 });
 
-test("Raft 5.2: a candidate that hears of a leader of its term follows it", () => {
+test("Raft 5.2: a candidate follows a leader of its own term", () => {
   const { raft, said } = alone([], 1);
   raft.campaign();
   said();
@@ -179,7 +179,7 @@ test("Raft 7: a follower that is too far behind gets the snapshot, and what foll
   expect(quorum.member(3).disk.snapshot.index).toBe(leader.disk.snapshot.index);
 });
 
-test("Raft 8: a new leader answers a read only when an entry of its own term is committed", () => {
+test("Raft 8: a new leader serves reads only after committing an entry of its term", () => {
   const quorum = three();
   const { raft } = quorum.electBarely(1);
   quorum.read(quorum.member(1));
@@ -188,7 +188,7 @@ test("Raft 8: a new leader answers a read only when an entry of its own term is 
   expect([raft.status.kind, quorum.counts.get("read")]).toEqual(["leader", 1]);
 });
 
-test("thesis 6.4: a read is answered after a majority has said that this node still leads, and not without", () => {
+test("thesis 6.4: a read completes only after a majority confirms the leadership", () => {
   const quorum = three();
   const leader = quorum.elect(1);
   quorum.isolate(1);

@@ -12,7 +12,7 @@ const seed = 1;
 const commands: Readonly<Record<string, (story: Story, words: readonly string[]) => string | undefined>> = {
   /** `quorum 1 2 3`: these voters, with empty disks. */
   quorum: (story, words) => story.begin(words.map(Number)),
-  /** `add 4`: a node with an empty disk, which knows nobody. */
+  /** `add 4`: a node with an empty disk and no configuration. */
   add: ({ quorum }, [id]) => void quorum.add(Number(id)),
   /** `campaign 1`: without waiting for a time-out. */
   campaign: (story, [id]) => story.member(id).raft.campaign() as undefined,
@@ -20,7 +20,7 @@ const commands: Readonly<Record<string, (story: Story, words: readonly string[])
   led: (story, [id]) => story.elect(story.member(id)),
   /** `tick 5` for all, `tick 5 1 3` for some. Nothing else happens meanwhile. */
   tick: (story, [ticks, ...ids]) => story.tick(Number(ticks), ids),
-  /** `settle`: all is written, sent and applied until nobody has anything to do. */
+  /** `settle`: persists, sends and applies until all nodes are idle. */
   settle: (story) => story.settle(),
   /** `propose 1 a b`: one entry for each text. */
   propose: (story, [id, ...texts]) => story.propose(story.member(id), texts),

@@ -88,7 +88,7 @@ describe.each(compressed)("%s", (codec) => {
     }
   });
 
-  test.each([[[0]], [[0, 0, 0, 0, 0]], [[1, 2, 3, 4, 5, 6, 7, 8]]])("with %j behind it it is damaged", (behind) => {
+  test.each([[[0]], [[0, 0, 0, 0, 0]], [[1, 2, 3, 4, 5, 6, 7, 8]]])("followed by %j is corrupt", (behind) => {
     const packed = nodeCompression.compress(codec, sentence);
     expect(kindOf(() => nodeCompression.decompress(codec, Uint8Array.from([...packed, ...behind]), mebibyte))).toBe("damaged");
   });

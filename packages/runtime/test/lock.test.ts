@@ -72,7 +72,7 @@ test("a user who may only read the directory does not get it", async () => {
   await lock.release();
   chmodSync(root, 0o755);
   chmodSync(join(root, ".lock"), 0o444);
-  // Whoever is root may write anywhere, and becomes somebody else first.
+  // Root may write anywhere, so switch to another user first.
   const { says } = starter(0, "if (process.getuid() === 0) process.setuid(65534);");
   expect(await says).toMatch(/^io: .*cannot lock the data directory: EACCES/);
 });

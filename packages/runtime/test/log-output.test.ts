@@ -37,7 +37,7 @@ test("a stalled reader does not block the event loop, and excess lines are dropp
     }, 1);
   `;
   const child = spawn(process.execPath, ["--input-type=module", "-e", program]);
-  // Nobody reads its stdout: the pipe takes 64 KiB, then the writer stands still.
+  // Its stdout is never read, so the writer blocks once the pipe holds 64 KiB.
   const [said] = (await once(child.stderr, "data")) as [Buffer];
   expect(String(said)).toBe("turned");
   // 30 MB were logged. Now it is read: what the pipe held, what was on its way, and at most a megabyte that waited.
@@ -54,7 +54,7 @@ test("a stalled reader does not block the event loop, and excess lines are dropp
 test("a reader who pauses gets every line once it goes on, also through a pipe that does not block", async () => {
   const program = `
     ${imported}
-    // Whoever touches the stream has Node make its pipe one that does not block.
+    // Accessing the stream makes Node set the pipe to non-blocking.
     process.stderr.on("error", () => {});
     const output = new LogOutput(2);
     for (let at = 0; at < 1_000; at++) output.write("x".repeat(999) + "\\n");

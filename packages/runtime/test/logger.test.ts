@@ -96,7 +96,7 @@ test("a closed pipe does not crash the process", () => {
   expect(output).toBe("alive");
 });
 
-test("for a terminal a line is a sentence, and a stack stands below it", () => {
+test("terminal output is one readable line, followed by any stack trace", () => {
   const line = terminalLine(
     JSON.stringify({ level: 50, time: "2026-05-06T07:08:09.123Z", pid: 1, node: 2, error: "Error: a\n    at b", msg: "sync failed" }),
   );

@@ -46,13 +46,13 @@ test("metrics have their own content type", async () => {
   expect(await get("/metrics")).toEqual({ status: 200, type: "text/plain; version=0.0.4", body: "varve_partitions 3\n" });
 });
 
-test("other routes and methods are told what there is", async () => {
+test("an unknown route or method gets a list of the valid ones", async () => {
   const get = await serve([good]);
   expect((await get("/etc/passwd")).status).toBe(404);
   expect((await get("/metrics", { method: "POST" })).status).toBe(405);
 });
 
-test("64 connections are served at once, one more is closed, and there is room again when one has gone", async () => {
+test("a 65th connection is closed until one of the others ends", async () => {
   const silent = { debug() {}, info() {}, warn() {}, error() {}, with: () => silent };
   const listener = await serveHttp("127.0.0.1:0", {
     logger: silent,

@@ -15,7 +15,7 @@ test("an event loop that is held up for a second is ready, for longer it is not"
   expect(problems({ loopDelayMs: loopDelayMsMax + 1 })).toEqual(["event loop: stalled for 1001 ms"]);
 });
 
-test("a server that takes no requests, or refuses writes, says so", () => {
+test("a server that accepts no requests, or rejects writes, reports why", () => {
   const writeRejection = { code: "KAFKA_STORAGE_ERROR", message: "3 MiB are free" } as const;
   expect(problems({ isServing: false })).toEqual(["listener: not accepting requests"]);
   expect(problems({ logs: { ...idle.logs, writeRejection } })).toEqual(["disk space: 3 MiB are free"]);

@@ -81,7 +81,7 @@ test("only the last batches can be lost: the older ones have left the log for go
   });
 });
 
-test("a full disk and a failed sync refuse a batch", async () => {
+test("a full disk or a failed sync fails a batch", async () => {
   const machine = diskOnly({ seed: 1, turn, capacityBytes: 100 });
   await machine.run(async ({ openStore }) => {
     const store = await openStore("s");

@@ -11,7 +11,7 @@ function world(seed: number, faults: WorldFaults = noFaults): World {
   return createWorld({ seed, turn, compression: noCompression, faults });
 }
 
-/** A server that writes each message to its disk, syncs it and answers with its number. */
+/** A server that writes and syncs each message, then responds with its number. */
 async function serve(world: World, name: string): Promise<void> {
   const { network, disk } = world.node(name).ports;
   const present = (await disk.list("")).includes("log");
@@ -34,7 +34,7 @@ async function serve(world: World, name: string): Promise<void> {
   );
 }
 
-/** Calls again and again, and counts answers. */
+/** Calls in a loop and counts the responses. */
 async function call(network: MessageNetwork, clock: Clock, address: string, until: { isOver: boolean }): Promise<number> {
   const connection = network.connect(address, { messageBytesMax: 1_000_000 });
   let answers = 0;
@@ -81,7 +81,7 @@ describe("a seed", () => {
   test.each([
     ["without faults", () => noFaults],
     ["with the faults that it draws", drawFaults],
-  ])("gives the same hash, counts and answers each time, and another seed others, %s", async (_, faultsOf) => {
+  ])("gives the same hash, counts and responses for the same seed only, %s", async (_, faultsOf) => {
     for (const seed of [1, 2, 3]) {
       const [first, again, other] = [
         await play(seed, faultsOf(seed)),

@@ -130,7 +130,7 @@ const operations: readonly { name: keyof ClusterApi; args: readonly unknown[]; r
 test.for(operations)("$name round-trips its request and result", ({ name, args, result }) =>
   onStage(async (stage) => {
     let asked: readonly unknown[] = [];
-    // The message has names before ids, so that is how the api is asked; the answers come back in the order of the caller.
+    // The message, and so the API call, has names before ids. Results return in the caller's order.
     const isMixed = name === "describeTopics" || name === "deleteTopics";
     const inMessageOrder = <T>(items: readonly T[]) => {
       const references = args[0] as readonly object[];

@@ -47,7 +47,7 @@ const inSyncReplicas = [1, 2].map((nodeId) => ({ nodeId, incarnation: incarnatio
 const change = { id, leaderEpoch: 4, partitionEpoch: 9, inSyncReplicas };
 const summary = { name: "orders", topicId, partitionCount: 3, replicationFactor: 2 };
 
-/** Each operation with what is asked and what is answered; `deleteTopics` names ids before names, which the message turns round. */
+/** Each operation's request and response. `deleteTopics` lists ids before names, which the message reverses. */
 const calls: readonly (readonly [name: keyof ControllerApi, request: readonly unknown[], result: unknown])[] = [
   ["registerBroker", [registration], { epoch: 2 ** 40 }],
   ["registerBroker", [{ ...registration, addresses: [], rack: "", host: "", startedClean: false, lostPartitions: [] }], { epoch: 0 }],
@@ -75,7 +75,7 @@ test("every operation round-trips its request and result", () =>
       const asked: unknown[] = [];
       const answering = (...given: unknown[]) => {
         asked.push(...given.slice(0, -1));
-        // The order of the message is names first; the answer has it too.
+        // Both request and response list names first.
         return Promise.resolve(name === "deleteTopics" ? [...(result as unknown[])].reverse() : result);
       };
       node.controller = { [name]: answering };

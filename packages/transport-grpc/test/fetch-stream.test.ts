@@ -191,7 +191,7 @@ test("a slow reader receives everything", () =>
       await world.runFor(2);
     }
     expect([...consumer.correlations].sort((a, b) => a - b)).toEqual(Array.from({ length: 20 }, (_, index) => index + 1));
-    // What memory answers at once is not read before it can go out, so nothing was read twice.
+    // A cached read starts only when it can be sent, so nothing was read twice.
     expect(api.fetchCalls.length).toBe(20);
   }));
 

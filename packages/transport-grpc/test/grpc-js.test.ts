@@ -25,7 +25,7 @@ function events(handlers: Partial<StreamEvents>): StreamEvents {
   return { message() {}, room() {}, ended() {}, closed() {}, ...handlers };
 }
 
-/** Answers a request of one message with the same message. */
+/** Echoes a unary request. */
 const unaryEcho: Accept = (stream) => {
   let request = new Uint8Array(0);
   return events({
@@ -73,7 +73,7 @@ function call(
   return { stream: stream as OutgoingStream, closed };
 }
 
-/** One request and its answer, over a new connection. */
+/** One unary call on a new connection. */
 async function roundTrip(address: string): Promise<readonly number[]> {
   const answer: number[] = [];
   const { stream, closed } = call(address, method, { message: (bytes) => answer.push(...bytes) });
@@ -260,7 +260,7 @@ test("a finished stream is reset if its peer reads nothing, and the connection s
 });
 
 describe("receive windows", () => {
-  /** Writes to a stream that nobody reads until the transport holds enough, and then waits whether it asks for more. */
+  /** Writes to an unread stream until backpressure, then waits to see whether it drains. */
   async function asksForMore(of: string, network: GrpcNetwork, waitMs: number): Promise<boolean> {
     const { address } = await listen(
       (stream) => {

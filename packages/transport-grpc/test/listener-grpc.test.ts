@@ -13,7 +13,7 @@ import { stored, topicBytes, topicId } from "./rig.ts";
 
 const never = new AbortController().signal;
 
-/** A good client of its own: one produce request and one admin call, answered. */
+/** Checks that a separate, well-behaved client can produce and make an admin call. */
 async function expectServed({ api, listener }: RealStage): Promise<void> {
   const network = await loadGrpcNetwork();
   const caller = grpcCaller({ network, address: listener.address, clock: nodeClock });

@@ -25,7 +25,7 @@ export class PeerEnd<Sent, Received> implements PeerStreamEvents<Received> {
   readonly broken: string[] = [];
   #stream: PeerStream<Sent> | undefined;
   #inCall = false;
-  /** The last `send` was answered with false, and `room` has not come. */
+  /** The last `send` returned false, and `drained` has not fired since. */
   #awaitsWritable = false;
 
   /** Makes the call that gives the stream. */
@@ -94,7 +94,7 @@ export interface Accepted {
 /** The api of a node as a test plays it. */
 export class PlayedNode {
   readonly accepted: Accepted[] = [];
-  /** Looks at a stream before it is taken; what it throws refuses it. */
+  /** Inspects an incoming stream; throwing rejects it. */
   onAccept: (accepted: Accepted) => void = () => {};
   controller: Partial<ControllerApi> = {};
 

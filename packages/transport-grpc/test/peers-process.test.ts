@@ -38,7 +38,7 @@ async function startNode(address = "127.0.0.1:0"): Promise<{ readonly address: s
   return { address: String(bound), child };
 }
 
-/** Nodes that ask for no sign of life while a test lasts: what is heard of a death is heard from its kernel. */
+/** Keepalive never fires during a test, so only the kernel can report a death. */
 function connect(address: string): PeerConnection {
   const network = grpcNetwork();
   const patient = {

@@ -31,7 +31,7 @@ function quorumOf({ peer }: PeersWorld): AnyPeerEnd {
   return end.attach(() => peer.openQuorum(end));
 }
 
-/** How long after `act` the end hears that its stream is over. */
+/** The time from `act` until the stream closes at this end. */
 async function heardAfterMs({ world }: PeersWorld, end: AnyPeerEnd, act: () => void): Promise<number> {
   const beginMs = world.nowMs;
   act();
@@ -65,7 +65,7 @@ test.each([2_000, 5_900])("a process that stalls for %i ms loses no stream, and 
   inPeersWorld(async (scene) => {
     const { world, server, node } = scene;
     const [presence, quorum] = [presenceOf(scene), quorumOf(scene)];
-    // Stalls begin at any moment between two signs of life.
+    // Stalls begin at any point between two keepalive pings.
     for (let round = 0; round < 8; round += 1) {
       await world.runFor(1_700);
       server.pause(stallMs);

@@ -298,7 +298,7 @@ test("a client that never reads uses bounded memory, affects no other, and is cl
       expect(server.ports.metrics.value("varve_grpc_produce_held_bytes")).toBe(0);
       stuck.stream.resume();
       await world.runUntil(() => stuck.status !== undefined);
-      // A reason would have to wait behind the answers.
+      // A status would be queued behind the responses.
       expect(stuck.status).toMatchObject({ status: "RESOURCE_EXHAUSTED" });
     },
     { limits: { streamStallMsMax: 60_000 } },
@@ -322,7 +322,7 @@ test("a full pool throttles only the streams over their share", () =>
       modest.write(request(1, 60_000));
       await world.runUntil(() => api.produceCalls.length === 3);
       expect(server.ports.metrics.value("varve_grpc_refusals_total", { reason: "memory" })).toBe(1);
-      // What is answered is free again.
+      // Completed requests have released their memory.
       for (const call of api.produceCalls) call.resolve([stored(0)]);
       await world.runFor(10);
       another.write(request(2, 900_000));

@@ -127,7 +127,7 @@ export interface StageOptions {
   readonly seed?: number;
 }
 
-/** Plays a scene between a listener and its clients; a rejection that nobody handled fails it. */
+/** Runs a scenario with a listener and its clients. An unhandled rejection fails it. */
 export async function onStage(play: (stage: Stage) => Promise<void>, options: StageOptions = {}): Promise<void> {
   using world = createWorld({
     seed: options.seed ?? 1,

@@ -30,7 +30,7 @@ export interface PeersWorldOptions {
 
 const address = "server:7071";
 
-/** Plays a scene between two nodes; a rejection that nobody handled fails it. */
+/** Runs a scenario with two nodes. An unhandled rejection fails it. */
 export async function inPeersWorld(play: (world: PeersWorld) => Promise<void>, options: PeersWorldOptions = {}): Promise<void> {
   using world = createWorld({
     seed: options.seed ?? 1,

@@ -49,7 +49,7 @@ const logOptions: Omit<LogStoreOptions, "nodeId" | "configOf"> = {
   },
 };
 
-/** One life of one broker. */
+/** One incarnation of one broker. */
 interface Life {
   readonly ports: SimPorts;
   readonly incarnation: string;
@@ -59,7 +59,7 @@ interface Life {
   /** What the controller says reaches it in order. */
   readonly news: Pipe;
   image: MetadataImage | undefined;
-  /** The newest that was published, which a broker that heard nothing for a while may hear at once. */
+  /** The latest published image. A disconnected broker may skip straight to it. */
   latest: MetadataImage | undefined;
 }
 
@@ -81,21 +81,21 @@ export class ReplicaCluster {
   readonly random: Random;
   /** Of a message between brokers, and to and from the controller. */
   delayMs: () => number = () => 1;
-  /** Requests for in-sync sets whose answer, or more, is lost. */
+  /** ISR changes whose request or response is lost. */
   lossOfRequests = 0;
-  /** Brokers that start and hear first of a time before it. */
+  /** Brokers whose first metadata predates their registration. */
   lagOfControllers = 0;
   acknowledged = 0;
   /** Deletions of records that were acknowledged. */
   deletions = 0;
   readonly #lives = new Map<NodeId, Life>();
-  /** Until when, in the world's time, a broker hears nothing from the controller. */
+  /** The simulated time until which each broker gets no metadata. */
   readonly #deafUntilMs = new Map<NodeId, number>();
   readonly #hearsAtOnce = new Set<NodeId>();
   /** Which image came when. */
   readonly #versions = new WeakMap<MetadataImage, number>();
   #published = 0;
-  /** Whose last life ended with the power: of a topic with `durability=replicated` it has lost what it had not synced. */
+  /** Brokers that last stopped by power loss, and so lost unsynced `durability=replicated` records. */
   readonly #lossy = new Set<NodeId>();
   #marks = 0;
 
@@ -158,7 +158,7 @@ export class ReplicaCluster {
 
   /**
    * What the controller says reaches the broker so much later; it goes on to believe what it knows.
-   * @param isAtOnce then it hears all of it as one change; else one after the other.
+   * @param isAtOnce delivers the missed metadata as one delta.
    */
   deafen(id: NodeId, durationMs: number, isAtOnce = false): void {
     this.#deafUntilMs.set(id, this.world.nowMs + durationMs);
@@ -217,7 +217,7 @@ export class ReplicaCluster {
       this.deletions += 1;
       this.witnesses[number]!.deletedBelow(start);
     };
-    // A disk that refuses it leaves the records where they are.
+    // After a disk error, the records stay.
     const deleted = () => {
       leadership.logStartRaised();
       leadership.whenDeleted(toOffset(start), told);
@@ -226,7 +226,7 @@ export class ReplicaCluster {
     return true;
   }
 
-  /** Whether everybody is in sync, holds the same, and knows it to be committed. */
+  /** Whether all replicas are in the ISR, identical and fully committed. */
   get isWhole(): boolean {
     return this.witnesses.every((witness, number) => {
       const state = this.controller.state(number);
@@ -291,7 +291,7 @@ export class ReplicaCluster {
     };
     this.#lives.set(id, life);
     for (const [number, copy] of copies.entries()) this.witnesses[number]!.copies.set(id, copy);
-    // The controller that it hears first may be behind the one that it registers with.
+    // Its first metadata may come from a controller that lags the active one.
     if (this.random.chance(this.lagOfControllers)) {
       this.#tell(id, life, this.controller.image);
       this.deafen(id, this.random.integer(1, 300));
@@ -340,7 +340,7 @@ export class ReplicaCluster {
     }
   }
 
-  /** As a broker's link to the controllers does: what has no answer is asked again, for a while. */
+  /** Retries for a while without a response, as the controller link does. */
   async #alterInSync(
     id: NodeId,
     ports: SimPorts,
@@ -356,7 +356,7 @@ export class ReplicaCluster {
     }
   }
 
-  /** A request that may come late, and whose answer may be lost. */
+  /** The request may be delayed, and its response lost. */
   #askOnce(id: NodeId, ports: SimPorts, changes: readonly InSyncChange[]): Promise<ReturnType<ScriptedController["alterInSync"]>> {
     return new Promise((resolve, reject) => {
       const isLost = this.random.chance(this.lossOfRequests);

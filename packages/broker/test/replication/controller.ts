@@ -29,7 +29,7 @@ export class ScriptedController {
     this.#publish = publish;
   }
 
-  /** The first image: nobody is there yet, and everybody is in sync, with a log that is empty. */
+  /** The initial image: no broker is registered, and all replicas are empty and in the ISR. */
   begin(brokers: readonly NodeId[], partitions: number): void {
     const records: MetadataRecord[] = [{ kind: "topic", topicId: this.#topicId, name: "orders" }];
     for (const key of ["durability", "segment.bytes", "min.insync.replicas"] as const) records.push(this.#setting(key, this.#config[key]));
@@ -57,10 +57,10 @@ export class ScriptedController {
     this.#changeAll((state) => {
       const eligibleReplicas = isLossy ? state.eligibleReplicas.filter((node) => node !== brokerId) : state.eligibleReplicas;
       const others = state.inSyncReplicas.filter((node) => node !== brokerId);
-      // Who may have lost something gives way to anybody who has not.
+      // A replica that may have lost data yields to one that has not.
       const isLast = others.length === 0 && state.inSyncReplicas.length > 0 && !(isLossy && eligibleReplicas.length > 0);
       const left = isLast ? state : this.#withInSync({ ...state, eligibleReplicas }, others, isLossy ? [brokerId] : []);
-      // Whoever led before leads in a new epoch, if at all.
+      // A former leader can lead again only in a new epoch.
       return this.#elect({ ...left, leader: left.leader === brokerId ? undefined : left.leader });
     });
   }
@@ -76,7 +76,7 @@ export class ScriptedController {
     });
   }
 
-  /** It is heard again, in the same life. */
+  /** The same incarnation resumes its heartbeats. */
   unfence(broker: NodeId): void {
     if (!this.isFenced(broker)) return;
     this.#setFenced(broker, false);
@@ -108,7 +108,7 @@ export class ScriptedController {
       if (failure !== undefined) return { kind: "failed", failure };
       const { id, inSyncReplicas } = change;
       const members = inSyncReplicas.map(({ nodeId }) => nodeId);
-      // Also when it is in force already: whoever asks wants to know that no earlier request comes true behind this one.
+      // Even for an unchanged ISR, so that a delayed earlier request cannot apply afterwards.
       this.#change(id.partition, this.#withInSync(this.state(id.partition), members));
       return { kind: "ok", value: { partitionEpoch: this.state(id.partition).partitionEpoch } };
     });
@@ -168,7 +168,7 @@ export class ScriptedController {
     this.#replay([{ kind: "partition-change", topicId: this.#topicId, partition, ...after, partitionEpoch }]);
   }
 
-  /** What one request leads to is one entry of the log: nobody sees a part of it. */
+  /** Each request yields one atomic log entry. */
   #replay(records: readonly MetadataRecord[]): void {
     this.image = replayAll(this.image, records);
   }

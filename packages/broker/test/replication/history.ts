@@ -111,7 +111,7 @@ function act(cluster: ReplicaCluster, random: Random, deed: Deed): boolean {
   const number = random.below(witnesses.length);
   switch (deed) {
     case "write": {
-      // Of everybody who believes to lead.
+      // Includes stale leaders.
       const leaders = ids.filter((node) => cluster.partition(node, number)?.role === "leader");
       let hasWritten = false;
       for (const node of leaders) {
@@ -130,7 +130,7 @@ function act(cluster: ReplicaCluster, random: Random, deed: Deed): boolean {
     case "return": {
       const { leader } = controller.state(number);
       if (leader === undefined || leader === id) return false;
-      // Another broker leads for a moment. The rest hears of it when that is over, and it hears last that it is.
+      // Another broker leads briefly. The others learn of it only afterwards, and it is the last to learn that it was deposed.
       const rest = ids.filter((node) => node !== leader && node !== id);
       for (const node of rest) cluster.deafen(node, random.integer(1, 500));
       controller.move(number, id);
@@ -184,7 +184,7 @@ function act(cluster: ReplicaCluster, random: Random, deed: Deed): boolean {
       controller.require(random.integer(1, ids.length));
       return true;
     case "lower": {
-      // A leader that nobody copies from is cut off from the controllers, too; others lead, and fewer replicas are asked for. It hears of all that at once.
+      // Isolate a leader, elect another and lower min.insync.replicas. The old leader then gets all of it in one delta.
       const { leader } = controller.state(number);
       if (leader === undefined) return false;
       for (const other of ids) if (other !== leader) wires.cut(leader, other);

@@ -9,7 +9,7 @@ import { IsrUpdater, inSyncChangesMax, inSyncRetryMsMax, inSyncTimeoutMs } from 
 
 type Answer = readonly Outcome<{ readonly partitionEpoch: number }>[];
 
-/** What a leadership asks of a log that nobody writes to. */
+/** A stub for a log without writes. */
 function idleLog(partition: number) {
   const end = toOffset(0);
   const ends = { logStart: end, logEnd: end, durableEnd: end, byteLength: 0, latestEpoch: undefined, offline: undefined };
@@ -23,7 +23,7 @@ function idleLog(partition: number) {
   } as never;
 }
 
-/** Partitions of this broker, 1, of which broker 2 is no longer or not yet in sync, and a controller that answers as the test wants. */
+/** Partitions led by broker 1 whose ISR broker 2 should leave or join, with a scripted controller. */
 function asking(count: number, answer: (changes: readonly InSyncChange[], signal: AbortSignal) => Promise<Answer>) {
   const turn = () => new Promise<void>((done) => setImmediate(done));
   const world = createWorld({ seed: 1, turn, compression: {} as never });

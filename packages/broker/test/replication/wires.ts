@@ -40,7 +40,7 @@ export class Pipe {
 /** Messages in one direction before a sender is told to wait. */
 const messagesMax = 4;
 
-/** What one side hears; nothing more once it was told of the end. */
+/** Delivers events to one end of a stream, until it closes. */
 class Side<Received> {
   readonly pipe: Pipe;
   events: PeerStreamEvents<Received> | undefined;
@@ -63,7 +63,7 @@ class Side<Received> {
 interface Wire {
   readonly follower: NodeId;
   readonly leader: NodeId;
-  /** @param lateMs until the leader's side hears of it; what is under way to it arrives. */
+  /** @param lateMs the delay until the leader notices; messages in transit to it still arrive. */
   break(lateMs: number): void;
 }
 
@@ -118,7 +118,7 @@ export class Wires {
     for (const wire of meant) wire.break(lateMs);
   }
 
-  /** Nobody reaches the other any more, until `mend`. */
+  /** Partitions the two brokers from each other. */
   cut(one: NodeId, other: NodeId): void {
     this.#cut.add(`${one}-${other}`).add(`${other}-${one}`);
     this.breakAll(one, other, this.#delayMs() * 10);

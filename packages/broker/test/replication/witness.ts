@@ -96,7 +96,7 @@ export class Witness {
   readonly copies = new Map<NodeId, Copy>();
   /** Everything that any leader has ever called committed. */
   readonly #committed: Batch[] = [];
-  /** Nobody is shown a record below it any more. */
+  /** Records below it must no longer be readable. */
   #deletedBelow = 0;
   readonly #number: number;
 
@@ -110,13 +110,13 @@ export class Witness {
 
   /** Records an acknowledged acks=all write. */
   acknowledged(batch: Batch): void {
-    // Its answer leaves in the very call in which the high watermark rises.
+    // The ack is sent in the same call that advances the high watermark.
     this.check(undefined);
     const found = this.#committed.find(({ base }) => base === batch.base);
     if (found === undefined || !isSame(found, batch)) throw this.#violation(`${show(batch)} was acknowledged, ${show(found)} is committed`);
   }
 
-  /** A deletion was answered. */
+  /** Records an acknowledged deletion. */
   deletedBelow(start: number): void {
     this.#deletedBelow = Math.max(this.#deletedBelow, start);
   }

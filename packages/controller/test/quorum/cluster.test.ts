@@ -56,7 +56,7 @@ test("a leader's power loss closes no stream and is detected by timeout", async 
   await elected(cluster, 3 * electionTimeoutMs);
 });
 
-test("a leader whose disk fails says so, leads no more, and another does at once", async () => {
+test("a leader whose disk fails reports it, steps down and is replaced at once", async () => {
   using cluster = await three();
   const first = cluster.leader!;
   const { quorum, machine } = first.life!;
@@ -160,7 +160,7 @@ test("the read index covers earlier commits, and only the leader provides it", a
   await expect(world.run(cutOff, 4 * electionTimeoutMs)).rejects.toMatchObject({ code: "NOT_CONTROLLER" });
 });
 
-test("reads that come together share a round", async () => {
+test("concurrent reads share a heartbeat round", async () => {
   using cluster = await three();
   const { quorum } = cluster.leader!.life!;
   const said = cluster.promises.saidCount;
@@ -181,7 +181,7 @@ test("a controller that is closed leaves the others a leader, and delivers nothi
   expect(await quorum!.propose([bytesOf("a")], 1)).toBe("refused");
 });
 
-test("a controller that has lost its disk gets everything back, and is needed and there for the next majority", async () => {
+test("a controller that lost its disk recovers the log and counts toward the next majority", async () => {
   using cluster = await three();
   await propose(cluster, "a");
   const leader = cluster.leader!;

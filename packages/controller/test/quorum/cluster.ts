@@ -29,7 +29,7 @@ export interface ClusterOptions {
   readonly snapshotBreaks: number;
 }
 
-/** One life of one controller. */
+/** One incarnation of one controller. */
 export interface Life {
   readonly name: string;
   readonly ports: SimPorts;
@@ -97,7 +97,7 @@ export class Cluster {
     return [...this.leaders].sort((one, other) => termOf(other) - termOf(one))[0];
   }
 
-  /** Who votes, as whoever knows most has it. */
+  /** The voters according to the most up-to-date node. */
   get voters(): readonly Member[] {
     const lives = this.members.flatMap(({ life }) => (life?.quorum === undefined ? [] : life));
     const [first] = lives.sort((one, other) => other.machine.entries.length - one.machine.entries.length);
@@ -130,7 +130,7 @@ export class Member {
     return `c${this.id}:7071`;
   }
 
-  /** Begins the next life. @param work done by the process once it takes part. */
+  /** Starts a new incarnation. @param work runs once it has joined. */
   start(work: (life: Life) => void = () => {}): Life {
     const { world, network, promises, random, options } = this.cluster;
     this.lives += 1;
@@ -200,7 +200,7 @@ export class Member {
     return slots.sort((one, other) => other.batch - one.batch);
   }
 
-  /** With the power goes the machine: nobody tells the others that its streams have ended, before they find out. */
+  /** After a power loss, peers are not notified that the streams have ended. */
   kill(death: Death): void {
     this.node.kill(death);
     this.died(death);

@@ -13,10 +13,10 @@ import { elected, electionTimeoutMs, followers, level, propose, quick, three } f
 
 const path = "controller/store";
 
-/** Names in the controller's folder, as a process that begins there finds them. */
+/** Lists the controller's directory, as a new process would see it. */
 const namesOf = (cluster: Cluster, { node }: Member) => cluster.world.run(node.boot().disk.list("controller"));
 
-test("a controller whose store has lost batches begins again without a log, says so, and gets everything from the others", async () => {
+test("a controller whose store lost batches reports it, starts empty and recovers from its peers", async () => {
   using cluster = await three();
   for (const text of ["a", "b", "c"]) await propose(cluster, text);
   await level(cluster);
@@ -29,7 +29,7 @@ test("a controller whose store has lost batches begins again without a log, says
   await level(cluster);
   expect(member!.life!.machine.entries).toEqual(["1 ", "1 a", "1 b", "1 c", "1 d"]);
   expect(node.logBook.text()).toContain("the local metadata log is corrupt");
-  // It has everything again, so nobody needs what was left.
+  // It has caught up, so the quarantined store is no longer needed.
   member!.kill("process");
   expect(await namesOf(cluster, member!)).toEqual(["slot-0", "slot-1", "store"]);
   member!.start();
@@ -87,7 +87,7 @@ test.each([
   ["each store has lost another batch", ({ node }: Member, at: number) => node.stores.loseBatch(path, at + 1)],
   ["nobody can read its slots", ({ node }: Member) => [0, 1].map((slot) => node.disk.flipBit(`controller/slot-${slot}`, 30))],
   ["no store can be opened", ({ node }: Member) => node.stores.corrupt(path)],
-])("where %s no new cluster begins: every copy is kept, and the controllers say what can be done", async (_, damage) => {
+])("where %s no new cluster is bootstrapped: every copy is kept, and the controllers log advice", async (_, damage) => {
   using cluster = await three();
   for (const text of ["a", "b", "c", "d", "e"]) await propose(cluster, text);
   await level(cluster);
@@ -120,7 +120,7 @@ test("with two of three controllers blank, the quorum waits instead of bootstrap
   expect(cluster.member(2).node.logBook.text()).toContain("some have lost metadata");
 });
 
-test("a controller that waits for the others to tell whether the cluster is new says so", async () => {
+test("a controller logs that it is waiting for its peers before bootstrapping", async () => {
   using cluster = new Cluster({ seed: 1, size: 3, electionTimeoutMs, ...quick });
   cluster.member(1).start();
   await cluster.world.runFor(30_000);
@@ -159,7 +159,7 @@ test("a leader's snapshot takes the place of the whole log, with what followed i
   expect(outcome).toMatchObject({ value: { snapshot, entries: [entry(3, 2)] } });
 });
 
-test.each(["a leader's", "its own"])("%s snapshot may stand for 130,000 entries, and more is written behind it", async (whose) => {
+test.each(["a leader's", "its own"])("%s snapshot can cover 130,000 entries, and appends continue after it", async (whose) => {
   const machine = machineOf(1);
   const outcome = await machine.run(async (ports) => {
     const { store } = await QuorumStore.open(portsOf(ports), place);

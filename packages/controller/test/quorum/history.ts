@@ -173,7 +173,7 @@ class History {
   }
 
   private rise(member: Member): void {
-    // A file system that has stopped changes nothing more before the machine has started anew.
+    // A stopped file system accepts no changes until the machine restarts.
     if (member.node.disk.hasStopped) member.node.kill("power");
     member.start((life) => busily(this.busy, life));
   }
@@ -184,7 +184,7 @@ class History {
     const quorum = leader?.life?.quorum;
     if (quorum === undefined) return;
     const isRemoval = voters.includes(member);
-    // Nobody takes one out while another has yet to come back from a lost disk: of two that are left neither could.
+    // Remove no voter while another is recovering a lost disk: a quorum of two cannot recover.
     if (isRemoval && this.isDamagePending) return;
     if (isRemoval) this.doubtfulRemovals += 1;
     try {
@@ -193,7 +193,7 @@ class History {
       if (isRemoval) this.doubtfulRemovals -= 1;
       this.count(isRemoval ? "removed" : "added");
     } catch (error) {
-      // Somebody is down, or the leader has lost its place.
+      // A member is down, or the leader was deposed.
       if (!(error instanceof ClusterError)) throw error;
       if (isRemoval && error.code === "INVALID_REQUEST") this.doubtfulRemovals -= 1;
       this.count("refused change");
@@ -212,7 +212,7 @@ class History {
     return damaged !== undefined && (cluster.member(damaged.id).life?.machine.entries.length ?? 0) < damaged.healedAt;
   }
 
-  /** A dead member's store loses one of its last batches; nobody else's does before it has got everything back. */
+  /** Drops a recent batch from a stopped member's store. Only one member is corrupt at a time. */
   private forget(member: Member): void {
     const { cluster } = this;
     if (this.isDamagePending) return;
@@ -220,7 +220,7 @@ class History {
     // Of two voters neither comes back from that.
     if (member.life !== undefined || voters.length - this.doubtfulRemovals < 3 || !voters.includes(member) || !this.hasBothSlots(member))
       return;
-    // One that has yet to hear what it must keep to is as good as damaged.
+    // A member that is still querying its peers counts as corrupt.
     if (voters.some((other) => other !== member && (other.slots("durable")[0]?.batch ?? 0) === 0)) return;
     const { disk, stores } = member.node;
     const what = this.random.pick(["forget", "forgetPromises", "loseDisk"] as const);

@@ -33,7 +33,7 @@ test("a dead controller's replacement catches up and votes", async () => {
   await level(cluster);
   expect(fourth.life!.machine.entries).toContain("1 a");
 
-  // Of three voters one may go again: without the fourth nobody could be elected.
+  // Stop one of the voters, so that an election needs the fourth node.
   cluster.leader!.kill("process");
   await elected(cluster, 5_000);
   expect(await propose(cluster, "b")).toBe("committed");
@@ -70,7 +70,7 @@ test("rejects removing a running controller, and adding one while a voter is dow
   one.kill("process");
   await propose(cluster, "a");
   await add(cluster, cluster.member(4));
-  // It does not know of the fourth: if another lost its disk now and asked it alone, it would hear of three.
+  // It does not know of the fourth, so it would report three members to a peer that lost its disk.
   await cluster.world.runFor(5_000);
   expect(voterIds(cluster)).toEqual([1, 2, 3]);
   one.start();
@@ -88,7 +88,7 @@ test("two concurrent additions both complete, even on a slow disk", async () => 
     await quorum!.addMember({ nodeId: id, address: cluster.member(id).address }, patient);
     count += 1;
   });
-  // The leader always writes something, and hears meanwhile what the others have.
+  // The leader always has a write pending while it receives its followers' acks.
   for (let tries = 0; count < added.length && tries < 100; tries += 1) await propose(cluster, "a");
   expect(count).toBe(added.length);
 });
@@ -204,7 +204,7 @@ test("mistyped address is rejected, or put right by the same command", async () 
   expect(voterIds(cluster)).toEqual([1, 2, 3, 4]);
 });
 
-test("unparsable address costs one request, and no controller", async () => {
+test("an unparsable address fails the request without stopping a controller", async () => {
   using cluster = await withAddresses(1);
   await add(cluster, cluster.member(4), "c4:7071\n").catch(() => {});
   await cluster.world.runFor(20_000);

@@ -8,7 +8,7 @@ import type { Random } from "@varve/sim";
 
 export type QuorumStreams = Pick<PeerApi, "acceptQuorum" | "acceptSnapshot">;
 
-/** One life of a controller's process, as its peers meet it. */
+/** One incarnation of a controller, as its peers see it. */
 export interface PeerLife {
   readonly identity: PeerIdentity;
   readonly clock: Clock;
@@ -126,7 +126,7 @@ class OneWayStream {
     },
   };
 
-  /** One of the two processes has ended, or the connection: whoever is left hears of it. What was on its way may be lost with it. */
+  /** A process or the connection died. Surviving ends are notified, and messages in transit may be lost. */
   break(): void {
     this.network.forget(this);
     if (this.network.options.random.chance(0.5)) this.forth.clear();
@@ -200,7 +200,7 @@ export class PeerNetwork {
     if (before !== undefined) this.breakStreams((stream) => stream.from === before || stream.to === before);
   }
 
-  /** How a process of `life` reaches others. */
+  /** The outgoing connections of one incarnation. */
   connect(life: PeerLife): ConnectPeer {
     return (address, nodeId) => {
       const own = new Set<OneWayStream>();
@@ -240,7 +240,7 @@ export class PeerNetwork {
     for (const stream of [...this.streams]) if (which(stream)) stream.break();
   }
 
-  /** Nothing goes from one to the other until `mend`. */
+  /** Drops all traffic from one node to the other. */
   cut(from: NodeId, to: NodeId): void {
     this.cuts.add(`${from}>${to}`);
   }

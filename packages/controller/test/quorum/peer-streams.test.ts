@@ -254,7 +254,7 @@ test("a replaced incarnation is rejected", () =>
     expect(heard).toHaveLength(1);
   }));
 
-test("of a member's processes the last hundred are remembered", () =>
+test("the last hundred incarnations of a member are tracked", () =>
   inProcess(async (ports) => {
     const { accept } = listening(ports);
     for (let life = 0; life <= 100; life += 1) accept(`${life}`);
@@ -335,7 +335,7 @@ test("a controller accepts at most 10,000 messages during a disk stall", async (
   const spoken = { from: other!.id, to: member!.id, term: 2 };
   const events = member!.life!.quorum!.acceptQuorum({ clusterId: "c", nodeId: other!.id, incarnation: "x" }, stream);
   member!.node.disk.stall(1_000);
-  // The leader has handed over, and this is the next one: a term to be written, and heartbeats to be answered.
+  // After a leadership transfer, the node has a term to persist and heartbeats to acknowledge.
   const say = (body: MessageBody) => events.message(withChecksum(encodeMessage({ ...spoken, ...body }), compression));
   say({ kind: "append", prevIndex: 0, prevTerm: 0, entries: [], commitIndex: 0 });
   for (let round = 0; round < 12_000; round += 1) say({ kind: "heartbeat", commitIndex: 0, round });

@@ -15,7 +15,7 @@ export class Promises {
   private readonly hasOthers: boolean;
   private readonly leaders = new Map<number, string>();
   private readonly votes = new Map<string, NodeId>();
-  /** The highest term that each life has spoken in, by node. */
+  /** The highest term in which each incarnation has sent a message, by node. */
   private readonly terms = new Map<NodeId, Map<string, number>>();
 
   /** @param hasOthers whether there is more than one member. */
@@ -29,14 +29,14 @@ export class Promises {
     throw new Error(what);
   }
 
-  /** A life was given an entry: the first one says what stands there, for good. */
+  /** An entry was delivered. It must equal the first one delivered at its index. */
   delivered(life: string, index: number, entry: string): void {
     if (index === this.committed.length + 1) this.committed.push(entry);
     const known = this.committed[index - 1];
     if (known !== entry) this.broken(`${life} was given "${entry}" at ${index}, where "${known}" is committed`);
   }
 
-  /** A life was told that it leads; the first entry of a term says so too, for the only voter may die before it has written its term. */
+  /** A node became leader. A term's first entry shows this too, since a sole voter may die before persisting its term. */
   leads(life: string, term: number): void {
     const known = this.leaders.get(term) ?? life;
     if (known !== life && (this.hasOthers || this.committed.some((entry) => entry.startsWith(`${term} `)))) {
@@ -45,12 +45,12 @@ export class Promises {
     this.leaders.set(term, life);
   }
 
-  /** A message has left: its term is not below one that an earlier life of this node has spoken in, and it votes once in a term. */
+  /** Checks a sent message: terms never fall across incarnations, and a node votes once per term. */
   said(node: NodeId, life: string, bytes: Uint8Array): void {
     this.saidCount += 1;
     const message = decodeMessage(withoutChecksum(bytes, compression)!);
     const { kind, term } = message;
-    // These bear the term that somebody would campaign in.
+    // Pre-votes carry a prospective term.
     if (kind === "pre-vote-request" || (kind === "pre-vote-response" && message.granted)) return;
     // Who knows nothing of itself asks, and says so.
     if (kind === "state-request" || (kind === "state-response" && term === 0)) return;

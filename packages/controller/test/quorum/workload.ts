@@ -22,7 +22,7 @@ export interface Busy {
 
 type Work = (busy: Busy, life: Life) => Promise<void>;
 
-/** Sets a process to work, for as long as it lives. */
+/** Runs a workload on a process until it dies. */
 export function busily(busy: Busy, life: Life): void {
   for (const [work, share] of [
     [propose, 1],

@@ -162,7 +162,7 @@ export async function withLog(
   });
 }
 
-/** Bases of the segments in the folder. */
+/** Base offsets of the segments in the directory. */
 export function logFiles(world: DiskOnly): readonly number[] {
   const names = world.disk
     .directory(folder)

@@ -300,7 +300,7 @@ export class History {
     this.checkProducers(log);
   }
 
-  /** Of an emptied log the last epoch may be known or not: no record bears it. */
+  /** An emptied log may or may not know its last epoch, since no batch carries it. */
   checkEpochs(log: SegmentedLog): void {
     const { model } = this;
     if (model.start === model.end) return;

@@ -64,7 +64,7 @@ async function place(ports: MachinePorts, contents: Contents): Promise<void> {
   }
 }
 
-/** Runs `use` over Kafka's folder, taken as it lies. */
+/** Runs `use` on an unmodified Kafka partition directory. */
 async function overKafkasFolder(use: (log: SegmentedLog) => Promise<void>, contents: Contents = files): Promise<void> {
   await machine().run(async (ports) => {
     await place(ports, contents);
@@ -108,7 +108,7 @@ test("every fetch returns the same batches as Kafka", async () => {
 test("every search by time finds the batch in which Kafka finds its record", async () => {
   await overKafkasFolder(async (log) => {
     for (const { timestamp, foundTimestamp, offset, leaderEpoch } of kafka.offsetsByTimestamp) {
-      // -1, -2 and -3 are questions of the protocol, answered above the log.
+      // -1, -2 and -3 are ListOffsets sentinels, which the broker handles.
       if (Number(timestamp) < 0) continue;
       const found = await log.findByTime(Number(timestamp), log.logEnd);
       if (offset === null || offset === undefined) {

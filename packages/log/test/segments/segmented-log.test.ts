@@ -132,7 +132,7 @@ test("a batch of several megabytes is written in pieces and read whole", async (
 test("a relative offset overflow skips the index and rolls on the next append", async () => {
   const use = async (log: SegmentedLog) => {
     const wide = batchAt(0);
-    // The last offset, as a batch of two billion records would have it; the header says so, nobody looks behind it.
+    // Fake the last offset of a batch of two billion records; only the header is read.
     new DataView(wide.buffer, wide.byteOffset).setInt32(23, 2_147_483_646);
     new DataView(wide.buffer, wide.byteOffset).setUint32(17, crc(wide.subarray(21)));
     log.appendStamped(wide);
