@@ -24,6 +24,7 @@ export async function runPhases(sim: Simulation): Promise<void> {
   for (const server of servers) server.start();
   for (const client of clients) client.start();
   sim.groups?.start();
+  sim.kafka?.scheduleFaults();
   let isHealed = false;
   scheduleFaults(sim.faultContext, configuration, () => {
     isHealed = true;

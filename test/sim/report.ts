@@ -72,7 +72,8 @@ export class Report {
   }
 
   get #mustBeComplete(): boolean {
-    return this.#outcomes.size >= completeSeedsMin;
+    // Kafka seeds lack the SDK's groups, so they cannot take every path.
+    return this.#kind !== "kafka" && this.#outcomes.size >= completeSeedsMin;
   }
 
   #table(): readonly string[] {

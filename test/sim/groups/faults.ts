@@ -2,11 +2,12 @@
 // seed's other faults.
 
 import { offsetsTopicName } from "@varve/model";
+import type { Timing } from "../configuration.ts";
 import { isolate } from "../faults/network-partitions.ts";
 import { type ClientNode, type FaultContext, undoLater } from "../faults/server-faults.ts";
 import type { SupervisedServer } from "../supervised-server.ts";
 
-export const groupFaults = {
+const groupFaults = {
   "member-kill": (_, member) => member.replace(),
   // No connection is closed, so the coordinator has to wait for the session timeout.
   "member-power-cut": (_, member) => member.replace("power"),
@@ -31,6 +32,31 @@ export const groupFaults = {
 
 export type GroupFaultKind = keyof typeof groupFaults;
 export const groupFaultKinds = Object.keys(groupFaults) as readonly GroupFaultKind[];
+
+export interface GroupFaultPlan {
+  readonly faults: readonly GroupFaultKind[];
+  /** Mean time between two of those faults. */
+  readonly faultIntervalMs: number;
+}
+
+export function scheduleGroupFaults(
+  context: FaultContext,
+  { faultsFromMs, faultsUntilMs }: Timing,
+  { faults, faultIntervalMs }: GroupFaultPlan,
+  members: readonly ClientNode[],
+): void {
+  const { world } = context;
+  const random = world.random.stream("group faults");
+  if (faults.length === 0) return;
+  for (let atMs = faultsFromMs + 1; atMs < faultsUntilMs; atMs += random.exponential(faultIntervalMs)) {
+    world.after(atMs, () => {
+      const kind = random.pick(faults);
+      world.trace.event(world.nowMs, "fault", "", kind);
+      world.trace.count(`fault.${kind}`);
+      groupFaults[kind]({ ...context, random }, random.pick(members));
+    });
+  }
+}
 
 /** Falls back to any server while the offsets topic has no leader. */
 function someCoordinator({ observer, servers, random }: FaultContext): SupervisedServer {

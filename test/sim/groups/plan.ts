@@ -3,7 +3,7 @@
 import type { Codec, ServerConfig } from "@varve/model";
 import type { Random } from "@varve/sim";
 import { draw } from "../client-plans.ts";
-import { type GroupFaultKind, groupFaultKinds } from "./faults.ts";
+import { type GroupFaultPlan, groupFaultKinds } from "./faults.ts";
 
 /** Keeps every record, and gains partitions during the run. */
 export const eventsTopic = "app.events";
@@ -24,14 +24,11 @@ export interface MemberPlan {
   readonly stayMs: number;
 }
 
-export interface GroupsPlan {
+export interface GroupsPlan extends GroupFaultPlan {
   readonly members: readonly MemberPlan[];
   readonly tableConfig: Readonly<Record<string, string | number>>;
   readonly keyCount: number;
   readonly codec: Codec;
-  readonly faults: readonly GroupFaultKind[];
-  /** Mean time between two of those faults. */
-  readonly faultIntervalMs: number;
 }
 
 export function drawGroupsPlan(random: Random): GroupsPlan {

@@ -10,7 +10,7 @@ import { Operator } from "../clients/operator.ts";
 import { connectWithRetry } from "../clients/producer.ts";
 import { describeViolation } from "../invariants/table.ts";
 import type { Simulation } from "../simulation.ts";
-import { groupFaults } from "./faults.ts";
+import { scheduleGroupFaults } from "./faults.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { GroupMember } from "./member.ts";
 import { tapOffsets } from "./offsets-tap.ts";
@@ -52,20 +52,7 @@ export class GroupWorkload {
 
   start(): void {
     for (const client of [...this.#drivers, ...this.members]) client.start();
-    const { world, configuration, faultContext } = this.#sim;
-    const { faults, faultIntervalMs } = this.#plan;
-    const { faultsFromMs, faultsUntilMs } = configuration.timing;
-    const random = world.random.stream("group faults");
-    const victims = [...this.members, ...(this.#sim.kafka?.members ?? [])];
-    if (faults.length === 0) return;
-    for (let atMs = faultsFromMs + 1; atMs < faultsUntilMs; atMs += random.exponential(faultIntervalMs)) {
-      world.after(atMs, () => {
-        const kind = random.pick(faults);
-        world.trace.event(world.nowMs, "fault", "", kind);
-        world.trace.count(`fault.${kind}`);
-        groupFaults[kind]({ ...faultContext, random }, random.pick(victims));
-      });
-    }
+    scheduleGroupFaults(this.#sim.faultContext, this.#sim.configuration.timing, this.#plan, this.members);
   }
 
   /** CG3 and L4, for a healed cluster. Stops the workload. */

@@ -48,7 +48,11 @@ export class CoordinatorClient {
   check(api: ApiName, errorCode: number | undefined, hasCause?: (error: ErrorCode) => boolean): ErrorCode | "NONE" {
     const error = this.#client.check(api, errorCode, hasCause);
     if (coordinatorLost.includes(error)) this.#address = undefined;
-    else if (api !== "Heartbeat") this.#client.context.shared.world.trace.count(kafkaOperationsCounter);
+    else if (api !== "Heartbeat") {
+      const { shared } = this.#client.context;
+      shared.countOperation();
+      shared.world.trace.count(kafkaOperationsCounter);
+    }
     return error;
   }
 

@@ -4,11 +4,13 @@ import type { Random } from "@varve/sim";
 import { type ConsumerPlan, draw, drawConsumer, drawProducers, type ProducerPlan } from "../client-plans.ts";
 import { drawClusterConfiguration } from "../cluster-configuration.ts";
 import type { Configuration } from "../configuration.ts";
+import type { GroupFaultPlan } from "../groups/faults.ts";
 
 export const groupId = "classic";
 export const groupTopic = "t0";
 export const groupPartitions: readonly number[] = [0, 1, 2, 3];
 
+const sdkPauseMs = 1_500;
 const pace = { producerPausesMs: [300, 800], consumerPausesMs: [150, 400] };
 
 export interface ClassicMemberPlan {
@@ -20,16 +22,16 @@ export interface ClassicMemberPlan {
   readonly stayMs: number;
 }
 
-export interface KafkaPlan {
+export interface KafkaPlan extends GroupFaultPlan {
   readonly bootstrap: readonly string[];
   readonly producers: readonly ProducerPlan[];
   readonly consumers: readonly ConsumerPlan[];
   readonly members: readonly ClassicMemberPlan[];
 }
 
-/** One SDK client of each kind remains, so each protocol reads what the other wrote. */
+/** One slow SDK producer and one consumer remain, so each protocol reads what the other wrote. */
 export function drawKafkaConfiguration(seedRandom: Random): Configuration {
-  const cluster = drawClusterConfiguration(seedRandom);
+  const { groups, ...cluster } = drawClusterConfiguration(seedRandom);
   const random = seedRandom.stream("kafka");
   const servers = cluster.servers.map(({ name, config }) => ({
     name,
@@ -38,11 +40,13 @@ export function drawKafkaConfiguration(seedRandom: Random): Configuration {
   return {
     ...cluster,
     servers,
+    timing: { ...cluster.timing, busyMs: 66_000 },
     topics: cluster.topics.map((topic) => (topic.name === groupTopic ? { ...topic, partitionCount: groupPartitions.length } : topic)),
-    producers: cluster.producers.slice(0, 1),
-    consumers: cluster.consumers.slice(0, 1),
-    groups: { ...cluster.groups!, members: cluster.groups!.members.slice(0, 1) },
+    producers: [{ ...cluster.producers[0]!, pauseMs: sdkPauseMs }],
+    consumers: [{ ...cluster.consumers[0]!, pauseMs: sdkPauseMs, maxWaitMs: 5_000, maxBytes: 65_536 }],
     kafka: {
+      faults: groups!.faults,
+      faultIntervalMs: groups!.faultIntervalMs,
       bootstrap: servers.flatMap(({ config }) => config["kafka.listener"]),
       producers: drawProducers(random.stream("producers"), 2, pace).map((plan, at) => ({
         ...plan,

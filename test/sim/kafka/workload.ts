@@ -2,6 +2,7 @@
 
 import { sleep } from "@varve/runtime";
 import { type ClientLoop, SimClient } from "../clients/client.ts";
+import { scheduleGroupFaults } from "../groups/faults.ts";
 import type { Simulation } from "../simulation.ts";
 import { ClassicMember } from "./classic-member.ts";
 import { kafkaConsumerLoop } from "./consumer.ts";
@@ -19,7 +20,7 @@ const requiredCounters = ["kafka.Produce.NONE", "kafka.batch-read", "kafka.Offse
 export class KafkaWorkload {
   /** Producers, consumers and group members. The simulation starts them. */
   readonly clients: readonly SimClient[];
-  readonly members: readonly SimClient[];
+  readonly #members: readonly SimClient[];
   readonly #sim: Simulation;
   readonly #checker: GenerationChecker;
   #hasConverged = false;
@@ -28,17 +29,23 @@ export class KafkaWorkload {
     this.#sim = sim;
     const instanceIds = members.flatMap(({ instanceId }) => instanceId ?? []);
     this.#checker = new GenerationChecker(instanceIds, (violation) => sim.report(`group ${groupId}: ${violation}`));
-    this.members = members.map((plan, at) => this.#client(`member-${at}`, this.#memberLoop(plan)));
+    this.#members = members.map((plan, at) => this.#client(`member-${at}`, this.#memberLoop(plan)));
     this.clients = [
       ...producers.map((plan, at) => this.#client(`producer-${at}`, kafkaProducerLoop(plan))),
       ...consumers.map((plan, at) => this.#client(`consumer-${at}`, kafkaConsumerLoop(plan))),
-      ...this.members,
+      ...this.#members,
     ];
+  }
+
+  /** Aims faults at the members and their coordinator. */
+  scheduleFaults(): void {
+    const { faultContext, configuration } = this.#sim;
+    scheduleGroupFaults(faultContext, configuration.timing, configuration.kafka!, this.#members);
   }
 
   /** CG3 and L4, for a healed cluster. Stops the members. */
   async converge(): Promise<void> {
-    await this.#sim.pollUntil("converged (classic group)", this.#checker.converging(this.members.length, groupPartitions), convergeMsMax);
+    await this.#sim.pollUntil("converged (classic group)", this.#checker.converging(this.#members.length, groupPartitions), convergeMsMax);
     this.#hasConverged = true;
   }
 
