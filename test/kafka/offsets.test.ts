@@ -1,4 +1,4 @@
-// Offset and epoch lookups over the wire.
+// Offset lookups, epoch lookups and fetch order over the wire.
 
 import { nodeTcp } from "@varve/runtime/node";
 import { startCluster } from "@varve/testing";
@@ -24,4 +24,35 @@ test("ListOffsets finds the ends, a time and the highest timestamp, and OffsetFo
   const { leaderEpoch } = found[1];
   expect(await endOf(leaderEpoch)).toMatchObject({ errorCode: 0, leaderEpoch, endOffset: 5 });
   expect(await endOf(leaderEpoch + 1)).toMatchObject({ errorCode: 0, leaderEpoch: -1, endOffset: -1 });
+});
+
+test("ListOffsets reports the leader epoch of the record", async () => {
+  await using cluster = await startCluster({ brokers: 1, kafka: true });
+  const varve = await cluster.connect();
+  await varve.admin.createTopic({ name: "orders", partitions: 1, config: { "retention.ms": -1 } });
+  const epochAt = async (timestamp) => {
+    using client = await connectWire(nodeTcp, cluster.kafkaBootstrap[0]);
+    const { topics } = await client.call(schemas.ListOffsets, 8, { topics: [{ name: "orders", partitions: [{ timestamp }] }] });
+    return topics[0].partitions[0].leaderEpoch;
+  };
+  await varve.send("orders", { value: "v", timestamp: 1000 });
+  const first = await epochAt(-1);
+  await cluster.restart(1);
+  await varve.send("orders", { value: "v", timestamp: 2000 });
+  const second = await epochAt(-1);
+  expect(second).toBeGreaterThan(first);
+  expect(await Promise.all([-2, 1000, 2000].map(epochAt))).toEqual([first, first, second]);
+});
+
+test("partitions take turns when a Fetch response has space for only one", async () => {
+  await using cluster = await startCluster({ brokers: 1, kafka: true });
+  const varve = await cluster.connect();
+  await varve.admin.createTopic({ name: "orders", partitions: 3 });
+  const partitions = [0, 1, 2].map((partition) => ({ partition, partitionMaxBytes: 1000 }));
+  for (const { partition } of partitions) await varve.send("orders", { value: "v", partition });
+  using client = await connectWire(nodeTcp, cluster.kafkaBootstrap[0]);
+  for (const expected of [0, 1, 2, 0]) {
+    const { responses } = await client.call(schemas.Fetch, 12, { maxBytes: 1, topics: [{ topic: "orders", partitions }] });
+    expect(responses[0].partitions.filter(({ records }) => records[0].length > 0)).toMatchObject([{ partitionIndex: expected }]);
+  }
 });

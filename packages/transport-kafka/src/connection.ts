@@ -53,7 +53,7 @@ export class Connection implements TcpEvents {
   /** In request order, until the response is written. */
   readonly #inFlight: Exchange[] = [];
   /** The request that has its memory and is still arriving. */
-  #receiving: { readonly pooledBytes: number; readonly deadlineMs: number } | undefined;
+  #receiving: { readonly pooledBytes: number; deadlineMs: number } | undefined;
   #unsentBytes = 0;
   #pendingWrites = 0;
   #lastProgressMs: number;
@@ -75,6 +75,11 @@ export class Connection implements TcpEvents {
   data(chunk: Uint8Array): void {
     if (!this.#isReading) return;
     this.#host.metrics.receivedBytes.add(chunk.length);
+    if (this.#receiving !== undefined) {
+      // Only bytes that arrive extend the deadline, so a size prefix alone cannot hold memory for long.
+      const earnedMs = chunk.length / transferBytesPerMsMin;
+      this.#receiving.deadlineMs = Math.min(this.#receiving.deadlineMs + earnedMs, this.#nowMs + stallMsMax);
+    }
     this.#input.push(chunk);
     this.advance();
   }
@@ -182,7 +187,7 @@ export class Connection implements TcpEvents {
     if (problem !== undefined) return this.#fail("protocol", problem);
     const isFree = size <= unpooledRequestBytesMax && this.#inFlight.length === 0;
     const pooledBytes = isFree ? 0 : Math.min(size, this.#host.pool.limits.poolBytesMax);
-    if (isFree || this.#memory.take(pooledBytes)) this.#receiving = { pooledBytes, deadlineMs: this.#nowMs + transferMs(size) };
+    if (isFree || this.#memory.take(pooledBytes)) this.#receiving = { pooledBytes, deadlineMs: this.#nowMs + stallMsMax };
     else this.#host.retryLater(this);
   }
 

@@ -55,9 +55,22 @@ test("a stalled upload delays large requests until its deadline, but not small o
   large.send(Produce, 9, request);
   small.send(Produce, 9, produceOf());
   expect([calls.length, large.isPaused]).toEqual([1, true]);
-  await tick(110_000);
+  await tick(71_000);
   expect([calls.length, large.isPaused, stalled.isClosed]).toEqual([2, false, true]);
   expect(logged).toMatchObject([{ cause: "the rest of a request did not arrive" }]);
+});
+
+test.each([
+  [300_000, false],
+  [1, true],
+])("an upload of %i bytes every 10 s is closed: %s", async (bytes, isClosed) => {
+  const socket = (await startRig()).connect();
+  socket.events.data(Buffer.from("02000000", "hex"));
+  for (let step = 0; step < 10; step += 1) {
+    socket.events.data(new Uint8Array(bytes));
+    await tick(10_000);
+  }
+  expect(socket.isClosed).toBe(isClosed);
 });
 
 test("clients that do not read are dropped, the slowest first when memory runs out", async () => {

@@ -3,11 +3,11 @@
 import { errorName } from "@varve/model";
 import { buildGapBatch, stampMaxTimestamp } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { schemas } from "../src/index.ts";
 import { batchOf, failed, fetchOf, produceOf, startRig, stored, tick } from "./rig.ts";
 
-const { Fetch, Produce } = schemas;
+const { Fetch, OffsetForLeaderEpoch, Produce } = schemas;
 const partitionsOf = (socket, api, version) =>
   socket.responses(api, version).flatMap(({ response }) => response.responses[0].partitions ?? response.responses[0].partitionResponses);
 
@@ -72,4 +72,50 @@ test("a fetch reads past compacted ranges that hold no record", async () => {
   }
   expect(calls.map(({ request }) => request.entries[0].from)).toEqual([10, 50]);
   expect([...partitionsOf(socket, Fetch, 11)[0].records[0]]).toEqual([...batchOf()]);
+});
+
+test("computing max timestamps yields, keeps the order of requests and skips unknown partitions", async () => {
+  const crc32c = (...args) => {
+    vi.setSystemTime(Date.now() + 100);
+    return nodeCompression.crc32c(...args);
+  };
+  const { connect, calls } = await startRig({ compression: { ...nodeCompression, crc32c } });
+  const socket = connect();
+  const batch = batchOf({ bytes: 10_000 });
+  stampMaxTimestamp(batch, 0, -1, nodeCompression);
+  const partitionData = [1, 2, 3, -1].map((index) => ({ index, records: [batch] }));
+  socket.send(Produce, 7, { acks: 1, topicData: [{ name: "orders", partitionData }] });
+  socket.send(Produce, 7, produceOf());
+  expect(calls).toEqual([]);
+  await tick(10);
+  calls[0].resolve([...stored(0), ...stored(0)]);
+  await tick();
+  expect(calls.map(({ request }) => request.entries.map(({ id }) => id.partition))).toEqual([[1, 2], [0]]);
+});
+
+test.each([
+  ["is deposed", "NOT_LEADER_OR_FOLLOWER", failed("NOT_LEADER_OR_FOLLOWER")],
+  ["reaches no controller", "NOT_LEADER_OR_FOLLOWER", failed("OFFSET_NOT_AVAILABLE")],
+  ["has caught up since", "NOT_LEADER_OR_FOLLOWER", [{ kind: "ok", value: { offset: 20 } }]],
+  ["is confirmed", "OFFSET_OUT_OF_RANGE", [{ kind: "ok", value: { offset: 10 } }]],
+])("a fetch beyond the end of a leader that %s gets %s", async (_, expected, confirmation) => {
+  const { connect, calls } = await startRig();
+  const socket = connect();
+  socket.send(Fetch, 11, fetchOf(20));
+  for (const results of [[{ ...failed("OFFSET_OUT_OF_RANGE")[0], highWatermark: 10, logStart: 0 }], confirmation]) {
+    calls.at(-1).resolve(results);
+    await tick();
+  }
+  expect(errorName(partitionsOf(socket, Fetch, 11)[0].errorCode)).toBe(expected);
+});
+
+test("a deposed leader does not report its successor's epoch as unknown", async () => {
+  const { api, connect } = await startRig();
+  api.endOfEpoch = () => ({ kind: "ok", value: undefined });
+  api.listOffsets = async () => failed("OFFSET_NOT_AVAILABLE");
+  const socket = connect();
+  socket.send(OffsetForLeaderEpoch, 4, { topics: [{ topic: "orders", partitions: [{ leaderEpoch: 1 }] }] });
+  await tick();
+  const [{ response }] = socket.responses(OffsetForLeaderEpoch, 4);
+  expect(errorName(response.topics[0].partitions[0].errorCode)).toBe("NOT_LEADER_OR_FOLLOWER");
 });

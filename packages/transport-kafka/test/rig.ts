@@ -33,7 +33,8 @@ export async function startRig(options = {}) {
   const calls = [];
   const logged = [];
   const pending = (request, signal) => new Promise((resolve) => calls.push({ request, signal, resolve }));
-  const api = { produce: pending, fetch: pending, findTopic: ({ name }) => (name === "orders" ? { topicId } : undefined) };
+  const findTopic = (topic) => (topic.name === "orders" || topic.topicId === topicId ? { topicId, partitionCount: 3 } : undefined);
+  const api = { produce: pending, fetch: pending, listOffsets: pending, findTopic };
   const pool = new MemoryPool({ poolBytesMax: 1 << 20, windowBytesMax: 1 << 19, windowBytesMin: 1 << 16 });
   const accepted = Promise.withResolvers();
   const listener = await serveKafka({
@@ -60,7 +61,7 @@ export async function startRig(options = {}) {
     ...options,
   });
   const accept = await accepted.promise;
-  return { calls, logged, pool, listener, connect: () => new ScriptedSocket(accept) };
+  return { api, calls, logged, pool, listener, connect: () => new ScriptedSocket(accept) };
 }
 
 class ScriptedSocket {
@@ -106,6 +107,10 @@ class ScriptedSocket {
 
   end() {
     if (this.readsResponses) this.destroy();
+  }
+
+  reset() {
+    this.destroy();
   }
 
   destroy() {

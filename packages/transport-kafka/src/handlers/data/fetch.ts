@@ -8,10 +8,13 @@ import { fetchBytesMax, fetchBytesUnderPressureMax, fetchWaitMsMax } from "../..
 import { Fetch } from "../../schemas/index.ts";
 import type { Request } from "../../wire/schema.ts";
 import { errorNumber, optionalEpoch } from "../values.ts";
+import { confirmLeader } from "./confirm-leader.ts";
+import { readFairly } from "./fetch-order.ts";
 import { PartitionCall } from "./partition-call.ts";
 import { partitionError } from "./partition-errors.ts";
 
 const invalidOffset: Failure = { code: "OFFSET_OUT_OF_RANGE", message: "the offset is negative or too large" };
+const endMoved: Failure = { code: "OFFSET_NOT_AVAILABLE", message: "the log reached the offset during the fetch" };
 
 export const fetch: Handler<typeof Fetch> = {
   schema: Fetch,
@@ -32,7 +35,11 @@ export const fetch: Handler<typeof Fetch> = {
         });
       }
     }
-    const nextResult = await call.run((entries) => read(call.hasRejections ? { ...request, maxWaitMs: 0 } : request, entries, context));
+    const bounded = call.hasRejections ? { ...request, maxWaitMs: 0 } : request;
+    const nextResult = await call.run(async (entries) => {
+      const results = await readFairly(context.session, entries, (ordered) => read(bounded, ordered, context));
+      return confirmOutOfRange(entries, results, context);
+    });
     return {
       responses: request.topics.map(({ topic, topicId, partitions }) => ({
         topic,
@@ -83,6 +90,25 @@ function endOfEmptyBatches(result: FetchResult): Offset | undefined {
     }
   }
   return end < result.highWatermark ? end : undefined;
+}
+
+/** Replaces OFFSET_OUT_OF_RANGE with a retriable error where the offset may exist on another leader. */
+async function confirmOutOfRange(
+  entries: readonly FetchEntry[],
+  results: readonly FetchResult[],
+  context: RequestContext,
+): Promise<readonly FetchResult[]> {
+  const beyondEnd = entries.filter(({ from }, at) => {
+    const result = results[at]!;
+    return result.kind === "failed" && result.failure.code === "OFFSET_OUT_OF_RANGE" && from > result.highWatermark!;
+  });
+  if (beyondEnd.length === 0) return results;
+  const ends = await confirmLeader(beyondEnd, context);
+  return entries.map((entry, at) => {
+    const end = ends.get(entry);
+    if (end?.kind === "failed") return end;
+    return end === undefined || entry.from > end.value.offset! ? results[at]! : { kind: "failed", failure: endMoved };
+  });
 }
 
 function fetchError(code: ErrorCode, version: number): number {

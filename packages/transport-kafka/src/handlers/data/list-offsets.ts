@@ -1,7 +1,7 @@
 // ListOffsets: the start or end of a partition, or the first record at or after a time.
 
-import type { OffsetLookup } from "@varve/api";
-import type { Failure } from "@varve/model";
+import type { BrokerApi, ListedOffset, OffsetLookup, Outcome } from "@varve/api";
+import type { Failure, PartitionId } from "@varve/model";
 import type { Handler } from "../../handler.ts";
 import { ListOffsets } from "../../schemas/index.ts";
 import { optionalEpoch } from "../values.ts";
@@ -31,7 +31,10 @@ export const listOffsets: Handler<typeof ListOffsets> = {
         );
       }
     }
-    const nextResult = await call.run((entries) => api.listOffsets(entries, signal));
+    const nextResult = await call.run(async (entries) => {
+      const results = await api.listOffsets(entries, signal);
+      return results.map((result, at) => (result.kind === "ok" ? withRecordEpoch(api, entries[at]!.id, result.value) : result));
+    });
     return {
       topics: request.topics.map(({ name, partitions }) => ({
         name,
@@ -46,3 +49,21 @@ export const listOffsets: Handler<typeof ListOffsets> = {
     };
   },
 };
+
+/**
+ * Replaces the current leader epoch with the first one that ends after the offset. Clients order
+ * positions by epoch first, so with too high an epoch the following records would seem to lie behind.
+ */
+function withRecordEpoch(api: BrokerApi, id: PartitionId, listed: ListedOffset): Outcome<ListedOffset> {
+  const { offset, leaderEpoch } = listed;
+  let low = 0;
+  let high = leaderEpoch;
+  while (offset !== undefined && low < high) {
+    const epoch = Math.floor((low + high) / 2);
+    const end = api.endOfEpoch({ id, epoch, leaderEpoch });
+    if (end.kind === "failed") return end;
+    if (end.value!.endOffset > offset) high = epoch;
+    else low = epoch + 1;
+  }
+  return { kind: "ok", value: { ...listed, leaderEpoch: high } };
+}

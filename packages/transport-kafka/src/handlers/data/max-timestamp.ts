@@ -4,9 +4,12 @@
 import { type Compression, type Failure, failureOf } from "@varve/model";
 import { baseTimestampOf, batchHeaderBytes, maxTimestampOf, RecordReader, stampMaxTimestamp } from "@varve/record";
 
+export function lacksMaxTimestamp(batch: Uint8Array): boolean {
+  return batch.length >= batchHeaderBytes && maxTimestampOf(batch, 0) < baseTimestampOf(batch, 0);
+}
+
 /** Updates the batch in place. @returns why its records cannot be read. */
 export function fillMaxTimestamp(batch: Uint8Array, compression: Compression): Failure | undefined {
-  if (batch.length < batchHeaderBytes || maxTimestampOf(batch, 0) >= baseTimestampOf(batch, 0)) return undefined;
   try {
     const reader = new RecordReader(compression);
     reader.open(batch);

@@ -2,13 +2,14 @@
 // so pipelined requests share one group commit.
 
 import type { Acks, ProduceEntry, ProduceResult } from "@varve/api";
-import { type ErrorCode, errorTable, type Failure, topicNameLengthMax } from "@varve/model";
-import type { Handler, Session } from "../../handler.ts";
+import { type ErrorCode, errorTable, type Failure, type PartitionId, topicNameLengthMax } from "@varve/model";
+import { TimeSlicer } from "@varve/runtime";
+import type { Handler, RequestContext, Session } from "../../handler.ts";
 import { produceTimeoutMsMax } from "../../limits.ts";
 import { Produce } from "../../schemas/index.ts";
 import { ProtocolError } from "../../wire/protocol-error.ts";
 import { FirstBatchGuard, isFirstBatch } from "./first-batch-guard.ts";
-import { fillMaxTimestamp } from "./max-timestamp.ts";
+import { fillMaxTimestamp, lacksMaxTimestamp } from "./max-timestamp.ts";
 import { PartitionCall } from "./partition-call.ts";
 import { partitionError } from "./partition-errors.ts";
 
@@ -18,6 +19,7 @@ const acksByNumber: ReadonlyMap<number, Acks> = new Map([
   [1, "leader"],
 ]);
 const invalidAcks: Failure = { code: "INVALID_REQUIRED_ACKS", message: "acks must be -1, 0 or 1" };
+const unknownPartition: Failure = { code: "UNKNOWN_TOPIC_OR_PARTITION", message: "the partition does not exist" };
 const noBatch = new Uint8Array(0);
 const guards = new WeakMap<Session, FirstBatchGuard>();
 
@@ -25,24 +27,26 @@ export const produce: Handler<typeof Produce> = {
   schema: Produce,
   // Older librdkafka compresses only if version 0 is advertised (KAFKA-18659). 0 to 2 are rejected.
   versions: { min: 0, max: Produce.versions.max },
-  async handle(request, { api, version, session, signal, compression, allowPipelining }) {
+  async handle(request, context) {
+    const { api, version, session, signal, clock, allowPipelining } = context;
     const acks = acksByNumber.get(request.acks);
     if (!guards.has(session)) guards.set(session, new FirstBatchGuard());
     const guard = guards.get(session)!;
     const call = new PartitionCall<ProduceEntry>(api);
     let hasFirstBatch = false;
+    let slicer: TimeSlicer | undefined;
     for (const { name, topicId, partitionData } of request.topicData) {
       for (const { index, records } of partitionData) {
         const batch = records?.[0] ?? noBatch;
+        if (lacksMaxTimestamp(batch)) {
+          // Each such batch is decompressed. No later request can overtake before `allowPipelining`.
+          slicer ??= new TimeSlicer(clock);
+          if (slicer.shouldYield) await slicer.yieldNow();
+        }
         hasFirstBatch ||= isFirstBatch(batch);
         const failure = acks === undefined ? invalidAcks : guard.check(`${name || topicId}-${index}`, batch);
         if (failure !== undefined) call.reject(failure);
-        else
-          call.add(
-            version >= 13 ? { topicId } : { name },
-            index,
-            (id) => fillMaxTimestamp(batch, compression) ?? { id, batch, leaderEpoch: undefined },
-          );
+        else call.add(version >= 13 ? { topicId } : { name }, index, (id) => entryOf(id, batch, context));
       }
     }
     // As in Kafka, the timeout bounds only the wait for replicas.
@@ -70,6 +74,14 @@ export const produce: Handler<typeof Produce> = {
     return acks === "none" ? undefined : { responses };
   },
 };
+
+function entryOf(id: PartitionId, batch: Uint8Array, { api, compression }: RequestContext): ProduceEntry | Failure {
+  const entry = { id, batch, leaderEpoch: undefined };
+  if (!lacksMaxTimestamp(batch)) return entry;
+  const partitionCount = api.findTopic({ topicId: id.topicId })?.partitionCount ?? 0;
+  if (id.partition < 0 || id.partition >= partitionCount) return unknownPartition;
+  return fillMaxTimestamp(batch, compression) ?? entry;
+}
 
 function retriableFailure(result: ProduceResult): Failure | undefined {
   if (result.kind === "stored") return undefined;
