@@ -29,6 +29,25 @@ test.each([
   expect(errorName(partitionsOf(socket, schemas[name], version)[0].errorCode)).toBe(expected);
 });
 
+test("a write waits for a new topic and its log, but only once for a topic that never appears", async () => {
+  const { connect, calls, api } = await startRig();
+  const { findTopic } = api;
+  const viewTopic = () => ({ partitions: new Map([[0, { leader: 1 }]]) });
+  Object.assign(api, { findTopic() {}, replicaBytes() {}, viewTopic, settings: { "node.id": 1 } });
+  const socket = connect();
+  socket.send(Produce, 9, produceOf());
+  for (const progress of [{ findTopic }, { replicaBytes: () => 0 }]) {
+    expect(calls).toEqual([]);
+    Object.assign(api, progress);
+    await tick(100);
+  }
+  api.findTopic = () => undefined;
+  socket.send(Produce, 9, produceOf());
+  await tick(1100);
+  socket.send(Produce, 9, produceOf());
+  expect(calls.map(({ request }) => request.entries.length)).toEqual([1, 0, 0]);
+});
+
 test("a failed acks=0 write closes the connection", async () => {
   const { connect, calls } = await startRig();
   const socket = connect();

@@ -10,6 +10,7 @@ import { Produce } from "../../schemas/index.ts";
 import { ProtocolError } from "../../wire/protocol-error.ts";
 import { FirstBatchGuard, isFirstBatch } from "./first-batch-guard.ts";
 import { fillMaxTimestamp, lacksMaxTimestamp } from "./max-timestamp.ts";
+import { awaitNewPartitions } from "./new-partitions.ts";
 import { PartitionCall } from "./partition-call.ts";
 import { partitionError } from "./partition-errors.ts";
 
@@ -29,6 +30,8 @@ export const produce: Handler<typeof Produce> = {
   versions: { min: 0, max: Produce.versions.max },
   async handle(request, context) {
     const { api, version, session, signal, clock, allowPipelining } = context;
+    const creating = awaitNewPartitions(request.topicData, context);
+    if (creating !== undefined) await creating;
     const acks = acksByNumber.get(request.acks);
     if (!guards.has(session)) guards.set(session, new FirstBatchGuard());
     const guard = guards.get(session)!;
