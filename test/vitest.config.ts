@@ -11,6 +11,7 @@ const allTests = ["packages/*/test/**/*.test.ts", "test/**/*.test.ts"];
 /** Tests that take long, or need many processes, third-party clients or tools other than Node. */
 const systemTests = [
   "test/{system,upgrade,compat}/**/*.test.ts",
+  "test/kafka/clients/*.test.ts",
   "test/launch.test.ts",
   "test/cli/{cluster,million}.test.ts",
   "test/bad-input/{slow-clients,unread}.test.ts",
@@ -33,7 +34,7 @@ export default defineConfig({
     testTimeout: TEST_MS_MAX,
     hookTimeout: TEST_MS_MAX,
     teardownTimeout: TEST_MS_MAX,
-    // A test that was narrowed down to while working on it must not narrow down everybody's run.
+    // A forgotten `.only` must not skip the other tests.
     allowOnly: false,
   },
 });

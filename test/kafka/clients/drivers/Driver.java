@@ -1,0 +1,178 @@
+// Runs Java client operations and console tools for remote.ts. The argument is the bootstrap address.
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.fasterxml.jackson.core.json.JsonWriteFeature;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import java.io.*;
+import java.lang.reflect.InvocationTargetException;
+import java.time.Duration;
+import java.util.*;
+import java.util.concurrent.*;
+import org.apache.kafka.clients.consumer.*;
+import org.apache.kafka.clients.producer.*;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.*;
+import org.apache.kafka.common.utils.Exit;
+
+public class Driver {
+  record TestRecord(long offset, long timestamp, String key, String value, List<String[]> headers) {}
+
+  /** The union of all operations' arguments. */
+  record Args(
+      String name, String topic, Map<String, String> config, List<TestRecord> records,
+      long offset, int count, long timestamp, String[] argv, String input) {}
+
+  record Request(String op, Args args) {}
+
+  static final Map<String, Producer<byte[], byte[]>> producers = new HashMap<>();
+  static final Map<String, Member> members = new HashMap<>();
+  static String bootstrap;
+
+  public static void main(String[] argv) throws IOException {
+    bootstrap = argv[0];
+    var json = JsonMapper.builder().enable(JsonWriteFeature.ESCAPE_NON_ASCII).build();
+    var requests = new BufferedReader(new InputStreamReader(System.in, UTF_8));
+    var responses = System.out;
+    for (String line; (line = requests.readLine()) != null; ) {
+      var request = json.readValue(line, Request.class);
+      var response = new HashMap<String, Object>();
+      try {
+        response.put("result", run(request.op(), request.args()));
+      } catch (Throwable error) {
+        error.printStackTrace();
+        response.put("error", error.toString());
+      }
+      responses.println(json.writeValueAsString(response));
+    }
+    Runtime.getRuntime().halt(0);
+  }
+
+  static Object run(String op, Args args) throws Throwable {
+    switch (op) {
+      case "open_producer" -> producers.put(args.name(), producer(args.config()));
+      case "send" -> send(args);
+      case "close_producer" -> producers.remove(args.name()).close();
+      case "join" -> members.put(args.name(), new Member(args));
+      case "leave" -> members.get(args.name()).close();
+      case "state" -> { return members.get(args.name()).state(); }
+      case "read" -> { return read(args); }
+      case "offset_for_time" -> { return offsetForTime(args); }
+      case "tool" -> { return runTool(args); }
+      default -> throw new IllegalArgumentException("unknown operation " + op);
+    }
+    return null;
+  }
+
+  static void send(Args args) throws Exception {
+    var acks = new ArrayList<Future<RecordMetadata>>();
+    for (var record : args.records()) {
+      var message = new ProducerRecord<>(args.topic(), 0, record.timestamp(), toBytes(record.key()), toBytes(record.value()));
+      for (var header : record.headers()) message.headers().add(header[0], toBytes(header[1]));
+      acks.add(producers.get(args.name()).send(message));
+    }
+    for (var ack : acks) ack.get();
+  }
+
+  static List<TestRecord> read(Args args) throws TimeoutException {
+    try (var consumer = consumer(Map.of())) {
+      var partition = new TopicPartition(args.topic(), 0);
+      consumer.assign(List.of(partition));
+      consumer.seek(partition, args.offset());
+      var records = new ArrayList<TestRecord>();
+      for (var deadline = System.currentTimeMillis() + 90_000; records.size() < args.count(); ) {
+        if (System.currentTimeMillis() > deadline) throw new TimeoutException("stalled at offset " + consumer.position(partition));
+        for (var message : consumer.poll(Duration.ofSeconds(1))) {
+          var headers = new ArrayList<String[]>();
+          for (var header : message.headers()) headers.add(new String[] {header.key(), toText(header.value())});
+          records.add(new TestRecord(message.offset(), message.timestamp(), toText(message.key()), toText(message.value()), headers));
+        }
+      }
+      return records.subList(0, args.count());
+    }
+  }
+
+  static long offsetForTime(Args args) {
+    try (var consumer = consumer(Map.of())) {
+      var partition = new TopicPartition(args.topic(), 0);
+      return consumer.offsetsForTimes(Map.of(partition, args.timestamp())).get(partition).offset();
+    }
+  }
+
+  /** Polls on its own thread until it is closed. */
+  static class Member {
+    final List<String> values = new CopyOnWriteArrayList<>();
+    final Future<Void> loop;
+    volatile List<Integer> partitions = List.of();
+    volatile boolean isClosing;
+
+    Member(Args args) {
+      loop = CompletableFuture.runAsync(() -> poll(args), task -> new Thread(task).start());
+    }
+
+    void poll(Args args) {
+      try (var consumer = consumer(args.config())) {
+        consumer.subscribe(List.of(args.topic()));
+        while (!isClosing) {
+          for (var message : consumer.poll(Duration.ofMillis(50))) values.add(toText(message.value()));
+          partitions = consumer.assignment().stream().map(TopicPartition::partition).toList();
+        }
+      }
+    }
+
+    Map<String, Object> state() throws Exception {
+      if (loop.isDone()) loop.get();
+      return Map.of("partitions", partitions, "values", values);
+    }
+
+    void close() throws Exception {
+      isClosing = true;
+      loop.get();
+    }
+  }
+
+  /** Calls a tool's main method as if it were a process, and returns its standard output. */
+  static String runTool(Args args) throws Throwable {
+    var output = new ByteArrayOutputStream();
+    var exitCode = new CompletableFuture<Integer>();
+    var shutdownHooks = new ArrayList<Runnable>();
+    System.setIn(new ByteArrayInputStream(args.input().getBytes(UTF_8)));
+    System.setOut(new PrintStream(output, true, UTF_8));
+    Exit.setShutdownHookAdder((name, hook) -> shutdownHooks.add(hook));
+    Exit.setExitProcedure((code, message) -> {
+      exitCode.complete(code);
+      throw new Error("exit " + code);
+    });
+    try {
+      Class.forName(args.name()).getMethod("main", String[].class).invoke(null, (Object) args.argv());
+    } catch (InvocationTargetException error) {
+      if (!exitCode.isDone()) throw error.getCause();
+    }
+    shutdownHooks.forEach(Runnable::run);
+    if (exitCode.getNow(0) != 0) throw new IOException("exit code " + exitCode.get() + ": " + output.toString(UTF_8));
+    return output.toString(UTF_8);
+  }
+
+  static Producer<byte[], byte[]> producer(Map<String, String> config) {
+    return new KafkaProducer<>(withBootstrap(config), new ByteArraySerializer(), new ByteArraySerializer());
+  }
+
+  static Consumer<byte[], byte[]> consumer(Map<String, String> config) {
+    return new KafkaConsumer<>(withBootstrap(config), new ByteArrayDeserializer(), new ByteArrayDeserializer());
+  }
+
+  static Map<String, Object> withBootstrap(Map<String, String> config) {
+    var merged = new HashMap<String, Object>(config);
+    merged.put("bootstrap.servers", bootstrap);
+    return merged;
+  }
+
+  static byte[] toBytes(String text) {
+    return text == null ? null : text.getBytes(ISO_8859_1);
+  }
+
+  static String toText(byte[] bytes) {
+    return bytes == null ? null : new String(bytes, ISO_8859_1);
+  }
+}

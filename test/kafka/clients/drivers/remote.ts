@@ -1,0 +1,52 @@
+// Drives a client in another language through one long-lived process: driver.py or Driver.java.
+// Each JSON line `{ op, args }` gets one line `{ result }` or `{ error }`, in order.
+
+import { createInterface } from "node:readline";
+import { afterAll, beforeAll, beforeEach } from "vitest";
+import type { Subprocess } from "../../../../scripts/kafka/subprocess.ts";
+import { logOnFailure } from "../cluster.ts";
+import { type Library, memberConfig, producerConfig } from "./config.ts";
+import { codecs, type Driver } from "./driver.ts";
+
+export interface RemoteDriver extends Driver {
+  call<T>(op: string, args: object): Promise<T>;
+}
+
+/** Runs the process for the duration of the current suite. */
+export function remoteDriver(library: Library, start: () => Subprocess | Promise<Subprocess>): RemoteDriver {
+  let subprocess: Subprocess;
+  let responses: AsyncIterator<string>;
+  beforeAll(async () => {
+    subprocess = await start();
+    responses = createInterface(subprocess.child.stdout)[Symbol.asyncIterator]();
+  }, 600_000);
+  beforeEach(() => logOnFailure(library, subprocess));
+  afterAll(() => subprocess?.stop("SIGKILL"));
+
+  async function call<T>(op: string, args: object): Promise<T> {
+    subprocess.child.stdin.write(`${JSON.stringify({ op, args })}\n`);
+    const response = await responses.next();
+    if (response.done) throw new Error(`the driver exited\n${subprocess.stderr}`);
+    const { result, error } = JSON.parse(response.value);
+    if (error !== undefined) throw new Error(error);
+    return result;
+  }
+
+  return {
+    codecs,
+    groupProtocols: ["eager", "cooperative", "consumer"],
+    call,
+    async producer(topic, options) {
+      const name = crypto.randomUUID();
+      await call("open_producer", { name, config: producerConfig(library, options) });
+      return { send: (records) => call("send", { name, topic, records }), close: () => call("close_producer", { name }) };
+    },
+    read: (topic, offset, count) => call("read", { topic, offset, count }),
+    offsetForTime: (topic, timestamp) => call("offset_for_time", { topic, timestamp }),
+    async join(topic, group, protocol) {
+      const name = crypto.randomUUID();
+      await call("join", { name, topic, config: memberConfig(library, group, protocol) });
+      return { state: () => call("state", { name }), close: () => call("leave", { name }) };
+    },
+  };
+}
