@@ -27,6 +27,8 @@ export const suites: readonly Suite[] = [
       { name: "compose", args: ["test/system/compose.ts"], isShown: true, skipReason: whyNoEngine },
       { name: "published packages", args: ["test/published/main.ts"], isShown: true },
       { name: "sim clusters", args: ["test/sim/main.ts", "--cluster", "--seeds", "20", "--jobs", "1"] },
+      { name: "sim kafka", args: ["test/sim/main.ts", "--cluster", "--kafka", "--seeds", "3", "--jobs", "1"] },
+      { name: "kafka fuzz", args: ["test/kafka/fuzz/main.ts", "--frames", "20000"] },
       { name: "sim seeds", args: ["test/sim/main.ts", "--seeds", "20", "--jobs", "1"] },
     ],
   },
