@@ -140,8 +140,16 @@ export interface CoordinatorApi extends GroupApi {
   leaveGroup(groupId: string, members: readonly LeavingMember[]): Promise<readonly Outcome<void>[]>;
   /** As `heartbeat`, but never held. A join without a member id is given one. */
   consumerHeartbeat(request: ConsumerHeartbeatRequest, connection: AbortSignal): Promise<ConsumerHeartbeatResponse>;
-  /** One outcome per offset. A negative generation commits to a group without members. */
-  commitNamedOffsets(sender: MemberGeneration, offsets: readonly NamedOffset[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+  /**
+   * One outcome per offset. A negative generation commits to a group without members.
+   * @param onOrdered Called once no later call can overtake this one, before it is replicated.
+   */
+  commitNamedOffsets(
+    sender: MemberGeneration,
+    offsets: readonly NamedOffset[],
+    signal: AbortSignal,
+    onOrdered?: () => void,
+  ): Promise<readonly Outcome<void>[]>;
   /** All offsets of the group. An unknown group has none. */
   fetchNamedOffsets(groupId: string, signal: AbortSignal): Promise<readonly NamedOffset[]>;
   /**

@@ -76,8 +76,12 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
     classicHeartbeat: async (sender) => shardOf(sender.groupId).classicHeartbeat(sender),
     leaveGroup: async (groupId, members) => shardOf(groupId).leaveGroup(groupId, members),
     consumerHeartbeat: async (request, connection) => shardOf(request.groupId).consumerHeartbeat(request, connection),
-    async commitNamedOffsets(sender, offsets, signal) {
-      const commit = (shard: GroupShard) => shard.commitNamedOffsets(sender, offsets);
+    async commitNamedOffsets(sender, offsets, signal, onOrdered) {
+      const commit = (shard: GroupShard) => {
+        const replicated = shard.commitNamedOffsets(sender, offsets);
+        onOrdered?.();
+        return replicated;
+      };
       // The client may have learned of a new partition before this broker.
       const areKnown = offsets.every(({ topicName, partition }) => topicByName(metadata.image, topicName)?.partitions.has(partition));
       return areKnown ? commit(shardOf(sender.groupId)) : confirmed(partitionOf(sender.groupId), signal, commit);

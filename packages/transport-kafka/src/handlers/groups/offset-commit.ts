@@ -11,7 +11,7 @@ const beforeVersion9 = { ...replacements, STALE_MEMBER_EPOCH: "ILLEGAL_GENERATIO
 
 export const offsetCommit: Handler<typeof OffsetCommit> = {
   schema: OffsetCommit,
-  async handle(request, { api, groups, version, signal }) {
+  async handle(request, { api, groups, version, signal, allowPipelining }) {
     const names = request.topics.map(({ name, topicId }) => (version < 10 ? name : api.findTopic({ topicId })?.name));
     const offsets = request.topics.flatMap(({ partitions }, at) => {
       const topicName = names[at];
@@ -25,7 +25,8 @@ export const offsetCommit: Handler<typeof OffsetCommit> = {
       }));
     });
     const sender = senderOf({ ...request, generationId: request.generationIdOrMemberEpoch });
-    const outcome = await attempt(() => groups.commitNamedOffsets(sender, offsets, signal));
+    // Without pipelining, async commits would queue for one fsync each and delay the heartbeats behind them.
+    const outcome = await attempt(() => groups.commitNamedOffsets(sender, offsets, signal, allowPipelining));
     let next = 0;
     const nextErrorCode = () =>
       errorCodeOf(outcome.kind === "ok" ? outcome.value[next++]! : outcome, version < 9 ? beforeVersion9 : replacements);
