@@ -55,7 +55,11 @@ export async function varve(...words: readonly string[]): Promise<Ended> {
 }
 
 /** Runs a command whose standard output is `stream`. */
-export async function varveInto(stream: Writable, words: readonly string[], world: Partial<ProcessContext> = {}): Promise<Omit<Ended, "out">> {
+export async function varveInto(
+  stream: Writable,
+  words: readonly string[],
+  world: Partial<ProcessContext> = {},
+): Promise<Omit<Ended, "out">> {
   const failed = (error: Error) => {
     throw error;
   };
