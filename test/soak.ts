@@ -5,6 +5,7 @@ import { spawnSync } from "node:child_process";
 import { countOf, parseFlags } from "./flags.ts";
 import { finish, type Program, runProgram, vitestProgram } from "./run-program.ts";
 import { patchNames } from "./sim/bugs/run.ts";
+import { whyNoLibrdkafka } from "./system/cycles/librdkafka.ts";
 import { nothing, sum } from "./tally.ts";
 
 const usage = "npm run soak -- [--minutes N] [--first-seed N] [STEP …]";
@@ -32,6 +33,7 @@ const propertyTests = ["codec", "properties", "idempotence", "client/test/faults
 const steps: Readonly<Record<string, Step>> = {
   patches: (pass) => (pass === 0 ? [command("test/sim/bugs/check-patches.ts")] : []),
   clusters: seeded(100, (count, first) => `test/sim/main.ts --cluster --seeds ${count} --first-seed ${first}`),
+  kafka: seeded(50, (count, first) => `test/sim/main.ts --cluster --kafka --seeds ${count} --first-seed ${first}`),
   brokers: seeded(200, (count, first) => `test/sim/main.ts --seeds ${count} --first-seed ${first}`),
   logs: seeded(1_000, (count, first) => `packages/log/test/history/main.ts ${count} ${first}`),
   raft: seeded(400, (count, first) => `packages/raft/test/main.ts ${count} ${first}`),
@@ -44,6 +46,12 @@ const steps: Readonly<Record<string, Step>> = {
   frames: (pass) => [command(`test/kafka/fuzz/main.ts --frames 200000 --seed ${firstSeed + pass}`)],
   kills: () => [command("test/system/kill-cycles.ts --cycles 50")],
   network: (pass) => [{ ...command(`test/system/cycles/main.ts --cycles 20 --first ${pass * 20}`), skipReason: whyNoNamespaces }],
+  librdkafka: (pass) => [
+    {
+      ...command(`test/system/cycles/main.ts --kafka --cycles 20 --first ${pass * 20}`),
+      skipReason: () => whyNoNamespaces() ?? whyNoLibrdkafka(),
+    },
+  ],
   bugs: (pass) =>
     patchNames()
       .slice(pass * bugsPerPass, (pass + 1) * bugsPerPass)

@@ -1,17 +1,20 @@
 // Produces and consumes against a real cluster, and records a history for test/workload/checker.
 // The caller injects the faults and records them with `fault`.
 
-import { type Consumer, type ConsumerRecord, connect, DeliveryError, type Producer, type Varve } from "@varve/client";
+import { type ConsumerRecord, connect, DeliveryError, type Varve } from "@varve/client";
 import { ClusterError, type NodeId } from "@varve/model";
 import type { Anomaly } from "../workload/checker/anomaly.ts";
 import { check } from "../workload/checker/check.ts";
 import { History, type Key, type Operation, type OperationOf, type Polled, type Read, type Send } from "../workload/history.ts";
 import { differenceOf, numberOf, recordOf } from "../workload/records.ts";
+import { type LoadClients, type LoadConsumer, type LoadProducer, type LoadRecord, sdkClients, timeoutMs } from "./load-clients.ts";
 
 export interface LoadOptions {
   readonly bootstrap: string;
   readonly replicationFactor: number;
   readonly topic?: string;
+  /** Default: the SDK, which always does the admin calls and the final read. */
+  readonly clients?: LoadClients | undefined;
 }
 
 /** History keys are the partition numbers. */
@@ -25,13 +28,11 @@ const inSyncMin = 2;
 /** Throttles each producer, because the checker holds every record in memory. */
 const pauseMs = 15;
 const pollMs = 250;
-/** Longer than any fault, so every send must eventually be acked. */
-const timeoutMs = 120_000;
 const late = Symbol("late");
 
 export class Load {
   readonly #varve: Varve;
-  readonly #options: LoadOptions;
+  readonly #clients: LoadClients;
   readonly #topic: string;
   readonly #history = new History(() => performance.now());
   readonly #violations: string[] = [];
@@ -42,11 +43,11 @@ export class Load {
   #nextValue = 0;
   #nextProcess = 0;
   #isOver = false;
-  #clients: readonly Promise<void>[] = [];
+  #loops: readonly Promise<void>[] = [];
 
   private constructor(varve: Varve, options: LoadOptions) {
     this.#varve = varve;
-    this.#options = options;
+    this.#clients = options.clients ?? sdkClients(options.bootstrap);
     this.#topic = options.topic ?? "load";
   }
 
@@ -62,7 +63,7 @@ export class Load {
       return undefined;
     });
     const loops = [...Array.from({ length: producers }, () => load.#produce()), ...Array.from({ length: readers }, () => load.#follow())];
-    load.#clients = loops;
+    load.#loops = loops;
     // Avoids an unhandled rejection; `end` rethrows the error.
     for (const loop of loops) loop.catch(() => undefined);
     return load;
@@ -134,7 +135,7 @@ export class Load {
    */
   async end(): Promise<readonly string[]> {
     this.#isOver = true;
-    await Promise.all(this.#clients);
+    await Promise.all(this.#loops);
     this.#history.add("nemesis", "info", { f: "rest" });
     await this.#readAll();
     await this.#varve.close();
@@ -144,9 +145,7 @@ export class Load {
 
   async #produce(): Promise<void> {
     const process = this.#nextProcess++;
-    // Each producer has its own connection, like a separate application.
-    const varve = await connect(this.#options.bootstrap, { requestTimeoutMs: timeoutMs });
-    const producer = varve.producer({ deliveryTimeoutMs: timeoutMs, lingerMs: 1 });
+    await using producer = await this.#clients.producer(this.#topic);
     while (!this.#isOver) {
       const count = 1 + (this.#nextValue % recordsPerSendMax);
       const planned: Send[] = Array.from({ length: count }, () => {
@@ -160,13 +159,12 @@ export class Load {
       }));
       await sleep(pauseMs);
     }
-    await varve.close();
   }
 
-  async #send(producer: Producer, send: Send): Promise<Send> {
+  async #send(producer: LoadProducer, send: Send): Promise<Send> {
     const sentMs = performance.now();
     try {
-      const { offset } = await producer.send(this.#topic, { ...recordOf(send.value, paddingBytesMax), partition: send.key });
+      const { offset } = await producer.send({ ...recordOf(send.value, paddingBytesMax), partition: send.key });
       this.#acked += 1;
       this.#ackedOfMs.set(send.key, sentMs);
       return { ...send, offset: offset ?? null, outcome: "ok" };
@@ -178,27 +176,35 @@ export class Load {
     }
   }
 
-  /** Tails the topic from its start. */
+  /** Tails the topic from its start, and catches up before it stops. */
   async #follow(): Promise<void> {
     const process = this.#nextProcess++;
-    const varve = await connect(this.#options.bootstrap, { requestTimeoutMs: timeoutMs });
-    const consumer = varve.consume(this.#topic, { from: "earliest", until: "never" });
-    await this.#operate(process, { f: "assign", value: keys, from: { kind: "earliest" } }, () => consumer.ready().then(() => undefined));
-    let pending: ReturnType<Consumer["take"]> | undefined;
-    while (!this.#isOver) {
+    const assign = { f: "assign", value: keys, from: { kind: "earliest" } } as const;
+    this.#history.add(process, "invoke", assign);
+    await using consumer = await this.#clients.consumer(this.#topic, keys.length);
+    this.#history.add(process, "ok", assign);
+    let pending: ReturnType<LoadConsumer["take"]> | undefined;
+    let readCount = 0;
+    let lastReadMs = performance.now();
+    while (!this.#isOver || readCount < this.#acked) {
+      if (this.#isOver && performance.now() - lastReadMs > timeoutMs) {
+        this.#violations.push(`a consumer stalled after ${readCount} of ${this.#acked} records`);
+        break;
+      }
       await this.#operate(process, { f: "poll", isFinal: false, value: [] }, async () => {
         pending ??= consumer.take();
         const batch = await Promise.race([pending, sleep(pollMs).then((): typeof late => late)]);
         if (batch === late) return undefined;
         pending = undefined;
         this.#polls += 1;
-        return { f: "poll", isFinal: false, value: this.#polled(batch ?? []) };
+        const value = this.#polled(batch ?? []);
+        for (const { reads } of value) readCount += reads.length;
+        if (value.length > 0) lastReadMs = performance.now();
+        return { f: "poll", isFinal: false, value };
       });
     }
     // Closing the consumer may reject the outstanding `take`.
     pending?.catch(() => undefined);
-    consumer.close();
-    await varve.close();
   }
 
   async #readAll(): Promise<void> {
@@ -218,7 +224,7 @@ export class Load {
     });
   }
 
-  #polled(records: Iterable<ConsumerRecord>): readonly Polled[] {
+  #polled(records: Iterable<LoadRecord>): readonly Polled[] {
     const reads = new Map<Key, Read[]>();
     for (const record of records) {
       const value = numberOf(record);

@@ -10,7 +10,7 @@ import { Network } from "./network.ts";
 
 const stopMsMax = 60_000;
 const clusterId = "AAAAAAAAAAAAAAAAAAAAAQ";
-const ports = { client: 7070, cluster: 7071 };
+const ports = { client: 7070, cluster: 7071, kafka: 9092 };
 const neverAborted = new AbortController().signal;
 
 export class NamespacedCluster {
@@ -41,6 +41,10 @@ export class NamespacedCluster {
 
   get bootstrap(): string {
     return this.brokers.map((nodeId) => `${this.#network.addressOf(nodeId)}:${ports.client}`).join(",");
+  }
+
+  get kafkaBootstrap(): string {
+    return this.brokers.map((nodeId) => `${this.#network.addressOf(nodeId)}:${ports.kafka}`).join(",");
   }
 
   async start(nodes: readonly NodeId[] = this.nodes): Promise<void> {
@@ -80,7 +84,7 @@ export class NamespacedCluster {
       "http-listener": "",
       "cluster-listener": `${address}:${ports.cluster}`,
       "controller-quorum-voters": this.controllers.map((id) => `${id}@${this.#network.addressOf(id)}:${ports.cluster}`).join(","),
-      ...(isBroker ? { listener: `${address}:${ports.client}` } : {}),
+      ...(isBroker ? { listener: `${address}:${ports.client}`, "kafka-listener": `${address}:${ports.kafka}` } : {}),
     };
     return ["server", "--format=json", "--insecure", ...Object.entries(settings).map(([name, text]) => `--${name}=${text}`)];
   }

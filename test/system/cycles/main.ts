@@ -1,12 +1,13 @@
 // Runs fault cycles against real processes under load and checks the history; exits with 1 on a
 // violation. Needs root, `ip`, `iptables` and `unshare`.
-// Usage: node test/system/cycles/main.ts --cycles 100
+// With `--kafka`, librdkafka produces and consumes through the Kafka listener.
 
 import process from "node:process";
 import type { NodeId } from "@varve/model";
 import { countOf, parseFlags } from "../../flags.ts";
 import { Load } from "../load.ts";
 import { NamespacedCluster } from "./cluster.ts";
+import { librdkafkaClients, whyNoLibrdkafka } from "./librdkafka.ts";
 import { inOwnNetwork } from "./network.ts";
 import { TopicChanges } from "./topic-changes.ts";
 
@@ -20,13 +21,21 @@ const progressMsMax = 60_000;
 const healedMsMax = 120_000;
 const operationsPerSecondMin = 100;
 
+const { values: flags } = parseFlags("node test/system/cycles/main.ts [--cycles N] [--first N] [--kafka] [--kills-only]", {
+  options: {
+    cycles: { type: "string", default: "100" },
+    first: { type: "string", default: "0" },
+    kafka: { type: "boolean", default: false },
+    "kills-only": { type: "boolean", default: false },
+  },
+});
+
 type Target = "leader" | "follower" | "controller" | "controllers" | "all";
 type Kind = "killed" | "paused" | "cut off" | "deaf" | "mute";
 
+const kinds: readonly Kind[] = flags["kills-only"] ? ["killed"] : ["killed", "paused", "cut off", "deaf", "mute"];
 const plan: readonly { readonly target: Target; readonly kind: Kind }[] = [
-  ...(["killed", "paused", "cut off", "deaf", "mute"] as const).flatMap((kind) =>
-    (["leader", "follower", "controller", "controllers"] as const).map((target) => ({ target, kind })),
-  ),
+  ...kinds.flatMap((kind) => (["leader", "follower", "controller", "controllers"] as const).map((target) => ({ target, kind }))),
   { target: "all", kind: "killed" },
 ];
 
@@ -110,7 +119,9 @@ async function runCycles(first: number, count: number, hasSeparateRoles: boolean
   const cluster = new NamespacedCluster(hasSeparateRoles);
   try {
     await cluster.start();
-    const load = await Load.start({ bootstrap: cluster.bootstrap, replicationFactor: 3 });
+    const clients = flags.kafka ? librdkafkaClients(cluster.kafkaBootstrap) : undefined;
+    const load = await Load.start({ bootstrap: cluster.bootstrap, replicationFactor: 3, clients });
+    await load.progress(progressMsMax);
     const changes = await TopicChanges.start(cluster.bootstrap);
     const violations: string[] = [];
     for (let number = first; number < first + count; number += 1) violations.push(...(await cycle(number, cluster, load)));
@@ -126,9 +137,12 @@ async function runCycles(first: number, count: number, hasSeparateRoles: boolean
 let acked = 0;
 
 async function main(): Promise<number> {
-  const options = { cycles: { type: "string", default: "100" }, first: { type: "string", default: "0" } } as const;
-  const { values } = parseFlags("node test/system/cycles/main.ts [--cycles N] [--first N]", { options });
-  const [cycles, first] = [countOf("cycles", values.cycles), countOf("first", values.first)];
+  const missing = flags.kafka ? whyNoLibrdkafka() : undefined;
+  if (missing !== undefined) {
+    print(missing);
+    return 1;
+  }
+  const [cycles, first] = [countOf("cycles", flags.cycles), countOf("first", flags.first)];
   const violations: string[] = [];
   for (let done = 0; done < cycles; done += cyclesPerHistory) {
     // Alternate between combined and separate roles.
