@@ -3,12 +3,12 @@
 
 import type { ErrorCode } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import { decodeAssignment, encodeAssignment, encodeSubscription } from "../../../packages/group/src/classic/consumer-protocol.ts";
 import type { ClientContext } from "../clients/client.ts";
+import { decodeAssignment, encodeAssignment, subscription } from "./consumer-protocol.ts";
 import { CoordinatorClient } from "./coordinator-client.ts";
 import type { GenerationChecker, Membership } from "./generation-checker.ts";
 import { NetworkClient, type Request, type Response } from "./network-client.ts";
-import { type ClassicMemberPlan, groupId, groupPartitions, groupTopic } from "./plan.ts";
+import { type ClassicMemberPlan, groupId, groupPartitions } from "./plan.ts";
 import type { ApiName } from "./recoverable-errors.ts";
 import { staticMemberVersions } from "./versions.ts";
 
@@ -66,7 +66,7 @@ export class ClassicMember {
       rebalanceMsMax,
     );
     if (this.#handle(coordinator, "SyncGroup", synced?.errorCode) !== "NONE") return;
-    const partitions = decodeAssignment(protocolType, synced!.assignment)[0]?.partitions ?? [];
+    const partitions = decodeAssignment(synced!.assignment);
     this.#checker.synced(joined, partitions);
     this.#assignment = { generationId, memberId, partitions };
     this.#pastAssignments.push(this.#assignment);
@@ -76,7 +76,7 @@ export class ClassicMember {
   async #join(coordinator: CoordinatorClient): Promise<Response<"JoinGroup"> | undefined> {
     const { instanceId: groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs } = this.#plan;
     const memberId = this.#memberId;
-    const protocols = [{ name: protocolName, metadata: encodeSubscription([groupTopic]) }];
+    const protocols = [{ name: protocolName, metadata: subscription }];
     const request = { groupId, memberId, groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs, protocolType, protocols };
     await coordinator.ready();
     if (memberId === "") this.#lostJoins += 1;
@@ -147,6 +147,6 @@ function assign({ members }: Response<"JoinGroup">, { random }: ClientContext): 
   const shuffled = random.shuffle([...groupPartitions]);
   return members.map(({ memberId }, index) => ({
     memberId,
-    assignment: encodeAssignment([{ topicName: groupTopic, partitions: shuffled.filter((_, at) => at % members.length === index) }]),
+    assignment: encodeAssignment(shuffled.filter((_, at) => at % members.length === index)),
   }));
 }
