@@ -9,6 +9,7 @@ import { Fetch } from "../../schemas/index.ts";
 import type { Request } from "../../wire/schema.ts";
 import { errorNumber, optionalEpoch } from "../values.ts";
 import { confirmLeader } from "./confirm-leader.ts";
+import { dropEmptyBatches } from "./empty-batches.ts";
 import { readFairly } from "./fetch-order.ts";
 import { PartitionCall } from "./partition-call.ts";
 import { partitionError } from "./partition-errors.ts";
@@ -49,7 +50,13 @@ export const fetch: Handler<typeof Fetch> = {
           if (result.kind === "failed") return { partitionIndex, errorCode: fetchError(result.failure.code, version), highWatermark: -1 };
           const { highWatermark, logStart, chunks } = result;
           // Without transactions, everything below the high watermark is stable.
-          return { partitionIndex, highWatermark, lastStableOffset: highWatermark, logStartOffset: logStart, records: chunks };
+          return {
+            partitionIndex,
+            highWatermark,
+            lastStableOffset: highWatermark,
+            logStartOffset: logStart,
+            records: dropEmptyBatches(chunks),
+          };
         }),
       })),
     };
