@@ -2,6 +2,7 @@
 // see network partitions, pauses and crashes.
 
 import type { TcpEvents, TcpListener, TcpNetwork, TcpSocket } from "@varve/runtime";
+import { realTimers } from "./real-timers.ts";
 
 /**
  * The real port accepts even when its node is unreachable, so the client is reset after this long.
@@ -42,7 +43,9 @@ export class TcpGateway {
       data: (chunk) => withBroker((broker) => relay(chunk, broker, client)),
       closed: () => withBroker(() => client.end()),
     };
-    const connecting = this.#inside.connect(target, brokerEvents, AbortSignal.timeout(connectMsMax));
+    const timeout = new AbortController();
+    realTimers.setTimeout(() => timeout.abort(), connectMsMax).unref();
+    const connecting = this.#inside.connect(target, brokerEvents, timeout.signal);
     // Promise callbacks run in order, so events that arrive before the connection keep theirs.
     const withBroker = (action: (broker: TcpSocket) => void): void => void connecting.then(action, () => client.reset());
     client.pause();
