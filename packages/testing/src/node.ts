@@ -33,6 +33,7 @@ interface Incarnation {
 export class TestNode {
   readonly machine: SimNode;
   readonly #options: NodeOptions;
+  #kafkaGateway: TcpGateway | undefined;
   #kafkaAddresses: readonly string[] = [];
   #incarnation: Incarnation | undefined;
   /** Resolves when the previous incarnation has released the data directory. */
@@ -60,6 +61,7 @@ export class TestNode {
 
   /** Gives each Kafka listener a real address, which the node advertises. Call once, before `start`. */
   async exposeKafka(gateway: TcpGateway): Promise<readonly string[]> {
+    this.#kafkaGateway = gateway;
     this.#kafkaAddresses = await Promise.all(this.#options.config["kafka.listener"].map((address) => gateway.open(address)));
     return this.#kafkaAddresses;
   }
@@ -89,11 +91,18 @@ export class TestNode {
       kafkaTransport: { serveKafka },
     };
     incarnation.running = await Promise.race([startServer(config, serverPorts, hooks, signal), incarnation.ended.promise]);
+    for (const address of this.#kafkaAddresses) await this.#kafkaGateway?.resume(address);
+    if (!this.isAlive) this.#suspendKafka();
+  }
+
+  #suspendKafka(): void {
+    for (const address of this.#kafkaAddresses) this.#kafkaGateway?.suspend(address);
   }
 
   kill(death: Death): void {
     const incarnation = this.#incarnation;
     this.#incarnation = undefined;
+    this.#suspendKafka();
     if (incarnation !== undefined || death === "power") this.machine.kill(death);
     if (incarnation === undefined) return;
     incarnation.ended.reject(new Error(`${this.machine.name} was killed`));

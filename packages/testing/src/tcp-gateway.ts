@@ -13,7 +13,9 @@ const connectMsMax = 1_000;
 export class TcpGateway {
   readonly #outside: TcpNetwork;
   readonly #inside: TcpNetwork;
-  readonly #listeners: TcpListener[] = [];
+  /** Both by real address. */
+  readonly #listeners = new Map<string, TcpListener>();
+  readonly #targets = new Map<string, string>();
   readonly #clients = new Set<TcpSocket>();
 
   /**
@@ -25,15 +27,26 @@ export class TcpGateway {
     this.#inside = inside;
   }
 
-  /** @returns a real address for `target`. It stays open while the node is down, so it survives restarts. */
-  async open(target: string): Promise<string> {
-    const listener = await this.#outside.listen("127.0.0.1:0", (client) => this.#forward(client, target));
-    this.#listeners.push(listener);
+  /** @returns a real address for `target`. */
+  async open(target: string, address = "127.0.0.1:0"): Promise<string> {
+    const listener = await this.#outside.listen(address, (client) => this.#forward(client, target));
+    this.#listeners.set(listener.address, listener);
+    this.#targets.set(listener.address, target);
     return listener.address;
   }
 
+  /** Refuses connections, like a dead broker. kafkajs never gives up a broker that accepts them. */
+  suspend(address: string): void {
+    this.#listeners.get(address)?.close();
+    this.#listeners.delete(address);
+  }
+
+  async resume(address: string): Promise<void> {
+    if (!this.#listeners.has(address)) await this.open(this.#targets.get(address)!, address);
+  }
+
   close(): void {
-    for (const listener of this.#listeners) listener.close();
+    for (const address of this.#listeners.keys()) this.suspend(address);
     for (const client of this.#clients) client.destroy();
   }
 
