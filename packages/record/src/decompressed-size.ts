@@ -7,9 +7,9 @@ export const decompressedFreeBytes = 1_048_576;
 export const decompressedRatioMax = 16;
 /**
  * The ratio that consumers and offline tools accept. Kafka producers know no ratio limit, and the
- * broker stores their batches unopened. This is the highest ratio that gzip can reach.
+ * broker stores their batches unopened.
  */
-export const consumerRatioMax = 1032;
+export const consumerRatioMax = 128;
 
 /** @param compressedBytes excludes the batch header. */
 export function decompressedBytesCap(compressedBytes: number, ratioMax: number = decompressedRatioMax): number {
