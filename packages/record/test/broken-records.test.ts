@@ -17,7 +17,7 @@ const stricter: ReadonlyMap<string, readonly [message: RegExp, why: string]> = n
   ["last-offset-delta/0", [/record 2 of 3 is malformed: its offset is 1/, "the record lies past the batch's last offset"]],
   ["last-offset-delta/1", [/record 3 of 3 is malformed: its offset is 2/, "the record lies past the batch's last offset"]],
   ["offset-delta/wrong-order-*", [/record 3 of 3 is malformed: its offset is 1/, "a consumer's position must never go back"]],
-  ["offset-delta/all-zero-*", [/record 2 of 3 is malformed: its offset is 0/, "a consumer's position must never stand still"]],
+  ["offset-delta/all-zero-*", [/record 2 of 3 is malformed: its offset is 0/, "a consumer's position must always advance"]],
   ["offset-delta/negative-*", [/record 2 of 3 is malformed: its offset is -1/, "a consumer's position must never go back"]],
   ["record/key-minus-two-*", [/its key has length -2/, "-1 is the only length that means null"]],
   ["record/value-minus-two-*", [/its value has length -2/, "-1 is the only length that means null"]],
