@@ -1,7 +1,7 @@
 // Starts an Apache Kafka node that is both broker and KRaft controller.
 
 import { once } from "node:events";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -28,8 +28,8 @@ export async function startKafkaBroker(options: KafkaBrokerOptions): Promise<Sub
   const config = join(options.directory, "server.properties");
   mkdirSync(options.directory, { recursive: true });
   writeFileSync(config, formatProperties(serverProperties(options)));
-  const format = ["format", "--ignore-formatted", "--cluster-id", "QXBhY2hlIEthZmthIHRlcw", "--config", config];
-  await (await startJava("kafka.tools.StorageTool", format)).output();
+  const format = ["format", "--cluster-id", "QXBhY2hlIEthZmthIHRlcw", "--config", config];
+  if (!existsSync(join(options.directory, "data/meta.properties"))) await (await startJava("kafka.tools.StorageTool", format)).output();
 
   const broker = await startJava("kafka.Kafka", [config], options.jvmOptions);
   for (const deadline = Date.now() + startTimeoutMs; broker.isRunning && Date.now() < deadline; await sleep(100)) {
