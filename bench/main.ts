@@ -15,15 +15,15 @@ const { isQuick, directory } = flags;
 const pairsPreset = 7;
 const pairsOf = ({ pairs = pairsPreset }: Row) => (isQuick ? 1 : (flags.pairs ?? pairs));
 /** Extra pairs allowed to replace those disturbed by other work. */
-const noisyPairsMax = isQuick ? 0 : 2;
+const noisyPairsMax = ({ longSeconds }: Row) => (isQuick || longSeconds !== undefined ? 0 : 2);
 const quietWaitMsMax = isQuick ? 0 : 1_000;
 const endMs = performance.now() + (flags.minutes ?? 15) * 60_000;
-const context: RunContext = {
+const contextOf = ({ longSeconds }: Row): RunContext => ({
   directory,
   warmupSeconds: isQuick ? 0.3 : 3,
-  seconds: isQuick ? 0.4 : (flags.seconds ?? 3),
+  seconds: isQuick ? 0.4 : (flags.seconds ?? longSeconds ?? 3),
   isQuick,
-};
+});
 const resultsDirectory = join(import.meta.dirname, "results", isQuick ? "local" : "");
 const facts = machine(directory);
 
@@ -35,11 +35,12 @@ interface Pair {
 /** Runs pairs until enough are undisturbed, or retries or time run out. Always runs one. */
 async function runPairs(row: Row): Promise<readonly Pair[]> {
   const pairsWanted = pairsOf(row);
-  const opened = await row.open(context);
+  const pairsMax = pairsWanted + noisyPairsMax(row);
+  const opened = await row.open(contextOf(row));
   const pairs: Pair[] = [];
   const quiet = () => pairs.filter((pair) => !pair.isNoisy).length;
   try {
-    while (quiet() < pairsWanted && pairs.length < pairsWanted + noisyPairsMax && (pairs.length === 0 || performance.now() < endMs)) {
+    while (quiet() < pairsWanted && pairs.length < pairsMax && (pairs.length === 0 || performance.now() < endMs)) {
       await waitForQuiet(quietWaitMsMax);
       const noiseOf = watchNoise();
       const samples = await opened.pair(pairs.length);
@@ -58,7 +59,7 @@ async function runRow(row: Row): Promise<readonly Figure[]> {
     const samples = pairs.flatMap(({ samples }): Sample[] => (samples[name] === undefined ? [] : [samples[name]]));
     return samples.length === 0 ? [] : [figureOf(name, measure, samples)];
   });
-  const { warmupSeconds, seconds } = context;
+  const { warmupSeconds, seconds } = contextOf(row);
   const noisyReps = pairs.filter((pair) => pair.isNoisy).length;
   const at = new Date().toISOString();
   const result = { row: row.name, about: row.about, at, machine: facts, warmupSeconds, seconds, noisyReps, figures };
@@ -69,7 +70,8 @@ async function runRow(row: Row): Promise<readonly Figure[]> {
 
 async function runRows(): Promise<void> {
   let [goals, held, undecided] = [0, 0, 0];
-  for (const row of selectRows(rows, flags.rows)) {
+  const selected = flags.rows === undefined ? rows.filter(({ longSeconds }) => longSeconds === undefined) : selectRows(rows, flags.rows);
+  for (const row of selected) {
     try {
       for (const { holds, goal } of await runRow(row)) {
         if (goal === "shown") continue;

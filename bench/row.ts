@@ -31,6 +31,8 @@ export interface Row {
   readonly measures: Readonly<Record<string, Measure>>;
   /** Overrides the default number of pairs, unless --pairs is given. */
   readonly pairs?: number;
+  /** Marks a long row and sets its default length. It runs only when named, and noise does not repeat it. */
+  readonly longSeconds?: number;
   /** Prepares what the pairs share. */
   open(context: RunContext): Promise<OpenRow>;
 }

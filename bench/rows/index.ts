@@ -13,6 +13,7 @@ import { produce16k, produce128k } from "./produce.ts";
 import { replay } from "./replay.ts";
 import { replicated, replicatedLatency } from "./replicated.ts";
 import { oneInFlight } from "./sdk.ts";
+import { sustained } from "./sustained.ts";
 
 export const rows: readonly Row[] = [
   produce16k,
@@ -34,4 +35,5 @@ export const rows: readonly Row[] = [
   groupTakeover,
   idleGroups,
   compaction,
+  sustained,
 ];
