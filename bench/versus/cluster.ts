@@ -33,6 +33,8 @@ const kafkaProperties = {
   "offsets.topic.num.partitions": 16,
   "log.initial.task.delay.ms": 0,
   "log.segment.delete.delay.ms": 100,
+  // An idle controller would otherwise fsync a no-op record twice a second, also during Varve's runs.
+  "metadata.max.idle.interval.ms": 0,
 };
 
 interface Addresses {

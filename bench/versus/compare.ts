@@ -8,9 +8,11 @@ import { inspect } from "node:util";
 import { whyNoKafka } from "../../scripts/kafka/jvm.ts";
 import { type Flags, selectRows } from "../flags.ts";
 import { machine } from "../machine.ts";
+import type { Contender } from "./contenders.ts";
 import { saveResult } from "./report/save.ts";
+import { varveFirst } from "./report/summary.ts";
 import { renderTable } from "./report/table.ts";
-import type { Contender, Row, Series } from "./row.ts";
+import type { Row, Series } from "./row.ts";
 import { rows } from "./rows/index.ts";
 import { Testbed } from "./testbed.ts";
 
@@ -22,27 +24,27 @@ interface CompareOptions extends Flags {
 /** A failed row is reported and sets the exit code; the remaining rows still run. */
 export async function compare(flags: Flags): Promise<void> {
   const selected = selectRows(rows, flags.rows);
-  const options = { ...flags, pairs: flags.pairs ?? (flags.isQuick ? 1 : 5), seconds: flags.seconds ?? 1 };
+  const options = { ...flags, pairs: flags.pairs ?? (flags.isQuick ? 1 : 5), seconds: flags.seconds ?? (flags.isQuick ? 0.3 : 2) };
   // kafkajs sets a negative timeout when its request queue is empty.
   process.removeAllListeners("warning").on("warning", ({ name, message }) => {
     if (name !== "TimeoutNegativeWarning") process.stderr.write(`${name}: ${message}\n`);
   });
   const whyNot = whyNoKafka();
-  if (whyNot !== undefined) process.stdout.write(`${whyNot}: running Varve alone, without the java-* rows. docs/ is not updated.\n\n`);
+  if (whyNot !== undefined) process.stdout.write(`${whyNot}: running Varve alone, without the Java client. docs/ is not updated.\n\n`);
   const canRun = ({ system, client }: Contender) => whyNot === undefined || (system === "Varve" && client !== "Java");
   const testbed = new Testbed(mkdtempSync(join(options.directory, "varve-versus-")));
   cleanUpOnExit(testbed.directory);
   const failed: string[] = [];
   for (const row of selected) {
-    const contenders = row.section.contenders.filter(canRun);
-    if (contenders.length === 0) continue;
+    const contenders = row.contenders.filter(canRun);
     const startMs = performance.now();
     process.stdout.write(`${row.name}\n`);
     try {
       const series = await runRow(row, contenders, testbed, options);
       const result = { at: new Date().toISOString(), machine: machine(options.directory), seconds: options.seconds, series };
       saveResult(row, result, options.isQuick || whyNot !== undefined);
-      process.stdout.write(`${renderTable([{ ...row, ...result }])}\ntook ${Math.round((performance.now() - startMs) / 1_000)} s\n\n`);
+      const table = renderTable([{ ...row, ...result }], varveFirst(row.contenders));
+      process.stdout.write(`${table}\ntook ${Math.round((performance.now() - startMs) / 1_000)} s\n\n`);
     } catch (error) {
       failed.push(row.name);
       process.stderr.write(`${row.name} failed: ${inspect(error)}\n${testbed.logs}\n\n`);
@@ -59,17 +61,13 @@ async function runRow(row: Row, contenders: readonly Contender[], testbed: Testb
   const { pairs, seconds, isQuick } = options;
   await using resources = new AsyncDisposableStack();
   const prepared = [];
-  // Kafka warms up first, so that its compile queue drains while Varve warms up.
-  for (const contender of contenders.toReversed()) {
+  for (const contender of contenders) {
     const { run, ...preparation } = await row.prepare(contender, { testbed, seconds, isQuick, resources });
     const series: Series = { label: contender.label, ...preparation, samples: [] };
-    prepared.unshift({ run, series });
+    prepared.push({ run, series });
   }
   for (let pair = 0; pair < pairs; pair++) {
-    for (const { run, series } of pair % 2 === 0 ? prepared : prepared.toReversed()) {
-      const sample = await run(pair);
-      series.samples.push(Object.fromEntries(row.metrics.map((metric) => [metric, sample[metric]])));
-    }
+    for (const { run, series } of pair % 2 === 0 ? prepared : prepared.toReversed()) series.samples.push(await run(pair));
   }
   return prepared.map(({ series }) => series);
 }

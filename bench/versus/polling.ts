@@ -18,8 +18,9 @@ export async function until(what: string, attempt: () => unknown): Promise<void>
   throw new Error(`timed out waiting for ${what}`, { cause });
 }
 
-export function withTimeout<T>(what: string, promise: Promise<T>): Promise<T> {
+/** @param expectedMs extends the timeout. */
+export function withTimeout<T>(what: string, promise: Promise<T>, expectedMs = 0): Promise<T> {
   const expiry = Promise.withResolvers<never>();
-  const timer = setTimeout(() => expiry.reject(new Error(`timed out waiting for ${what}`)), timeoutMs);
+  const timer = setTimeout(() => expiry.reject(new Error(`timed out waiting for ${what}`)), expectedMs + timeoutMs);
   return Promise.race([promise, expiry.promise]).finally(() => clearTimeout(timer));
 }

@@ -1,16 +1,15 @@
 // The definition of a row of the comparison, and its saved result.
 
 import type { Machine } from "../machine.ts";
-import type { ClientName } from "./clients/client.ts";
-import type { System } from "./cluster.ts";
+import type { Contender } from "./contenders.ts";
 import type { Testbed } from "./testbed.ts";
 
 /** Lower is better for all but `recordsPerSecond`. */
 export const metricLabels = {
   recordsPerSecond: "records/s",
   cpuSecondsPerGb: "broker CPU s/GB",
-  residentMb: "MB per node",
-  meanMs: "mean ms",
+  cores: "broker cores",
+  residentMb: "memory, MB per node",
   p50Ms: "p50 ms",
   p99Ms: "p99 ms",
   firstAckMs: "ms to first ack",
@@ -18,25 +17,15 @@ export const metricLabels = {
 } as const;
 
 export type Metric = keyof typeof metricLabels;
-export type Sample = Readonly<Partial<Record<Metric, number>>>;
 
-export interface Contender {
-  readonly label: string;
-  readonly system: System;
-  readonly client: ClientName;
-}
-
-/** One table of the report. */
-export interface Section {
-  readonly name: string;
-  readonly title: string;
-  /** Varve first. */
-  readonly contenders: readonly Contender[];
+export interface Sample extends Readonly<Partial<Record<Metric, number>>> {
+  /** Used by the other system and the idle clients during the run. Saved, but not shown. */
+  readonly idleCores?: number;
 }
 
 export interface RowContext {
   readonly testbed: Testbed;
-  /** The target length of one run. */
+  /** The length of one run. */
   readonly seconds: number;
   /** Uses little data and skips the warm-up. */
   readonly isQuick: boolean;
@@ -52,14 +41,19 @@ export interface Preparation {
 
 export interface Row {
   readonly name: string;
+  /** The row's heading in the chart. */
+  readonly group: string;
   readonly title: string;
-  readonly section: Section;
-  /** The chart shows the first. */
+  /** Prepared in this order. */
+  readonly contenders: readonly Contender[];
   readonly metrics: readonly Metric[];
+  /** The metrics that the chart shows. */
+  readonly charted: readonly Metric[];
   prepare(contender: Contender, context: RowContext): Promise<Preparation & { run(pair: number): Promise<Sample> }>;
 }
 
 export interface Series extends Preparation {
+  /** The contender's label. */
   readonly label: string;
   readonly samples: Sample[];
 }
@@ -68,6 +62,6 @@ export interface RowResult {
   readonly at: string;
   readonly machine: Machine;
   readonly seconds: number;
-  /** One per contender that ran, Varve first. */
+  /** One per contender that ran. */
   readonly series: readonly Series[];
 }

@@ -1,9 +1,17 @@
 // Starts clusters and client processes on first use, and keeps them warm from row to row.
 
+import { execFileSync } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
+import { cpuSeconds } from "@varve/load";
 import type { Client, ClientName } from "./clients/client.ts";
 import { startJavaClient } from "./clients/java.ts";
 import { startNodeClient } from "./clients/node.ts";
 import { Cluster, type System } from "./cluster.ts";
+
+const settleStepMs = 100;
+const settleMsMax = 2_000;
+/** CPU time has a resolution of 10 ms, so this allows one tick per step. */
+const settledCpuSecondsMax = 0.015;
 
 export class Testbed {
   readonly directory: string;
@@ -20,6 +28,25 @@ export class Testbed {
     return [...this.#clusters.values().map(({ logs }) => logs), ...clients].join("\n");
   }
 
+  /** Every broker and client. */
+  get pids(): readonly number[] {
+    const clients = this.#clients.values().map(({ subprocess }) => subprocess.child.pid!);
+    return [...this.#clusters.values().flatMap(({ pids }) => pids), ...clients];
+  }
+
+  /**
+   * Writes back dirty pages, and gives the processes a moment to finish compiling and collecting
+   * garbage, so that the next run does not pay for the previous one.
+   */
+  async settle(pids: readonly number[]): Promise<void> {
+    execFileSync("sync", ["--file-system", this.directory]);
+    for (const deadlineMs = performance.now() + settleMsMax; performance.now() < deadlineMs; ) {
+      const before = totalCpuSeconds(pids);
+      await sleep(settleStepMs);
+      if (totalCpuSeconds(pids) - before <= settledCpuSecondsMax) return;
+    }
+  }
+
   /** Stops any clusters of another size. */
   async cluster(system: System, nodeCount: number): Promise<Cluster> {
     if (this.#clusters.values().some(({ nodes }) => nodes.length !== nodeCount)) await this.stopClusters();
@@ -29,7 +56,7 @@ export class Testbed {
   }
 
   async client(name: ClientName): Promise<Client> {
-    const client = this.#clients.get(name) ?? (name === "Java" ? await startJavaClient(this.directory) : startNodeClient(name));
+    const client = this.#clients.get(name) ?? (name === "Java" ? await startJavaClient() : startNodeClient(name));
     this.#clients.set(name, client);
     return client;
   }
@@ -44,4 +71,8 @@ export class Testbed {
     this.#clients.clear();
     await this.stopClusters();
   }
+}
+
+export function totalCpuSeconds(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
 }

@@ -1,6 +1,5 @@
 // Creates, probes and deletes topics, with kafkajs on both systems.
 
-import { execFileSync } from "node:child_process";
 import { globSync, statSync } from "node:fs";
 import { join } from "node:path";
 import kafkajs, { type Admin, type Kafka } from "kafkajs";
@@ -73,11 +72,6 @@ export function untilEmpty({ directory, system }: Cluster): Promise<void> {
     const segments = globSync("**/*.log{,.deleted}", { cwd: directory });
     return segments.reduce((bytes, path) => bytes + statSync(join(directory, path)).size, 0) < emptyClusterBytes;
   });
-}
-
-/** Writes back dirty pages, so that the next run does not pay for them. */
-export function syncDisk({ directory }: Cluster): void {
-  execFileSync("sync", ["--file-system", directory]);
 }
 
 function untilAdmin(cluster: Cluster, what: string, attempt: (admin: Admin) => Promise<unknown>): Promise<void> {

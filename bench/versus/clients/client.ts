@@ -1,44 +1,70 @@
-// The interface of a load-generating client process, and its line-based protocol.
+// The interface of a load-generating client process, and its protocol. The process reads a job as
+// one line. It prints `started` when the timed part begins, and then the result as a line of JSON.
 
 import { createInterface } from "node:readline";
 import type { Subprocess } from "../../../scripts/kafka/subprocess.ts";
 import { withTimeout } from "../polling.ts";
 
-export const valueBytes = 1_024;
-export const partitions = 6;
-export const lingerMs = 5;
+/** The same for every client. */
+export const workload = {
+  valueBytes: 1_024,
+  partitions: 6,
+  /** For `produce`; the other kinds do not linger. */
+  lingerMs: 5,
+  pacedPerSecond: 2_000,
+  /** Closing a consumer waits for its last fetch. */
+  maxWaitMs: 100,
+  /** Untimed load at the start of a job, which opens the connections. */
+  leadInSeconds: 0.2,
+} as const;
 
 export type NodeClientName = "Varve SDK" | "kafkajs" | "@platformatic/kafka";
 export type ClientName = "Java" | NodeClientName;
 
 export interface Job {
-  /** `latency` sends one record at a time, and waits for both its ack and its delivery. */
-  readonly kind: "produce" | "consume" | "latency";
+  /**
+   * - `produce` and `consume` run as fast as possible. `consume` is timed from its first records.
+   * - `ack` keeps one record in flight. `e2e` also waits for the record's delivery to a consumer.
+   * - `paced` sends at a fixed rate to the partitions in turn, and times acks from when they were due.
+   */
+  readonly kind: "produce" | "consume" | "ack" | "e2e" | "paced";
   readonly bootstrap: string[];
   readonly topic: string;
-  readonly records: number;
+  readonly seconds: number;
+  /** Ends the job early. For `consume`, at most the number of records in the topic. */
+  readonly recordsMax: number;
+  /** For `produce`. */
   readonly batchBytes: number;
 }
 
 export interface JobResult {
-  readonly recordsPerSecond: number;
-  readonly meanMs?: number;
+  readonly records: number;
+  readonly seconds: number;
   readonly p50Ms?: number;
   readonly p99Ms?: number;
 }
 
 export interface Client {
   readonly subprocess: Subprocess;
-  run(job: Job): Promise<JobResult>;
+  /** @param onStart called when the timed part begins. */
+  run(job: Job, onStart?: () => void): Promise<JobResult>;
 }
 
-/** Returns a function that writes a line to the process and resolves with the line it prints. */
-export function lineCaller(name: ClientName, subprocess: Subprocess): (request: string) => Promise<string> {
-  const replies = createInterface({ input: subprocess.child.stdout })[Symbol.asyncIterator]();
-  return async (request) => {
-    subprocess.child.stdin.write(`${request}\n`);
-    const reply = await withTimeout(`the ${name} client`, replies.next());
-    if (reply.done) throw new Error(`the ${name} client exited with ${await subprocess.exited}`);
-    return reply.value;
+/** @param encode turns a job into the line that the process reads. */
+export function clientOf(name: ClientName, subprocess: Subprocess, encode: (job: Job) => string): Client {
+  const lines = createInterface({ input: subprocess.child.stdout })[Symbol.asyncIterator]();
+  async function nextLine({ kind, seconds }: Job): Promise<string> {
+    const line = await withTimeout(`the ${kind} job of the ${name} client`, lines.next(), seconds * 1_000);
+    if (line.done) throw new Error(`the ${name} client exited with ${await subprocess.exited}`);
+    return line.value;
+  }
+  return {
+    subprocess,
+    async run(job, onStart) {
+      subprocess.child.stdin.write(`${encode(job)}\n`);
+      await nextLine(job);
+      onStart?.();
+      return JSON.parse(await nextLine(job)) as JobResult;
+    },
   };
 }

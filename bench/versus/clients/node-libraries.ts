@@ -2,37 +2,41 @@
 // Background failures are left unhandled: they end the worker process, which fails the row.
 
 import { randomBytes, randomUUID } from "node:crypto";
-import { type Job, lingerMs, type NodeClientName, partitions, valueBytes } from "./client.ts";
+import { type Job, type NodeClientName, workload } from "./client.ts";
+
+/** Whether a load that has sent this many records should end. */
+export type IsOver = (records: number) => boolean;
 
 export interface Session {
-  sendOne(): Promise<unknown>;
-  /** Sends the job's records as fast as possible. */
-  sendAll(): Promise<unknown>;
-  /** Reads the topic from its start in a new group, skipping the short probe records. */
+  sendOne(partition: number): Promise<unknown>;
+  /** Sends as fast as possible. Resolves with the number of records, once all are acked. */
+  sendUntil(isOver: IsOver): Promise<number>;
+  /** Reads the topic from its start, skipping the short probe records. */
   subscribe(onRecord: () => void): Promise<void>;
 }
 
 type Library = (job: Job, resources: AsyncDisposableStack) => Promise<Session>;
 
+const { valueBytes, partitions, lingerMs, maxWaitMs } = workload;
 const value = randomBytes(valueBytes);
-/** Closing a consumer waits for its last fetch. */
-const maxWaitMs = 100;
 const batchesInFlightPerPartition = 2;
 
-const varveSdk: Library = async ({ kind, bootstrap, topic, records, batchBytes }, resources) => {
+const varveSdk: Library = async ({ kind, bootstrap, topic, batchBytes }, resources) => {
   const { connect } = await import("@varve/client");
   const varve = resources.use(await connect(bootstrap));
   const producer = varve.producer(kind === "produce" ? { batchBytes, lingerMs } : {});
   return {
-    sendOne: () => producer.send(topic, { value }),
-    async sendAll() {
-      for (let sent = 0; sent < records; sent++) if (!producer.post(topic, { value })) await producer.ready();
+    sendOne: (partition) => producer.send(topic, { value, partition }),
+    async sendUntil(isOver) {
+      let sent = 0;
+      for (; !isOver(sent); sent++) if (!producer.post(topic, { value })) await producer.ready();
       await producer.flush();
+      return sent;
     },
     async subscribe(onRecord) {
-      const consumer = resources.use(varve.consume(topic, { group: randomUUID(), from: "earliest", maxWaitMs }));
+      const consumer = resources.use(varve.consume(topic, { from: "earliest", maxWaitMs }));
       void (async () => {
-        for await (const batch of consumer.batches()) for (const record of batch) if (record.value?.length === valueBytes) onRecord();
+        for await (const batch of consumer.batches()) batch.forEach((record) => void (record.value?.length === valueBytes && onRecord()));
       })();
     },
   };
@@ -90,21 +94,21 @@ const platformatic: Library = async (job, resources) => {
 };
 
 /** For libraries whose `send` leaves batching to the caller. */
-function batchSender(
-  { records, batchBytes }: Job,
-  send: (partition: number, count: number) => Promise<unknown>,
-): Omit<Session, "subscribe"> {
-  let unsent = records;
-  async function sendBatches(partition: number): Promise<void> {
-    while (unsent > 0) {
-      const count = Math.min(unsent, batchBytes / valueBytes);
-      unsent -= count;
-      await send(partition, count);
-    }
-  }
+function batchSender({ batchBytes }: Job, send: (partition: number, count: number) => Promise<unknown>): Omit<Session, "subscribe"> {
+  const count = batchBytes / valueBytes;
   return {
-    sendOne: () => send(0, 1),
-    sendAll: () => Promise.all(Array.from({ length: partitions * batchesInFlightPerPartition }, (_, at) => sendBatches(at % partitions))),
+    sendOne: (partition) => send(partition, 1),
+    async sendUntil(isOver) {
+      let sent = 0;
+      async function sendBatches(partition: number): Promise<void> {
+        while (!isOver(sent)) {
+          sent += count;
+          await send(partition, count);
+        }
+      }
+      await Promise.all(Array.from({ length: partitions * batchesInFlightPerPartition }, (_, at) => sendBatches(at % partitions)));
+      return sent;
+    },
   };
 }
 

@@ -1,53 +1,97 @@
-// The process behind node.ts: reads jobs as JSON lines, times them and prints their results.
+// The process behind node.ts: runs jobs with a Node library. See client.ts for the protocol.
 
 import { createInterface } from "node:readline";
-import { LatencyHistogram } from "@varve/load";
-import type { Job, JobResult, NodeClientName } from "./client.ts";
-import { libraries, type Session } from "./node-libraries.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { LatencyHistogram, OpenLoop } from "@varve/load";
+import { type Job, type JobResult, type NodeClientName, workload } from "./client.ts";
+import { type IsOver, libraries, type Session } from "./node-libraries.ts";
 
-async function produce(session: Session, { records }: Job): Promise<JobResult> {
-  await session.sendOne();
-  const startMs = performance.now();
-  await session.sendAll();
-  return { recordsPerSecond: perSecond(records, startMs) };
-}
+/** Resolves with the number of records, once all of them have completed. */
+type Load = (isOver: IsOver) => Promise<number>;
 
-/** Timed from the first record, which leaves out joining the group. */
-async function consume(session: Session, { records }: Job): Promise<JobResult> {
-  const done = Promise.withResolvers<JobResult>();
+const latencies = new LatencyHistogram();
+const recordLatency = (sinceMs: number) => latencies.record((performance.now() - sinceMs) * 1_000);
+
+async function consume(session: Session, { recordsMax }: Job): Promise<Load> {
+  const first = Promise.withResolvers<void>();
   let received = 0;
-  let startMs = 0;
+  let onRecord: () => void = first.resolve;
   await session.subscribe(() => {
-    if (received === 0) startMs = performance.now();
-    if (++received === records) done.resolve({ recordsPerSecond: perSecond(records, startMs) });
+    received += 1;
+    onRecord();
   });
-  return done.promise;
+  await first.promise;
+  return (isOver) =>
+    new Promise((resolve) => {
+      const before = received;
+      onRecord = () => {
+        // Reading the clock for every record would slow the fastest consumer down.
+        if (received !== recordsMax && (received % 256 !== 0 || !isOver(0))) return;
+        onRecord = () => {};
+        resolve(received - before);
+      };
+    });
 }
 
-async function latency(session: Session, { records }: Job): Promise<JobResult> {
+function oneInFlight(send: () => Promise<unknown>): Load {
+  return async (isOver) => {
+    let records = 0;
+    for (; !isOver(records); records++) {
+      const sentMs = performance.now();
+      await send();
+      recordLatency(sentMs);
+    }
+    return records;
+  };
+}
+
+async function endToEnd(session: Session): Promise<Load> {
   let delivery = Promise.withResolvers<void>();
   await session.subscribe(() => delivery.resolve());
-  await Promise.all([session.sendOne(), delivery.promise]);
-  const histogram = new LatencyHistogram();
-  const startMs = performance.now();
-  while (histogram.count < records) {
+  return oneInFlight(() => {
     delivery = Promise.withResolvers();
-    const sentMs = performance.now();
-    await Promise.all([session.sendOne(), delivery.promise]);
-    histogram.record((performance.now() - sentMs) * 1_000);
-  }
-  const { p50, p99 } = histogram.summary();
-  return { recordsPerSecond: perSecond(records, startMs), p50Ms: p50 / 1_000, p99Ms: p99 / 1_000 };
+    return Promise.all([session.sendOne(0), delivery.promise]);
+  });
 }
 
-function perSecond(records: number, startMs: number): number {
-  return (records * 1_000) / (performance.now() - startMs);
+function paced(session: Session): Load {
+  return async (isOver) => {
+    const schedule = new OpenLoop(performance.now(), workload.pacedPerSecond);
+    const acks: Promise<void>[] = [];
+    while (!isOver(acks.length)) {
+      const dueMs = schedule.take(performance.now());
+      if (dueMs === undefined) await sleep(1);
+      else acks.push(session.sendOne(acks.length % workload.partitions).then(() => recordLatency(dueMs)));
+    }
+    return (await Promise.all(acks)).length;
+  };
 }
+
+const loads: Readonly<Record<Job["kind"], (session: Session, job: Job) => Load | Promise<Load>>> = {
+  produce: (session) => session.sendUntil,
+  consume,
+  ack: (session) => oneInFlight(() => session.sendOne(0)),
+  e2e: endToEnd,
+  paced,
+};
 
 async function run(job: Job): Promise<JobResult> {
+  function after(seconds: number): IsOver {
+    const endMs = performance.now() + seconds * 1_000;
+    return (records) => records >= job.recordsMax || performance.now() >= endMs;
+  }
   await using resources = new AsyncDisposableStack();
-  const session = await libraries[process.argv[2] as NodeClientName](job, resources);
-  return await { produce, consume, latency }[job.kind](session, job);
+  const load = await loads[job.kind](await libraries[process.argv[2] as NodeClientName](job, resources), job);
+  if (job.kind !== "consume") await load(after(workload.leadInSeconds));
+  latencies.clear();
+
+  process.stdout.write("started\n");
+  const startMs = performance.now();
+  const records = await load(after(job.seconds));
+  const seconds = (performance.now() - startMs) / 1_000;
+  if (latencies.count === 0) return { records, seconds };
+  const { p50, p99 } = latencies.summary();
+  return { records, seconds, p50Ms: p50 / 1_000, p99Ms: p99 / 1_000 };
 }
 
 for await (const line of createInterface({ input: process.stdin })) {

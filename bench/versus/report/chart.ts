@@ -1,30 +1,37 @@
-// Renders results as an SVG bar chart, with one panel and one scale per row.
+// Renders results as an SVG bar chart, with one panel and one scale per row and charted metric.
 
-import { metricLabels } from "../row.ts";
-import { coldMark, coldNote, formatNumber, type MeasuredRow, summarize } from "./summary.ts";
+import { type Metric, metricLabels } from "../row.ts";
+import { coldMark, coldNote, formatNumber, type MeasuredRow, seriesOf, summarize, varveFirst } from "./summary.ts";
 
 const margin = 20;
 const columns = 3;
-const panelWidth = 280;
-const barWidthMax = 190;
+const panelWidth = 324;
+const labelWidth = 134;
+const barWidthMax = 110;
 const lineHeight = 17;
-const colors = ["#0f766e", "#9ca3af", "#d9b26f"];
+const colors = { Varve: "#0f766e", Kafka: "#9ca3af" };
+
+interface Panel {
+  readonly row: MeasuredRow;
+  readonly metric: Metric;
+}
 
 export function renderChart(rows: readonly MeasuredRow[]): string {
   const elements: string[] = [];
   let y = margin + 10;
-  for (const [{ title, contenders }, group] of Map.groupBy(rows, ({ section }) => section)) {
-    elements.push(text(margin, y, title, ' font-size="14" font-weight="bold"'));
-    for (const [at, { label }] of contenders.entries()) elements.push(bar(margin + panelWidth + (at * panelWidth) / 2, y, 12, at, label));
-    y += lineHeight + 8;
-    for (let first = 0; first < group.length; first += columns) {
-      elements.push(...group.slice(first, first + columns).flatMap((row, column) => panel(row, margin + column * panelWidth, y)));
-      y += (contenders.length + 2) * lineHeight;
+  for (const [title, group] of Map.groupBy(rows, (row) => row.group)) {
+    elements.push(text(margin, y, title, ' font-size="15" font-weight="bold"'));
+    y += lineHeight + 6;
+    const panels = group.flatMap((row) => row.charted.map((metric) => ({ row, metric })));
+    for (let first = 0; first < panels.length; first += columns) {
+      const line = panels.slice(first, first + columns);
+      elements.push(...line.flatMap((panel, column) => renderPanel(panel, margin + column * panelWidth, y)));
+      y += (Math.max(...line.map(({ row }) => row.series.length)) + 2) * lineHeight;
     }
     y += 8;
   }
   const note = rows.some(({ series }) => series.some(coldMark)) ? ` ${coldNote}` : "";
-  elements.push(text(margin, y, `Medians. Longer is better for records/s, shorter for ms.${note}`));
+  elements.push(text(margin, y, `Medians. Longer is better for records/s, shorter for ms and MB.${note}`));
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${2 * margin + columns * panelWidth} ${y + margin}" font-family="Helvetica, Arial, sans-serif" font-size="12" fill="#1f2937">`,
     "<title>Varve and Apache Kafka on the same machine</title>",
@@ -34,19 +41,20 @@ export function renderChart(rows: readonly MeasuredRow[]): string {
   ].join("\n");
 }
 
-function panel({ title, metrics, series }: MeasuredRow, x: number, y: number): string[] {
-  const medians = series.map((one) => summarize(one, metrics[0]!).median);
-  const scale = barWidthMax / Math.max(...medians);
+function renderPanel({ row, metric }: Panel, x: number, y: number): string[] {
+  const bars = varveFirst(row.contenders).flatMap((contender) => {
+    const series = seriesOf(row, contender);
+    return series === undefined ? [] : [{ ...contender, series, median: summarize(series, metric).median }];
+  });
+  const scale = barWidthMax / Math.max(...bars.map(({ median }) => median));
   return [
-    text(x, y, `${title} (${metricLabels[metrics[0]!]})`),
-    ...medians.map((median, at) =>
-      bar(x, y + (at + 1) * lineHeight, Math.ceil(median * scale), at, formatNumber(median) + coldMark(series[at]!)),
-    ),
+    text(x, y, `${row.title} (${metricLabels[metric]})`, ' font-weight="bold"'),
+    ...bars.map(({ label, system, series, median }, at) => {
+      const [barX, barY, width] = [x + labelWidth, y + (at + 1) * lineHeight, Math.ceil(median * scale)];
+      const bar = `<rect x="${barX}" y="${barY - 10}" width="${width}" height="12" fill="${colors[system]}"/>`;
+      return text(x, barY, label) + bar + text(barX + width + 5, barY, formatNumber(median) + coldMark(series));
+    }),
   ];
-}
-
-function bar(x: number, y: number, width: number, contender: number, label: string): string {
-  return `<rect x="${x}" y="${y - 10}" width="${width}" height="12" fill="${colors[contender]}"/>${text(x + width + 6, y, label)}`;
 }
 
 function text(x: number, y: number, content: string, attributes = ""): string {

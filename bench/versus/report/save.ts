@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { Row, RowResult } from "../row.ts";
 import { rows } from "../rows/index.ts";
 import { renderChart } from "./chart.ts";
-import { renderTables } from "./table.ts";
+import { renderReport } from "./table.ts";
 
 const docs = join(import.meta.dirname, "../../../docs");
 const generatedPart = /(?<=<!-- versus:begin -->\n).*(?=<!-- versus:end -->)/s;
@@ -21,7 +21,7 @@ export function saveResult(row: Row, result: RowResult, isLocal: boolean): void 
 
   const saved = rows.filter((one) => existsSync(pathOf(one)));
   const measured = saved.map((one) => ({ ...one, ...(JSON.parse(readFileSync(pathOf(one), "utf8")) as RowResult) }));
-  const generated = `\n![Varve and Apache Kafka](versus-kafka.svg)\n\n${renderTables(measured)}\n\n`;
+  const generated = `\n![Varve and Apache Kafka](versus-kafka.svg)\n\n${renderReport(measured)}\n\n`;
   const page = readFileSync(join(docs, "bench.md"), "utf8").replace(generatedPart, () => generated);
   const target = isLocal ? directory : docs;
   writeFileSync(join(target, "bench.md"), page);

@@ -1,28 +1,53 @@
-// Renders results as Markdown tables.
+// Renders results as Markdown tables. Each table compares some contenders, on the rows that have them.
 
+import {
+  type Contender,
+  javaOnKafka,
+  javaOnVarve,
+  kafkajsOnKafka,
+  kafkajsOnVarve,
+  platformaticOnKafka,
+  sdkOnVarve,
+} from "../contenders.ts";
 import { type Metric, metricLabels, type Series } from "../row.ts";
-import { coldMark, coldNote, formatNumber, type MeasuredRow, summarize } from "./summary.ts";
+import { operations } from "../rows/index.ts";
+import { coldMark, coldNote, formatNumber, type MeasuredRow, seriesOf, summarize } from "./summary.ts";
 
-/** One table per section, after the conditions of the measurement. */
-export function renderTables(rows: readonly MeasuredRow[]): string {
+interface Table {
+  readonly title: string;
+  /** Varve first. */
+  readonly columns: readonly Contender[];
+}
+
+const tables: readonly Table[] = [
+  { title: "Each system with its own client", columns: [sdkOnVarve, javaOnKafka] },
+  { title: "Kafka's Java client on both systems", columns: [javaOnVarve, javaOnKafka] },
+  { title: "Node clients", columns: [sdkOnVarve, kafkajsOnKafka, platformaticOnKafka] },
+  { title: operations, columns: [kafkajsOnVarve, kafkajsOnKafka] },
+];
+
+/** The conditions of the measurement, then the tables. */
+export function renderReport(rows: readonly MeasuredRow[]): string {
   const conditions = [...Map.groupBy(rows, conditionsOf)].map(([text, group]) =>
     group.length === rows.length ? text : `${group.map(({ name }) => `\`${name}\``).join(", ")}: ${text}`,
   );
-  const tables = [...Map.groupBy(rows, ({ section }) => section.title)].map(([title, group]) => `### ${title}\n\n${renderTable(group)}`);
+  const sections = tables.flatMap(({ title, columns }) => {
+    const shown = rows.filter((row) => columns.every((one) => row.contenders.includes(one)) && seriesOf(row, columns[0]!) !== undefined);
+    return shown.length === 0 ? [] : [`### ${title}\n\n${renderTable(shown, columns)}`];
+  });
   const notes = rows.some(({ series }) => series.some(coldMark)) ? [coldNote] : [];
-  return [...conditions, ...tables, ...notes].join("\n\n");
+  return [...conditions, ...sections, ...notes].join("\n\n");
 }
 
-/** @param rows of one section. */
-export function renderTable(rows: readonly MeasuredRow[]): string {
-  const { contenders } = rows[0]!.section;
-  const headings = ["Workload", "Measure", ...contenders.map(({ label }) => label), "Varve is"];
-  const lines = rows.flatMap(({ title, metrics, series }) =>
-    metrics.map((metric, at) => [
-      at === 0 ? title : "",
+/** @param columns Varve first. */
+export function renderTable(rows: readonly MeasuredRow[], columns: readonly Contender[]): string {
+  const headings = ["Workload", "Measure", ...columns.map(({ label }) => label), "Varve is"];
+  const lines = rows.flatMap((row) =>
+    row.metrics.map((metric, at) => [
+      at > 0 ? "" : row.group === operations ? row.title : `${row.group}: ${row.title}`,
       metricLabels[metric],
-      ...contenders.map((_, index) => cell(series[index], metric)),
-      verdict(series, metric),
+      ...columns.map((contender) => cell(seriesOf(row, contender), metric)),
+      verdict(row, columns, metric),
     ]),
   );
   return [headings, headings.map(() => "---"), ...lines].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
@@ -39,10 +64,11 @@ function cell(series: Series | undefined, metric: Metric): string {
   return `**${formatNumber(median)}** (${formatNumber(min)}–${formatNumber(max)})${coldMark(series)}`;
 }
 
-/** Compares Varve's median with the best of the others. */
-function verdict(series: readonly Series[], metric: Metric): string {
-  const medians = series.map((one) => summarize(one, metric).median);
-  if (medians.length < 2 || medians.some((median) => median <= 0)) return "";
+/** Compares the first column's median with the best of Kafka's. */
+function verdict(row: MeasuredRow, columns: readonly Contender[], metric: Metric): string {
+  const compared = [columns[0]!, ...columns.filter(({ system }) => system === "Kafka")].map((contender) => seriesOf(row, contender));
+  const medians = compared.map((series) => (series === undefined ? 0 : summarize(series, metric).median));
+  if (medians.some((median) => median <= 0)) return "";
   const [varve, ...others] = medians;
   const ratio = metric === "recordsPerSecond" ? varve! / Math.max(...others) : Math.min(...others) / varve!;
   const factor = Math.max(ratio, 1 / ratio).toFixed(1);

@@ -1,6 +1,6 @@
 // Measures the time from SIGKILL of one of three nodes until every partition accepts writes again.
 
-import { partitions } from "../clients/client.ts";
+import { workload } from "../clients/client.ts";
 import type { System } from "../cluster.ts";
 import type { RowContext, Sample } from "../row.ts";
 import { createTopic, untilInSync, untilWritable } from "../topics.ts";
@@ -10,7 +10,8 @@ export async function measureFailover(system: System, { testbed }: RowContext, p
   const cluster = await testbed.cluster(system, 3);
   const victim = pair % cluster.nodes.length;
   // A new topic has leaders on every node.
-  await using topic = await createTopic(cluster, partitions, true);
+  await using topic = await createTopic(cluster, workload.partitions, true);
+  await testbed.settle(testbed.pids);
   const killedMs = performance.now();
   await cluster.killNode(victim);
   await untilWritable(cluster, topic);

@@ -1,82 +1,70 @@
 // All rows of the comparison, ordered so that each cluster is started and warmed once.
 
-import type { Metric, Row, Section } from "../row.ts";
+import { javaOnKafka, javaOnVarve, kafkajsOnKafka, kafkajsOnVarve, platformaticOnKafka, sdkOnVarve } from "../contenders.ts";
+import type { Row } from "../row.ts";
 import { measureFailover } from "./failover.ts";
-import { type Load, prepareLoad } from "./load.ts";
+import { prepareLoad } from "./load.ts";
+import type { Load } from "./load-runner.ts";
 import { measureStart } from "./start.ts";
 
-const java: Section = {
-  name: "java",
-  title: "Kafka's perf tools on both systems",
-  contenders: [
-    { label: "Varve", system: "Varve", client: "Java" },
-    { label: "Kafka", system: "Kafka", client: "Java" },
-  ],
+/** Kafka's long warm-up comes first, because it also compiles the Java client. */
+const mainContenders = [javaOnKafka, sdkOnVarve, javaOnVarve];
+const withNodeClients = [...mainContenders, kafkajsOnKafka, platformaticOnKafka];
+
+type Measures = Pick<Row, "title" | "metrics" | "charted">;
+
+const kinds: Readonly<Record<Load["kind"], Measures>> = {
+  produce: { title: "Produce", metrics: ["recordsPerSecond", "cpuSecondsPerGb"], charted: ["recordsPerSecond"] },
+  consume: { title: "Catch-up read", metrics: ["recordsPerSecond", "cpuSecondsPerGb"], charted: ["recordsPerSecond"] },
+  ack: { title: "Ack, one in flight", metrics: ["p50Ms", "p99Ms"], charted: ["p50Ms", "p99Ms"] },
+  paced: { title: "Ack at 2,000/s", metrics: ["p50Ms", "p99Ms", "cores"], charted: ["p50Ms", "p99Ms"] },
+  e2e: { title: "End-to-end latency", metrics: ["p50Ms", "p99Ms"], charted: ["p50Ms"] },
 };
 
-const node: Section = {
-  name: "node",
-  title: "Node clients",
-  contenders: [
-    { label: "Varve SDK", system: "Varve", client: "Varve SDK" },
-    { label: "kafkajs on Kafka", system: "Kafka", client: "kafkajs" },
-    { label: "@platformatic/kafka on Kafka", system: "Kafka", client: "@platformatic/kafka" },
-  ],
-};
-
-const operations: Section = {
-  name: "ops",
-  title: "Operations",
-  contenders: java.contenders.map((contender) => ({ ...contender, client: "kafkajs" })),
-};
-
-const titles = { produce: "Produce", consume: "Consume", latency: "End-to-end latency" };
-
-function metricsOf(section: Section, { kind, fsync }: Load): readonly Metric[] {
-  if (kind === "latency") return section === java ? ["meanMs"] : ["p50Ms", "p99Ms"];
-  return section === java && fsync ? ["recordsPerSecond", "cpuSecondsPerGb", "residentMb"] : ["recordsPerSecond", "cpuSecondsPerGb"];
-}
-
-function loadRow(section: Section, nodes: number, kind: Load["kind"], durability?: "fsync"): Row {
-  const load = { kind, nodes, fsync: durability === "fsync" };
+function loadRow(nodeCount: 1 | 3, kind: Load["kind"], durability: "fsync" | "no fsync", overrides: Partial<Row> = {}): Row {
+  const fsync = durability === "fsync";
   return {
-    name: `${section.name}-${nodes}-${kind}${load.fsync ? "-fsync" : ""}`,
-    title: `${titles[kind]}, ${nodes === 1 ? "1 node" : `${nodes} nodes`}${load.fsync ? ", fsync" : ""}`,
-    section,
-    metrics: metricsOf(section, load),
-    prepare: (contender, context) => prepareLoad(load, contender, context),
+    ...kinds[kind],
+    name: `${nodeCount === 1 ? "one" : "three"}-${kind}${fsync ? "-fsync" : ""}`,
+    group: nodeCount === 1 ? "1 node" : "3 nodes",
+    title: `${kinds[kind].title}${fsync ? ", fsync" : ""}`,
+    contenders: mainContenders,
+    prepare: (contender, context) => prepareLoad({ kind, fsync }, nodeCount, contender, context),
+    ...overrides,
   };
 }
 
-function javaRows(nodes: number): readonly Row[] {
-  return [
-    loadRow(java, nodes, "produce"),
-    loadRow(java, nodes, "produce", "fsync"),
-    loadRow(java, nodes, "consume"),
-    loadRow(java, nodes, "latency"),
-    loadRow(java, nodes, "latency", "fsync"),
-  ];
-}
+export const operations = "Operations";
 
 export const rows: readonly Row[] = [
-  ...javaRows(1),
-  loadRow(node, 1, "produce"),
-  loadRow(node, 1, "produce", "fsync"),
-  loadRow(node, 1, "consume"),
-  loadRow(node, 1, "latency", "fsync"),
-  ...javaRows(3),
+  loadRow(1, "produce", "no fsync", { contenders: withNodeClients }),
+  loadRow(1, "produce", "fsync"),
+  loadRow(1, "consume", "no fsync", { contenders: withNodeClients }),
+  loadRow(1, "ack", "fsync"),
+  loadRow(1, "e2e", "fsync", { contenders: withNodeClients }),
+  loadRow(3, "produce", "no fsync"),
+  loadRow(3, "produce", "fsync", {
+    metrics: ["recordsPerSecond", "cpuSecondsPerGb", "residentMb"],
+    charted: ["recordsPerSecond", "residentMb"],
+  }),
+  loadRow(3, "paced", "fsync"),
+  loadRow(3, "e2e", "no fsync"),
   {
     name: "ops-failover",
+    group: operations,
     title: "SIGKILL of 1 of 3 nodes",
-    section: operations,
+    contenders: [kafkajsOnKafka, kafkajsOnVarve],
     metrics: ["firstAckMs"],
+    charted: ["firstAckMs"],
     prepare: async ({ system }, context) => ({ run: (pair) => measureFailover(system, context, pair) }),
   },
   {
     name: "ops-start",
-    title: "Start of a new node",
-    section: operations,
+    group: operations,
+    title: "New node",
+    contenders: [kafkajsOnKafka, kafkajsOnVarve],
     metrics: ["firstAckMs", "residentMb", "connectionKb"],
+    charted: ["firstAckMs", "residentMb"],
     prepare: async ({ system }, context) => ({ run: () => measureStart(system, context) }),
   },
 ];

@@ -1,76 +1,91 @@
-// Rows that measure throughput or latency on a warm cluster.
+// Prepares a contender for a throughput or latency row: warms it up and chooses its batch size.
 
-import { cpuSeconds, residentBytes } from "@varve/load";
-import { type Client, type Job, type JobResult, partitions, valueBytes } from "../clients/client.ts";
 import type { Cluster } from "../cluster.ts";
-import type { Contender, Row, RowContext, Sample } from "../row.ts";
-import { createTopic, syncDisk, type Topic, untilEmpty } from "../topics.ts";
+import { type Contender, javaOnKafka } from "../contenders.ts";
+import type { Row, RowContext } from "../row.ts";
 import { warmUp } from "../warm-up.ts";
+import { type Backlog, type Load, LoadRunner, type LoadSample } from "./load-runner.ts";
 
-export interface Load {
-  readonly kind: Job["kind"];
-  readonly nodes: number;
-  readonly fsync: boolean;
+/** The last just fits the default max.message.bytes. */
+const batchSizes = [131_072, 262_144, 983_040];
+const quickBacklogRecords = 50_000;
+
+/** Warm-up times, in multiples of a run's length. Kafka saves unused time for its later rows. */
+const kafkaWarmUp = { round: 2, oneNode: { start: 25, row: 14 }, replicated: { start: 70, row: 13 } };
+const otherWarmUp = { round: 0.5, limit: 5 };
+
+const spareWarmUpSeconds = new WeakMap<Cluster, number>();
+/** Written by a system's first contender, and read by all of them. */
+const backlogs = new WeakMap<Cluster, Backlog>();
+
+export async function prepareLoad(load: Load, nodeCount: number, contender: Contender, context: RowContext): ReturnType<Row["prepare"]> {
+  const { testbed, seconds, isQuick } = context;
+  const runner = await LoadRunner.open(testbed, contender, nodeCount);
+  const isKafkaBaseline = contender === javaOnKafka;
+  if (isKafkaBaseline && !isQuick) await primeKafka(runner, seconds);
+  const backlog = load.kind === "consume" ? await backlogOf(runner, context) : undefined;
+  const run = (runSeconds: number, batchBytes?: number) =>
+    backlog === undefined ? runner.write(load, runSeconds, batchBytes) : runner.read(backlog, runSeconds);
+  if (isQuick) return { isWarm: false, run: () => run(seconds) };
+
+  const roundSeconds = (isKafkaBaseline ? kafkaWarmUp : otherWarmUp).round * seconds;
+  const round = async () => speedOf(load, await run(roundSeconds));
+  const isWarm = isKafkaBaseline
+    ? await warmUpKafka(runner, contender.label, round, kafkaLimits(runner).row * seconds)
+    : await warmUp({ label: contender.label, round, pids: runner.pids, secondsMax: otherWarmUp.limit * seconds });
+  if (load.kind !== "produce") return { isWarm, run: () => run(seconds) };
+
+  // Kafka may still be getting faster. Trying the sizes in both directions cancels that trend.
+  const trials = isKafkaBaseline ? [...batchSizes, ...batchSizes.toReversed()] : batchSizes;
+  const trialSeconds = isKafkaBaseline ? seconds : roundSeconds;
+  const batchBytes = await fastestBatchSize(trials, (size) => run(trialSeconds, size));
+  return { isWarm, batchBytes, run: () => run(seconds, batchBytes) };
 }
 
-/** The warm-up uses the first. The last just fits the default max.message.bytes. */
-const batchSizes = [262_144, 131_072, 983_040] as const;
-/** Over all replicas. */
-const topicBytesMax = 2e9;
-const backlogRecordsMax = 800_000;
-const recordsMin = { produce: 20_000, consume: 40_000, latency: 100 };
-/** Limits on the warm-up, in multiples of a run's length. A cluster's first load gets longer. */
-const warmUpLimits = { oneNode: { first: 30, later: 10 }, replicated: { first: 60, later: 15 } };
-const usedClusters = new WeakSet<Cluster>();
-
-export async function prepareLoad({ kind, nodes, fsync }: Load, contender: Contender, context: RowContext): ReturnType<Row["prepare"]> {
-  const { testbed, seconds, isQuick, resources } = context;
-  const cluster = await testbed.cluster(contender.system, nodes);
-  const client = await testbed.client(contender.client);
-  const bootstrap = cluster.bootstrap(contender.client === "Varve SDK" ? "grpc" : "kafka");
-  let records = recordsMin[kind];
-  let recordsMax = isQuick ? records : Math.floor(topicBytesMax / nodes / valueBytes);
-  let backlog: Topic | undefined;
-  if (kind === "consume") {
-    recordsMax = Math.min(recordsMax, backlogRecordsMax);
-    backlog = resources.use(await createTopic(cluster, partitions, fsync));
-    await client.run({ kind: "produce", bootstrap, topic: backlog.name, records: recordsMax, batchBytes: batchSizes[0] });
-  }
-
-  /** Also sizes the next run, so that it takes about `seconds`. */
-  async function run(batchBytes: number = batchSizes[0]): Promise<Sample & JobResult> {
-    const topic = backlog ?? (await createTopic(cluster, kind === "latency" ? 1 : partitions, fsync));
-    const sample = await measure(cluster, client, { kind, bootstrap, topic: topic.name, records, batchBytes });
-    records = Math.min(recordsMax, Math.max(recordsMin[kind], Math.round(sample.recordsPerSecond * seconds)));
-    if (topic !== backlog) {
-      await topic[Symbol.asyncDispose]();
-      await untilEmpty(cluster);
-    }
-    return sample;
-  }
-
-  if (isQuick) return { isWarm: false, run: () => run() };
-  let lastRate = 0;
-  const limit = warmUpLimits[nodes === 1 ? "oneNode" : "replicated"][usedClusters.has(cluster) ? "later" : "first"];
-  usedClusters.add(cluster);
-  const pids = [...cluster.pids, client.subprocess.child.pid!];
-  const isWarm = await warmUp(async () => (lastRate = (await run()).recordsPerSecond), pids, limit * seconds);
-  if (kind !== "produce") return { isWarm, run: () => run() };
-
-  const rates = [lastRate];
-  for (const size of batchSizes.slice(1)) rates.push((await run(size)).recordsPerSecond);
-  const batchBytes = batchSizes[rates.indexOf(Math.max(...rates))]!;
-  return { isWarm, batchBytes, run: () => run(batchBytes) };
+async function fastestBatchSize(trials: readonly number[], run: (batchBytes: number) => Promise<LoadSample>): Promise<number> {
+  const totals = new Map<number, number>();
+  for (const size of trials) totals.set(size, (totals.get(size) ?? 0) + (await run(size)).recordsPerSecond);
+  const best = [...totals].reduce((one, other) => (other[1] > one[1] ? other : one))[0];
+  process.stdout.write(`  fastest with batches of ${best / 1_024} KiB\n`);
+  return best;
 }
 
-async function measure(cluster: Cluster, client: Client, job: Job): Promise<Sample & JobResult> {
-  const total = (read: (pid: number) => number) => cluster.pids.reduce((sum, pid) => sum + read(pid), 0);
-  syncDisk(cluster);
-  const cpuBefore = total(cpuSeconds);
-  const result = await client.run(job);
-  return {
-    ...result,
-    cpuSecondsPerGb: (total(cpuSeconds) - cpuBefore) / ((job.records * valueBytes) / 1e9),
-    residentMb: total(residentBytes) / cluster.nodes.length / 1e6,
-  };
+/** Records per second or, where the rate is fixed, per second of broker CPU. */
+function speedOf({ kind }: Load, { recordsPerSecond, cores }: LoadSample): number {
+  return kind === "paced" ? recordsPerSecond / cores : recordsPerSecond;
+}
+
+/**
+ * Sends a new cluster many small requests. HotSpot optimizes a method after thousands of calls,
+ * which takes minutes with large batches, and a light load leaves CPU to the compilers.
+ */
+async function primeKafka(runner: LoadRunner, seconds: number): Promise<void> {
+  if (spareWarmUpSeconds.has(runner.cluster)) return;
+  const load: Load = { kind: "paced", fsync: false };
+  const round = async () => speedOf(load, await runner.write(load, 2 * kafkaWarmUp.round * seconds));
+  await warmUpKafka(runner, "Kafka with small requests", round, kafkaLimits(runner).start * seconds);
+}
+
+async function warmUpKafka({ cluster, pids }: LoadRunner, label: string, round: () => Promise<number>, seconds: number): Promise<boolean> {
+  const secondsMax = seconds + (spareWarmUpSeconds.get(cluster) ?? 0);
+  const startMs = performance.now();
+  const isWarm = await warmUp({ label, round, pids, secondsMax });
+  spareWarmUpSeconds.set(cluster, Math.max(0, secondsMax - (performance.now() - startMs) / 1_000));
+  return isWarm;
+}
+
+function kafkaLimits({ cluster }: LoadRunner): Record<"start" | "row", number> {
+  return cluster.nodes.length === 1 ? kafkaWarmUp.oneNode : kafkaWarmUp.replicated;
+}
+
+async function backlogOf(runner: LoadRunner, { isQuick, resources }: RowContext): Promise<Backlog> {
+  const existing = backlogs.get(runner.cluster);
+  if (existing !== undefined) return existing;
+  const backlog = await runner.fill(isQuick ? quickBacklogRecords : undefined);
+  backlogs.set(runner.cluster, backlog);
+  resources.defer(() => {
+    backlogs.delete(runner.cluster);
+    return runner.delete(backlog.topic);
+  });
+  return backlog;
 }

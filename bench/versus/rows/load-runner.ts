@@ -1,0 +1,104 @@
+// Runs one job of a contender on a quiet machine, and measures the brokers meanwhile.
+
+import { residentBytes } from "@varve/load";
+import { type Client, type Job, workload } from "../clients/client.ts";
+import type { Cluster } from "../cluster.ts";
+import type { Contender } from "../contenders.ts";
+import type { Sample } from "../row.ts";
+import { type Testbed, totalCpuSeconds } from "../testbed.ts";
+import { createTopic, type Topic, untilEmpty } from "../topics.ts";
+
+export interface Load {
+  readonly kind: Job["kind"];
+  readonly fsync: boolean;
+}
+
+/** The records that `consume` jobs read. */
+export interface Backlog {
+  readonly topic: Topic;
+  readonly records: number;
+}
+
+export interface LoadSample extends Sample {
+  readonly recordsPerSecond: number;
+  readonly cores: number;
+}
+
+const defaultBatchBytes = 262_144;
+/** Per run, over all replicas. */
+const topicBytesMax = 2e9;
+const fillSecondsMax = 60;
+
+export class LoadRunner {
+  readonly cluster: Cluster;
+  readonly #testbed: Testbed;
+  readonly #client: Client;
+  readonly #bootstrap: string[];
+
+  private constructor(testbed: Testbed, cluster: Cluster, client: Client, bootstrap: string[]) {
+    this.cluster = cluster;
+    this.#testbed = testbed;
+    this.#client = client;
+    this.#bootstrap = bootstrap;
+  }
+
+  static async open(testbed: Testbed, { system, client }: Contender, nodeCount: number): Promise<LoadRunner> {
+    const cluster = await testbed.cluster(system, nodeCount);
+    return new LoadRunner(testbed, cluster, await testbed.client(client), cluster.bootstrap(client === "Varve SDK" ? "grpc" : "kafka"));
+  }
+
+  /** The brokers and the client. */
+  get pids(): readonly number[] {
+    return [...this.cluster.pids, this.#client.subprocess.child.pid!];
+  }
+
+  get #recordsMax(): number {
+    return Math.floor(topicBytesMax / this.cluster.nodes.length / workload.valueBytes);
+  }
+
+  /** Runs the load on a new topic, and deletes the topic. */
+  async write({ kind, fsync }: Load, seconds: number, batchBytes: number = defaultBatchBytes): Promise<LoadSample> {
+    const topic = await createTopic(this.cluster, kind === "ack" || kind === "e2e" ? 1 : workload.partitions, fsync);
+    const sample = await this.#measure({ kind, topic: topic.name, seconds, recordsMax: this.#recordsMax, batchBytes });
+    await this.delete(topic);
+    return sample;
+  }
+
+  /** The caller deletes the topic. */
+  async fill(recordsMax: number = this.#recordsMax): Promise<Backlog> {
+    const topic = await createTopic(this.cluster, workload.partitions, false);
+    const job = { topic: topic.name, seconds: fillSecondsMax, recordsMax, batchBytes: defaultBatchBytes };
+    const { records } = await this.#client.run({ kind: "produce", bootstrap: this.#bootstrap, ...job });
+    return { topic, records };
+  }
+
+  read({ topic, records }: Backlog, seconds: number): Promise<LoadSample> {
+    return this.#measure({ kind: "consume", topic: topic.name, seconds, recordsMax: records, batchBytes: defaultBatchBytes });
+  }
+
+  async delete(topic: Topic): Promise<void> {
+    await topic[Symbol.asyncDispose]();
+    await untilEmpty(this.cluster);
+  }
+
+  async #measure(job: Omit<Job, "bootstrap">): Promise<LoadSample> {
+    const brokers = this.cluster.pids;
+    const idle = this.#testbed.pids.filter((pid) => !this.pids.includes(pid));
+    const readCpu = () => ({ brokers: totalCpuSeconds(brokers), idle: totalCpuSeconds(idle) });
+    await this.#testbed.settle(idle);
+    let before = readCpu();
+    const { records, seconds, ...latencies } = await this.#client.run({ ...job, bootstrap: this.#bootstrap }, () => {
+      before = readCpu();
+    });
+    const after = readCpu();
+    const brokerSeconds = after.brokers - before.brokers;
+    return {
+      recordsPerSecond: records / seconds,
+      ...latencies,
+      cpuSecondsPerGb: brokerSeconds / ((records * workload.valueBytes) / 1e9),
+      cores: brokerSeconds / seconds,
+      residentMb: brokers.reduce((sum, pid) => sum + residentBytes(pid), 0) / brokers.length / 1e6,
+      idleCores: (after.idle - before.idle) / seconds,
+    };
+  }
+}
