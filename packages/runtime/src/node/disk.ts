@@ -50,7 +50,7 @@ class NodeDisk implements Disk {
   open(path: string, mode: "read" | "write" | "create"): Promise<DiskFile> {
     return withDiskErrors(path, mode === "create" ? "create the file" : "open the file", async () => {
       const descriptor = await openDescriptor(this.#resolve(path), openFlags[mode], fileMode);
-      const { size } = await statDescriptor(descriptor);
+      const size = mode === "create" ? 0 : (await statDescriptor(descriptor)).size;
       return new NodeFile(path, descriptor, size);
     });
   }
