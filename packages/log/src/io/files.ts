@@ -32,8 +32,11 @@ export async function readSideFile(disk: Disk, path: string, bytesMax: number): 
  */
 export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array, sync: boolean): Promise<void> {
   const temporary = path + temporarySuffix;
-  await unlinkIfExists(disk, temporary);
-  const file = await disk.open(temporary, "create");
+  const file = await disk.open(temporary, "create").catch(async (error: unknown) => {
+    if (!(error instanceof DiskError) || error.kind !== "exists") throw error;
+    await disk.unlink(temporary);
+    return disk.open(temporary, "create");
+  });
   try {
     if (bytes.length > 0) await file.write(bytes, 0);
     if (sync) await file.sync();
