@@ -84,13 +84,14 @@ export class Committer {
   }
 
   /** Like `control`, for the `create` frame of a partition that has no journal state yet. */
-  async create(partition: Uint8Array): Promise<number> {
+  async create(partition: Uint8Array, onQueued: (lsn: number) => void): Promise<number> {
     while (!this.#hasCapacity(frameHeaderBytes)) await this.#waitForCapacity();
     if (this.#state === "failed") throw diskFailed();
     const buffer = this.#collecting;
     const lsn = this.#nextLsn++;
     buffer.put("create", partition, lsn, frameHeaderBytes);
     buffer.hasControl = true;
+    onQueued(lsn);
     await this.#waitUntilDurable(buffer);
     return lsn;
   }

@@ -139,7 +139,7 @@ export class Fold {
     else if (frame.kind === "drop") {
       this.#dropped.add(frame.key);
       this.#missing.delete(frame.key);
-      // Only `create` is written before the partition's directory is durable.
+      // A `create` frame alone may belong to a creation that failed.
     } else if (frame.kind !== "create") this.#missing.add(frame.key);
   }
 

@@ -162,10 +162,16 @@ export class Journal {
 
   /**
    * Journals a partition's creation.
+   * @param onQueued called with the frame's LSN before any commit or checkpoint can include it.
    * @returns its incarnation: the frame's LSN, once durable.
    */
-  create(id: PartitionId): Promise<number> {
-    return this.#committer.create(partitionBytes(id));
+  create(id: PartitionId, onQueued: (lsn: number) => void): Promise<number> {
+    return this.#committer.create(partitionBytes(id), onQueued);
+  }
+
+  /** Schedules a background sync for a partition that may get no appends. */
+  syncLater(partition: JournalPartition): void {
+    this.#flusher.markDirty(partition, 0);
   }
 
   /** See `Committer.control`. */
