@@ -23,6 +23,7 @@ import * as producerEviction from "../../packages/log/src/segments/producer-evic
 import * as producers from "../../packages/log/src/segments/producers.ts";
 import * as readHints from "../../packages/log/src/segments/read-hints.ts";
 import * as unreadableEnd from "../../packages/log/src/segments/unreadable-end.ts";
+import * as logCreator from "../../packages/log/src/store/log-creator.ts";
 import * as maintenance from "../../packages/log/src/store/maintenance.ts";
 import * as storeStore from "../../packages/log/src/store/store.ts";
 import * as disk from "../../packages/runtime/src/disk.ts";
@@ -66,6 +67,7 @@ export const brokerSections: readonly Section[] = [
       constant(readHints, "readHintsMax", "Cached read positions per log", "index lookup"),
       constant(quarantine, "quarantinedMax", "Quarantine events whose files are kept", "oldest deleted"),
       constant(recovery, "recoveriesAtOnceMax", "Concurrent log recoveries", "queued"),
+      constant(logCreator, "creationSyncsAtOnceMax", "Concurrent syncs of new logs at feature level 1", "queued"),
       constant(storeStore, "closesAtOnceMax", "Concurrent log closes", "queued"),
       constant(journalStallDetector, "commitMsMax", "Group commit duration", "broker gives up leadership"),
       constant(journalStallDetector, "healthyMsMin", "Healthy time required after that", "broker may lead again"),

@@ -194,7 +194,8 @@ export interface LogStore {
   /** Sets the one listener for changes of `syncStall`. */
   onSyncStall(listener: () => void): void;
   /**
-   * Marks the data directory as format 2, which releases without compaction do not open.
+   * Marks the data directory as format 2, which releases without compaction do not open. From
+   * then on, `create` leaves a new directory to the background sync.
    * Idempotent; durable when it resolves. @throws {DiskError}
    */
   raiseFormat(): Promise<void>;

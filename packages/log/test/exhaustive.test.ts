@@ -3,7 +3,9 @@
 import { expect, test } from "vitest";
 import { everyDeath, everySecondDeath, recoveryAgain, shortHistories } from "./history/exhaustive.ts";
 
-for (const history of shortHistories) {
+const inFormat2 = shortHistories.map((history) => ({ ...history, name: `${history.name}, in format 2`, raisesFormat: true }));
+
+for (const history of [...shortHistories, ...inFormat2]) {
   test(`${history.name}: no crash loses acked data or restores truncated data`, async () => {
     const { histories, effects } = await everyDeath(history, 1_000);
     expect(histories).toBeGreaterThan(effects);

@@ -14,8 +14,8 @@ import { PartitionTaskQueue } from "./partition-task-queue.ts";
 
 /** The delay before failed disk operations are retried. */
 export const retryIntervalMs = 5_000;
-/** Each creation makes about a dozen sequential fsyncs, which the disk can merge across logs. */
-export const concurrentCreationsMax = 16;
+/** Concurrent creations share one group commit of the journal. */
+export const concurrentCreationsMax = 64;
 export const concurrentRemovalsMax = 16;
 
 export interface LocalReplicasOptions {

@@ -36,6 +36,12 @@ export async function lockDirectory(disk: Disk): Promise<DiskLock> {
   }
 }
 
+export interface StoredIdentity {
+  readonly identity: LogStoreIdentity;
+  /** Whether the format is `directoryFormat`, so that no older release opens the directory. */
+  readonly isFormatRaised: boolean;
+}
+
 /**
  * @returns undefined for a new directory.
  * @throws {DataDirectoryError}
@@ -43,7 +49,7 @@ export async function lockDirectory(disk: Disk): Promise<DiskLock> {
 export async function readIdentity(
   disk: Disk,
   expected: { readonly clusterId: string | undefined; readonly nodeId: NodeId },
-): Promise<LogStoreIdentity | undefined> {
+): Promise<StoredIdentity | undefined> {
   const text = await readTextFile(disk, identityFile);
   if (text === undefined) {
     await requireNoPartitions(disk);
@@ -77,7 +83,7 @@ export async function readIdentity(
       `this data directory belongs to node ${identity.nodeId}, this is node ${expected.nodeId}; correct the node id or the directory`,
     );
   }
-  return identity;
+  return { identity, isFormatRaised: format === String(directoryFormat) };
 }
 
 /** @throws {ClusterError} INVALID_CONFIG if meta.properties cannot represent the cluster id. */

@@ -17,7 +17,7 @@ export interface FoundPartition {
 
 export interface PartitionDirectories {
   readonly found: readonly FoundPartition[];
-  /** Directories whose creation or deletion was interrupted. */
+  /** Directories of logs that were never synced, or whose creation or deletion was interrupted. */
   readonly incomplete: readonly string[];
 }
 

@@ -1,31 +1,35 @@
-// Reads and writes `partition.metadata`, Kafka's file with extra lines. It is created last, so its
-// absence marks an incomplete directory.
+// Reads and writes `partition.metadata`, Kafka's file with extra lines. A log's first sync writes it,
+// and a directory without it is incomplete.
 
 import { CorruptionError, type PartitionId } from "@varve/model";
 import type { Disk } from "@varve/runtime";
-import { readTextFile, replaceTextFile } from "../io/text-file.ts";
+import { replaceFile } from "../io/files.ts";
+import { readTextFile } from "../io/text-file.ts";
 
 export const partitionMetadataFile = "partition.metadata";
 
+const encoder = new TextEncoder();
+
 /**
- * Also makes the directory's other entries durable.
+ * Durable once the caller has synced the directory.
+ * @param topicName only informs operators. Recovery does not know it.
  * @param incarnation the LSN of the `create` frame.
  */
 export async function writePartitionMetadata(
   disk: Disk,
   directory: string,
   id: PartitionId,
-  topicName: string,
+  topicName: string | undefined,
   incarnation: number,
 ): Promise<void> {
   const lines = [
     "version: 0",
     `topic_id: ${id.topicId}`,
     `partition: ${id.partition}`,
-    `topic_name: ${topicName}`,
+    ...(topicName === undefined ? [] : [`topic_name: ${topicName}`]),
     `created_lsn: ${incarnation}`,
   ];
-  await replaceTextFile(disk, `${directory}/${partitionMetadataFile}`, lines.join("\n"));
+  await replaceFile(disk, `${directory}/${partitionMetadataFile}`, encoder.encode(lines.join("\n")), true);
 }
 
 /**

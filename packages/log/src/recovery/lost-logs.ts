@@ -16,17 +16,20 @@ export const lostLogsFile = "lost-partitions";
 /** With more lost logs, the whole data directory counts as lost. */
 export const lostLogsMax = 1_000;
 
+/** @returns the keys in the file; undefined if there is no file. */
+export async function readLostLogs(disk: Disk): Promise<readonly string[] | undefined> {
+  return (await readTextFile(disk, lostLogsFile))?.split("\n");
+}
+
 /**
  * Adds the keys in `lost` to the file and removes those in `present`. Durable when it resolves.
  * @returns all logs to report to the controller.
  * @throws {CorruptionError} if there are more than `lostLogsMax`.
  */
 export async function recordLostLogs(disk: Disk, lost: ReadonlySet<string>, present: ReadonlySet<string>): Promise<readonly PartitionId[]> {
-  const text = await readTextFile(disk, lostLogsFile);
-  if (text === undefined && lost.size === 0) return [];
-  const keys = [...new Set([...(text ?? "").split("\n"), ...lost])].filter(
-    (key) => parseDirectoryName(key) !== undefined && !present.has(key),
-  );
+  const recorded = await readLostLogs(disk);
+  if (recorded === undefined && lost.size === 0) return [];
+  const keys = [...new Set([...(recorded ?? []), ...lost])].filter((key) => parseDirectoryName(key) !== undefined && !present.has(key));
   if (keys.length > lostLogsMax) throw new CorruptionError(keys[0]!, 0, `this and ${keys.length - 1} other partitions are missing`);
   await replaceTextFile(disk, lostLogsFile, keys.join("\n"));
   return keys.map((key) => parseDirectoryName(key)!);

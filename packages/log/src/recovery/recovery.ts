@@ -15,8 +15,9 @@ import { openSegmentedLog } from "../segments/disk-segmented-log.ts";
 import { segmentPath } from "../segments/names.ts";
 import type { Trusted } from "../segments/position.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
-import { recordLostLogs } from "./lost-logs.ts";
+import { readLostLogs, recordLostLogs } from "./lost-logs.ts";
 import { RedoWriter } from "./redo.ts";
+import { restoreDirectory, UnsyncedLogs } from "./unsynced-logs.ts";
 
 /** The maximum number of logs opened or synced concurrently. */
 export const recoveriesAtOnceMax = 8;
@@ -43,8 +44,10 @@ export interface RecoveryOptions {
   readonly starts: ReadonlyMap<string, LogStartPoint>;
   /** If true, missing logs are reported as lost instead of failing startup. */
   readonly hasPeers: boolean;
+  /** If false, every log's directory was synced before the log was used. */
+  readonly isFormatRaised: boolean;
   readonly found: readonly FoundPartition[];
-  /** Directories whose creation or deletion was interrupted. */
+  /** See `PartitionDirectories.incomplete`. */
   readonly incomplete: readonly string[];
 }
 
@@ -80,7 +83,13 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
       ]),
     ),
   );
-  const scan = await scanJournal(ports, points.generation, points.floorLsn, (frame) => fold.add(frame));
+  const unsynced = new UnsyncedLogs(points);
+  const scan = await scanJournal(ports, points.generation, points.floorLsn, (frame) => {
+    fold.add(frame);
+    unsynced.add(frame);
+  });
+  const restorable = await findRestorable(options, unsynced);
+  if (restorable.length > 0) return recover(await restoreDirectories(options, restorable));
   const keys = findMissing(options, fold.dropped, fold.missing);
   await rewriteLastCommit(ports.disk, scan);
   const missing = await declareLost(options, keys);
@@ -101,6 +110,25 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
   // The partition directories must be durable before a checkpoint names them.
   await ports.disk.syncDirectory("");
   return { logs, nextLsn: nextLsnOf(options, scan.newestLsn), lost };
+}
+
+/** The logs that were never synced and have no complete directory. */
+async function findRestorable(
+  { isFormatRaised, hasPeers, found, ports }: RecoveryOptions,
+  unsynced: UnsyncedLogs,
+): Promise<readonly FoundPartition[]> {
+  if (!isFormatRaised) return [];
+  // An interrupted recovery may have quarantined a log, which must not come back without its records.
+  const lost = hasPeers ? await readLostLogs(ports.disk) : undefined;
+  return unsynced.except(new Set([...found.map(({ key }) => key), ...(lost ?? [])]));
+}
+
+/** @returns the options that a new listing of the data directory would give. */
+async function restoreDirectories(options: RecoveryOptions, logs: readonly FoundPartition[]): Promise<RecoveryOptions> {
+  await mapConcurrently(logs, (log) => restoreDirectory(options.ports.disk, log));
+  options.logger.info("restored the directories of new partitions from the journal", { partitions: logs.length });
+  const keys = new Set(logs.map(({ key }) => key));
+  return { ...options, found: [...options.found, ...logs], incomplete: options.incomplete.filter((key) => !keys.has(key)) };
 }
 
 /** @returns the opened logs and, if any could not be opened, the updated list of lost logs. */

@@ -204,6 +204,8 @@ class DiskSegmentedLog implements SegmentedLog {
 
 /**
  * Creates an empty log in an existing directory, without syncing.
+ * @param completeDirectory runs in the log's first sync, before the directory's fsync, and again in
+ * the next sync if that one fails.
  * @throws {DiskError} exists.
  */
 export async function createSegmentedLog(
@@ -211,8 +213,9 @@ export async function createSegmentedLog(
   directory: string,
   config: TopicConfig,
   logStart: Offset,
+  completeDirectory?: () => Promise<void>,
 ): Promise<SegmentedLog> {
-  return new DiskSegmentedLog(await createLog(context, directory, config, logStart));
+  return new DiskSegmentedLog(await createLog(context, directory, config, logStart, completeDirectory));
 }
 
 /**

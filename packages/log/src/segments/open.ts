@@ -19,11 +19,18 @@ import { scanSkippingCorrupt } from "./skip-corrupt.ts";
 import { LogState, type SegmentView } from "./state.ts";
 
 /** See `createSegmentedLog`. */
-export async function createLog(context: SegmentContext, directory: string, config: TopicConfig, logStart: Offset): Promise<LogState> {
+export async function createLog(
+  context: SegmentContext,
+  directory: string,
+  config: TopicConfig,
+  logStart: Offset,
+  completeDirectory: (() => Promise<void>) | undefined,
+): Promise<LogState> {
   const active = new ActiveSegment(directory, logStart, context.ports.clock.wallMs());
   const file = await context.writeFiles.open(active.path, (disk, path) => disk.open(path, "create"));
   const state = new LogState(context, directory, config, logStart, active, file);
   state.unsynced.directory = true;
+  state.unsynced.completeDirectory = completeDirectory;
   return state;
 }
 

@@ -26,6 +26,8 @@ export interface Unsynced {
   epochs: boolean;
   /** Files were created, renamed or deleted. */
   directory: boolean;
+  /** Set until a new log's first sync. See `createSegmentedLog`. */
+  completeDirectory: (() => Promise<void>) | undefined;
 }
 
 /** Data past the log end, left by a crash, a failed append or an unfinished truncation. */
@@ -140,5 +142,5 @@ export class LogState {
 }
 
 export function nothingUnsynced(): Unsynced {
-  return { contentBytes: 0, active: false, sealed: [], sideFiles: [], epochs: false, directory: false };
+  return { contentBytes: 0, active: false, sealed: [], sideFiles: [], epochs: false, directory: false, completeDirectory: undefined };
 }

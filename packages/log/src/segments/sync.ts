@@ -38,6 +38,7 @@ async function syncFiles(state: LogState, unsynced: Unsynced, before: Promise<vo
   ];
   if (unsynced.active) waits.push(state.file.sync());
   if (epochs !== undefined) waits.push(replaceEpochs(state, epochs, before));
+  if (unsynced.completeDirectory !== undefined) waits.push(unsynced.completeDirectory());
   const checkpoint = checkpointWhenDue(state);
   if (checkpoint !== undefined) waits.push(checkpoint);
   try {
@@ -73,6 +74,7 @@ function restoreUnsynced(state: LogState, taken: Unsynced): void {
   unsynced.sideFiles.unshift(...taken.sideFiles);
   unsynced.epochs ||= taken.epochs;
   unsynced.directory ||= taken.directory;
+  unsynced.completeDirectory ??= taken.completeDirectory;
 }
 
 /** Waits for running syncs and side file writes, ignoring their errors. */

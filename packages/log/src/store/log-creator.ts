@@ -1,27 +1,41 @@
-// Creates a new log's directory atomically with respect to crashes, and rolls back failed attempts.
+// Creates new logs, and rolls back failed attempts. A log exists once its `create` frame is durable;
+// its first sync completes its directory. Rules: docs/formats/journal.md, "Creating a log".
 
 import { ClusterError, offsetZero, type PartitionId, type TopicConfig } from "@varve/model";
-import type { Disk } from "@varve/runtime";
+import { type Disk, DiskError } from "@varve/runtime";
+import type { PartitionRecoveryPoint } from "../directory/checkpoint.ts";
+import { DirectoryEntries } from "../directory/directory-entries.ts";
 import { holdsRecords, markDirectoryIncomplete, removePartitionDirectory } from "../directory/partition-directory.ts";
 import { partitionMetadataFile, writePartitionMetadata } from "../directory/partition-metadata.ts";
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
+import { Semaphore } from "../io/semaphore.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { SegmentContext } from "../segments/context.ts";
 import { createSegmentedLog } from "../segments/disk-segmented-log.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 
-export interface CreatedLog {
-  readonly segments: SegmentedLog;
-  /** The LSN of the log's `create` frame. */
-  readonly incarnation: number;
+/** New logs that are synced concurrently. Each takes a descriptor, and threads that commits need. */
+export const creationSyncsAtOnceMax = 16;
+
+export interface NewLog {
+  readonly id: PartitionId;
+  readonly key: string;
+  readonly topicName: string;
+  readonly config: TopicConfig;
+  /** Whether recovery would restore the directory. If not, it is synced before the log is used. */
+  readonly isRestorable: boolean;
 }
 
 export class LogCreator {
   readonly #disk: Disk;
   readonly #context: SegmentContext;
   readonly #journal: Pick<Journal, "create">;
+  readonly #entries: DirectoryEntries;
+  readonly #syncs = new Semaphore(creationSyncsAtOnceMax);
+  /** Restorable logs that have a `create` frame, but are not registered yet. */
+  readonly #unregistered = new Map<string, PartitionRecoveryPoint>();
   /**
-   * Directories whose rollback is not durable yet. It is retried on the next attempt or at
+   * Directories whose removal is not durable yet. It is retried on the next attempt or at
    * shutdown.
    */
   readonly #leftovers = new Set<string>();
@@ -30,45 +44,77 @@ export class LogCreator {
     this.#disk = disk;
     this.#context = context;
     this.#journal = journal;
+    this.#entries = new DirectoryEntries(disk);
   }
 
   /**
-   * Durable when it resolves.
+   * The log survives power loss when this resolves.
+   * @param register adds the log to those that checkpoints list. `incarnation` is the LSN of its
+   * `create` frame.
    * @throws {ClusterError} KAFKA_STORAGE_ERROR if the directory already holds records.
    * @throws {DiskError}
    */
-  async create(id: PartitionId, key: string, topicName: string, config: TopicConfig): Promise<CreatedLog> {
-    const disk = this.#disk;
-    // Check only this directory: listing all of them would slow down with every partition.
-    if (await holdsRecords(disk, key)) {
-      throw new ClusterError(
-        "KAFKA_STORAGE_ERROR",
-        `${key} holds records but no ${partitionMetadataFile}; move the directory away, or restore the file and restart`,
-      );
-    }
-    await removePartitionDirectory(disk, key);
-    // Otherwise power loss could bring back a directory older than the new `create` frame.
-    if (this.#leftovers.has(key)) await disk.syncDirectory("");
-    this.#leftovers.delete(key);
-    const incarnation = await this.#journal.create(id);
-    await disk.makeDirectory(key);
+  async create<Log>(log: NewLog, register: (segments: SegmentedLog, incarnation: number) => Log): Promise<Log> {
+    const { id, key, topicName, config, isRestorable } = log;
+    const entry = await this.#makeDirectory(key);
+    let incarnation = 0;
+    const completeDirectory = () =>
+      settleUnlessFatal([writePartitionMetadata(this.#disk, key, id, topicName, incarnation), this.#entries.sync(entry)]);
     let segments: SegmentedLog | undefined;
     try {
-      segments = await createSegmentedLog(this.#context, key, config, offsetZero);
-      await segments.sync();
-      await writePartitionMetadata(disk, key, id, topicName, incarnation);
-      await disk.syncDirectory("");
+      const created = await createSegmentedLog(this.#context, key, config, offsetZero, completeDirectory);
+      segments = created;
+      // The frame follows the steps that can be rejected, or recovery would restore a failed log.
+      incarnation = await this.#journal.create(id, (coveredLsn) => {
+        if (isRestorable) this.#unregistered.set(key, { id, position: created.position, coveredLsn });
+      });
+      if (!isRestorable) await this.#syncs.run(() => created.sync());
+      return register(created, incarnation);
     } catch (error) {
       if (isTransient(error)) await this.#rollBack(key, segments);
       throw error;
+    } finally {
+      this.#unregistered.delete(key);
     }
-    return { segments, incarnation };
+  }
+
+  /** The unregistered logs that a checkpoint must list, because its floor passes their `create` frame. */
+  unregisteredBelow(floorLsn: number): readonly (readonly [key: string, PartitionRecoveryPoint])[] {
+    return [...this.#unregistered].filter(([, { coveredLsn }]) => coveredLsn < floorLsn);
   }
 
   /** Removes the leftovers of failed attempts. */
   async clear(): Promise<void> {
     for (const key of this.#leftovers) await removePartitionDirectory(this.#disk, key);
     if (this.#leftovers.size > 0) await this.#disk.syncDirectory("");
+  }
+
+  /** @returns the new directory's entry in the data directory. */
+  async #makeDirectory(key: string): Promise<number> {
+    if (this.#leftovers.has(key)) await this.#removeLeftover(key);
+    try {
+      await this.#disk.makeDirectory(key);
+    } catch (error) {
+      if (!(error instanceof DiskError) || error.kind !== "exists") throw error;
+      await this.#removeLeftover(key);
+      await this.#disk.makeDirectory(key);
+    }
+    return this.#entries.added();
+  }
+
+  async #removeLeftover(key: string): Promise<void> {
+    const disk = this.#disk;
+    if (await holdsRecords(disk, key)) {
+      throw new ClusterError(
+        "KAFKA_STORAGE_ERROR",
+        `${key} holds records but no ${partitionMetadataFile}; move the directory away, or restore the file and restart`,
+      );
+    }
+    this.#leftovers.add(key);
+    await removePartitionDirectory(disk, key);
+    // Otherwise power loss could bring back a directory older than the new `create` frame.
+    await disk.syncDirectory("");
+    this.#leftovers.delete(key);
   }
 
   /** Cleans up now, because the topic may be deleted before any retry. */

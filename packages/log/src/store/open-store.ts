@@ -40,7 +40,7 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
   const { disk, compression, clock, logger, entropy } = ports;
   const { hasPeers = false } = options;
   const startedMs = clock.monotonicMs();
-  const storedIdentity = await readIdentity(disk, options);
+  const { identity: storedIdentity, isFormatRaised = false } = (await readIdentity(disk, options)) ?? {};
   const points = storedIdentity === undefined ? noPoints : await readPoints(disk, compression);
   const marker = storedIdentity === undefined ? undefined : await readCleanMarker(disk, compression);
   const startedClean = marker !== undefined && matchesCheckpoint(marker, points);
@@ -50,7 +50,7 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
   const starts = await readLogStarts(disk, compression);
   signal.throwIfAborted();
   const { configOf } = options;
-  const recoveryOptions: RecoveryOptions = { context, ports, logger, configOf, hasPeers, points, starts, ...directories };
+  const recoveryOptions: RecoveryOptions = { context, ports, logger, configOf, hasPeers, isFormatRaised, points, starts, ...directories };
   const recovery =
     storedIdentity === undefined
       ? emptyRecovery
@@ -60,7 +60,7 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
   signal.throwIfAborted();
   const identity = storedIdentity ?? generateIdentity(entropy, options);
   const generation = { number: points.generation.number + 1, salt: entropy.u32() };
-  const opened = { ports, options, context, lock, identity, startedClean, mayLackUnsynced, generation, recovery, starts };
+  const opened = { ports, options, context, lock, identity, isFormatRaised, startedClean, mayLackUnsynced, generation, recovery, starts };
   const store = await JournaledLogStore.start(opened);
   await removeCleanMarker(disk);
   // Both branches sync the directory, which makes the marker's removal durable.

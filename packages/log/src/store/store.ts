@@ -39,6 +39,8 @@ export interface OpenedDirectory {
   readonly context: SegmentContext;
   readonly lock: DiskLock;
   readonly identity: LogStoreIdentity;
+  /** See `StoredIdentity.isFormatRaised`. */
+  readonly isFormatRaised: boolean;
   readonly startedClean: boolean;
   readonly mayLackUnsynced: boolean;
   /** This process's journal generation. */
@@ -69,7 +71,10 @@ export class JournaledLogStore implements LogStore {
   /** Serialized, because each move takes the next quarantine number. */
   #quarantining: Promise<void> = Promise.resolve();
   #raisingFormat: Promise<void> | undefined;
+  #isFormatRaised: boolean;
   #lostLogs: readonly PartitionId[];
+  /** The keys in the file of lost logs, which stays until shutdown. */
+  readonly #lostKeys: ReadonlySet<string>;
   /** Set during shutdown; aborts it when a disk error would block it. */
   #abortShutdown: ((error: DiskError) => void) | undefined;
   #checkpoint: Promise<void> = Promise.resolve();
@@ -89,7 +94,9 @@ export class JournaledLogStore implements LogStore {
     this.#opened = opened;
     this.#journal = journal;
     this.#creator = new LogCreator(ports.disk, opened.context, journal);
+    this.#isFormatRaised = opened.isFormatRaised;
     this.#lostLogs = opened.recovery.lost;
+    this.#lostKeys = new Set(opened.recovery.lost.map(partitionKey));
     this.#savedStarts = opened.starts;
     this.#space = new SpaceMonitor({ ...ports, freeBytesMin: options.diskFreeBytesMin, onRetry: () => this.#resumeWrites(), onFailure });
     const logs = () => this.#logs.values();
@@ -241,11 +248,16 @@ export class JournaledLogStore implements LogStore {
   }
 
   raiseFormat(): Promise<void> {
-    this.#raisingFormat ??= raiseFormat(this.#opened.ports.disk, this.identity).catch((error: unknown) => {
-      this.#raisingFormat = undefined;
-      if (!isTransient(error)) this.#fail(error);
-      throw error;
-    });
+    this.#raisingFormat ??= raiseFormat(this.#opened.ports.disk, this.identity).then(
+      () => {
+        this.#isFormatRaised = true;
+      },
+      (error: unknown) => {
+        this.#raisingFormat = undefined;
+        if (!isTransient(error)) this.#fail(error);
+        throw error;
+      },
+    );
     return this.#raisingFormat;
   }
 
@@ -322,8 +334,13 @@ export class JournaledLogStore implements LogStore {
 
   async #create(id: PartitionId, key: string, topicName: string, config: TopicConfig): Promise<PartitionLog> {
     if (this.#space.rejection !== undefined) throw new ClusterError(this.#space.rejection.code, this.#space.rejection.message);
-    const { segments, incarnation } = await this.#creator.create(id, key, topicName, config);
-    return this.#add(id, segments, config, incarnation);
+    // Releases that open format 1 restore no directories, and no release restores a lost log's.
+    const isRestorable = this.#isFormatRaised && !this.#lostKeys.has(key);
+    return this.#creator.create({ id, key, topicName, config, isRestorable }, (segments, incarnation) => {
+      const log = this.#add(id, segments, config, incarnation);
+      if (segments.isDirty) this.#journal.syncLater(log.partition);
+      return log;
+    });
   }
 
   #add(id: PartitionId, segments: SegmentedLog, config: TopicConfig, coveredLsn: number): JournaledLog {
@@ -377,6 +394,7 @@ export class JournaledLogStore implements LogStore {
     // Capture the floor, recovery points and log starts in one turn, so that they are consistent.
     const floorLsn = floorLsnOf();
     const partitions = [...this.#logs].map(([key, { partition }]) => ({ key, partition, recoveryPoint: partition.synced }));
+    const unregistered = this.#creator.unregisteredBelow(floorLsn);
     const starts = new Map(
       [...this.#logs].flatMap(([key, { id, partition }]) => (partition.start.offset > 0 ? [[key, { id, ...partition.start }]] : [])),
     );
@@ -386,6 +404,7 @@ export class JournaledLogStore implements LogStore {
       this.#savedStarts = starts;
     }
     const recoveryPoints = new Map(partitions.map(({ key, partition, recoveryPoint }) => [key, { id: partition.id, ...recoveryPoint }]));
+    for (const [key, recoveryPoint] of unregistered) recoveryPoints.set(key, recoveryPoint);
     await writeRecoveryPoints(disk, { generation, floorLsn, recoveryPoints }, compression);
     for (const { partition, recoveryPoint } of partitions) partition.savedUpTo(recoveryPoint);
   }

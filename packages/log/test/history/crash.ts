@@ -37,6 +37,8 @@ export interface Crashing {
   /** One per incarnation, until they are used up. */
   readonly deaths: readonly (PlannedDeath | undefined)[];
   readonly refusals?: Refusals;
+  /** Format 2 leaves a new log's directory to its first sync. */
+  readonly raisesFormat?: boolean;
 }
 
 export interface Crashed {
@@ -166,7 +168,9 @@ async function live(
   if (store === "refused") state.wasRefused = true;
   if (store === "refused") return "restart";
   if (store === "failed") return "failed";
-  const living = verify(state, store).then(() => goOn(plan, options, machine, state, ports, store));
+  const living = verify(state, store)
+    .then(() => (plan.raisesFormat === true ? store.raiseFormat() : undefined))
+    .then(() => goOn(plan, options, machine, state, ports, store));
   return Promise.race([failed, living.catch((error: unknown) => unlessFailed(state, error))]);
 }
 
@@ -245,6 +249,7 @@ export function drawCrashing(seed: number): Crashing {
     seed,
     steps: all,
     refusals,
+    raisesFormat: new Random(seed, "format").chance(0.6),
     partitions,
     segmentBytes: random.pick([1_000, 2_000, 8_000]),
     store: {
