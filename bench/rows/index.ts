@@ -6,7 +6,7 @@ import { compaction } from "./compaction.ts";
 import { gapKill, gapStop } from "./failover.ts";
 import { fetch1m } from "./fetch.ts";
 import { groupConsume, groupTakeover, idleGroups } from "./groups.ts";
-import { manyPartitions } from "./many-partitions.ts";
+import { createPartitions, manyPartitions } from "./many-partitions.ts";
 import { partitions100 } from "./partitions.ts";
 import { idle, restart, start } from "./process.ts";
 import { produce16k, produce128k } from "./produce.ts";
@@ -31,6 +31,7 @@ export const rows: readonly Row[] = [
   gapStop,
   clusterStart,
   manyPartitions,
+  createPartitions,
   groupConsume,
   groupTakeover,
   idleGroups,

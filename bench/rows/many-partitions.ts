@@ -1,11 +1,14 @@
-// Compares 1,000 partitions with 100 on three brokers. Each cost may grow at most linearly.
+// The costs of many partitions on three brokers: 1,000 against 100, where each cost may grow at most
+// linearly, and the creation of 10,000.
 
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect, type Varve } from "@varve/client";
 import { cpuSeconds, residentBytes } from "@varve/load";
 import { settled } from "../broker-process.ts";
 import { type ClusterProcesses, startCluster, whenInSync } from "../cluster-processes.ts";
-import { interleaved, type Row, type RunContext, rowOfPairs, type Samples } from "../row.ts";
+import { interleaved, type Row, type RunContext, rowOfPairs, type Samples, shown } from "../row.ts";
 import { warmClusterDirectory } from "../warm-directories.ts";
 
 const topic = "many";
@@ -16,6 +19,9 @@ const idleSeconds = 10;
 const quickIdleSeconds = 1;
 const pollMs = 5;
 const createMsMax = 60_000;
+const [created, quickCreated] = [10_000, 200];
+const syncPollMs = 100;
+const syncMsMax = 300_000;
 
 const names = ["create", "idle cpu", "memory", "controller killed", "broker back"] as const;
 type Costs = Readonly<Record<(typeof names)[number], number>>;
@@ -25,10 +31,7 @@ async function costsOf(partitions: number, { directory, isQuick }: RunContext): 
   const varve = await connect(cluster.bootstrap, { requestTimeoutMs: createMsMax });
   try {
     const startMs = performance.now();
-    await varve.admin.createTopic({ name: topic, partitions, replicationFactor: cluster.servers.length });
-    // Creation can return before all replicas exist, so also write to each partition.
-    const producer = varve.producer();
-    await Promise.all(Array.from({ length: partitions }, (_, partition) => producer.send(topic, { value: "first", partition })));
+    await createAndWrite(cluster, varve, partitions);
     const createMs = performance.now() - startMs;
     if (!isQuick) await delay(backgroundMs);
     const { cpuShare, bytes } = await idle(cluster, isQuick ? quickIdleSeconds : idleSeconds);
@@ -38,6 +41,26 @@ async function costsOf(partitions: number, { directory, isQuick }: RunContext): 
   } finally {
     await varve.close();
     await cluster.end();
+  }
+}
+
+/** Creation can return before all replicas exist, so this also writes one record to each partition. */
+async function createAndWrite({ servers }: ClusterProcesses, varve: Varve, partitions: number): Promise<void> {
+  await varve.admin.createTopic({ name: topic, partitions, replicationFactor: servers.length });
+  const producer = varve.producer();
+  await Promise.all(Array.from({ length: partitions }, (_, partition) => producer.send(topic, { value: "first", partition })));
+}
+
+/** Resolves when every log has synced its first record, which writes its leader epoch checkpoint. */
+async function whenSynced({ nodeDirectories }: ClusterProcesses): Promise<void> {
+  const deadlineMs = performance.now() + syncMsMax;
+  for (const node of nodeDirectories) {
+    for (const name of readdirSync(node).filter((entry) => /^[\w-]{22}-\d+$/.test(entry))) {
+      while (!existsSync(join(node, name, "leader-epoch-checkpoint"))) {
+        if (performance.now() > deadlineMs) throw new Error(`${join(node, name)} is not synced after ${syncMsMax} ms`);
+        await delay(syncPollMs);
+      }
+    }
   }
 }
 
@@ -76,5 +99,28 @@ export const manyPartitions: Row = rowOfPairs(
   async (context, at) => {
     const [ours, floor] = await interleaved(at, [() => costsOf(many, context), () => costsOf(few, context)] as const);
     return Object.fromEntries(names.map((name) => [name, { value: ours[name], floor: floor[name] }])) as Samples;
+  },
+);
+
+export const createPartitions: Row = rowOfPairs(
+  {
+    name: "create-10000",
+    about: `a new topic of ${created} partitions with 3 replicas on 3 brokers, until one record in each is acked, and until all logs are synced`,
+    measures: { acked: { unit: "ms", goal: shown }, synced: { unit: "ms", goal: shown } },
+    pairs: 3,
+  },
+  async ({ directory, isQuick }) => {
+    const cluster = await startCluster({ directory });
+    const varve = await connect(cluster.bootstrap, { requestTimeoutMs: createMsMax });
+    try {
+      const startMs = performance.now();
+      await createAndWrite(cluster, varve, isQuick ? quickCreated : created);
+      const ackedMs = performance.now() - startMs;
+      await whenSynced(cluster);
+      return { acked: { value: ackedMs }, synced: { value: performance.now() - startMs } };
+    } finally {
+      await varve.close();
+      await cluster.end();
+    }
   },
 );
