@@ -22,7 +22,11 @@ export class CorruptionError extends Error {
   }
 }
 
-/** @throws {InvariantError} when `condition` does not hold. Kept on in production. */
-export function invariant(condition: boolean, message: string): asserts condition {
-  if (!condition) throw new InvariantError(message);
+/**
+ * Kept on in production.
+ * @param message a function on hot paths, where formatting the text costs more than the check.
+ * @throws {InvariantError} when `condition` does not hold.
+ */
+export function invariant(condition: boolean, message: string | (() => string)): asserts condition {
+  if (!condition) throw new InvariantError(typeof message === "string" ? message : message());
 }

@@ -82,7 +82,7 @@ export class Followership {
 
   /** Appends the leader's batches. The caller must have just checked for capacity. */
   append(batches: Uint8Array): void {
-    invariant(!this.#isEnded, `${partitionKey(this.id)}: an append of epoch ${this.leaderEpoch} after it ended`);
+    invariant(!this.#isEnded, () => `${partitionKey(this.id)}: an append of epoch ${this.leaderEpoch} after it ended`);
     this.#replica.log.appendAsFollower(batches);
     if (this.#config.durability === "replicated") this.#onSecured?.();
   }

@@ -171,7 +171,7 @@ export class Leadership {
 
   /** As `PartitionLog.appendAsLeader`, in this epoch. */
   append(batch: Uint8Array, nowMs: number): AppendResult {
-    invariant(this.#resigned === undefined, `an append in epoch ${this.leaderEpoch} after the leadership ended`);
+    invariant(this.#resigned === undefined, () => `an append in epoch ${this.leaderEpoch} after the leadership ended`);
     const result = this.#log.appendAsLeader(batch, this.leaderEpoch, nowMs);
     if (result.kind !== "appended") return result;
     for (const listener of this.#listeners) listener.appended(batch, result.baseOffset, (result.lastOffset + 1) as Offset);

@@ -109,7 +109,7 @@ class FetchCallStream implements FetchCall, StreamEvents {
   }
 
   release(heldBytes: number): void {
-    invariant(heldBytes <= this.#heldBytes, `released ${heldBytes} bytes, but only ${this.#heldBytes} are held`);
+    invariant(heldBytes <= this.#heldBytes, () => `released ${heldBytes} bytes, but only ${this.#heldBytes} are held`);
     this.#heldBytes -= heldBytes;
     this.#ungrantedBytes += heldBytes;
     // Credit piggybacks on requests. Send it alone only if the server might run out.

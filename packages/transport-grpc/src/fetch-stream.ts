@@ -179,7 +179,7 @@ export class FetchStream implements ServedStream {
     void this.#context.api.fetch(limitedRequest, this.#abort.signal).then(
       (results) => {
         onSettled();
-        invariant(results.length === entryCount, `${entryCount} fetch entries had ${results.length} results`);
+        invariant(results.length === entryCount, () => `${entryCount} fetch entries had ${results.length} results`);
         this.#respond({ correlation: pending.correlation, results }, pending);
         this.#advance();
       },

@@ -125,7 +125,7 @@ export class ProduceStream implements ServedStream {
     // Invariant and corruption errors stay unhandled on purpose, to end the process.
     void this.#context.api.produce(request, this.#abort.signal).then(
       (results) => {
-        invariant(acks === "none" || results.length === entryCount, `${entryCount} produce entries had ${results.length} results`);
+        invariant(acks === "none" || results.length === entryCount, () => `${entryCount} produce entries had ${results.length} results`);
         this.#respond(correlation, acks, byteLength, results);
       },
       (error: unknown) => this.#respond(correlation, acks, byteLength, failures(entryCount, toClusterError(error))),

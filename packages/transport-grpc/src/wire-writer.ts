@@ -123,7 +123,7 @@ export class WireWriter {
 
   /** Returns the message. The buffer must be exactly full. */
   finish(): OutgoingMessage {
-    invariant(this.#position === this.#bytes.length, `a message of ${this.#bytes.length} bytes was written with ${this.#position}`);
+    invariant(this.#position === this.#bytes.length, () => `a message of ${this.#bytes.length} bytes was written with ${this.#position}`);
     if (this.#parts.length === 0) return this.#bytes;
     this.#endPart();
     return this.#parts;

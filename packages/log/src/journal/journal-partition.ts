@@ -144,10 +144,8 @@ export class JournalPartition {
   completeCommit(): void {
     if (this.drop?.state === "put" && this.buffer === undefined) this.drop = { lsn: this.drop.lsn, state: "durable" };
     if (this.committing === undefined) return;
-    invariant(
-      this.committing.position.offset >= this.durableEnd,
-      `durable end moved back from ${this.durableEnd} to ${this.committing.position.offset}`,
-    );
+    const { offset } = this.committing.position;
+    invariant(offset >= this.durableEnd, () => `durable end moved back from ${this.durableEnd} to ${offset}`);
     this.durable = this.committing;
     this.committing = undefined;
   }

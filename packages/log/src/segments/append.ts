@@ -9,10 +9,10 @@ import type { LogState } from "./state.ts";
 /** See `SegmentedLog.appendStamped`. */
 export function appendStamped(state: LogState, batches: Uint8Array): void {
   const { active } = state;
-  invariant(state.residue === undefined, `${active.path}: bytes past the log end were neither adopted nor truncated`);
+  invariant(state.residue === undefined, () => `${active.path}: bytes past the log end were neither adopted nor truncated`);
   invariant(
     batches.length >= batchHeaderBytes && baseOffsetOf(batches, 0) === active.end,
-    `${active.path}: an append does not continue at ${active.end}`,
+    () => `${active.path}: an append does not continue at ${active.end}`,
   );
   const { unsynced } = state;
   unsynced.active = true;
@@ -43,7 +43,7 @@ function noteAppended(state: LogState, batches: Uint8Array): void {
     const baseOffset = baseOffsetOf(batches, at);
     invariant(
       sizeBytes >= batchHeaderBytes && baseOffset === active.end,
-      `${active.path}: a batch at ${baseOffset} was appended at ${active.end}`,
+      () => `${active.path}: a batch at ${baseOffset} was appended at ${active.end}`,
     );
     if (state.epochs.note(leaderEpochOf(batches, at), baseOffset)) state.unsynced.epochs = true;
     if (producerIdOf(batches, at) >= 0) state.producers.note(batches, at, state.context.ports.clock.monotonicMs());

@@ -198,7 +198,7 @@ class DiskSegmentedLog implements SegmentedLog {
   }
 
   #assertNotChanging(side: LogSide): void {
-    invariant(!this.#state.changing.has(side), `${this.#state.directory}: concurrent changes to the log ${side}`);
+    invariant(!this.#state.changing.has(side), () => `${this.#state.directory}: concurrent changes to the log ${side}`);
   }
 }
 

@@ -49,7 +49,7 @@ export class NodeFile implements DiskFile {
   writeSync(bytes: Uint8Array, position: number): void {
     this.#requireOpen();
     const length = bytes.byteLength;
-    invariant(length <= syncWriteBytesMax, `${this.path}: a synchronous write of ${length} bytes, at most ${syncWriteBytesMax}`);
+    invariant(length <= syncWriteBytesMax, () => `${this.path}: a synchronous write of ${length} bytes, at most ${syncWriteBytesMax}`);
     let done = 0;
     try {
       while (done < length) done += writeSync(this.#descriptor, bytes, done, Math.min(length - done, writePieceBytes), position + done);

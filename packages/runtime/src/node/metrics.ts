@@ -62,8 +62,9 @@ class Series<Value> {
   }
 
   at(labels: Labels): { value: Value } {
-    let key = "";
-    for (const name of this.#labelNames) key += `${labels[name]}\n`;
+    const names = this.#labelNames;
+    // The common single label needs no new string.
+    const key = names.length === 1 ? labels[names[0]!]! : names.map((name) => labels[name]).join("\n");
     let entry = this.#labelled.get(key);
     if (entry === undefined) {
       entry = { labels: { ...labels }, value: this.#initial() };

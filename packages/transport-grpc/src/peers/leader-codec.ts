@@ -29,7 +29,7 @@ export function splitLeaderMessage({ entries }: LeaderMessage): readonly (readon
     const entryBytes = entry.kind === "batches" ? entry.byteLength : 0;
     invariant(
       entryBytes <= replicationMessageBytesMax,
-      `a replication entry has ${entryBytes} bytes of batches, the limit is ${replicationMessageBytesMax}`,
+      () => `a replication entry has ${entryBytes} bytes of batches, the limit is ${replicationMessageBytesMax}`,
     );
     if (at - begin === replicationEntriesMax || bytes + entryBytes > replicationMessageBytesMax) {
       parts.push(entries.slice(begin, at));

@@ -113,7 +113,7 @@ function decodeUpdate(bytes: Uint8Array): MetadataUpdate {
 }
 
 function checkContent({ length }: Uint8Array): void {
-  invariant(length <= peerContentBytesMax, `a message for another node has ${length} bytes, the limit is ${peerContentBytesMax}`);
+  invariant(length <= peerContentBytesMax, () => `a message for another node has ${length} bytes, the limit is ${peerContentBytesMax}`);
 }
 
 function encoded(message: Uint8Array): EncodedMessage {
