@@ -5,7 +5,7 @@ import { sleep } from "@varve/runtime";
 import type { DiskOnly, MachinePorts } from "@varve/sim";
 import { expect, test } from "vitest";
 import type { LogStore, LogStoreOptions } from "../src/log.ts";
-import { append, appendDurably, at, batch, contents, machine, open, partition, topicConfig } from "./harness.ts";
+import { append, appendDurably, at, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
 
 const directory = partitionKey(partition(0));
 const metadata = `${directory}/partition.metadata`;
@@ -176,4 +176,23 @@ test("a log that replaces a lost one survives power loss", async () => {
     [],
     at(2),
   ]);
+});
+
+test("commits do not wait for the first syncs of many new logs", async () => {
+  const under = machine(1, { eventsMax: 5_000_000 });
+  under.disk.faults = { ...under.disk.faults, syncMs: 5 };
+  const outcome = await under.run(async (ports) => {
+    const { clock } = ports;
+    const store = await openRaised(ports, { journalFiles: 4, journalFileBytes: 65_536, openFilesMax: 1_000 });
+    const [busy] = await Promise.all(Array.from({ length: 400 }, (_, number) => store.create(partition(number), "t", topicConfig)));
+    let worstMs = 0;
+    for (const endMs = clock.monotonicMs() + 8_000; clock.monotonicMs() < endMs; await sleep(clock, 10)) {
+      const startMs = clock.monotonicMs();
+      await append(busy!, batch());
+      await durable(ports, busy!);
+      worstMs = Math.max(worstMs, clock.monotonicMs() - startMs);
+    }
+    return worstMs;
+  });
+  expect(outcome).toEqual({ kind: "finished", value: expect.toSatisfy((worstMs: number) => worstMs < 100) });
 });

@@ -133,7 +133,7 @@ export class Flusher {
   }
 
   #hasPressure(): boolean {
-    return this.#ringIsFull() || this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax || this.#agedPartition() !== undefined;
+    return this.#ringIsFull() || this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax || this.#agedPartitions().length > 0;
   }
 
   #ringIsFull(): boolean {
@@ -141,11 +141,15 @@ export class Flusher {
     return this.#options.isStarved() || ring.used.length > this.#options.tuning.usedFilesTarget;
   }
 
-  #agedPartition(): JournalPartition | undefined {
-    const oldest = this.#dirty.entries().next();
-    if (oldest.done === true) return undefined;
-    const [partition, sinceMs] = oldest.value;
-    return this.#options.clock.monotonicMs() - sinceMs >= this.#options.tuning.unsyncedMsMax ? partition : undefined;
+  /** The oldest partitions whose sync is overdue, at most `syncsAtOnceMax`. */
+  #agedPartitions(): readonly JournalPartition[] {
+    const { clock, tuning } = this.#options;
+    const aged: JournalPartition[] = [];
+    for (const [partition, sinceMs] of this.#dirty) {
+      if (aged.length === tuning.syncsAtOnceMax || clock.monotonicMs() - sinceMs < tuning.unsyncedMsMax) break;
+      aged.push(partition);
+    }
+    return aged;
   }
 
   async #run(): Promise<void> {
@@ -166,13 +170,13 @@ export class Flusher {
         chosen.push(partition);
         if (chosen.length === this.#options.tuning.syncsAtOnceMax) break;
       }
-      if (chosen.length > 0) return chosen;
+      // Freeing a file comes before a backlog of aged partitions, or commits would wait for all of it.
+      if (chosen.length > 0 || this.#countFreeable() > 0) return chosen;
     }
     if (this.#unjournaledBytes > this.#options.tuning.unsyncedBytesMax) {
       for (const partition of this.#dirty.keys()) if (partition.unjournaledBytes > 0) return [partition];
     }
-    const aged = this.#agedPartition();
-    return aged === undefined ? [] : [aged];
+    return this.#agedPartitions();
   }
 
   /**
