@@ -358,7 +358,8 @@ export class Committer {
     buffer.clear();
     this.#options.stallDetector.commitEnded();
     this.#state = "idle";
-    this.#startCommit();
+    // The next commit waits for the end of the turn, so its write does not delay these acks.
+    if (this.#collecting.isDue) this.#schedule(this.#collecting);
     for (const { segments } of members) segments.notifyDurable();
     for (const { resolve } of waiters) resolve();
     this.#options.onCommit();
