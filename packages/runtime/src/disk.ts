@@ -55,6 +55,8 @@ export interface DiskLock {
 export interface Disk {
   /** Files and sockets that the process may hold open (`ulimit -n`), if known. */
   descriptorLimit?(): number | undefined;
+  /** A buffer to read into, whose initial content is arbitrary. Cheaper than a zeroed one. */
+  readBuffer?(length: number): Uint8Array;
   /**
    * - "read": an existing file, read-only.
    * - "write": an existing file, read-write.

@@ -136,9 +136,10 @@ class DiskRead {
    * @returns undefined if another step is needed.
    */
   async #step(segment: SegmentView): Promise<ReadResult | undefined> {
-    const { compression } = this.#state.context.ports;
+    const { compression, disk } = this.#state.context.ports;
     const left = segment.bytes - this.#position;
-    const buffer = new Uint8Array(Math.max(0, Math.min(this.#bytesWanted, left)));
+    const length = Math.max(0, Math.min(this.#bytesWanted, left));
+    const buffer = disk.readBuffer?.(length) ?? new Uint8Array(length);
     const { files } = this.#state.context;
     const { bytes: bytesRead, readError } =
       left > 0 ? await readUntilError((into, position) => files.read(segment.path, into, position), buffer, this.#position) : nothingRead;

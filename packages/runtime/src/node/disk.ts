@@ -41,6 +41,7 @@ export function pathBelow(root: string, path: string): string {
 
 class NodeDisk implements Disk {
   readonly descriptorLimit = descriptorLimit;
+  readonly readBuffer = (length: number): Uint8Array => new Uint8Array(Buffer.allocUnsafeSlow(length).buffer, 0, length);
   readonly #root: string;
 
   constructor(root: string) {

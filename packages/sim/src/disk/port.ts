@@ -22,6 +22,11 @@ export class DiskPort implements Disk {
     return this.#disk.openFilesMax;
   }
 
+  /** Filled, so that code which relies on zeros fails here too. */
+  readBuffer(length: number): Uint8Array {
+    return new Uint8Array(length).fill(0xa5);
+  }
+
   async open(path: string, mode: "read" | "write" | "create"): Promise<DiskFile> {
     const opened = (content: FileContent) => {
       this.#disk.openFiles++;
