@@ -32,6 +32,7 @@ export const sdkSections: readonly Section[] = [
       constant(connections, "streamsPerConnectionMax", "Produce and fetch streams per connection", "new connection"),
       constant(accumulator, "producerTopicsMax", "Topics per producer", "POLICY_VIOLATION"),
       constant(builderPool, "spareBuildersMax", "Pooled batch builders per producer", "discarded"),
+      constant(builderPool, "spareGrownBytesMax", "Pooled arrays above 64 KiB, per producer", "discarded"),
       constant(builderPool, "spareArraysMax", "Pooled arrays per producer", "discarded"),
       constant(
         batchIntake,

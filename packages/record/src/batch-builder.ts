@@ -34,6 +34,14 @@ export interface FinishOptions {
   readonly isTransactional?: boolean;
 }
 
+/** Recycled buffers for a builder that outgrows its own. */
+export interface SpareBuffers {
+  /** @returns a buffer of at least `bytesMin`, if there is one. */
+  take(bytesMin: number): Uint8Array | undefined;
+  /** Receives the outgrown buffer. */
+  recycle(bytes: Uint8Array): void;
+}
+
 /** Caps the initial buffer, which doubles as needed. */
 const initialBytesMax = 65_536;
 /** Up to this size, a loop is faster than `Uint8Array.set`. */
@@ -48,13 +56,15 @@ const scratch = new ScratchBuffer();
 export class BatchBuilder {
   readonly #limits: BatchLimits;
   readonly #compression: Compression;
+  readonly #spares: SpareBuffers | undefined;
   #bytes: Uint8Array = new Uint8Array(0);
   #at: number = layout.recordsAt;
   #recordCount = 0;
   #baseTimestamp = 0;
   #maxTimestamp = 0;
 
-  constructor(limits: BatchLimits, compression: Compression) {
+  constructor(limits: BatchLimits, compression: Compression, spares?: SpareBuffers) {
+    this.#spares = spares;
     this.#limits = limits;
     this.#compression = compression;
   }
@@ -66,6 +76,11 @@ export class BatchBuilder {
   /** Size of the batch so far, header included, before compression. */
   get sizeBytes(): number {
     return this.#at;
+  }
+
+  /** Size of the buffer that holds the batch. */
+  get capacityBytes(): number {
+    return this.#bytes.length;
   }
 
   /**
@@ -167,10 +182,11 @@ export class BatchBuilder {
   }
 
   #grow(neededBytes: number): void {
-    const first = Math.min(this.#limits.bytesTarget, initialBytesMax);
-    const doubled = Math.min(2 * this.#bytes.length, this.#limits.bytesMax);
-    const grown = new Uint8Array(Math.max(first, doubled, neededBytes));
+    const { bytesTarget } = this.#limits;
+    const doubled = Math.min(Math.max(initialBytesMax, 2 * this.#bytes.length), bytesTarget);
+    const grown = this.#spares?.take(neededBytes) ?? new Uint8Array(Math.max(doubled, neededBytes));
     grown.set(this.#bytes.subarray(0, this.#at));
+    this.#spares?.recycle(this.#bytes);
     this.#bytes = grown;
   }
 

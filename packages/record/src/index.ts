@@ -8,6 +8,7 @@ export {
   type HeaderField,
   type RecordField,
   recordBytesBound,
+  type SpareBuffers,
 } from "./batch-builder.ts";
 export { BatchFilter, buildGapBatch, checkKeys, emptyBatch, type Gap } from "./compacted-batch.ts";
 export {
