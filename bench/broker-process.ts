@@ -124,7 +124,7 @@ export async function callerWhenListening(address: string): Promise<GrpcCaller> 
   const [host, port] = address.split(":");
   const network = await loadGrpcNetwork();
   await retry(() => probe(host!, Number(port)));
-  return grpcCaller({ network, address, clock: nodeClock });
+  return grpcCaller({ network, address, clock: nodeClock, isData: true });
 }
 
 async function probe(host: string, port: number): Promise<void> {

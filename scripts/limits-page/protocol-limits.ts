@@ -7,8 +7,8 @@ import * as decompressedSize from "../../packages/record/src/decompressed-size.t
 import * as compression from "../../packages/runtime/src/node/compression.ts";
 import * as lz4Frame from "../../packages/runtime/src/node/lz4-frame.ts";
 import * as snappyBlocks from "../../packages/runtime/src/node/snappy-blocks.ts";
-import * as grpcJsSettings from "../../packages/transport-grpc/src/grpc-js/settings.ts";
 import * as grpcLimits from "../../packages/transport-grpc/src/limits.ts";
+import * as networkSettings from "../../packages/transport-grpc/src/node/settings.ts";
 import * as topicIds from "../../packages/transport-grpc/src/topic-ids.ts";
 import * as wireReader from "../../packages/transport-grpc/src/wire-reader.ts";
 import * as kafkaLimits from "../../packages/transport-kafka/src/limits.ts";
@@ -44,7 +44,7 @@ export const protocolSections: readonly Section[] = [
       constant(grpcLimits, "topicConfigEntriesMax", "Config keys per topic in a request", "INVALID_REQUEST"),
       constant(wireReader, "groupDepthMax", "Nesting of unknown protobuf groups", "INVALID_REQUEST"),
       constant(topicIds, "topicIdsCachedMax", "Cached topic id conversions per direction", "recomputed"),
-      constant(grpcJsSettings, "statusMessageCharactersMax", "gRPC status message length", "truncated"),
+      constant(networkSettings, "statusMessageCharactersMax", "gRPC status message length", "truncated"),
     ],
   },
   {
@@ -83,7 +83,7 @@ export const protocolSections: readonly Section[] = [
       constant(grpcLimits, "fetchBytesUnderPressureMax", "Response size under backpressure", "capped"),
       constant(fetchBudget, "turnBudgetBytes", "Bytes fetched per event loop turn; a larger fetch runs alone", "queued"),
       constant(fetchBudget, "diskBudgetBytes", "Concurrent disk reads; a larger fetch runs alone", "queued, up to the fetch's wait time"),
-      constant(grpcJsSettings, "unsentBytesMax", "Send buffer per stream; one message may exceed it", "sending pauses"),
+      constant(networkSettings, "unsentBytesMax", "Send buffer per stream; one message may exceed it", "sending pauses"),
     ],
   },
   {
@@ -100,14 +100,14 @@ export const protocolSections: readonly Section[] = [
       constant(grpcLimits.defaultGrpcLimits, "streamsMax", "Streams of all connections", "THROTTLING_QUOTA_EXCEEDED"),
       constant(grpcLimits.defaultGrpcLimits, "streamIdleMsMax", "Idle time with nothing in flight", "UNAVAILABLE; stream closed"),
       constant(grpcLimits.defaultGrpcLimits, "streamStallMsMax", "Peer not reading", "THROTTLING_QUOTA_EXCEEDED; stream closed"),
-      constant(grpcJsSettings, "flushStallMsMaxDefault", "Peer not reading a finished stream", "stream reset"),
+      constant(networkSettings, "flushStallMsMaxDefault", "Peer not reading a finished stream", "stream reset"),
       constant(grpcLimits, "unaryCallMsMax", "Unary call duration", "REQUEST_TIMED_OUT"),
       setting("shutdown.grace.ms", "In-flight requests at shutdown", "aborted"),
       constant(grpcLimits, "sweepIntervalMs", "Interval between checks for idle and stalled streams", "such streams are closed"),
-      constant(grpcJsSettings, "silenceMsMaxDefault", "Peer silence; a ping is sent after half of it", "disconnected"),
-      constant(grpcJsSettings, "connectMsMaxDefault", "Time to connect", "attempt fails"),
-      constant(grpcJsSettings, "idleConnectionMs", "Connection without streams", "closed"),
-      constant(grpcJsSettings, "sessionMegabytesMax", "Memory per HTTP/2 session, in MB", "new streams rejected"),
+      constant(networkSettings, "silenceMsMaxDefault", "Peer silence; a ping is sent after half of it", "disconnected"),
+      constant(networkSettings, "connectMsMaxDefault", "Time to connect", "attempt fails"),
+      constant(networkSettings, "idleConnectionMs", "Connection without streams", "closed"),
+      constant(networkSettings, "sessionMegabytesMax", "Memory per HTTP/2 session, in MB", "new streams rejected"),
     ],
     notes: ["An HTTP/2 header block may use 64 KiB."],
   },

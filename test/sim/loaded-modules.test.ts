@@ -13,7 +13,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 /** What a simulation has to do without. */
 const outside: readonly RegExp[] = [
   /^packages\/runtime\/src\/node\//,
-  /^packages\/transport-grpc\/src\/grpc-js\//,
+  /^packages\/transport-grpc\/src\/node\//,
   /^packages\/cli\//,
   /^packages\/load\//,
   /^packages\/replay\//,

@@ -53,7 +53,7 @@ test("exempt directories and tests may use the platform", () => {
   const code = 'import { open } from "node:fs"; setTimeout(open, Date.now());';
   for (const path of [
     "runtime/src/node/disk.ts",
-    "transport-grpc/src/grpc-js/server.ts",
+    "transport-grpc/src/node/server.ts",
     "server/src/main.ts",
     "cli/src/main.ts",
     "log/test/a.test.ts",

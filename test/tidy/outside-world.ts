@@ -7,7 +7,7 @@ import { partOf, type Rule, sources } from "./tree.ts";
 /** Tests, benchmarks and scripts are exempt too. */
 const exemptDirectories = [
   "packages/runtime/src/node/",
-  "packages/transport-grpc/src/grpc-js/",
+  "packages/transport-grpc/src/node/",
   "packages/server/src/",
   "packages/cli/src/",
   "packages/replay/src/node/",

@@ -22,7 +22,7 @@ export interface BrokersOptions {
   readonly clock: Clock;
   readonly entropy: Entropy;
   /** @param address `host:port` */
-  readonly dial: (address: string) => Connection;
+  readonly dial: (address: string, isData?: boolean) => Connection;
   /** Must not be empty. */
   readonly bootstrap: readonly string[];
   readonly requestTimeoutMs: number;

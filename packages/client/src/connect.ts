@@ -49,7 +49,8 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     retryBackoffMs,
     retryBackoffMsMax,
     onUnreachable,
-    dial: (address) => resolveWildcardHosts(grpcCaller({ network, address, clock, callTimeoutMs: requestTimeoutMs })),
+    dial: (address, isData = false) =>
+      resolveWildcardHosts(grpcCaller({ network, address, clock, callTimeoutMs: requestTimeoutMs, isData })),
   });
   const { metadataMaxAgeMs, unknownTopicMs } = settings;
   const metadata = new MetadataCache({ clock, entropy, brokers, requestTimeoutMs, metadataMaxAgeMs, unknownTopicMs });

@@ -1,5 +1,5 @@
-// The connection pool: one connection per broker, and more when it is full or stalled. Detects and
-// closes half-open connections.
+// The connection pool: one data connection per broker, and more when it is full or stalled. A call
+// uses any connection, or dials a control connection. Detects and closes half-open connections.
 
 import { ClusterError } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
@@ -28,6 +28,8 @@ type StreamEvents = ProduceCallEvents & FetchCallEvents;
 
 interface PooledConnection {
   readonly connection: Connection;
+  /** Only a data connection carries produce and fetch streams. */
+  readonly isData: boolean;
   streams: number;
   /** Unary calls in flight. */
   calls: number;
@@ -40,14 +42,14 @@ interface PooledConnection {
 
 export class Connections {
   readonly #clock: Clock;
-  readonly #dial: (address: string) => Connection;
+  readonly #dial: (address: string, isData: boolean) => Connection;
   readonly #pools = new Map<string, PooledConnection[]>();
   /** The connection of each open stream. */
   readonly #byStream = new Map<Partial<Pick<ProduceCall, "uploadMsMax">>, PooledConnection>();
   readonly #closing: AbortSignal;
 
   /** @param closing aborts before `close` is called. Later calls throw its reason. */
-  constructor(clock: Clock, dial: (address: string) => Connection, closing: AbortSignal) {
+  constructor(clock: Clock, dial: (address: string, isData: boolean) => Connection, closing: AbortSignal) {
     this.#clock = clock;
     this.#dial = dial;
     this.#closing = closing;
@@ -58,6 +60,7 @@ export class Connections {
     const sinceMs = this.#clock.monotonicMs();
     const pooled = this.#acquire(
       address,
+      false,
       ({ busySinceMs, calls, receivedMs }) => calls === 0 || sinceMs - Math.max(busySinceMs, receivedMs) < probeTimeoutMs,
     );
     const overdueTimer = this.#clock.setTimer(overdueMs, () => this.#probeIfSilent(pooled, sinceMs));
@@ -71,7 +74,8 @@ export class Connections {
       overdueTimer.cancel();
       pooled.calls -= 1;
       // One idle connection is enough.
-      if (this.#pools.get(address)?.some((other) => other !== pooled)) this.#keep(address, (other) => other !== pooled || isInUse(pooled));
+      if (this.#pools.get(address)?.some((other) => other !== pooled && !other.isData))
+        this.#keep(address, (other) => other !== pooled || isInUse(pooled));
     }
   }
 
@@ -158,7 +162,7 @@ export class Connections {
 
   /** Whether the broker responds on a new connection. */
   async #isReachable(address: string): Promise<boolean> {
-    const connection = this.#dial(address);
+    const connection = this.#dial(address, false);
     const ping = (signal: AbortSignal) => connection.admin.describeCluster(signal);
     try {
       await withDeadline(this.#clock, probeTimeoutMs, `probing ${address}`, this.#closing, ping);
@@ -179,13 +183,14 @@ export class Connections {
     for (const pooled of pool) if (!kept.includes(pooled)) void pooled.connection.close();
   }
 
-  #acquire(address: string, fits: (pooled: PooledConnection) => boolean): PooledConnection {
+  #acquire(address: string, isData: boolean, fits: (pooled: PooledConnection) => boolean): PooledConnection {
     this.#closing.throwIfAborted();
     const pool = this.#pools.get(address) ?? [];
-    const known = pool.find(fits);
+    const known = pool.find((pooled) => (pooled.isData || !isData) && fits(pooled));
     if (known !== undefined) return known;
     const pooled: PooledConnection = {
-      connection: this.#dial(address),
+      connection: this.#dial(address, isData),
+      isData,
       streams: 0,
       calls: 0,
       busySinceMs: 0,
@@ -197,7 +202,7 @@ export class Connections {
   }
 
   #open<Call extends object>(address: string, events: StreamEvents, open: (pooled: PooledConnection, wrapped: StreamEvents) => Call): Call {
-    const pooled = this.#acquire(address, ({ streams }) => streams < streamsPerConnectionMax);
+    const pooled = this.#acquire(address, true, ({ streams }) => streams < streamsPerConnectionMax);
     pooled.streams += 1;
     const call = open(pooled, {
       ready: () => events.ready(),

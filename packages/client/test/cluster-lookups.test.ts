@@ -217,7 +217,7 @@ test("connections and streams scale with brokers, not partitions", () =>
     const network: typeof client.ports.network = {
       ...client.ports.network,
       connect(address, options) {
-        addresses.push(address);
+        addresses.push(`${address} ${options.isData ? "data" : "control"}`);
         const connection = client.ports.network.connect(address, options);
         return {
           address,
@@ -236,7 +236,9 @@ test("connections and streams scale with brokers, not partitions", () =>
     await run(Promise.all(Array.from({ length: 300 }, (_, partition) => varve.send("orders", { value: "x", partition }))));
     expect(await run(take(consumer, 300))).toHaveLength(300);
     await world.runFor(100);
-    expect([...addresses].sort()).toEqual(["b1:7070", "b2:7070", "b3:7070"]);
+    expect([...addresses].sort()).toEqual(
+      ["b1:7070", "b2:7070", "b3:7070"].flatMap((address) => [`${address} control`, `${address} data`]),
+    );
     expect(streams).toHaveLength(6);
     expect(new Set(streams).size).toBe(6);
     await run(varve.close());

@@ -49,7 +49,7 @@ export type OutgoingMessage = Uint8Array | readonly Uint8Array[];
 interface StreamEnd {
   /**
    * Queues a message; ignored once closed. The transport may read the bytes late, so they must not
-   * change until the peer responds or the stream closes.
+   * change: on a client until the peer responds or the stream closes, on a server ever.
    * @returns false on backpressure. The message is still queued, but wait for `room` to write more.
    */
   write(message: OutgoingMessage): boolean;
@@ -105,6 +105,8 @@ export interface ConnectOptions {
    * and must send any byte within the other half, so a stall shorter than half is harmless.
    */
   readonly silenceMsMax?: number;
+  /** The connection carries produce, fetch or replication streams, so the cost per message matters. */
+  readonly isData?: boolean;
 }
 
 /** A connection to one address. It connects on first use and reconnects on demand. */

@@ -26,6 +26,8 @@ export interface GrpcCallerOptions {
   readonly clock: Clock;
   /** How long a unary call may take before it fails with REQUEST_TIMED_OUT. */
   readonly callTimeoutMs?: number;
+  /** See `ConnectOptions`. Set it on a connection for produce and fetch streams. */
+  readonly isData?: boolean;
 }
 
 export interface GrpcCaller {
@@ -56,7 +58,7 @@ const responseBytesMax = messageBytesMax + 1_048_576;
 
 export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
   const { address, clock, network } = options;
-  const connection = network.connect(address, { messageBytesMax: responseBytesMax });
+  const connection = network.connect(address, { messageBytesMax: responseBytesMax, isData: options.isData ?? false });
   const topicIds = new TopicIds();
   const timeoutMs = options.callTimeoutMs ?? callerCallMsDefault;
   const calls: UnaryCalls = { connection, clock, timeoutMs, timeoutCode: "REQUEST_TIMED_OUT" };

@@ -11,8 +11,14 @@ export { type ConnectPeersOptions, connectPeers, type Peers } from "./peers/conn
 export { type PeerListener, type ServePeersOptions, servePeers } from "./peers/serve-peers.ts";
 export type { ProduceCall, ProduceCallEvents, ProduceDone } from "./produce-call.ts";
 
-/** Loads the grpc-js network on demand, which saves 40 ms in processes that do not use it. */
+/** Loads the network on demand, which saves 40 ms in processes that do not use it. */
 export async function loadGrpcNetwork(): Promise<MessageNetwork> {
-  const { grpcNetwork } = await import("./grpc-js/network.ts");
+  const { grpcNetwork } = await import("./node/network.ts");
   return grpcNetwork();
+}
+
+/** The network without grpc-js, which costs 40 ms to load, for a process that makes no control calls. */
+export async function loadHttp2Network(): Promise<MessageNetwork> {
+  const { http2Network } = await import("./node/http2/network.ts");
+  return http2Network();
 }

@@ -3,7 +3,7 @@
 import type { Clock } from "@varve/runtime";
 import { nodeClock } from "@varve/runtime/node";
 import { createWorld } from "@varve/sim";
-import { grpcNetwork } from "../src/grpc-js/network.ts";
+import { grpcNetwork } from "../src/node/network.ts";
 import type { PeersStage } from "./peer-fixtures.ts";
 import { peersContract } from "./peers-contract.ts";
 import { noCompression, turn } from "./rig.ts";

@@ -7,8 +7,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { PeerConnection } from "@varve/api";
 import { nodeClock } from "@varve/runtime/node";
 import { afterEach, expect, test } from "vitest";
-import { grpcNetwork } from "../src/grpc-js/network.ts";
 import { connectPeers } from "../src/index.ts";
+import { grpcNetwork } from "../src/node/network.ts";
 import { type AnyPeerEnd, identityOf, PeerEnd } from "./peer-fixtures.ts";
 import { eventually } from "./real-stage.ts";
 
@@ -21,7 +21,7 @@ afterEach(async () => {
 async function startNode(address = "127.0.0.1:0"): Promise<{ readonly address: string; readonly child: ChildProcess }> {
   const source = `
     import { nodeClock } from "@varve/runtime/node";
-    import { grpcNetwork } from "${new URL("../src/grpc-js/network.ts", import.meta.url).href}";
+    import { grpcNetwork } from "${new URL("../src/node/network.ts", import.meta.url).href}";
     import { servePeers } from "${new URL("../src/index.ts", import.meta.url).href}";
     const logger = { info() {} };
     const metrics = { counter: () => ({ add() {} }), gauge() {} };

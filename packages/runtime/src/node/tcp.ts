@@ -2,6 +2,7 @@
 
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { splitAddress } from "../address.ts";
 import type { TcpEvents, TcpNetwork, TcpSocket } from "../tcp.ts";
 
 /** Absorbs a reconnect storm. The kernel caps it at net.core.somaxconn. */
@@ -19,17 +20,17 @@ export const nodeTcp: TcpNetwork = {
     // A failed accept, such as EMFILE, loses only that connection.
     server.on("error", ignoreError);
     try {
-      await once(server.listen({ ...parseAddress(address), backlog }), "listening");
+      await once(server.listen({ ...splitAddress(address), backlog }), "listening");
     } catch (cause) {
       throw new Error(`cannot listen on ${address}: ${(cause as Error).message}`, { cause });
     }
     const { port } = server.address() as AddressInfo;
-    return { address: formatAddress(parseAddress(address).host, port), close: () => void server.close() };
+    return { address: formatAddress(splitAddress(address).host, port), close: () => void server.close() };
   },
 
   async connect(address, events, signal) {
     signal.throwIfAborted();
-    const raw = connect({ ...parseAddress(address), ...socketOptions });
+    const raw = connect({ ...splitAddress(address), ...socketOptions });
     const socket = await once(raw, "connect", { signal }).then(
       () => new NodeSocket(raw),
       (cause: NodeJS.ErrnoException) => {
@@ -103,11 +104,6 @@ class NodeSocket implements TcpSocket {
 }
 
 function ignoreError(): void {}
-
-function parseAddress(address: string): { readonly host: string; readonly port: number } {
-  const colon = address.lastIndexOf(":");
-  return { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
-}
 
 function formatAddress(host = "", port = 0): string {
   // A dual-stack listener reports IPv4 addresses as ::ffff:a.b.c.d.

@@ -55,7 +55,7 @@ export class HeartbeatStream implements ServedStream {
   }
 
   ended(): void {
-    // grpc-js can report a lost connection as a half-close first; `closed` follows in that case.
+    // A transport can report a lost connection as a half-close first; `closed` follows in that case.
     this.#isHalfClosed = true;
     this.#flush();
   }

@@ -1,4 +1,5 @@
-// Client for other nodes. All calls and streams to one node share a connection.
+// Client for other nodes. Calls and streams to one node share a connection. Replication has a second
+// one, so that Raft messages and heartbeats do not queue behind batches.
 
 import type {
   ConnectPeer,
@@ -44,16 +45,17 @@ export function connectPeers(options: ConnectPeersOptions): Peers {
 
 const connectOptions: ConnectOptions = { messageBytesMax: peerMessageBytesMax, silenceMsMax: peerSilenceMsMax };
 
-/** A reference-counted connection. */
-interface SharedConnection {
-  readonly connection: MessageConnection;
+/** The reference-counted connections to one node. Each connects on first use. */
+interface SharedConnections {
+  readonly control: MessageConnection;
+  readonly data: MessageConnection;
   users: number;
 }
 
 class ConnectedPeers implements Peers {
   readonly #options: ConnectPeersOptions;
   readonly #kinds: StreamKinds = streamKinds();
-  readonly #shared = new Map<string, SharedConnection>();
+  readonly #shared = new Map<string, SharedConnections>();
   readonly #peers = new Set<Peer>();
   #isClosed = false;
 
@@ -64,15 +66,19 @@ class ConnectedPeers implements Peers {
   readonly connect: ConnectPeer = (address, nodeId) => {
     const { network, clock, identity } = this.#options;
     const key = `${nodeId}@${address}`;
-    const shared = this.#shared.get(key) ?? { connection: network.connect(address, connectOptions), users: 0 };
+    const shared = this.#shared.get(key) ?? {
+      control: network.connect(address, connectOptions),
+      data: network.connect(address, { ...connectOptions, isData: true }),
+      users: 0,
+    };
     this.#shared.set(key, shared);
     shared.users += 1;
-    const peer = new Peer(shared.connection, clock, identity, nodeId, this.#kinds, async () => {
+    const peer = new Peer(shared, clock, identity, nodeId, this.#kinds, async () => {
       this.#peers.delete(peer);
       shared.users -= 1;
       if (shared.users > 0) return;
       this.#shared.delete(key);
-      await shared.connection.close();
+      await Promise.all([shared.control.close(), shared.data.close()]);
     });
     this.#peers.add(peer);
     if (this.#isClosed) void peer.close();
@@ -89,7 +95,7 @@ class Peer implements PeerConnection {
   readonly address: string;
   readonly controller: ControllerApi;
   readonly node: NodeApi;
-  readonly #connection: MessageConnection;
+  readonly #connections: SharedConnections;
   readonly #clock: Clock;
   readonly #handshake: Uint8Array;
   readonly #kinds: StreamKinds;
@@ -101,7 +107,7 @@ class Peer implements PeerConnection {
   #whenEmpty: (() => void) | undefined;
 
   constructor(
-    connection: MessageConnection,
+    connections: SharedConnections,
     clock: Clock,
     identity: PeerIdentity,
     nodeId: NodeId,
@@ -109,11 +115,11 @@ class Peer implements PeerConnection {
     release: () => Promise<void>,
   ) {
     const hello = helloTo(nodeId, identity);
-    this.address = connection.address;
-    const calls = peerCalls(connection, clock, hello, this.#closing.signal);
+    this.address = connections.control.address;
+    const calls = peerCalls(connections.control, clock, hello, this.#closing.signal);
     this.controller = calls.controller;
     this.node = calls.node;
-    this.#connection = connection;
+    this.#connections = connections;
     this.#clock = clock;
     this.#handshake = callerMessage.encode({ hello });
     this.#kinds = kinds;
@@ -133,7 +139,7 @@ class Peer implements PeerConnection {
   }
 
   openReplication(events: PeerStreamEvents<LeaderMessage>): PeerStream<FollowerMessage> {
-    return this.#open(this.#kinds.replication, events);
+    return this.#open(this.#kinds.replication, events, this.#connections.data);
   }
 
   openPresence(events: PeerStreamEvents<never>): PeerStream<never> {
@@ -145,8 +151,8 @@ class Peer implements PeerConnection {
     return this.#closed;
   }
 
-  #open<Up, Down>(kind: StreamKind<Up, Down>, events: PeerStreamEvents<Down>): PeerStream<Up> {
-    const stream = new OpenedStream(this.#connection, this.#clock, kind, this.#handshake, events, () => {
+  #open<Up, Down>(kind: StreamKind<Up, Down>, events: PeerStreamEvents<Down>, connection = this.#connections.control): PeerStream<Up> {
+    const stream = new OpenedStream(connection, this.#clock, kind, this.#handshake, events, () => {
       this.#streams.delete(stream);
       if (this.#streams.size === 0) this.#whenEmpty?.();
     });

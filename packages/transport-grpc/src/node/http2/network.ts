@@ -1,6 +1,5 @@
-// Implements `MessageNetwork` on grpc-js. Import it lazily: grpc-js costs 40 ms and 20 MB to load.
+// Implements `MessageNetwork` with gRPC directly on node:http2.
 
-import { logVerbosity, setLogVerbosity } from "@grpc/grpc-js";
 import type {
   ConnectOptions,
   IncomingStream,
@@ -10,9 +9,9 @@ import type {
   StreamEvents,
   StreamStatus,
 } from "@varve/runtime";
-import { GrpcConnection } from "./connection.ts";
-import { GrpcListener } from "./listener.ts";
-import { connectMsMaxDefault, flushStallMsMaxDefault, receiveWindowBytesDefault } from "./settings.ts";
+import { connectMsMaxDefault, flushStallMsMaxDefault, receiveWindowBytesDefault } from "../settings.ts";
+import { Http2Connection } from "./connection.ts";
+import { Http2Listener } from "./listener.ts";
 
 export interface GrpcNetworkOptions {
   /** HTTP/2 receive window of a bulk stream. Raise it for links with a high bandwidth-delay product. */
@@ -28,7 +27,7 @@ export interface GrpcNetwork extends MessageNetwork {
   readonly widenedConnections: number;
 }
 
-export function grpcNetwork(options: GrpcNetworkOptions = {}): GrpcNetwork {
+export function http2Network(options: GrpcNetworkOptions = {}): GrpcNetwork {
   const {
     receiveWindowBytes = receiveWindowBytesDefault,
     connectMsMax = connectMsMaxDefault,
@@ -43,11 +42,9 @@ export function grpcNetwork(options: GrpcNetworkOptions = {}): GrpcNetwork {
       return widened;
     },
     listen(listening: ListenOptions, accept: (stream: IncomingStream) => StreamEvents | StreamStatus): Promise<MessageListener> {
-      // grpc-js prints a taken port to the console, which a server reports itself. The setting is
-      // process-wide, so clients and listeners on a free port, which run inside applications, leave it.
-      if (!listening.address.endsWith(":0")) setLogVerbosity(logVerbosity.NONE);
-      return GrpcListener.bind(listening, accept, { receiveWindowBytes, onWidened, flushStallMsMax });
+      return Http2Listener.bind(listening, accept, { receiveWindowBytes, onWidened, flushStallMsMax });
     },
-    connect: (address: string, connecting: ConnectOptions) => new GrpcConnection(address, connecting, receiveWindowBytes, connectMsMax),
+    connect: (address: string, connecting: ConnectOptions) =>
+      new Http2Connection(address, connecting, { receiveWindowBytes, connectMsMax }),
   };
 }

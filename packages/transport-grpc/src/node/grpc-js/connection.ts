@@ -1,12 +1,14 @@
-// Client connection: one grpc-js channel, with at most one TCP connection.
+// Client connection for control calls: one grpc-js channel, with at most one TCP connection.
 
 import { isIP, type Socket } from "node:net";
-import { Client, connectivityState } from "@grpc/grpc-js";
+import { type ChannelCredentials, Client, credentials as channelCredentials, connectivityState } from "@grpc/grpc-js";
 import type { ConnectOptions, MessageConnection, OutgoingStream, StreamEvents } from "@varve/runtime";
+import { failedStream } from "../failed-stream.ts";
+import { watchLiveness } from "../liveness.ts";
+import { silenceMsMaxDefault } from "../settings.ts";
+import { channelOptions } from "./channel-options.ts";
 import { toBuffer, toBytes } from "./codec.ts";
-import { observingCredentials, watchLiveness } from "./liveness.ts";
 import { GrpcOutgoingStream } from "./outgoing-stream.ts";
-import { channelOptions, silenceMsMaxDefault } from "./settings.ts";
 
 /**
  * Builds a grpc-js target that skips DNS for IP addresses.
@@ -18,10 +20,20 @@ function target(address: string): string {
   return host.startsWith("[") ? `ipv6:${address}` : `dns:${address}`;
 }
 
-/** A stream opened on a closed connection. It fails on the next tick. */
-function closedStream(address: string, events: StreamEvents): OutgoingStream {
-  process.nextTick(() => events.closed({ status: "UNAVAILABLE", message: `the connection to ${address} is closed` }));
-  return { write: () => true, pause() {}, resume() {}, end() {}, cancel() {} };
+/** Plaintext credentials that report each new socket: grpc-js shows a channel's sockets nowhere else. */
+function observingCredentials(onSocket: (socket: Socket) => void): ChannelCredentials {
+  const plain = channelCredentials.createInsecure();
+  const createConnector = plain._createSecureConnector.bind(plain);
+  plain._createSecureConnector = (...args) => {
+    const connector = createConnector(...args);
+    const connect = connector.connect.bind(connector);
+    connector.connect = (socket) => {
+      onSocket(socket);
+      return connect(socket);
+    };
+    return connector;
+  };
+  return plain;
 }
 
 export class GrpcConnection implements MessageConnection {
@@ -56,7 +68,7 @@ export class GrpcConnection implements MessageConnection {
   }
 
   open(method: string, events: StreamEvents): OutgoingStream {
-    if (this.#isClosed) return closedStream(this.address, events);
+    if (this.#isClosed) return failedStream(`the connection to ${this.address} is closed`, events);
     const call = this.#client.makeBidiStreamRequest(method, toBuffer, toBytes);
     const stream = new GrpcOutgoingStream(call, events, (closed) => {
       this.#open.delete(closed);

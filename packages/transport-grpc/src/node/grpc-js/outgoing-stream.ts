@@ -2,9 +2,9 @@
 
 import type { ClientDuplexStream, StatusObject } from "@grpc/grpc-js";
 import type { OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
-import { byteLengthOf } from "./codec.ts";
-import { fromGrpcStatus } from "./status.ts";
-import { UnsentBytes } from "./unsent-bytes.ts";
+import { byteLengthOf } from "../outgoing-message.ts";
+import { errorTrailer, statusName } from "../trailers.ts";
+import { UnsentBytes } from "../unsent-bytes.ts";
 
 export class GrpcOutgoingStream implements OutgoingStream {
   readonly #call: ClientDuplexStream<OutgoingMessage, Uint8Array>;
@@ -81,4 +81,10 @@ export class GrpcOutgoingStream implements OutgoingStream {
     this.#onClosed(this);
     this.#events.closed(status);
   }
+}
+
+function fromGrpcStatus({ code, details, metadata }: StatusObject): StreamStatus {
+  const [error] = metadata.get(errorTrailer);
+  const status = { status: statusName(code), message: details };
+  return typeof error === "string" ? { ...status, error } : status;
 }

@@ -1,5 +1,4 @@
-// Byte-based backpressure for one stream's writes. grpc-js only counts messages, up to 16 of any
-// size.
+// Byte-based backpressure for one stream's writes.
 
 import { unsentBytesMax } from "./settings.ts";
 

@@ -1,4 +1,4 @@
-// The grpc-js adapter: interoperability, malformed traffic and receive windows.
+// The gRPC network: interoperability, malformed traffic and receive windows.
 
 import { spawnSync } from "node:child_process";
 import { connect as connectHttp2 } from "node:http2";
@@ -7,7 +7,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Client, credentials, Metadata, Server, ServerCredentials, type ServiceError } from "@grpc/grpc-js";
 import type { IncomingStream, ListenOptions, MessageListener, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import { afterEach, describe, expect, test } from "vitest";
-import { type GrpcNetwork, grpcNetwork } from "../src/grpc-js/network.ts";
+import type { GrpcNetwork } from "../src/node/http2/network.ts";
+import { grpcNetwork } from "../src/node/network.ts";
 
 const method = "/varve.test.Test/Call";
 const bulkMethod = "/varve.test.Test/Bulk";
@@ -312,7 +313,7 @@ describe("receive windows", () => {
 describe("the process", () => {
   function run(program: string, environment: Readonly<Record<string, string>> = {}): ReturnType<typeof spawnSync> {
     const source = `
-      import { grpcNetwork } from "${new URL("../src/grpc-js/network.ts", import.meta.url).href}";
+      import { grpcNetwork } from "${new URL("../src/node/network.ts", import.meta.url).href}";
       const options = { address: "127.0.0.1:0", messageBytesMax: 1000, streamsPerConnectionMax: 10, methods: ["/a.B/C"], bulkMethods: [] };
       const nothing = { message() {}, room() {}, ended() {}, closed() {} };
       ${program}

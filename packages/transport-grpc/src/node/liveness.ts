@@ -1,8 +1,7 @@
-// Drops connections whose peer is silent. grpc-js sends the keepalive pings, but its own timeout
-// counts only their acks, which queue behind the data on a slow link. Here any byte counts.
+// Drops connections whose peer is silent. Any byte counts as a sign of life, because the acks of
+// keepalive pings queue behind the data on a slow link.
 
 import type { Socket } from "node:net";
-import { type ChannelCredentials, credentials } from "@grpc/grpc-js";
 
 /** Silence is counted in checks, not in time, so that a stall of this process blames no peer. */
 const quietChecksMax = 20;
@@ -16,11 +15,13 @@ export interface Watched {
   socket(): Socket | undefined;
   /** Whether pings are being sent, so that a live peer cannot be silent. */
   isPinged(): boolean;
+  /** Sends a ping, twice per timeout. Omitted if a library sends them. */
+  ping?(): void;
   drop(): void;
 }
 
 export function watchLiveness(watched: Watched, silenceMsMax: number): void {
-  let [read, queued, quietChecks] = [0, 0, 0];
+  let [read, queued, quietChecks, checks] = [0, 0, 0, 0];
   const timer = setInterval(() => {
     const socket = watched.socket();
     if (socket === undefined) return clearInterval(timer);
@@ -29,23 +30,9 @@ export function watchLiveness(watched: Watched, silenceMsMax: number): void {
     if (socket.bytesRead !== read || (queued > 0 && queuedNow !== queued)) quietChecks = 0;
     else if (watched.isPinged()) quietChecks += 1;
     [read, queued] = [socket.bytesRead, queuedNow];
+    checks += 1;
     if (quietChecks === quietChecksMax) watched.drop();
+    else if (checks % (quietChecksMax / 2) === 0 && watched.isPinged()) watched.ping?.();
   }, silenceMsMax / quietChecksMax);
   timer.unref();
-}
-
-/** Plaintext credentials that report each new socket: grpc-js shows a channel's sockets invalidTopicId else. */
-export function observingCredentials(onSocket: (socket: Socket) => void): ChannelCredentials {
-  const plain = credentials.createInsecure();
-  const createConnector = plain._createSecureConnector.bind(plain);
-  plain._createSecureConnector = (...args) => {
-    const connector = createConnector(...args);
-    const connect = connector.connect.bind(connector);
-    connector.connect = (socket) => {
-      onSocket(socket);
-      return connect(socket);
-    };
-    return connector;
-  };
-  return plain;
 }

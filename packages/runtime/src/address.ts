@@ -1,0 +1,7 @@
+// Network addresses as `host:port`, with an IPv6 host in brackets.
+
+/** Removes the brackets, and validates nothing. */
+export function splitAddress(address: string): { readonly host: string; readonly port: number } {
+  const colon = address.lastIndexOf(":");
+  return { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
+}

@@ -1,0 +1,39 @@
+// grpc-js options. They override its defaults: unlimited session memory, no keepalive, proxies from
+// the environment, and automatic retries.
+
+import type { ChannelOptions } from "@grpc/grpc-js";
+import type { ConnectOptions } from "@varve/runtime";
+import { sessionMegabytesMax, silenceMsMaxDefault } from "../settings.ts";
+
+/** Only a backstop: liveness.ts decides when a peer is dead. */
+const pingAckMsMax = 600_000;
+/** Reconnect backoff. Kept short, because streams fail immediately during the backoff. */
+const reconnectMs = 50;
+const reconnectMsMax = 500;
+/** Minimum interval between DNS lookups of one name. */
+const nameLookupMs = 1_000;
+
+/**
+ * @param receiveWindowBytes applies to the connection and each stream; grpc-js has one option for
+ * both.
+ */
+export function channelOptions(options: ConnectOptions, receiveWindowBytes: number): ChannelOptions {
+  const { silenceMsMax = silenceMsMaxDefault } = options;
+  return {
+    "grpc.max_receive_message_length": options.messageBytesMax,
+    "grpc.max_send_message_length": -1,
+    "grpc-node.flow_control_window": receiveWindowBytes,
+    "grpc-node.max_session_memory": sessionMegabytesMax,
+    "grpc.keepalive_time_ms": silenceMsMax / 2,
+    "grpc.keepalive_timeout_ms": Math.max(silenceMsMax, pingAckMsMax),
+    "grpc.initial_reconnect_backoff_ms": reconnectMs,
+    "grpc.max_reconnect_backoff_ms": reconnectMsMax,
+    "grpc.dns_min_time_between_resolutions_ms": nameLookupMs,
+    // Otherwise grpc-js shares a connection between channels with the same address and options.
+    "grpc.use_local_subchannel_pool": 1,
+    "grpc.service_config_disable_resolution": 1,
+    "grpc.enable_retries": 0,
+    "grpc.enable_http_proxy": 0,
+    "grpc.enable_channelz": 0,
+  };
+}

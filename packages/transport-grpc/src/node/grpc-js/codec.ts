@@ -1,0 +1,12 @@
+// Converts messages to and from grpc-js Buffers. Received messages become plain Uint8Arrays,
+// because `Buffer.slice` does not copy.
+
+import type { OutgoingMessage } from "@varve/runtime";
+
+export function toBuffer(message: OutgoingMessage): Buffer {
+  return message instanceof Uint8Array ? Buffer.from(message.buffer, message.byteOffset, message.byteLength) : Buffer.concat(message);
+}
+
+export function toBytes(buffer: Buffer): Uint8Array {
+  return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
+}

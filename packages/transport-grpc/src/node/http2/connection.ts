@@ -1,0 +1,135 @@
+// Client connection for data streams: gRPC directly on node:http2. It has no reconnect backoff,
+// since its callers have their own.
+
+import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
+import { connect as connectTcp, type Socket } from "node:net";
+import type { ConnectOptions, MessageConnection, OutgoingStream, StreamEvents } from "@varve/runtime";
+import { splitAddress } from "@varve/runtime";
+import { failedStream } from "../failed-stream.ts";
+import { watchLiveness } from "../liveness.ts";
+import { sessionMegabytesMax, silenceMsMaxDefault, streamsPerConnectionWindow } from "../settings.ts";
+import { Http2OutgoingStream } from "./outgoing-stream.ts";
+
+export interface ConnectionSettings {
+  readonly receiveWindowBytes: number;
+  readonly connectMsMax: number;
+}
+
+/** One TCP connection. After a GOAWAY it lives on until its streams have ended. */
+interface Link {
+  readonly socket: Socket;
+  readonly session: ClientHttp2Session;
+  readonly streams: Set<Http2OutgoingStream>;
+  error: Error | undefined;
+}
+
+/** Time per address of a host name. Node's default would abandon an address that is merely far away. */
+const addressAttemptMs = 2_000;
+/** How long a closed connection may take to send its last frames. */
+const lingerMsMax = 1_000;
+
+export class Http2Connection implements MessageConnection {
+  readonly address: string;
+  readonly #options: ConnectOptions;
+  readonly #settings: ConnectionSettings;
+  readonly #links = new Set<Link>();
+  #current: Link | undefined;
+  #isClosed = false;
+
+  constructor(address: string, options: ConnectOptions, settings: ConnectionSettings) {
+    this.address = address;
+    this.#options = options;
+    this.#settings = settings;
+  }
+
+  get receivedBytes(): number {
+    return this.#current?.socket.bytesRead ?? 0;
+  }
+
+  open(method: string, events: StreamEvents): OutgoingStream {
+    if (this.#isClosed) return failedStream(`the connection to ${this.address} is closed`, events);
+    try {
+      if (this.#current === undefined || !isUsable(this.#current)) this.#current = this.#dial();
+      return this.#openOn(this.#current, method, events);
+    } catch (error) {
+      // Node throws on a malformed address.
+      return failedStream(`cannot connect: ${(error as Error).message}`, events);
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const { socket, session, streams } of this.#links) {
+      for (const stream of streams) stream.cancel();
+      if (socket.connecting) socket.destroy();
+      else session.close();
+      setTimeout(() => socket.destroy(), lingerMsMax).unref();
+    }
+    // Cancelled streams report `closed` on the next tick.
+    await new Promise((resolve) => process.nextTick(resolve));
+  }
+
+  #openOn(link: Link, method: string, events: StreamEvents): OutgoingStream {
+    const { socket, session, streams } = link;
+    const headers = { ":method": "POST", ":path": method, ":authority": this.address, "content-type": "application/grpc", te: "trailers" };
+    const stream = new Http2OutgoingStream(session.request(headers), events, {
+      messageBytesMax: this.#options.messageBytesMax,
+      connectionError: () => (session.destroyed || socket.destroyed ? describeLoss(link.error) : undefined),
+      onClosed: (closed) => {
+        streams.delete(closed);
+        // An idle connection does not keep the process alive.
+        if (streams.size === 0) socket.unref();
+      },
+    });
+    streams.add(stream);
+    socket.ref();
+    return stream;
+  }
+
+  #dial(): Link {
+    const { receiveWindowBytes, connectMsMax } = this.#settings;
+    const socket = connectTcp({ ...splitAddress(this.address), noDelay: true, autoSelectFamilyAttemptTimeout: addressAttemptMs });
+    const session = connectHttp2("http://localhost", {
+      createConnection: () => socket,
+      maxSessionMemory: sessionMegabytesMax,
+      settings: { initialWindowSize: receiveWindowBytes, enablePush: false },
+    });
+    const link: Link = { socket, session, streams: new Set(), error: undefined };
+    const fail = (error: Error): void => {
+      link.error ??= error;
+      socket.destroy();
+    };
+    const connectTimer = setTimeout(() => fail(new Error(`no connection within ${connectMsMax} ms`)), connectMsMax).unref();
+    session.once("remoteSettings", () => clearTimeout(connectTimer));
+    session.once("connect", () => {
+      if (!session.destroyed) session.setLocalWindowSize(receiveWindowBytes * streamsPerConnectionWindow);
+    });
+    session.on("error", fail);
+    socket.prependListener("error", fail);
+    socket.on("close", () => {
+      clearTimeout(connectTimer);
+      this.#links.delete(link);
+    });
+    const { silenceMsMax = silenceMsMaxDefault } = this.#options;
+    watchLiveness(
+      {
+        socket: () => (socket.destroyed ? undefined : socket),
+        isPinged: () => link.streams.size > 0 && !socket.connecting,
+        ping: () => void (session.destroyed || session.ping(() => {})),
+        drop: () => fail(new Error(`the server was silent for ${silenceMsMax} ms`)),
+      },
+      silenceMsMax,
+    );
+    this.#links.add(link);
+    return link;
+  }
+}
+
+function isUsable({ socket, session }: Link): boolean {
+  return !socket.destroyed && !session.closed && !session.destroyed;
+}
+
+function describeLoss(error: NodeJS.ErrnoException | undefined): string {
+  // When all addresses of a host fail, the error has a code but no message.
+  return error === undefined ? "the connection was closed" : `the connection failed: ${error.message || error.code}`;
+}

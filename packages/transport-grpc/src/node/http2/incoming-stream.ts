@@ -1,0 +1,136 @@
+// The server's end of a gRPC call on an HTTP/2 stream.
+
+import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from "node:http2";
+import type { IncomingStream, OutgoingMessage, StreamEvents, StreamStatus } from "@varve/runtime";
+import { toTrailers } from "../trailers.ts";
+import { MessageReader } from "./message-reader.ts";
+import { MessageWriter } from "./message-writer.ts";
+
+export interface IncomingStreamOptions {
+  readonly peer: string;
+  readonly messageBytesMax: number;
+  /** How long the peer may read nothing after `finish` before a reset. */
+  readonly flushStallMsMax: number;
+}
+
+const responseHeaders = { ":status": 200, "content-type": "application/grpc+proto", "grpc-accept-encoding": "identity,deflate,gzip" };
+const cancelledStatus: StreamStatus = { status: "CANCELLED", message: "the caller cancelled or disconnected" };
+const reserveFactor = 64;
+const timeoutUnitsMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
+/** `setTimeout` takes an int32. */
+const timerMsMax = 2_147_483_647;
+
+export class Http2IncomingStream implements IncomingStream {
+  readonly method: string;
+  readonly peer: string;
+  readonly #stream: ServerHttp2Stream;
+  readonly #reader: MessageReader;
+  readonly #writer: MessageWriter;
+  readonly #flushStallMsMax: number;
+  #events: StreamEvents | undefined;
+  /** The caller's deadline while the stream is open, then the stall check. */
+  #timer: NodeJS.Timeout | undefined;
+  /** Set once the stream is finishing or closed. */
+  #status: StreamStatus | undefined;
+
+  constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, { peer, messageBytesMax, flushStallMsMax }: IncomingStreamOptions) {
+    this.method = headers[":path"] ?? "";
+    this.peer = peer;
+    this.#stream = stream;
+    this.#flushStallMsMax = flushStallMsMax;
+    this.#writer = new MessageWriter(stream, () => {
+      if (this.#isOpen) this.#events?.room();
+    });
+    this.#reader = new MessageReader(stream, {
+      messageBytesMax,
+      reserveFactor,
+      encoding: headers["grpc-encoding"]?.toString(),
+      message: (bytes) => this.#events?.message(bytes),
+      // A reset or a lost connection also ends the input, and closes the stream in the same turn.
+      ended: (isTruncated) => void setImmediate(() => this.#halfClosed(isTruncated)),
+      failed: (status) => this.finish(status),
+    });
+    // After a reset without an error code, Node would wait until a paused reader has read everything.
+    stream.on("aborted", () => process.nextTick(() => stream.destroy()));
+    stream.on("close", () => {
+      this.#reader.stop();
+      clearTimeout(this.#timer);
+      this.#notifyClosed();
+    });
+    const timeoutMs = parseTimeout(headers["grpc-timeout"]?.toString());
+    if (timeoutMs > timerMsMax) return;
+    this.#timer = setTimeout(() => this.finish({ status: "DEADLINE_EXCEEDED", message: "the caller's deadline has passed" }), timeoutMs);
+  }
+
+  /** Must be called, or the stream finished, before the constructor's caller returns. */
+  start(events: StreamEvents): void {
+    this.#events = events;
+  }
+
+  write(message: OutgoingMessage): boolean {
+    if (!this.#isOpen) return true;
+    if (!this.#stream.headersSent) this.#stream.respond(responseHeaders, { waitForTrailers: true });
+    return this.#writer.write(message);
+  }
+
+  pause(): void {
+    this.#reader.pause();
+  }
+
+  resume(): void {
+    this.#reader.resume();
+  }
+
+  finish(status: StreamStatus): void {
+    if (!this.#isOpen) return;
+    const stream = this.#stream;
+    this.#status = status;
+    this.#reader.stop();
+    clearTimeout(this.#timer);
+    const trailers = toTrailers(status);
+    if (stream.headersSent) {
+      stream.once("wantTrailers", () => {
+        stream.sendTrailers(trailers);
+        setImmediate(() => this.#notifyClosed());
+      });
+      stream.end();
+    } else {
+      stream.respond({ ...responseHeaders, ...trailers }, { endStream: true });
+      setImmediate(() => this.#notifyClosed());
+    }
+    this.#resetIfStalled(performance.now());
+  }
+
+  get #isOpen(): boolean {
+    return this.#status === undefined && !this.#stream.closed && !this.#stream.destroyed;
+  }
+
+  #notifyClosed(): void {
+    const events = this.#events;
+    this.#events = undefined;
+    this.#status ??= cancelledStatus;
+    events?.closed(this.#status);
+  }
+
+  #halfClosed(isTruncated: boolean): void {
+    if (isTruncated) this.finish({ status: "INTERNAL", message: "the request ends in the middle of a message" });
+    else if (this.#isOpen) this.#events?.ended();
+  }
+
+  /**
+   * The status queues behind unsent data, which a peer that never reads would pin until it
+   * disconnects. A peer that ignores the status and never half-closes is reset too.
+   */
+  #resetIfStalled(finishedMs: number): void {
+    const leftMs = (this.#writer.waitsSinceMs ?? finishedMs) + this.#flushStallMsMax - performance.now();
+    if (leftMs > 0) this.#timer = setTimeout(() => this.#resetIfStalled(finishedMs), leftMs).unref();
+    else if (this.#stream.closed) this.#stream.destroy();
+    else this.#stream.close(this.#writer.waitsSinceMs === undefined ? constants.NGHTTP2_NO_ERROR : constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  }
+}
+
+/** @returns Infinity if the header is missing or malformed. */
+function parseTimeout(header: string | undefined): number {
+  const match = header === undefined ? null : /^(\d{1,8})([HMSmun])$/.exec(header);
+  return match === null ? Number.POSITIVE_INFINITY : Number(match[1]) * timeoutUnitsMs[match[2]!]!;
+}

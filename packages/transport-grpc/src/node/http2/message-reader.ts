@@ -1,0 +1,172 @@
+// Splits an HTTP/2 stream into gRPC's length-prefixed messages. Source: grpc/doc/PROTOCOL-HTTP2.md.
+
+import { Buffer } from "node:buffer";
+import type { Http2Stream } from "node:http2";
+import type { StreamStatus } from "@varve/runtime";
+import { prefixBytes } from "./message-writer.ts";
+
+export interface MessageReaderOptions {
+  readonly messageBytesMax: number;
+  /**
+   * A message's buffer is at most this many times the bytes that have arrived, so that a length
+   * prefix alone reserves nothing.
+   */
+  readonly reserveFactor: number;
+  /** The peer's `grpc-encoding`. */
+  readonly encoding?: string | undefined;
+  /** The receiver owns the bytes. */
+  message(bytes: Uint8Array): void;
+  /** The stream has ended and every whole message is delivered. */
+  ended(isTruncated: boolean): void;
+  /** A message is invalid. Later input is discarded. */
+  failed(status: StreamStatus): void;
+}
+
+const empty: Uint8Array = new Uint8Array(0);
+
+export class MessageReader {
+  readonly #stream: Http2Stream;
+  readonly #options: MessageReaderOptions;
+  /** Unparsed input, from `#at`. The stream is paused while there is any. */
+  #chunk: Uint8Array = empty;
+  #at = 0;
+  #prefixBytesRead = 0;
+  #flags = 0;
+  #length = 0;
+  #message: Uint8Array = empty;
+  #filled = 0;
+  #isPaused = false;
+  #isInflating = false;
+  #hasInputEnded = false;
+  #isStopped = false;
+
+  constructor(stream: Http2Stream, options: MessageReaderOptions) {
+    this.#stream = stream;
+    this.#options = options;
+    stream.on("data", (chunk: Uint8Array) => {
+      this.#chunk = chunk;
+      this.#at = 0;
+      this.#parse();
+    });
+    stream.on("end", () => {
+      this.#hasInputEnded = true;
+      this.#parse();
+    });
+  }
+
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  pause(): void {
+    if (this.#isStopped) return;
+    this.#isPaused = true;
+    this.#stream.pause();
+  }
+
+  resume(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    process.nextTick(() => this.#continue());
+  }
+
+  /** Discards further input, so that it does not occupy the connection's flow control window. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#chunk = empty;
+    this.#message = empty;
+    this.#stream.resume();
+  }
+
+  get #canParse(): boolean {
+    return !this.#isPaused && !this.#isInflating && !this.#isStopped;
+  }
+
+  #continue(): void {
+    this.#parse();
+    if (this.#canParse) this.#stream.resume();
+  }
+
+  #parse(): void {
+    while (this.#canParse && this.#at < this.#chunk.length) {
+      if (this.#prefixBytesRead < prefixBytes && !this.#readPrefix()) break;
+      this.#readBody();
+      if (this.#filled === this.#length) this.#complete();
+    }
+    if (this.#isStopped || this.#at >= this.#chunk.length) this.#chunk = empty;
+    if (!this.#hasInputEnded || !this.#canParse) return;
+    this.#isStopped = true;
+    this.#options.ended(this.#prefixBytesRead > 0);
+  }
+
+  /** @returns whether the prefix is complete and valid. */
+  #readPrefix(): boolean {
+    for (; this.#prefixBytesRead < prefixBytes; this.#prefixBytesRead += 1) {
+      if (this.#at === this.#chunk.length) return false;
+      const byte = this.#chunk[this.#at++]!;
+      if (this.#prefixBytesRead === 0) this.#flags = byte;
+      else this.#length = this.#length * 256 + byte;
+    }
+    const { messageBytesMax } = this.#options;
+    if (this.#length <= messageBytesMax) return true;
+    this.#fail({ status: "RESOURCE_EXHAUSTED", message: `a message of ${this.#length} bytes exceeds the limit of ${messageBytesMax}` });
+    return false;
+  }
+
+  #readBody(): void {
+    const chunk = this.#chunk;
+    const count = Math.min(this.#length - this.#filled, chunk.length - this.#at);
+    if (count === 0) return;
+    const filled = this.#filled + count;
+    if (filled > this.#message.length) {
+      const grown = plainView(Buffer.allocUnsafe(Math.min(this.#length, filled * this.#options.reserveFactor)));
+      if (this.#filled > 0) grown.set(this.#message.subarray(0, this.#filled));
+      this.#message = grown;
+    }
+    this.#message.set(count === chunk.length ? chunk : new Uint8Array(chunk.buffer, chunk.byteOffset + this.#at, count), this.#filled);
+    this.#filled = filled;
+    this.#at += count;
+  }
+
+  #complete(): void {
+    const message = this.#message;
+    this.#message = empty;
+    this.#prefixBytesRead = 0;
+    this.#length = 0;
+    this.#filled = 0;
+    if (this.#flags === 0) this.#options.message(message);
+    else this.#inflate(message);
+  }
+
+  /** Varve never compresses a message, but stock clients may. */
+  #inflate(message: Uint8Array): void {
+    const { encoding = "identity", messageBytesMax } = this.#options;
+    if (encoding !== "gzip" && encoding !== "deflate") {
+      const status = encoding === "identity" ? "INTERNAL" : "UNIMPLEMENTED";
+      return this.#fail({ status, message: `a message is compressed, but grpc-encoding is ${encoding}; use gzip or deflate` });
+    }
+    this.#isInflating = true;
+    this.#stream.pause();
+    const deliver = (error: NodeJS.ErrnoException | null, inflated: Uint8Array): void => {
+      if (this.#isStopped) return;
+      if (error?.code === "ERR_BUFFER_TOO_LARGE") {
+        return this.#fail({ status: "RESOURCE_EXHAUSTED", message: `a message decompresses to more than ${messageBytesMax} bytes` });
+      }
+      if (error !== null) return this.#fail({ status: "INTERNAL", message: `cannot decompress a message: ${error.message}` });
+      this.#isInflating = false;
+      this.#options.message(plainView(inflated));
+      this.#continue();
+    };
+    void import("node:zlib").then(({ unzip }) => unzip(message, { maxOutputLength: messageBytesMax }, deliver));
+  }
+
+  #fail(status: StreamStatus): void {
+    this.stop();
+    this.#options.failed(status);
+  }
+}
+
+/** Receivers get a plain Uint8Array, because `Buffer.slice` does not copy. */
+function plainView(buffer: Uint8Array): Uint8Array {
+  return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
+}

@@ -1,0 +1,31 @@
+// Timeouts and buffer sizes of gRPC connections.
+
+/** A silent peer is pinged after half this time and disconnected after all of it. */
+export const silenceMsMaxDefault = 20_000;
+/** A connection without streams is closed after this time, as Kafka's are. */
+export const idleConnectionMs = 600_000;
+/** nghttp2 memory per session, for headers and queued frames. Above it, new streams are rejected. */
+export const sessionMegabytesMax = 64;
+/**
+ * Connect timeout. Without it, the kernel's exponential SYN backoff delays reconnecting to a machine
+ * that was powered off.
+ */
+export const connectMsMaxDefault = 5_000;
+
+/**
+ * Receive window per stream, and so the memory an unread stream can hold. It allows 1 GB/s at a 1
+ * ms round trip and 100 MB/s at 10 ms. On loopback, 512 KiB to 4 MiB are equally fast; 16 MiB is a
+ * third slower, as queued data leaves the CPU cache.
+ */
+export const receiveWindowBytesDefault = 1_048_576;
+/** A connection's window for all its streams together, as a multiple of one stream's. */
+export const streamsPerConnectionWindow = 4;
+
+/** Unsent bytes per stream at which `write` returns false. It is writable again at half of this. */
+export const unsentBytesMax = 2_097_152;
+
+/** A finished stream is reset if its peer reads no whole message for this long. */
+export const flushStallMsMaxDefault = 60_000;
+
+/** Status messages are truncated to this, since they travel in headers limited to 64 KiB in total. */
+export const statusMessageCharactersMax = 4_096;
