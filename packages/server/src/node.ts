@@ -5,8 +5,17 @@ import { isIPv6 } from "node:net";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { CorruptionError, type ServerConfig } from "@varve/model";
 import type { MessageNetwork } from "@varve/runtime";
-import { LoopDelay, loopDelayWindowMs, memoryFlags, nodeCompression, nodeLogger, nodeMetrics, nodePorts } from "@varve/runtime/node";
-import { loadGrpcNetwork } from "@varve/transport-grpc";
+import {
+  brokerMemoryFlags,
+  LoopDelay,
+  loopDelayWindowMs,
+  nodeCompression,
+  nodeLogger,
+  nodeMetrics,
+  nodePorts,
+  startBufferCollector,
+} from "@varve/runtime/node";
+import { loadGrpcNetwork, loadHttp2Network } from "@varve/transport-grpc";
 import { type RunningServer, startServer } from "./compose.ts";
 import { type ExitReason, exitCodes } from "./exit-codes.ts";
 import { serveHttp } from "./http/listener.ts";
@@ -55,7 +64,7 @@ export async function startNodeServer({ config, pretty }: NodeServerOptions, sig
   );
   let network: Promise<MessageNetwork> | undefined;
   const loadNetwork = () => {
-    network ??= loadGrpcNetwork();
+    network ??= config["controller.quorum.voters"].length === 0 ? loadHttp2Network() : loadGrpcNetwork();
     return network;
   };
   // While LevelDB opens on another thread, load the network code and warm up Node's address check
@@ -69,6 +78,7 @@ export async function startNodeServer({ config, pretty }: NodeServerOptions, sig
   const server = await startServer(config, { ...ports, loadNetwork }, hooks, signal);
   // Imported last: it takes 4 ms, and the flags matter only under load.
   const { setFlagsFromString } = await import("node:v8");
-  for (const flag of memoryFlags) setFlagsFromString(flag);
+  for (const flag of brokerMemoryFlags) setFlagsFromString(flag);
+  startBufferCollector();
   return server;
 }

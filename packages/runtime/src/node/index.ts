@@ -1,5 +1,6 @@
 // The Node implementations of the ports. Optional libraries load on first use.
 
+export { startBufferCollector } from "./buffer-collector.ts";
 export { nodeClock } from "./clock.ts";
 export { nodeCompression } from "./compression.ts";
 export { nodeDisk } from "./disk.ts";
@@ -7,7 +8,7 @@ export { nodeEntropy } from "./entropy.ts";
 export { lockHolder } from "./lock.ts";
 export { type LogLevel, type LogOptions, logLevels, type NodeLogger, nodeLogger } from "./logger.ts";
 export { LoopDelay, loopDelayWindowMs } from "./loop-delay.ts";
-export { memoryFlags } from "./memory-flags.ts";
+export { brokerMemoryFlags, memoryFlags } from "./memory-flags.ts";
 export { type NodeMetrics, nodeMetrics } from "./metrics.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";
 export { nodeStores } from "./store.ts";

@@ -1,0 +1,65 @@
+// Frees dead I/O buffers early. V8 schedules young collections by heap use, and a broker allocates
+// little besides buffers, so it would hold 64 MB or more of dead ones.
+
+import { Buffer } from "node:buffer";
+import { createRequire } from "node:module";
+
+/** Buffer growth that triggers a young collection, which takes about half a millisecond. */
+export const deadBufferBytesMax = 12_582_912;
+const pollMsMin = 2;
+const pollMsMax = 250;
+
+export interface BufferHeap {
+  /** Bytes in buffers, dead or alive. */
+  bytes(): number;
+  collectYoung(): void;
+}
+
+export class BufferCollector {
+  readonly #heap: BufferHeap;
+  /** The lowest reading since the last collection, which frees its buffers in the background. */
+  #lowBytes = Number.POSITIVE_INFINITY;
+  #lastBytes = 0;
+  #pollMs = pollMsMax;
+
+  constructor(heap: BufferHeap) {
+    this.#heap = heap;
+  }
+
+  /** @returns the delay until the next call, which is short only while buffers are allocated fast. */
+  poll(): number {
+    const bytes = this.#heap.bytes();
+    const isBusy = Math.abs(bytes - this.#lastBytes) > deadBufferBytesMax / 8;
+    this.#pollMs = isBusy ? Math.max(pollMsMin, this.#pollMs / 4) : Math.min(pollMsMax, this.#pollMs * 2);
+    this.#lastBytes = bytes;
+    this.#lowBytes = Math.min(this.#lowBytes, bytes);
+    if (bytes - this.#lowBytes >= deadBufferBytesMax) {
+      this.#heap.collectYoung();
+      this.#lowBytes = bytes;
+    }
+    return this.#pollMs;
+  }
+}
+
+/** Only an entry point may call this, never a library. It does not keep the process alive. */
+export function startBufferCollector(): void {
+  const require = createRequire(import.meta.url);
+  const v8 = require("node:v8") as typeof import("node:v8");
+  let gc: NodeJS.GCFunction | undefined;
+  function loadGc(): NodeJS.GCFunction {
+    // After freeing a block of this size, glibc keeps twice as much free memory for reuse, instead
+    // of returning it to the kernel and faulting it in again. See M_MMAP_THRESHOLD in mallopt(3).
+    Buffer.allocUnsafeSlow(deadBufferBytesMax);
+    v8.setFlagsFromString("--expose-gc");
+    return (require("node:vm") as typeof import("node:vm")).runInNewContext("gc") as NodeJS.GCFunction;
+  }
+  const collector = new BufferCollector({
+    bytes: () => v8.getHeapStatistics().external_memory,
+    collectYoung() {
+      gc ??= loadGc();
+      gc({ type: "minor" });
+    },
+  });
+  const poll = (): void => void setTimeout(poll, collector.poll()).unref();
+  poll();
+}
