@@ -60,6 +60,11 @@ export interface PartitionLog {
   readonly logEnd: Offset;
   /** With `durability=replicated` this is the synced end, which may trail `logEnd` arbitrarily. */
   readonly durableEnd: Offset;
+  /**
+   * Whether recovery would truncate the log to `durableEnd` even without a power loss. It follows
+   * `durability=fsync`, but lags until `configure` resolves.
+   */
+  readonly isJournaled: boolean;
   /** Bytes of all segments. */
   readonly byteLength: number;
   /** The newest leader epoch with records here, and its first offset; undefined in an empty log. */

@@ -371,7 +371,9 @@ export class Leadership {
 
   #advanceHighWatermark(): void {
     if ((this.#resigned ?? this.#tooFewInSync) !== undefined) return;
-    const next = leastSecuredEnd(this.#log, this.#isrReports, this.#config.durability);
+    const secured = leastSecuredEnd(this.#log, this.#isrReports, this.#config.durability);
+    // During a change to `replicated`, a process crash still loses what the log has not fsynced.
+    const next = secured !== undefined && this.#log.isJournaled ? (Math.min(secured, this.#log.durableEnd) as Offset) : secured;
     if (next === undefined || next <= this.#highWatermark) return;
     this.#highWatermark = next;
     if (this.#config.durability === "fsync" && next > this.#fsyncRequiredEnd) this.#fsyncRequiredEnd = next;

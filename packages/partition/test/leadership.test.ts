@@ -76,6 +76,18 @@ test("with durability=replicated the append of the only replica commits", () => 
   expect(advances).toEqual([1]);
 });
 
+test("after a change to durability=replicated, commits wait for the fsync until the log has switched too", () => {
+  const { log, leadership } = led({ durability: "replicated" });
+  log.isJournaled = true;
+  leadership.append(batch, 0);
+  expect(leadership.highWatermark).toBe(0);
+  log.syncTo(1);
+  expect(leadership.highWatermark).toBe(1);
+  log.isJournaled = false;
+  leadership.append(batch, 0);
+  expect(leadership.highWatermark).toBe(2);
+});
+
 describe("with fewer replicas in sync than min.insync.replicas", () => {
   const two = { ...alone, replicas: [1, 2] };
 

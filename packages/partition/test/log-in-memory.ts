@@ -18,6 +18,7 @@ export class LogInMemory implements PartitionLog {
   logStart: Offset = toOffset(0);
   durableEnd: Offset = toOffset(0);
   offline: Failure | undefined = undefined;
+  isJournaled = false;
   isStalled = false;
   full: Promise<void> | undefined = undefined;
   /** What the next read of the disk waits for; every read is one while it is set. */

@@ -351,7 +351,9 @@ export function logContract(name: string, rig: LogRig): void {
           await append(stage, { records: 3 });
           expect(bases(await log.read(at(0), 10_000, log.logEnd))).toEqual([0]);
           await eventually(stage, "synced in the background", () => log.durableEnd === 3);
+          expect(log.isJournaled).toBe(false);
           await log.configure({ ...plain, durability: "fsync" });
+          expect(log.isJournaled).toBe(true);
           await append(stage);
           await eventually(stage, "durable", () => log.durableEnd === 4);
         },

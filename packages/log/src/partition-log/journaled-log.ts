@@ -76,6 +76,10 @@ export class JournaledLog implements PartitionLog {
     return this.partition.durableEnd;
   }
 
+  get isJournaled(): boolean {
+    return this.partition.isJournaled;
+  }
+
   get byteLength(): number {
     return this.segments.byteLength;
   }
