@@ -1,5 +1,6 @@
-// The connection pool: one data connection per broker, and more when it is full or stalled. A call
-// uses any connection, or dials a control connection. Detects and closes half-open connections.
+// The connection pool: per broker, one connection for produce streams and one for fetch streams, and
+// more when they are full or stalled. A call uses any connection, or dials a control connection.
+// Detects and closes half-open connections.
 
 import { ClusterError } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
@@ -26,10 +27,15 @@ export type Connection = Pick<GrpcCaller, "address" | "admin" | "groups" | "rece
 
 type StreamEvents = ProduceCallEvents & FetchCallEvents;
 
+/**
+ * Bulk data flows only one way on a connection. Node 20's HTTP/2 reads nothing while a write is
+ * blocked, so two ends that both fill their socket buffers would deadlock.
+ */
+type Role = "control" | "produce" | "fetch";
+
 interface PooledConnection {
   readonly connection: Connection;
-  /** Only a data connection carries produce and fetch streams. */
-  readonly isData: boolean;
+  readonly role: Role;
   streams: number;
   /** Unary calls in flight. */
   calls: number;
@@ -60,7 +66,7 @@ export class Connections {
     const sinceMs = this.#clock.monotonicMs();
     const pooled = this.#acquire(
       address,
-      false,
+      "control",
       ({ busySinceMs, calls, receivedMs }) => calls === 0 || sinceMs - Math.max(busySinceMs, receivedMs) < probeTimeoutMs,
     );
     const overdueTimer = this.#clock.setTimer(overdueMs, () => this.#probeIfSilent(pooled, sinceMs));
@@ -74,17 +80,17 @@ export class Connections {
       overdueTimer.cancel();
       pooled.calls -= 1;
       // One idle connection is enough.
-      if (this.#pools.get(address)?.some((other) => other !== pooled && !other.isData))
+      if (this.#pools.get(address)?.some((other) => other !== pooled && other.role === pooled.role))
         this.#keep(address, (other) => other !== pooled || isInUse(pooled));
     }
   }
 
   openProduce(address: string, events: ProduceCallEvents): ProduceCall {
-    return this.#open(address, events, ({ connection }, wrapped) => connection.openProduce(wrapped));
+    return this.#open(address, "produce", events, ({ connection }, wrapped) => connection.openProduce(wrapped));
   }
 
   openFetch(address: string, events: FetchCallEvents, windowBytes: number): FetchCall {
-    return this.#open(address, events, ({ connection }, wrapped) => connection.openFetch(wrapped, windowBytes));
+    return this.#open(address, "fetch", events, ({ connection }, wrapped) => connection.openFetch(wrapped, windowBytes));
   }
 
   onResponse(stream: object): void {
@@ -183,14 +189,14 @@ export class Connections {
     for (const pooled of pool) if (!kept.includes(pooled)) void pooled.connection.close();
   }
 
-  #acquire(address: string, isData: boolean, fits: (pooled: PooledConnection) => boolean): PooledConnection {
+  #acquire(address: string, role: Role, fits: (pooled: PooledConnection) => boolean): PooledConnection {
     this.#closing.throwIfAborted();
     const pool = this.#pools.get(address) ?? [];
-    const known = pool.find((pooled) => (pooled.isData || !isData) && fits(pooled));
+    const known = pool.find((pooled) => (pooled.role === role || role === "control") && fits(pooled));
     if (known !== undefined) return known;
     const pooled: PooledConnection = {
-      connection: this.#dial(address, isData),
-      isData,
+      connection: this.#dial(address, role !== "control"),
+      role,
       streams: 0,
       calls: 0,
       busySinceMs: 0,
@@ -201,8 +207,13 @@ export class Connections {
     return pooled;
   }
 
-  #open<Call extends object>(address: string, events: StreamEvents, open: (pooled: PooledConnection, wrapped: StreamEvents) => Call): Call {
-    const pooled = this.#acquire(address, true, ({ streams }) => streams < streamsPerConnectionMax);
+  #open<Call extends object>(
+    address: string,
+    role: Role,
+    events: StreamEvents,
+    open: (pooled: PooledConnection, wrapped: StreamEvents) => Call,
+  ): Call {
+    const pooled = this.#acquire(address, role, ({ streams }) => streams < streamsPerConnectionMax);
     pooled.streams += 1;
     const call = open(pooled, {
       ready: () => events.ready(),

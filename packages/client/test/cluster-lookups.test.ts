@@ -237,7 +237,7 @@ test("connections and streams scale with brokers, not partitions", () =>
     expect(await run(take(consumer, 300))).toHaveLength(300);
     await world.runFor(100);
     expect([...addresses].sort()).toEqual(
-      ["b1:7070", "b2:7070", "b3:7070"].flatMap((address) => [`${address} control`, `${address} data`]),
+      ["b1:7070", "b2:7070", "b3:7070"].flatMap((address) => [`${address} control`, `${address} data`, `${address} data`]),
     );
     expect(streams).toHaveLength(6);
     expect(new Set(streams).size).toBe(6);
