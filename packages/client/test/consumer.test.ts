@@ -268,3 +268,21 @@ test("several topics, or single partitions, are read by one consumer", () =>
     await run(two.ready());
     expect(() => two.position(0)).toThrowError("pass { topic, partition }");
   }));
+
+test("a backlog is fetched with two requests per broker, and each partition stays in order", () =>
+  withBroker(async ({ cluster, run, varve }) => {
+    cluster.create("orders", 4);
+    const value = new Uint8Array(50_000);
+    await run(Promise.all(Array.from({ length: 240 }, (_, at) => varve.send("orders", { value, partition: at % 4 }))));
+    const records: ConsumerRecord[] = [];
+    const read = async () => {
+      for await (const record of varve.consume("orders", { from: "earliest", until: "end" })) records.push(record);
+    };
+    await run(read());
+    for (const partition of [0, 1, 2, 3]) {
+      const offsets = records.filter((record) => record.partition === partition).map(({ offset }) => offset);
+      expect(offsets).toEqual(Array.from({ length: 60 }, (_, offset) => offset));
+    }
+    const sizes = cluster.fetchRequests.map(({ entries }) => entries.length);
+    expect(sizes.slice(0, 4)).toEqual([4, 2, 2, 2]);
+  }));

@@ -21,6 +21,9 @@ import type { PartitionPosition } from "./position.ts";
  */
 export const quietMsMax = 10_000;
 
+/** A response of this size suggests a backlog. */
+const backlogBytesMin = 524_288;
+
 export interface FetcherOwner extends OutcomeOwner {
   readonly positions: readonly PartitionPosition[];
 }
@@ -30,6 +33,7 @@ interface Route {
   readonly size: FetchSize;
   /** Bytes received but not yet consumed. */
   heldBytes: number;
+  lastResponseBytes: number;
 }
 
 interface PartitionFetch {
@@ -177,7 +181,6 @@ export class Fetcher {
   }
 
   #send(address: string, requested: readonly PartitionFetch[], nowMs: number): void {
-    const { maxWaitMs, minBytes } = this.#settings;
     const route = this.#routes.get(address) ?? this.#newRoute(address, nowMs);
     const call = route.stream.call(nowMs);
     if (call === undefined) {
@@ -190,7 +193,19 @@ export class Fetcher {
       }
       return;
     }
+    // With two requests for a backlog, the broker reads one while this process handles the other.
+    if (call.inFlight === 0 && requested.length > 1 && route.lastResponseBytes >= backlogBytesMin) {
+      const half = requested.length >> 1;
+      this.#request(route, call, requested.slice(0, half), nowMs);
+      this.#request(route, call, requested.slice(half), nowMs);
+    } else {
+      this.#request(route, call, requested, nowMs);
+    }
+  }
+
+  #request(route: Route, call: FetchCall, requested: readonly PartitionFetch[], nowMs: number): void {
     if (!call.isReady) return;
+    const { maxWaitMs, minBytes } = this.#settings;
     for (const { entry, position } of requested) {
       position.fetching = entry;
       position.sentMs = nowMs;
@@ -198,6 +213,7 @@ export class Fetcher {
     const entries = requested.map(({ entry }) => entry);
     const maxBytes = Math.min(this.#settings.maxBytes, Math.max(2 * minBytes, route.size.bytes));
     call.send({ maxWaitMs, minBytes, maxBytes, entries }, (outcome, heldBytes) => {
+      route.lastResponseBytes = heldBytes;
       route.size.observe(heldBytes, this.#context.ports.clock.monotonicMs() - nowMs);
       if (!this.#isClosed) this.#onResponse(route, call, requested, outcome, heldBytes);
     });
@@ -215,7 +231,7 @@ export class Fetcher {
       ready: () => this.schedule(),
       lost: () => this.schedule(),
     });
-    const route: Route = { stream, size: new FetchSize(), heldBytes: 0 };
+    const route: Route = { stream, size: new FetchSize(), heldBytes: 0, lastResponseBytes: 0 };
     this.#routes.set(address, route);
     return route;
   }

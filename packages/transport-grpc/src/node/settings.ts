@@ -14,10 +14,11 @@ export const connectMsMaxDefault = 5_000;
 
 /**
  * Receive window per stream, and so the memory an unread stream can hold. It allows 1 GB/s at a 1
- * ms round trip and 100 MB/s at 10 ms. On loopback, 512 KiB to 4 MiB are equally fast; 16 MiB is a
- * third slower, as queued data leaves the CPU cache.
+ * ms round trip and 100 MB/s at 10 ms.
  */
 export const receiveWindowBytesDefault = 1_048_576;
+/** The same on a data connection's client. It holds a fetch response, which can then arrive while the client is busy. */
+export const downloadWindowBytes = 4_194_304;
 /** A connection's window for all its streams together, as a multiple of one stream's. */
 export const streamsPerConnectionWindow = 4;
 

@@ -7,13 +7,8 @@ import type { ConnectOptions, MessageConnection, OutgoingStream, StreamEvents } 
 import { splitAddress } from "@varve/runtime";
 import { failedStream } from "../failed-stream.ts";
 import { watchLiveness } from "../liveness.ts";
-import { sessionMegabytesMax, silenceMsMaxDefault, streamsPerConnectionWindow } from "../settings.ts";
+import { downloadWindowBytes, sessionMegabytesMax, silenceMsMaxDefault, streamsPerConnectionWindow } from "../settings.ts";
 import { Http2OutgoingStream } from "./outgoing-stream.ts";
-
-export interface ConnectionSettings {
-  readonly receiveWindowBytes: number;
-  readonly connectMsMax: number;
-}
 
 /** One TCP connection. After a GOAWAY it lives on until its streams have ended. */
 interface Link {
@@ -31,15 +26,15 @@ const lingerMsMax = 1_000;
 export class Http2Connection implements MessageConnection {
   readonly address: string;
   readonly #options: ConnectOptions;
-  readonly #settings: ConnectionSettings;
+  readonly #connectMsMax: number;
   readonly #links = new Set<Link>();
   #current: Link | undefined;
   #isClosed = false;
 
-  constructor(address: string, options: ConnectOptions, settings: ConnectionSettings) {
+  constructor(address: string, options: ConnectOptions, connectMsMax: number) {
     this.address = address;
     this.#options = options;
-    this.#settings = settings;
+    this.#connectMsMax = connectMsMax;
   }
 
   get receivedBytes(): number {
@@ -87,12 +82,12 @@ export class Http2Connection implements MessageConnection {
   }
 
   #dial(): Link {
-    const { receiveWindowBytes, connectMsMax } = this.#settings;
+    const connectMsMax = this.#connectMsMax;
     const socket = connectTcp({ ...splitAddress(this.address), noDelay: true, autoSelectFamilyAttemptTimeout: addressAttemptMs });
     const session = connectHttp2("http://localhost", {
       createConnection: () => socket,
       maxSessionMemory: sessionMegabytesMax,
-      settings: { initialWindowSize: receiveWindowBytes, enablePush: false },
+      settings: { initialWindowSize: downloadWindowBytes, enablePush: false },
     });
     const link: Link = { socket, session, streams: new Set(), error: undefined };
     const fail = (error: Error): void => {
@@ -102,7 +97,7 @@ export class Http2Connection implements MessageConnection {
     const connectTimer = setTimeout(() => fail(new Error(`no connection within ${connectMsMax} ms`)), connectMsMax).unref();
     session.once("remoteSettings", () => clearTimeout(connectTimer));
     session.once("connect", () => {
-      if (!session.destroyed) session.setLocalWindowSize(receiveWindowBytes * streamsPerConnectionWindow);
+      if (!session.destroyed) session.setLocalWindowSize(downloadWindowBytes * streamsPerConnectionWindow);
     });
     session.on("error", fail);
     socket.prependListener("error", fail);

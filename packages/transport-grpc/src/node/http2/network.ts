@@ -14,7 +14,7 @@ import { Http2Connection } from "./connection.ts";
 import { Http2Listener } from "./listener.ts";
 
 export interface GrpcNetworkOptions {
-  /** HTTP/2 receive window of a bulk stream. Raise it for links with a high bandwidth-delay product. */
+  /** A listener's HTTP/2 receive window for a bulk stream. Raise it for links with a high bandwidth-delay product. */
   readonly receiveWindowBytes?: number;
   /** Connect timeout. */
   readonly connectMsMax?: number;
@@ -44,7 +44,6 @@ export function http2Network(options: GrpcNetworkOptions = {}): GrpcNetwork {
     listen(listening: ListenOptions, accept: (stream: IncomingStream) => StreamEvents | StreamStatus): Promise<MessageListener> {
       return Http2Listener.bind(listening, accept, { receiveWindowBytes, onWidened, flushStallMsMax });
     },
-    connect: (address: string, connecting: ConnectOptions) =>
-      new Http2Connection(address, connecting, { receiveWindowBytes, connectMsMax }),
+    connect: (address: string, connecting: ConnectOptions) => new Http2Connection(address, connecting, connectMsMax),
   };
 }
