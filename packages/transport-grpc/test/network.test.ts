@@ -345,6 +345,26 @@ describe("the process", () => {
     }
   });
 
+  test("does not retain the messages of a stream on which the server never responds", () => {
+    const { stdout } = run(
+      `
+      let received;
+      const listener = await grpcNetwork().listen(options, () => ({ ...nothing, message: () => received() }));
+      const stream = grpcNetwork().connect(listener.address, { messageBytesMax: 1000 }).open("/a.B/C", nothing);
+      for (let count = 0; count < 600; count++) {
+        // Other traffic uses up the pool's current block.
+        for (let at = 0; at < 4; at++) Buffer.allocUnsafe(Buffer.poolSize / 4);
+        await new Promise((resolve) => { received = resolve; stream.write(new Uint8Array(50)); });
+      }
+      gc();
+      gc();
+      process.stdout.write(String(Math.round(process.memoryUsage().arrayBuffers / Buffer.poolSize)), () => process.exit());
+    `,
+      { NODE_OPTIONS: "--expose-gc" },
+    );
+    expect(Number.parseInt(String(stdout), 10)).toBeLessThan(100);
+  });
+
   test("writes nothing to its console about a connection that fails, and takes no proxy from its environment", () => {
     const { status, stdout, stderr } = run(
       `

@@ -10,6 +10,11 @@ const pingAckMsMax = 600_000;
 /** Reconnect backoff. Kept short, because streams fail immediately during the backoff. */
 const reconnectMs = 50;
 const reconnectMsMax = 500;
+/**
+ * Even without retries, grpc-js retains a call's messages until the server responds, which on a Raft
+ * stream is never. Each small message pins a block of Node's buffer pool.
+ */
+const retainedBytesMax = 1_024;
 /** Minimum interval between DNS lookups of one name. */
 const nameLookupMs = 1_000;
 
@@ -33,6 +38,7 @@ export function channelOptions(options: ConnectOptions, receiveWindowBytes: numb
     "grpc.use_local_subchannel_pool": 1,
     "grpc.service_config_disable_resolution": 1,
     "grpc.enable_retries": 0,
+    "grpc.per_rpc_retry_buffer_size": retainedBytesMax,
     "grpc.enable_http_proxy": 0,
     "grpc.enable_channelz": 0,
   };
