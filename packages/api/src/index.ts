@@ -10,3 +10,4 @@ export * from "./groups.ts";
 export * from "./inspection-api.ts";
 export * from "./peers.ts";
 export * from "./replication.ts";
+export * from "./security.ts";

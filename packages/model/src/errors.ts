@@ -79,7 +79,17 @@ export const errorTable = {
   TOPIC_AUTHORIZATION_FAILED: {
     code: 29,
     retriable: false,
-    about: "The principal is not authorized to use this topic. Ask the cluster's administrator for access.",
+    about: "The user lacks a permission on this topic. An administrator can grant it with `varve acl allow`.",
+  },
+  GROUP_AUTHORIZATION_FAILED: {
+    code: 30,
+    retriable: false,
+    about: "The user lacks a permission on this group. An administrator can grant it with `varve acl allow`.",
+  },
+  CLUSTER_AUTHORIZATION_FAILED: {
+    code: 31,
+    retriable: false,
+    about: "The user lacks a permission on the cluster. An administrator can grant it with `varve acl allow`.",
   },
   INVALID_TIMESTAMP: {
     code: 32,
@@ -289,6 +299,33 @@ export const errorTable = {
     about: "A request for a controller was sent to a broker, or the reverse. Check the address.",
   },
   UNSUPPORTED_ENDPOINT_TYPE: { code: 115, retriable: false, about: "The requested endpoint type is not supported." },
+  UNSUPPORTED_SASL_MECHANISM: {
+    code: 33,
+    retriable: false,
+    about: "The broker does not offer this login mechanism on this connection. The message lists those it offers.",
+  },
+  ILLEGAL_SASL_STATE: { code: 34, retriable: false, about: "The client sent its login messages in the wrong order." },
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: {
+    code: 53,
+    retriable: false,
+    about: "The user lacks a permission on this transactional id. An administrator can grant it with `varve acl allow`.",
+  },
+  SECURITY_DISABLED: {
+    code: 54,
+    retriable: false,
+    about: "Users and ACLs need the server setting access.control. For a local cluster, use `varve up --secure`.",
+  },
+  SASL_AUTHENTICATION_FAILED: {
+    code: 58,
+    retriable: false,
+    about: "The broker needs a login, or rejected this one. Check the user name and password, the token or the client certificate.",
+  },
+  RESOURCE_NOT_FOUND: { code: 91, retriable: false, about: "The user or credential does not exist. `varve user ls` lists the users." },
+  UNACCEPTABLE_CREDENTIAL: {
+    code: 93,
+    retriable: false,
+    about: "The user name or credential is invalid. The message says what is allowed.",
+  },
 } as const;
 errorTable satisfies Readonly<Record<string, ErrorRow>>;
 

@@ -1,6 +1,8 @@
 // The message network port, modelled on gRPC: bidirectional streams of whole, ordered messages with
 // half-close and a final status. A unary call has one message in each direction.
 
+import type { ClientTls, ServerTls } from "./tls.ts";
+
 /** gRPC's status codes, by name. Source: grpc/doc/statuscodes.md. */
 export const statusNumbers = {
   OK: 0,
@@ -96,6 +98,7 @@ export interface ListenOptions {
   readonly methods: readonly string[];
   /** The methods that receive bulk data. Their connections get a large receive window. */
   readonly bulkMethods: readonly string[];
+  readonly tls?: ServerTls | undefined;
 }
 
 export interface ConnectOptions {
@@ -107,6 +110,7 @@ export interface ConnectOptions {
   readonly silenceMsMax?: number;
   /** The connection carries produce, fetch or replication streams, so the cost per message matters. */
   readonly isData?: boolean;
+  readonly tls?: ClientTls | undefined;
 }
 
 /** A connection to one address. It connects on first use and reconnects on demand. */

@@ -1,8 +1,9 @@
 // Server settings. The file key `node.id` is also `VARVE_NODE_ID` and `--node-id`.
 
 import type { Table, Values } from "./property.ts";
+import { securityConfigTable } from "./security-config.ts";
 
-export const serverConfigTable = {
+const generalConfigTable = {
   "node.id": {
     type: "count",
     default: 1,
@@ -121,7 +122,7 @@ export const serverConfigTable = {
     type: "boolean",
     default: false,
     restart: true,
-    about: "Allow non-loopback listeners without encryption or authentication.",
+    about: "Allow non-loopback listeners although TLS is not required or access.control is not enforce.",
   },
   "log.level": {
     type: "choice",
@@ -330,7 +331,9 @@ export const serverConfigTable = {
     about: "How long shutdown waits for in-flight requests.",
   },
 } as const;
-serverConfigTable satisfies Table;
+generalConfigTable satisfies Table;
+
+export const serverConfigTable: typeof generalConfigTable & typeof securityConfigTable = { ...generalConfigTable, ...securityConfigTable };
 
 export type ServerConfigKey = keyof typeof serverConfigTable;
 export type ServerConfig = Values<typeof serverConfigTable>;

@@ -5,6 +5,7 @@ export { nodeClock } from "./clock.ts";
 export { nodeCompression } from "./compression.ts";
 export { nodeDisk } from "./disk.ts";
 export { nodeEntropy } from "./entropy.ts";
+export { blockingHashing, nodeHashing } from "./hashing.ts";
 export { lockHolder } from "./lock.ts";
 export { type LogLevel, type LogOptions, logLevels, type NodeLogger, nodeLogger } from "./logger.ts";
 export { LoopDelay, loopDelayWindowMs } from "./loop-delay.ts";

@@ -1,0 +1,96 @@
+// Administration of users, ACLs and quotas.
+
+import type {
+  Acl,
+  AclFilter,
+  AclOperation,
+  AclResource,
+  QuotaKey,
+  QuotaValues,
+  SaslMechanism,
+  ScramCredential,
+  ScramMechanism,
+} from "@varve/model";
+import type { Outcome } from "./admin.ts";
+
+export interface UserDescription {
+  readonly name: string;
+  readonly credentials: readonly Pick<ScramCredential, "mechanism" | "iterations">[];
+}
+
+/** Applied atomically. A user whose last credential is removed no longer exists. */
+export interface UserChange {
+  readonly name: string;
+  /** Adds or replaces credentials. */
+  readonly set: readonly ScramCredential[];
+  /** Fails with RESOURCE_NOT_FOUND if the user, or one of the listed credentials, does not exist. */
+  readonly remove: readonly ScramMechanism[] | "all";
+  /** Fails with DUPLICATE_RESOURCE unless the user is absent, or RESOURCE_NOT_FOUND unless present. */
+  readonly requires: "absent" | "present" | undefined;
+}
+
+export interface Quota {
+  /** A user name, or `defaultQuotaUser`. */
+  readonly user: string;
+  readonly values: QuotaValues;
+}
+
+export interface QuotaChange {
+  readonly user: string;
+  readonly set: QuotaValues;
+  readonly unset: readonly QuotaKey[];
+}
+
+/**
+ * Decided by the active controller. One outcome per item, in order.
+ * @throws {ClusterError} UNSUPPORTED_VERSION until every node supports security.
+ */
+export interface SecurityChanges {
+  /** An item can also fail with UNACCEPTABLE_CREDENTIAL, or POLICY_VIOLATION above `usersMax`. */
+  alterUsers(changes: readonly UserChange[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+  /** Creating an existing ACL succeeds. An item fails with INVALID_REQUEST, or POLICY_VIOLATION above `aclsMax`. */
+  createAcls(acls: readonly Acl[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+  /** @returns the ACLs that each filter removed. An ACL is listed under the first filter that matches it. */
+  deleteAcls(filters: readonly AclFilter[], signal: AbortSignal): Promise<readonly Outcome<readonly Acl[]>[]>;
+  /** An item fails with INVALID_REQUEST, or POLICY_VIOLATION above `quotasMax`. */
+  alterQuotas(changes: readonly QuotaChange[], validateOnly: boolean, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+}
+
+/** What a broker implements. Listings are sorted, and include every change acknowledged before the call. */
+export interface SecurityStore extends SecurityChanges {
+  listUsers(signal: AbortSignal): Promise<readonly UserDescription[]>;
+  listAcls(filter: AclFilter, signal: AbortSignal): Promise<readonly Acl[]>;
+  listQuotas(signal: AbortSignal): Promise<readonly Quota[]>;
+  /** Resolves once the receiving broker enforces every change acknowledged before the call. */
+  syncAccess(signal: AbortSignal): Promise<void>;
+}
+
+export interface AccessQuery {
+  /** Undefined for the caller. */
+  readonly user: string | undefined;
+  /** An IP address; undefined for the caller's. */
+  readonly host: string | undefined;
+  readonly operation: AclOperation;
+  readonly resource: AclResource;
+}
+
+export type AccessDecision =
+  | { readonly allowed: true; readonly reason: "super-user" | "no-acl-found" }
+  | { readonly allowed: boolean; readonly reason: "acl"; readonly acl: Acl }
+  | { readonly allowed: false; readonly reason: "default-deny" };
+
+export interface CallerDescription {
+  /** `anonymousUser` without a login. */
+  readonly user: string;
+  readonly mechanism: SaslMechanism | "certificate" | "none";
+  readonly isSuperUser: boolean;
+  /** The receiving broker's `access.control`. */
+  readonly accessControl: "off" | "permissive" | "enforce";
+}
+
+/** What a client may call. Calls about users and ACLs throw SECURITY_DISABLED while `access.control` is off. */
+export interface SecurityApi extends SecurityStore {
+  /** What the ACLs decide, even if they are not enforced yet. Users may always ask about themselves. */
+  testAccess(query: AccessQuery, signal: AbortSignal): Promise<AccessDecision>;
+  describeCaller(signal: AbortSignal): Promise<CallerDescription>;
+}

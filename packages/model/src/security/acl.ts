@@ -1,0 +1,98 @@
+// Access control entries and filters, in Kafka's model (KIP-11, KIP-290).
+
+import { canonicalIp } from "./ip-address.ts";
+import { labelProblem, userNameBytesMax, userOf } from "./principal.ts";
+
+export const aclResourceTypes = ["topic", "group", "cluster", "transactional-id"] as const;
+export type AclResourceType = (typeof aclResourceTypes)[number];
+
+export const aclOperations = [
+  "all",
+  "read",
+  "write",
+  "create",
+  "delete",
+  "alter",
+  "describe",
+  "cluster-action",
+  "describe-configs",
+  "alter-configs",
+  "idempotent-write",
+] as const;
+export type AclOperation = (typeof aclOperations)[number];
+
+export interface AclResource {
+  readonly type: AclResourceType;
+  readonly name: string;
+}
+
+/** Kafka's name for the only resource of its type. */
+export const clusterResource: AclResource = { type: "cluster", name: "kafka-cluster" };
+
+/** Per cluster. */
+export const aclsMax = 20_000;
+/** In UTF-8 bytes. */
+export const aclResourceNameBytesMax = 255;
+
+export interface Acl {
+  /** `User:alice`, or `User:*` for every user. */
+  readonly principal: string;
+  /** The client's IP address, or `*`. */
+  readonly host: string;
+  readonly permission: "allow" | "deny";
+  readonly operation: AclOperation;
+  readonly resourceType: AclResourceType;
+  /** The literal name `*` matches every resource of the type. */
+  readonly resourceName: string;
+  readonly patternType: "literal" | "prefixed";
+}
+
+/** Selects the ACLs whose fields equal those given. An empty filter selects all. */
+export type AclFilter = { readonly [Field in Exclude<keyof Acl, "patternType">]?: Acl[Field] | undefined } & {
+  /** "match" selects every ACL that applies to `resourceName`, including wildcards and prefixes. */
+  readonly patternType?: Acl["patternType"] | "match" | undefined;
+};
+
+/** Undefined if the ACL may be stored. */
+export function aclProblem({ principal, host, permission, operation, resourceType, resourceName, patternType }: Acl): string | undefined {
+  const user = userOf(principal);
+  if (user === undefined) return "a principal has the form User:name, or User:* for every user";
+  if (host !== "*" && canonicalIp(host) === undefined) return "the host must be an IP address or *";
+  if (permission !== "allow" && permission !== "deny") return "the permission must be allow or deny";
+  if (!aclOperations.includes(operation)) return `the operation must be one of ${aclOperations.join(", ")}`;
+  if (!aclResourceTypes.includes(resourceType)) return `the resource type must be one of ${aclResourceTypes.join(", ")}`;
+  if (patternType !== "literal" && patternType !== "prefixed") return "the pattern type must be literal or prefixed";
+  if (resourceType === "cluster" && resourceName !== clusterResource.name && resourceName !== "*") {
+    return `the cluster's resource name is ${clusterResource.name}`;
+  }
+  if (patternType === "prefixed" && resourceName === "*") return "* is not a prefix; the literal name * matches every resource";
+  return labelProblem("the user name", user, userNameBytesMax) ?? labelProblem("the resource name", resourceName, aclResourceNameBytesMax);
+}
+
+/** Equal for equal ACLs. Sorts by resource, then by principal. */
+export function aclKey({ resourceType, resourceName, patternType, principal, host, operation, permission }: Acl): string {
+  return [resourceType, resourceName, patternType, principal, host, operation, permission].join("\0");
+}
+
+export function aclMatchesFilter(acl: Acl, filter: AclFilter): boolean {
+  for (const field of ["principal", "host", "permission", "operation", "resourceType"] as const) {
+    if (filter[field] !== undefined && filter[field] !== acl[field]) return false;
+  }
+  const { resourceName: name, patternType } = filter;
+  if (patternType !== "match")
+    return (patternType ?? acl.patternType) === acl.patternType && (name ?? acl.resourceName) === acl.resourceName;
+  if (name === undefined) return true;
+  return acl.patternType === "prefixed" ? name.startsWith(acl.resourceName) : acl.resourceName === name || acl.resourceName === "*";
+}
+
+/** As in `topic "orders"`. A long name is shortened, since it may come from a client. */
+export function describeResource({ type, name }: AclResource): string {
+  return type === "cluster" ? "the cluster" : `${type} ${JSON.stringify(name.slice(0, aclResourceNameBytesMax))}`;
+}
+
+/** As in `allow User:alice read on topic prefix "orders."`. */
+export function describeAcl({ principal, host, permission, operation, resourceType: type, resourceName: name, patternType }: Acl): string {
+  const literal = name === "*" && type !== "cluster" ? `every ${type}` : describeResource({ type, name });
+  const resource = patternType === "prefixed" ? `${type} prefix ${JSON.stringify(name)}` : literal;
+  return `${permission} ${principal} ${operation} on ${resource}${host === "*" ? "" : ` from ${host}`}`;
+}

@@ -1,0 +1,16 @@
+// The URI among a certificate's subject alternative names that makes it a node's certificate.
+
+/** `urn:varve:node:3`, or `urn:varve:node:3:<cluster id>` to bind it to one cluster too. */
+export function nodeUri(nodeId: number, clusterId?: string): string {
+  return `urn:varve:node:${nodeId}${clusterId === undefined ? "" : `:${clusterId}`}`;
+}
+
+/** Whether a certificate with these URIs identifies the node. */
+export function certifiesNode(uris: readonly string[], nodeId: number, clusterId: string): boolean {
+  return uris.includes(nodeUri(nodeId)) || uris.includes(nodeUri(nodeId, clusterId));
+}
+
+/** The node ids in `uris`, for any cluster. Empty for a client's certificate. */
+export function certifiedNodeIds(uris: readonly string[]): readonly number[] {
+  return uris.flatMap((uri) => /^urn:varve:node:(\d{1,10})(?::|$)/.exec(uri)?.[1] ?? []).map(Number);
+}

@@ -1,0 +1,49 @@
+// TLS options and results, shared by the TCP and message network ports.
+
+/** PEM text. */
+export interface TlsMaterial {
+  /** The CAs that the peer's certificate must lead to. A client without it trusts Node's CAs. */
+  readonly ca?: string | undefined;
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
+}
+
+/** A certificate that has been verified against a trusted CA. */
+export interface PeerCertificate {
+  /** Undefined unless the subject has exactly one. */
+  readonly commonName: string | undefined;
+  /** The subject alternative names of type URI. */
+  readonly uris: readonly string[];
+  /** Unix time. */
+  readonly expiresMs: number;
+}
+
+/** What a listener knows about an accepted connection. */
+export interface ConnectionSecurity {
+  readonly isTls: boolean;
+  readonly certificate: PeerCertificate | undefined;
+}
+
+export const plaintextConnection: ConnectionSecurity = { isTls: false, certificate: undefined };
+
+export interface ServerTls {
+  /** Called for each connection. Returns the same object until the files change. */
+  material(): TlsMaterial;
+  /** A certificate that is presented must be valid, even if it is optional. */
+  readonly clientCertificate: "none" | "optional" | "required";
+  /** Also serves connections that do not start with a TLS handshake. */
+  readonly allowPlaintext: boolean;
+  /** Reports a connection that was rejected before it reached the listener's owner. */
+  rejected(remoteAddress: string, cause: string): void;
+}
+
+export interface ClientTls {
+  /** Called for each connection, as in `ServerTls`. */
+  material(): TlsMaterial;
+  /** The name that the server's certificate must have. Defaults to the host being dialled. */
+  readonly serverName?: string | undefined;
+  /** Replaces the check of the name. Returns why a trusted certificate is the wrong one, or undefined. */
+  readonly checkIdentity?: ((certificate: PeerCertificate) => string | undefined) | undefined;
+  /** Reconnects without TLS if the server does not speak it. */
+  readonly allowPlaintext?: boolean | undefined;
+}
