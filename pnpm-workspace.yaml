@@ -12,6 +12,7 @@ catalog:
   "@grpc/proto-loader": 0.8.1
   "@marcbachmann/cel-js": 8.0.0
   "@node-rs/crc32": 1.10.8
+  "@peculiar/x509": 3.1.0
   "@platformatic/kafka": 2.12.1
   "@types/node": 26.6.6
   commander: 15.1.0
@@ -19,6 +20,7 @@ catalog:
   diff: 10.0.1
   fast-check: 4.10.2
   hdr-histogram-js: 3.0.1
+  jose: 6.3.1
   kafkajs: 2.2.4
   level: 10.0.0
   lz4-napi: 2.10.0
@@ -29,6 +31,7 @@ catalog:
   protobufjs-cli: 1.3.3
   publint: 0.3.25
   re2js: 2.10.0
+  reflect-metadata: 0.2.2
   rolldown: 1.2.19
   rolldown-plugin-dts: 0.30.2
   snappy: 7.4.3

@@ -33,7 +33,7 @@ test("every package.json of the repository keeps to the table", () => {
 
 test("an upward import is reported with the allowed imports and a fix", () => {
   expect(importing("packages/log/src/log.ts", '\nimport type { Broker } from "@varve/broker";')).toEqual([
-    "packages/log/src/log.ts:2: log (layer 2) may import model, runtime, record, not broker (layer 4, handles requests; turns metadata changes into partitions and groups): imports go down only, never sideways. Inject the dependency from a higher layer, or move the code.",
+    "packages/log/src/log.ts:2: log (layer 2) may import model, runtime, record, not broker (layer 5, handles requests; turns metadata changes into partitions and groups): imports go down only, never sideways. Inject the dependency from a higher layer, or move the code.",
   ]);
 });
 

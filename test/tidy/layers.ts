@@ -11,9 +11,9 @@ export interface PackageRule {
 }
 
 // biome-ignore format: keeps the list compact
-const below5 = [
+const belowServer = [
   "model", "proto", "raft", "record", "runtime", "log", "metadata", "api", "controller", "partition", "coordinator", "group",
-  "transport-grpc", "transport-kafka", "broker",
+  "security", "transport-grpc", "transport-kafka", "broker",
 ] as const;
 
 export const packageRules: Readonly<Record<string, PackageRule>> = {
@@ -27,37 +27,46 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
   metadata: { layer: 2, job: "metadata records → immutable image and delta", mayImport: ["model", "proto"] },
   coordinator: { layer: 2, job: "runs a state machine on a partition of an internal topic", mayImport: ["model", "runtime", "record"] },
   sim: { layer: 2, job: "deterministic in-memory ports", mayImport: ["model", "runtime"] },
+  security: { layer: 3, job: "authentication, ACLs, quotas and the audit log", mayImport: ["model", "runtime", "api"] },
   controller: {
-    layer: 3,
+    layer: 4,
     job: "the quorum that owns cluster metadata",
     mayImport: ["model", "runtime", "record", "raft", "metadata", "api"],
   },
-  partition: { layer: 3, job: "one replicated partition", mayImport: ["model", "runtime", "record", "log", "metadata", "api"] },
+  partition: { layer: 4, job: "one replicated partition", mayImport: ["model", "runtime", "record", "log", "metadata", "api"] },
   group: {
-    layer: 3,
+    layer: 4,
     job: "consumer groups as a state machine",
     mayImport: ["model", "runtime", "record", "metadata", "api", "coordinator"],
   },
-  "transport-grpc": { layer: 3, job: "the api over gRPC, both ends", mayImport: ["model", "runtime", "proto", "api"] },
-  "transport-kafka": { layer: 3, job: "the api behind the Kafka wire protocol", mayImport: ["model", "runtime", "record", "api"] },
-  broker: {
+  "transport-grpc": { layer: 4, job: "the api over gRPC, both ends", mayImport: ["model", "runtime", "proto", "api", "security"] },
+  "transport-kafka": {
     layer: 4,
+    job: "the api behind the Kafka wire protocol",
+    mayImport: ["model", "runtime", "record", "api", "security"],
+  },
+  broker: {
+    layer: 5,
     job: "handles requests; turns metadata changes into partitions and groups",
     mayImport: ["model", "runtime", "record", "log", "metadata", "api", "partition", "coordinator", "group"],
   },
-  client: { layer: 4, job: "producer, consumer, admin: the SDK", mayImport: ["model", "runtime", "record", "api", "transport-grpc"] },
-  server: { layer: 5, job: "composes one process from configuration", mayImport: below5 },
-  replay: { layer: 5, job: "plan, run, diff, verify", mayImport: ["model", "runtime", "record", "api", "client"] },
-  load: { layer: 5, job: "workloads, open-loop schedule, histograms", mayImport: ["model", "runtime", "record", "api", "client"] },
-  cli: { layer: 6, job: "the varve command", mayImport: ["server", "client", "replay", "load", ...below5] },
-  testing: { layer: 6, job: "a whole cluster inside a test", mayImport: ["server", "client", "sim", ...below5] },
+  client: {
+    layer: 5,
+    job: "producer, consumer, admin: the SDK",
+    mayImport: ["model", "runtime", "record", "api", "security", "transport-grpc"],
+  },
+  server: { layer: 6, job: "composes one process from configuration", mayImport: belowServer },
+  replay: { layer: 6, job: "plan, run, diff, verify", mayImport: ["model", "runtime", "record", "api", "client"] },
+  load: { layer: 6, job: "workloads, open-loop schedule, histograms", mayImport: ["model", "runtime", "record", "api", "client"] },
+  cli: { layer: 7, job: "the varve command", mayImport: ["server", "client", "replay", "load", ...belowServer] },
+  testing: { layer: 7, job: "a whole cluster inside a test", mayImport: ["server", "client", "sim", ...belowServer] },
 };
 
 /** Any package's tests may import these to use the simulator. */
 const simForTests = ["sim", "runtime", "model"];
 
 /** Packages with a `/node` entry point. */
-const packagesWithNodeEntry: readonly string[] = ["runtime", "server"];
+const packagesWithNodeEntry: readonly string[] = ["runtime", "security", "server"];
 
 /**
  * The files that may import a `/node` entry point; all others receive ports. The first match wins.
@@ -67,7 +76,7 @@ const nodeEntry: readonly { readonly path: RegExp; readonly how: "any" | "lazy" 
   { path: /^packages\/client\/src\//, how: "lazy" },
   { path: /^packages\/server\/src\/node(\/|\.ts$)/, how: "any" },
   { path: /^packages\/server\/src\//, how: "lazy" },
-  { path: /^packages\/replay\/src\/node\//, how: "any" },
+  { path: /^packages\/(replay|security|transport-grpc)\/src\/node\//, how: "any" },
   { path: /^packages\/(cli|load|testing)\/src\//, how: "any" },
   { path: /^(packages\/[^/]+\/test|test|bench|scripts|examples)\//, how: "any" },
 ];
@@ -131,7 +140,7 @@ function entryViolation(path: string, target: Reference, reference: Import): str
       return partOf(path) === "test" ? undefined : "a contract suite is for tests: import it from a test only";
     case "node": {
       if (!packagesWithNodeEntry.includes(target.name))
-        return `only ${packagesWithNodeEntry.join(" and ")} have a /node entry, ${target.name} has none`;
+        return `only ${packagesWithNodeEntry.join(", ")} have a /node entry, ${target.name} has none`;
       const allowed = nodeEntry.find((row) => row.path.test(path))?.how;
       if (allowed === "any" || (allowed === "lazy" && reference.kind !== "static")) return undefined;
       return allowed === "lazy"

@@ -7,6 +7,7 @@ import { partOf, type Rule, sources } from "./tree.ts";
 /** Tests, benchmarks and scripts are exempt too. */
 const exemptDirectories = [
   "packages/runtime/src/node/",
+  "packages/security/src/node/",
   "packages/transport-grpc/src/node/",
   "packages/server/src/",
   "packages/cli/src/",

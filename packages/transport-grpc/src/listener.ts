@@ -11,10 +11,12 @@ import {
   type MessageListener,
   type MessageNetwork,
   type Metrics,
+  type ServerTls,
   type StreamEvents,
   type StreamStatus,
   type Timer,
 } from "@varve/runtime";
+import type { ClientServices, Gatekeeper } from "@varve/security";
 import type { Operation } from "./admin/operation.ts";
 import { operations } from "./admin/operations.ts";
 import { FetchStream } from "./fetch-stream.ts";
@@ -45,6 +47,8 @@ export interface ClientEndpoint {
   readonly api: ClusterApi;
   /** Without it, the Groups service is UNIMPLEMENTED. */
   readonly groups?: GroupApi | undefined;
+  readonly gatekeeper?: Gatekeeper<ClientServices>;
+  readonly tls?: ServerTls | undefined;
 }
 
 export interface GrpcListenerOptions extends ClientEndpoint {

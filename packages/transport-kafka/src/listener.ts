@@ -1,7 +1,8 @@
 // Accepts Kafka clients, and owns what their connections share: limits, timers and shutdown.
 
 import type { BrokerApi, CoordinatorApi } from "@varve/api";
-import type { MemoryPool, Ports, TcpEvents, TcpListener, TcpNetwork, TcpSocket, Timer } from "@varve/runtime";
+import type { MemoryPool, Ports, ServerTls, TcpEvents, TcpListener, TcpNetwork, TcpSocket, Timer } from "@varve/runtime";
+import type { ClientServices, Gatekeeper } from "@varve/security";
 import { Connection, type ConnectionHost } from "./connection.ts";
 import { defaultKafkaLimits, type KafkaLimits } from "./limits.ts";
 import { kafkaMetrics } from "./metrics.ts";
@@ -12,6 +13,8 @@ export interface KafkaEndpoint {
   readonly address: string;
   readonly api: BrokerApi;
   readonly groups: CoordinatorApi;
+  readonly gatekeeper?: Gatekeeper<ClientServices>;
+  readonly tls?: ServerTls | undefined;
 }
 
 export interface KafkaListenerOptions extends Pick<Ports, "clock" | "entropy" | "compression" | "logger" | "metrics"> {

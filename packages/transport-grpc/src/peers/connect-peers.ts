@@ -15,7 +15,7 @@ import type {
 } from "@varve/api";
 import { ClusterError, type NodeId } from "@varve/model";
 import { callerMessage } from "@varve/proto";
-import type { Clock, ConnectOptions, MessageConnection, MessageNetwork } from "@varve/runtime";
+import type { ClientTls, Clock, ConnectOptions, MessageConnection, MessageNetwork } from "@varve/runtime";
 import { peerMessageBytesMax, peerSilenceMsMax } from "../limits.ts";
 import { helloTo } from "./handshake.ts";
 import { OpenedStream } from "./opened-stream.ts";
@@ -27,6 +27,8 @@ export interface ConnectPeersOptions {
   readonly clock: Clock;
   /** This node's identity. */
   readonly identity: PeerIdentity;
+  /** A peer must have the certificate of the node being dialled, whatever its host name. */
+  readonly tls?: Pick<ClientTls, "material" | "allowPlaintext"> | undefined;
 }
 
 export interface Peers {

@@ -3,7 +3,17 @@
 
 import type { PeerApi, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { callerMessage, quorumMethod, snapshotMethod } from "@varve/proto";
-import type { Clock, IncomingStream, Logger, MessageListener, MessageNetwork, Metrics, StreamEvents, StreamStatus } from "@varve/runtime";
+import type {
+  Clock,
+  IncomingStream,
+  Logger,
+  MessageListener,
+  MessageNetwork,
+  Metrics,
+  ServerTls,
+  StreamEvents,
+  StreamStatus,
+} from "@varve/runtime";
 import type { Operation } from "../admin/operation.ts";
 import { controllerRequestBytesMax, defaultPeerLimits, type PeerLimits, peerMessageBytesMax } from "../limits.ts";
 import { UnaryCall, type UnaryHandler } from "../serve-unary.ts";
@@ -28,6 +38,8 @@ export interface ServePeersOptions {
   readonly address: string;
   /** Overrides of `defaultPeerLimits`. */
   readonly limits?: Partial<PeerLimits>;
+  /** A caller over TLS must have the certificate of the node that it claims to be. */
+  readonly tls?: ServerTls | undefined;
 }
 
 export interface PeerListener {

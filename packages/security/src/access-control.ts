@@ -1,0 +1,135 @@
+// A node's access control: holds its users, ACLs and quotas, and watches over all client connections.
+
+import { type Acl, type QuotaValues, type ServerConfig, superUsersOf, type User } from "@varve/model";
+import type { Clock, Entropy, Hashing, Logger, Metrics, Timer } from "@varve/runtime";
+import { Authorizer } from "./acl/authorizer.ts";
+import type { Caller } from "./acl/caller.ts";
+import { AuditLog } from "./audit-log.ts";
+import { ConnectionGate, type GateHost, type ManagedGate } from "./connection-gate.ts";
+import type { Gatekeeper } from "./gatekeeper.ts";
+import { type BrokerServices, type ClientServices, guardServices } from "./guard/services.ts";
+import { unauthenticatedConnectionsMax } from "./limits.ts";
+import { Authenticator } from "./login/authenticator.ts";
+import type { VerifyToken } from "./login/exchange.ts";
+import { SessionTokens } from "./login/session-tokens.ts";
+import { UserDirectory } from "./login/user-directory.ts";
+import { Quotas } from "./quotas.ts";
+
+export interface AccessControlOptions {
+  readonly config: Pick<ServerConfig, "access.control" | "super.users" | "allow.everyone.if.no.acl.found" | "sasl.enabled.mechanisms">;
+  readonly clock: Clock;
+  readonly entropy: Entropy;
+  readonly hashing: Hashing;
+  readonly metrics: Metrics;
+  /** Receives the audit log. */
+  readonly auditLogger: Logger;
+  /** Without it, OAUTHBEARER is not offered. */
+  readonly verifyToken?: VerifyToken | undefined;
+}
+
+/** The committed state. The maps are immutable, and replaced when they change. */
+export interface AccessUpdate {
+  readonly users: Pick<ReadonlyMap<string, User>, "get">;
+  readonly quotas: Pick<ReadonlyMap<string, QuotaValues>, "get">;
+  /** Since the previous update. */
+  readonly addedAcls: readonly Acl[];
+  readonly removedAcls: readonly Acl[];
+}
+
+/** Deadlines and expiry times are checked this often. */
+const reviewIntervalMs = 1_000;
+
+export class AccessControl {
+  readonly #host: GateHost;
+  readonly #gates = new Set<ManagedGate>();
+  /** Oldest first. */
+  readonly #unauthenticated = new Set<ManagedGate>();
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(options: AccessControlOptions) {
+    const { config, clock, entropy, hashing, metrics, verifyToken } = options;
+    const audit = new AuditLog(options, options.auditLogger);
+    const directory = new UserDirectory(hashing, entropy);
+    const authorizer = new Authorizer({
+      superUsers: new Set(superUsersOf(config)),
+      allowWithoutAcl: config["allow.everyone.if.no.acl.found"],
+    });
+    const mechanisms = config["sasl.enabled.mechanisms"];
+    this.#host = {
+      clock,
+      directory,
+      policy: { mode: config["access.control"], authorizer, audit },
+      authenticator: new Authenticator({ clock, entropy, hashing, audit, directory, mechanisms, verifyToken }),
+      tokens: new SessionTokens(options),
+      quotas: new Quotas(options),
+      changed: (gate) => this.#track(gate),
+    };
+    const unauthenticated = { name: "varve_unauthenticated_connections", help: "Client connections that have not logged in yet." } as const;
+    metrics.gauge(unauthenticated, () => this.#unauthenticated.size);
+  }
+
+  /** For a client listener. */
+  gatekeeper(services: BrokerServices): Gatekeeper<ClientServices> {
+    return this.#gatekeeper((caller) => guardServices(services, caller));
+  }
+
+  /** For a listener that serves no API and checks `Session.permissions` itself. */
+  bareGatekeeper(): Gatekeeper<undefined> {
+    return this.#gatekeeper(() => undefined);
+  }
+
+  /** Takes effect at once, also on open connections. */
+  update({ users, quotas, addedAcls, removedAcls }: AccessUpdate): void {
+    const { directory, policy } = this.#host;
+    for (const acl of removedAcls) policy.authorizer.remove(acl);
+    for (const acl of addedAcls) policy.authorizer.add(acl);
+    this.#host.quotas.values = quotas;
+    if (directory.users === users) return;
+    directory.users = users;
+    this.#review();
+  }
+
+  /** Call after the listeners have closed. */
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#host.policy.audit.close();
+  }
+
+  #gatekeeper<Services>(bind: (caller: Caller) => Services): Gatekeeper<Services> {
+    return {
+      accept: (connection, drop) => {
+        const gate = new ConnectionGate(this.#host, connection, bind, drop);
+        this.#track(gate);
+        // Evicting the oldest, rather than rejecting the newest, lets a prompt client through a flood.
+        if (this.#unauthenticated.size > unauthenticatedConnectionsMax) {
+          this.#unauthenticated.values().next().value!.drop("too many connections have not logged in");
+        }
+        return gate;
+      },
+    };
+  }
+
+  #track(gate: ManagedGate): void {
+    if (this.#host.policy.mode === "off") return;
+    if (gate.isClosed) this.#gates.delete(gate);
+    else this.#gates.add(gate);
+    if (gate.isClosed || gate.isAuthenticated) this.#unauthenticated.delete(gate);
+    else this.#unauthenticated.add(gate);
+    this.#scheduleReview();
+  }
+
+  #scheduleReview(): void {
+    if (this.#gates.size === 0 || this.#isClosed) return;
+    this.#timer ??= this.#host.clock.setTimer(reviewIntervalMs, () => {
+      this.#timer = undefined;
+      this.#review();
+      this.#scheduleReview();
+    });
+  }
+
+  #review(): void {
+    for (const gate of this.#gates) gate.review();
+  }
+}

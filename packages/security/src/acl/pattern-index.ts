@@ -1,0 +1,55 @@
+// Finds the ACLs whose pattern matches a resource name, in time independent of their total number.
+
+import { type Acl, aclKey, canonicalIp } from "@varve/model";
+
+export interface IndexedAcl {
+  readonly acl: Acl;
+  /** Canonical; undefined for every host. */
+  readonly host: string | undefined;
+}
+
+export class PatternIndex {
+  /** By resource name or prefix, then by `aclKey`. */
+  readonly #patterns = { literal: new Map<string, Map<string, IndexedAcl>>(), prefixed: new Map<string, Map<string, IndexedAcl>>() };
+  /** The number of prefixed ACLs with each length of prefix. */
+  readonly #prefixLengths = new Map<number, number>();
+
+  get isEmpty(): boolean {
+    return this.#patterns.literal.size + this.#patterns.prefixed.size === 0;
+  }
+
+  /** The ACL must be absent. */
+  add(acl: Acl): void {
+    const patterns = this.#patterns[acl.patternType];
+    const bucket = patterns.get(acl.resourceName) ?? new Map<string, IndexedAcl>();
+    patterns.set(acl.resourceName, bucket.set(aclKey(acl), { acl, host: canonicalIp(acl.host) }));
+    this.#countPrefix(acl, 1);
+  }
+
+  /** The ACL must be present. */
+  remove(acl: Acl): void {
+    const patterns = this.#patterns[acl.patternType];
+    const bucket = patterns.get(acl.resourceName)!;
+    bucket.delete(aclKey(acl));
+    if (bucket.size === 0) patterns.delete(acl.resourceName);
+    this.#countPrefix(acl, -1);
+  }
+
+  *matching(name: string): Generator<IndexedAcl> {
+    const { literal, prefixed } = this.#patterns;
+    yield* literal.get(name)?.values() ?? [];
+    for (const length of this.#prefixLengths.keys()) if (length <= name.length) yield* prefixed.get(name.slice(0, length))?.values() ?? [];
+    yield* literal.get("*")?.values() ?? [];
+  }
+
+  *all(): Generator<IndexedAcl> {
+    for (const patterns of Object.values(this.#patterns)) for (const bucket of patterns.values()) yield* bucket.values();
+  }
+
+  #countPrefix({ patternType, resourceName: { length } }: Acl, change: number): void {
+    if (patternType !== "prefixed") return;
+    const count = (this.#prefixLengths.get(length) ?? 0) + change;
+    if (count === 0) this.#prefixLengths.delete(length);
+    else this.#prefixLengths.set(length, count);
+  }
+}

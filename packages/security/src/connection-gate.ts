@@ -1,0 +1,230 @@
+// Implements `Gate`: turns one connection's logins into sessions, and ends them.
+
+import { anonymousUser, ClusterError, type SaslMechanism, userNameProblem } from "@varve/model";
+import type { Clock } from "@varve/runtime";
+import { type AccessPolicy, Caller } from "./acl/caller.ts";
+import type { ClientConnection, Gate, Login, Session } from "./gatekeeper.ts";
+import { loginMsMax, sessionsPerConnectionMax } from "./limits.ts";
+import type { Authenticator } from "./login/authenticator.ts";
+import { loginFailure } from "./login/encoding.ts";
+import type { Identity } from "./login/exchange.ts";
+import { type SessionTokens, sessionTokenPrefix } from "./login/session-tokens.ts";
+import type { UserDirectory } from "./login/user-directory.ts";
+import type { Quotas, Usage } from "./quotas.ts";
+
+/** What the gates of a node share. */
+export interface GateHost {
+  readonly clock: Clock;
+  readonly policy: AccessPolicy;
+  readonly authenticator: Authenticator;
+  readonly directory: UserDirectory;
+  readonly tokens: SessionTokens;
+  readonly quotas: Quotas;
+  /** The gate has gained or lost its authentication, or has closed. */
+  changed(gate: ManagedGate): void;
+}
+
+/** A gate as its host sees it. */
+export interface ManagedGate {
+  readonly isAuthenticated: boolean;
+  readonly isClosed: boolean;
+  /** Ends the sessions that are no longer valid, and drops a connection that is overdue. */
+  review(): void;
+  drop(cause: string): void;
+}
+
+interface OpenSession<Services> {
+  readonly identity: Identity;
+  readonly caller: Caller;
+  readonly ending: AbortController;
+  readonly session: Session<Services>;
+}
+
+const sessionTokenHeader = `Bearer ${sessionTokenPrefix}`;
+
+export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
+  readonly #host: GateHost;
+  readonly #connection: ClientConnection;
+  readonly #bind: (caller: Caller) => Services;
+  readonly #drop: (cause: string) => void;
+  /** By identity, oldest first. */
+  readonly #sessions = new Map<string, OpenSession<Services>>();
+  /** Basic and JWT headers that are verified or being verified, oldest first. */
+  readonly #headers = new Map<string, Identity | Promise<Session<Services>>>();
+  readonly #usage = new Map<string, Usage>();
+  #implicit: Session<Services> | undefined;
+  #unauthenticatedSinceMs: number;
+  #isClosed = false;
+
+  constructor(host: GateHost, connection: ClientConnection, bind: (caller: Caller) => Services, drop: (cause: string) => void) {
+    this.#host = host;
+    this.#connection = connection;
+    this.#bind = bind;
+    this.#drop = drop;
+    this.#unauthenticatedSinceMs = host.clock.monotonicMs();
+  }
+
+  get mechanisms(): readonly SaslMechanism[] {
+    return this.#host.policy.mode === "off" ? [] : this.#host.authenticator.mechanisms(this.#connection);
+  }
+
+  get isAuthenticated(): boolean {
+    return this.#host.policy.mode !== "enforce" || this.#sessions.size > 0 || this.#connection.certificate !== undefined;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  implicitSession(): Session<Services> {
+    if (this.#implicit === undefined || this.#implicit.ended.aborted) this.#implicit = this.#open(this.#implicitIdentity());
+    return this.#implicit;
+  }
+
+  headerSession(authorization: string): Session<Services> | Promise<Session<Services>> {
+    const { policy, tokens, authenticator } = this.#host;
+    if (policy.mode === "off") return this.implicitSession();
+    if (authorization.startsWith(sessionTokenHeader)) return this.#open(tokens.verify(authorization.slice("Bearer ".length)), false);
+    const known = this.#headers.get(authorization);
+    if (known instanceof Promise) return known;
+    if (known !== undefined && this.#invalidity(known) === undefined) return this.#open(known);
+    const verifying = authenticator.verifyHeader(this.#connection, authorization).then(
+      (identity) => {
+        if (this.#headers.has(authorization)) this.#headers.set(authorization, identity);
+        return this.#open(identity);
+      },
+      (error: unknown) => {
+        this.#headers.delete(authorization);
+        throw error;
+      },
+    );
+    this.#headers.set(authorization, verifying);
+    if (this.#headers.size > sessionsPerConnectionMax) this.#headers.delete(this.#headers.keys().next().value!);
+    return verifying;
+  }
+
+  login(mechanism: string): Login<Services> {
+    if (this.#host.policy.mode === "off") {
+      throw new ClusterError("UNSUPPORTED_SASL_MECHANISM", "this broker runs with access.control=off; connect without credentials");
+    }
+    const step = this.#host.authenticator.beginSasl(this.#connection, mechanism);
+    return {
+      step: async (message) => {
+        const { response, identity } = await step(message);
+        return identity === undefined ? { response } : { response, session: this.#open(identity) };
+      },
+    };
+  }
+
+  review(): void {
+    const { clock } = this.#host;
+    for (const [key, { identity }] of this.#sessions) {
+      const cause = this.#invalidity(identity);
+      if (cause !== undefined) this.#end(key, cause);
+    }
+    if (clock.wallMs() >= (this.#connection.certificate?.expiresMs ?? Number.POSITIVE_INFINITY))
+      this.drop("the client certificate has expired");
+    else if (!this.isAuthenticated && clock.monotonicMs() - this.#unauthenticatedSinceMs >= loginMsMax)
+      this.drop(`no login within ${loginMsMax} ms`);
+  }
+
+  drop(cause: string): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#drop(cause);
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    for (const user of this.#usage.keys()) this.#host.quotas.disconnect(user);
+    this.#usage.clear();
+    this.#sessions.clear();
+    this.#headers.clear();
+    this.#host.changed(this);
+  }
+
+  #implicitIdentity(): Identity {
+    const { mode, audit } = this.#host.policy;
+    const { certificate } = this.#connection;
+    if (mode === "off" || (mode === "permissive" && certificate === undefined)) return { user: anonymousUser, mechanism: "none" };
+    const user = certificate?.commonName ?? "";
+    const problem = userNameProblem(user);
+    if (problem === undefined) return { user, mechanism: "certificate", expiresMs: certificate!.expiresMs };
+    const cause =
+      certificate === undefined
+        ? `this listener needs a login: ${this.mechanisms.join(", ") || "a client certificate"}`
+        : `the client certificate's common name is not acceptable: ${problem}`;
+    audit.loginFailed(this.#connection, { user: undefined, mechanism: certificate && "certificate", cause });
+    throw loginFailure(cause);
+  }
+
+  /** Why the login no longer holds, if it does not. */
+  #invalidity({ user, userId, expiresMs = Number.POSITIVE_INFINITY }: Identity): string | undefined {
+    if (this.#host.clock.wallMs() >= expiresMs) return "the login has expired";
+    return userId === undefined || this.#host.directory.users.get(user)?.userId === userId ? undefined : "the user was removed";
+  }
+
+  /** @param isLogin false if an earlier login is resumed. */
+  #open(identity: Identity, isLogin = true): Session<Services> {
+    const { policy, tokens } = this.#host;
+    const { user, mechanism, userId, expiresMs } = identity;
+    const invalidity = this.#invalidity(identity);
+    if (invalidity !== undefined) throw loginFailure(invalidity);
+    // An acks=0 producer may close its connection before its last requests have run.
+    if (this.#isClosed && policy.mode === "enforce" && mechanism !== "certificate") throw loginFailure("the connection has closed");
+    const key = JSON.stringify([user, mechanism, userId, expiresMs]);
+    const known = this.#sessions.get(key);
+    if (known !== undefined) return known.session;
+
+    const usage = this.#count(identity);
+    const caller = new Caller(policy, this.#connection, identity);
+    const ending = new AbortController();
+    const session: Session<Services> = {
+      user,
+      services: this.#bind(caller),
+      permissions: caller,
+      produceQuota: usage.produce,
+      fetchQuota: usage.fetch,
+      expiresMs,
+      ended: ending.signal,
+      token: () => tokens.issue(identity),
+    };
+    if (isLogin && policy.mode !== "off") policy.audit.login(this.#connection, user, mechanism);
+    if (this.#isClosed) return session;
+    this.#sessions.set(key, { identity, caller, ending, session });
+    if (this.#sessions.size > sessionsPerConnectionMax)
+      this.#end(this.#sessions.keys().next().value!, "the connection has too many sessions");
+    this.#host.changed(this);
+    return session;
+  }
+
+  /** Counts the connection once per user. */
+  #count({ user, mechanism }: Identity): Usage {
+    const { policy, quotas } = this.#host;
+    try {
+      const usage = this.#usage.get(user) ?? quotas.connect(user, policy.mode === "off" || policy.authorizer.isSuperUser(user));
+      if (this.#isClosed) quotas.disconnect(user);
+      else this.#usage.set(user, usage);
+      return usage;
+    } catch (error) {
+      policy.audit.loginFailed(this.#connection, { user, mechanism, cause: (error as Error).message });
+      throw error;
+    }
+  }
+
+  #end(key: string, cause: string): void {
+    const { identity, caller, ending } = this.#sessions.get(key)!;
+    const { user, userId } = identity;
+    this.#sessions.delete(key);
+    // Requests that arrived before an expiry still run.
+    if (userId !== undefined && this.#host.directory.users.get(user)?.userId !== userId) caller.revoke();
+    if (![...this.#sessions.values()].some((other) => other.identity.user === user)) {
+      this.#usage.delete(user);
+      this.#host.quotas.disconnect(user);
+    }
+    this.#unauthenticatedSinceMs = this.#host.clock.monotonicMs();
+    this.#host.changed(this);
+    ending.abort(loginFailure(cause));
+  }
+}

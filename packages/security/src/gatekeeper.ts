@@ -1,0 +1,85 @@
+// What a transport sees of access control. It gets a gate for each connection, and reaches the
+// broker only through the services of a session, which check every call.
+
+import type { AclOperation, AclResource, Failure, SaslMechanism } from "@varve/model";
+import type { ConnectionSecurity } from "@varve/runtime";
+
+export interface ClientConnection extends ConnectionSecurity {
+  readonly protocol: "grpc" | "kafka" | "http";
+  /** The client's `host:port`. */
+  readonly address: string;
+}
+
+/** Admits the clients of one listener. */
+export interface Gatekeeper<Services> {
+  /**
+   * @param drop must close the connection: it missed the login deadline, was evicted by newer ones,
+   * or its certificate expired. Never called from inside this connection's `accept`.
+   */
+  accept(connection: ClientConnection, drop: (cause: string) => void): Gate<Services>;
+}
+
+/**
+ * One connection's logins. A failure is a `ClusterError` whose message may be sent to the client:
+ * SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM, ILLEGAL_SASL_STATE, or
+ * THROTTLING_QUOTA_EXCEEDED for too many failures or connections. Failures are already audited and delayed.
+ */
+export interface Gate<Services> {
+  /** Empty while access control is off. */
+  readonly mechanisms: readonly SaslMechanism[];
+  /** While false, the transport buffers at most `unauthenticatedBytesMax`. */
+  readonly isAuthenticated: boolean;
+  /** The session without a login: the certificate's user, or the anonymous one if that is allowed. */
+  implicitSession(): Session<Services>;
+  /**
+   * The session for an HTTP `authorization` header: Basic, or Bearer with a JWT or a session token.
+   * Synchronous for a session token, and for a header that this connection has used before. While
+   * access control is off, the header is ignored.
+   */
+  headerSession(authorization: string): Session<Services> | Promise<Session<Services>>;
+  /** Starts a SASL exchange. */
+  login(mechanism: string): Login<Services>;
+  /** Call when the connection has closed. Idempotent. */
+  close(): void;
+}
+
+export interface Login<Services> {
+  /** Takes the client's next message. `session` is set when the exchange is complete. */
+  step(message: Uint8Array): Promise<{ readonly response: Uint8Array; readonly session?: Session<Services> }>;
+}
+
+/** One user on one connection. */
+export interface Session<Services> {
+  readonly user: string;
+  readonly services: Services;
+  readonly permissions: Permissions;
+  readonly produceQuota: RateQuota;
+  readonly fetchQuota: RateQuota;
+  /** When the token or certificate expires, in Unix time. */
+  readonly expiresMs: number | undefined;
+  /**
+   * Aborts with a `ClusterError` when the user is removed or the login expires, but not when the
+   * connection closes. The transport must then take no more requests for this session.
+   */
+  readonly ended: AbortSignal;
+  /** A bearer token for the same login. Only this broker process accepts it, for `sessionTokenMs`. */
+  token(): string;
+}
+
+/** The services make these checks themselves. A transport needs them only to word a response. */
+export interface Permissions {
+  /** For listings. Leaves no trace in the audit log. */
+  allows(operation: AclOperation, resource: AclResource): boolean;
+  /** The authorization failure for the resource's type, if any. A denial is audited. */
+  check(operation: AclOperation, resource: AclResource): Failure | undefined;
+}
+
+/** A byte rate that all connections of a user to this broker share. */
+export interface RateQuota {
+  /** Infinity without a quota. */
+  readonly bytesPerSecond: number;
+  /** Counts bytes that were received or sent. */
+  charge(bytes: number): void;
+  /** How long until the user is within the quota again; 0 if it is now. */
+  delayMs(): number;
+}

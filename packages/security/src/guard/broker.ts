@@ -1,0 +1,147 @@
+// The permission that each topic and cluster operation needs. The rules are Kafka's (KIP-11).
+
+import type { AffectedPartitions, BrokerApi, TopicPage, TopicReference, TopicSummary } from "@varve/api";
+import { type AclOperation, clusterResource, offsetsTopicName, type PartitionId } from "@varve/model";
+import { type Caller, throwIfFailed } from "../acl/caller.ts";
+import { auditEach, auditOne, runAllowed } from "./batches.ts";
+import { guardInspection } from "./inspection.ts";
+import type { TopicAccess } from "./topic-access.ts";
+
+export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess): BrokerApi {
+  const onPartition = (operation: AclOperation) => (entry: { readonly id: PartitionId }) => topics.check(operation, entry.id);
+  const requireTopic = (operation: AclOperation, name: string) => caller.require(operation, { type: "topic", name });
+  const topicLabel = (topic: TopicReference) => ("name" in topic ? topic.name : (topics.nameOf(topic.topicId) ?? topic.topicId));
+  const partitionLabel = (id: PartitionId) => `${topicLabel(id)}-${id.partition}`;
+  const visible = ({ count, first }: AffectedPartitions) => ({
+    count,
+    first: first.filter(({ topicName }) => topics.isVisible(topicName)),
+  });
+  /** Runs a change to the cluster, and audits it. */
+  const alterCluster = async <Result>(action: string, target: string, change: () => Promise<Result>) => {
+    caller.require("alter", clusterResource);
+    return auditOne(caller, action, target, change());
+  };
+
+  const operations: Omit<BrokerApi, keyof ReturnType<typeof guardInspection>> = {
+    produce: (request, signal) =>
+      runAllowed(request.entries, onPartition("write"), (entries) => api.produce({ ...request, entries }, signal)),
+    fetch: (request, signal) =>
+      runAllowed(request.entries, onPartition("read"), (entries, hasDenials) =>
+        api.fetch({ ...request, entries, maxWaitMs: hasDenials ? 0 : request.maxWaitMs }, signal),
+      ),
+    listOffsets: (entries, signal) => runAllowed(entries, onPartition("describe"), (allowed) => api.listOffsets(allowed, signal)),
+    endOfEpoch(lookup) {
+      const failure = topics.check("describe", lookup.id);
+      return failure === undefined ? api.endOfEpoch(lookup) : { kind: "failed", failure };
+    },
+    async initProducerId(signal) {
+      if (!caller.isGrantedAny("write", "topic")) caller.require("idempotent-write", clusterResource);
+      return api.initProducerId(signal);
+    },
+    async checksumRecords(brokerId, range, signal) {
+      throwIfFailed(topics.check("read", range.id));
+      return api.checksumRecords(brokerId, range, signal);
+    },
+
+    describeCluster: (signal) => api.describeCluster(signal),
+    findTopic(topic) {
+      const found = api.findTopic(topic);
+      return found !== undefined && topics.isVisible(found.name) ? found : undefined;
+    },
+    listTopics: (after, limit, signal) => listVisibleTopics(api, topics, after, limit, signal),
+    describeTopics: (references, signal) =>
+      runAllowed(
+        references,
+        // Clients find the group coordinators through the leaders of the offsets topic.
+        (topic) => (topicLabel(topic) === offsetsTopicName ? undefined : topics.check("describe", topic)),
+        (allowed) => api.describeTopics(allowed, signal),
+      ),
+    async describeConfigs(name, signal) {
+      requireTopic("describe-configs", name);
+      return api.describeConfigs(name, signal);
+    },
+
+    createTopics(newTopics, validateOnly, signal) {
+      const mayCreateAny = caller.isGranted("create", clusterResource);
+      return runAllowed(
+        newTopics,
+        ({ name }) => (mayCreateAny ? undefined : topics.check("create", { name })),
+        (allowed) =>
+          auditEach(
+            caller,
+            "create-topic",
+            validateOnly ? [] : allowed.map(({ name }) => name),
+            api.createTopics(allowed, validateOnly, signal),
+          ),
+      );
+    },
+    async deleteTopics(references, signal) {
+      await topics.learn(references, signal);
+      return runAllowed(
+        references,
+        (topic) => topics.check("delete", topic),
+        (allowed) => auditEach(caller, "delete-topic", allowed.map(topicLabel), api.deleteTopics(allowed, signal)),
+      );
+    },
+    async createPartitions(name, target, validateOnly, signal) {
+      requireTopic("alter", name);
+      const change = api.createPartitions(name, target, validateOnly, signal);
+      return validateOnly ? change : auditOne(caller, "create-partitions", name, change);
+    },
+    async alterConfigs(request, signal) {
+      const { topicName, set, unset, validateOnly } = request;
+      requireTopic("alter-configs", topicName);
+      const settings = [...Array.from(set, ([key, value]) => `${key}=${value}`), ...unset.map((key) => `unset ${key}`)];
+      const change = api.alterConfigs(request, signal);
+      return validateOnly ? change : auditOne(caller, "alter-configs", `${topicName}: ${settings.join(", ")}`, change);
+    },
+    deleteRecords: (entries, signal) =>
+      runAllowed(entries, onPartition("delete"), (allowed) => {
+        const targets = allowed.map(({ id, before }) => `${partitionLabel(id)} before ${before ?? "the high watermark"}`);
+        return auditEach(caller, "delete-records", targets, api.deleteRecords(allowed, signal));
+      }),
+
+    async describeHealth(signal) {
+      caller.require("describe", clusterResource);
+      const health = await api.describeHealth(signal);
+      const { leaderless, underReplicated, belowMinInSync } = health;
+      return {
+        ...health,
+        leaderless: visible(leaderless),
+        underReplicated: visible(underReplicated),
+        belowMinInSync: visible(belowMinInSync),
+      };
+    },
+    electLeaders: (partitions, kind, signal) =>
+      alterCluster(`elect-${kind}`, partitions.map(partitionLabel).join(", ") || "all", () => api.electLeaders(partitions, kind, signal)),
+    async reassignPartitions(changes, signal) {
+      caller.require("alter", clusterResource);
+      const targets = changes.map(({ id, replicas }) => `${partitionLabel(id)} to [${replicas.join(",")}]`);
+      return auditEach(caller, "reassign-partition", targets, api.reassignPartitions(changes, signal));
+    },
+    setDraining: (brokerId, isDraining, signal) =>
+      alterCluster(isDraining ? "drain-broker" : "resume-broker", String(brokerId), () => api.setDraining(brokerId, isDraining, signal)),
+    removeBroker: (brokerId, signal) => alterCluster("remove-broker", String(brokerId), () => api.removeBroker(brokerId, signal)),
+    addController: (nodeId, address, signal) =>
+      alterCluster("add-controller", `${nodeId}@${address}`, () => api.addController(nodeId, address, signal)),
+  };
+  // Not spread, which would evaluate the `settings` getter once.
+  return Object.assign(guardInspection(api, caller, topics), operations);
+}
+
+/** Reads on until it has found a visible topic, because a client continues after the last name of a page. */
+async function listVisibleTopics(
+  api: BrokerApi,
+  access: TopicAccess,
+  after: string,
+  limit: number | undefined,
+  signal: AbortSignal,
+): Promise<TopicPage> {
+  for (let from = after; ; ) {
+    const page = await api.listTopics(from, undefined, signal);
+    const topics: readonly TopicSummary[] = page.topics.filter(({ name }) => access.isVisible(name));
+    if (topics.length > 0 || !page.more)
+      return { topics: topics.slice(0, limit), more: page.more || topics.length > (limit ?? topics.length) };
+    from = page.topics.at(-1)!.name;
+  }
+}

@@ -1,0 +1,159 @@
+// The permission that each group operation needs. A topic pattern matches on the coordinator without
+// regard to ACLs, so hidden topics are removed from every response that could name them.
+
+import type { CommitOffsetsRequest, CoordinatorApi, GroupDescription, GroupPage, TopicPartitions } from "@varve/api";
+import { type AclOperation, clusterResource } from "@varve/model";
+import { type Caller, throwIfFailed } from "../acl/caller.ts";
+import { auditEach, auditOne, runAllowed } from "./batches.ts";
+import type { TopicAccess } from "./topic-access.ts";
+
+export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: TopicAccess): CoordinatorApi {
+  const requireGroup = (operation: AclOperation, name: string) => caller.require(operation, { type: "group", name });
+  const isListed = ({ groupId: name }: { readonly groupId: string }) =>
+    caller.allows("describe", clusterResource) || caller.allows("describe", { type: "group", name });
+  const visible = <Topic extends TopicPartitions>(assigned: readonly Topic[]) =>
+    assigned.filter(({ topicId }) => topics.isIdVisible(topicId));
+  const isNameVisible = ({ topicName }: { readonly topicName: string }) => topics.isVisible(topicName);
+  const mayRead = ({ topicName: name }: { readonly topicName: string }) => topics.check("read", { name });
+
+  function requireMember(groupId: string, topicNames: readonly string[] = []): void {
+    requireGroup("read", groupId);
+    for (const name of topicNames) caller.require("describe", { type: "topic", name });
+  }
+
+  async function commitAsAdmin(request: CommitOffsetsRequest, signal: AbortSignal): ReturnType<CoordinatorApi["commitOffsets"]> {
+    await topics.learn(
+      request.offsets.map(({ id }) => id),
+      signal,
+    );
+    for (const { id } of request.offsets) throwIfFailed(topics.check("read", id));
+    return auditOne(caller, "set-offsets", request.groupId, groups.commitOffsets(request, signal));
+  }
+
+  function withoutHiddenTopics(group: GroupDescription): GroupDescription {
+    if (caller.isUnrestricted) return group;
+    const members = group.members.map((member) => ({
+      ...member,
+      settings: { ...member.settings, topicNames: member.settings.topicNames.filter((name) => topics.isVisible(name)) },
+      assigned: member.assigned.filter(isNameVisible),
+      revoking: member.revoking.filter(isNameVisible),
+      target: member.target.filter(isNameVisible),
+    }));
+    const rebalances = group.rebalances.map((rebalance) => {
+      if (rebalance.cause !== "topics-changed") return rebalance;
+      const changes = rebalance.detail.split("; ").filter((change) => topics.isVisible(topicOfChange(change)));
+      return { ...rebalance, detail: changes.join("; ") || "a subscribed topic changed" };
+    });
+    return { ...group, members, rebalances };
+  }
+
+  /** Reads on until it has found a visible group, because a client continues after the last id of a page. */
+  async function listVisible(partition: number, after: string, signal: AbortSignal): Promise<GroupPage> {
+    for (let from = after; ; ) {
+      const page = await groups.listGroups(partition, from, signal);
+      const listed = page.groups.filter(isListed);
+      if (listed.length > 0 || !page.more) return { groups: listed, more: page.more };
+      from = page.groups.at(-1)!.groupId;
+    }
+  }
+
+  return {
+    async findCoordinator(groupId, signal) {
+      requireGroup("describe", groupId);
+      return groups.findCoordinator(groupId, signal);
+    },
+    async heartbeat(request, signal) {
+      requireMember(request.groupId, request.settings?.topicNames);
+      const response = await groups.heartbeat(request, signal);
+      return { ...response, assignment: response.assignment && visible(response.assignment) };
+    },
+    async consumerHeartbeat(request, connection) {
+      requireMember(request.groupId, request.topicNames);
+      const response = await groups.consumerHeartbeat(request, connection);
+      return { ...response, assignment: response.assignment && visible(response.assignment) };
+    },
+    async joinGroup(request, signal) {
+      requireMember(request.groupId);
+      return groups.joinGroup(request, signal);
+    },
+    async syncGroup(request, signal) {
+      requireMember(request.groupId);
+      return groups.syncGroup(request, signal);
+    },
+    async classicHeartbeat(sender) {
+      requireMember(sender.groupId);
+      return groups.classicHeartbeat(sender);
+    },
+    async leaveGroup(groupId, members) {
+      requireMember(groupId);
+      return groups.leaveGroup(groupId, members);
+    },
+
+    async commitOffsets(request, signal) {
+      requireMember(request.groupId);
+      if (request.member === undefined) return commitAsAdmin(request, signal);
+      return runAllowed(
+        request.offsets,
+        ({ id }) => topics.check("read", id),
+        (offsets) => groups.commitOffsets({ ...request, offsets }, signal),
+      );
+    },
+    async commitNamedOffsets(sender, offsets, signal, onOrdered) {
+      requireMember(sender.groupId);
+      return runAllowed(offsets, mayRead, (allowed) => groups.commitNamedOffsets(sender, allowed, signal, onOrdered));
+    },
+    async fetchOffsets(groupId, wanted, signal) {
+      requireGroup("describe", groupId);
+      // Leaving out an offset that was asked for would make a consumer reset its position.
+      for (const { topicId } of wanted ?? []) if (!topics.isIdVisible(topicId)) throwIfFailed(topics.check("describe", { topicId }));
+      return (await groups.fetchOffsets(groupId, wanted, signal)).filter(isNameVisible);
+    },
+    async fetchNamedOffsets(groupId, signal) {
+      requireGroup("describe", groupId);
+      return (await groups.fetchNamedOffsets(groupId, signal)).filter(isNameVisible);
+    },
+    async deleteOffsets(groupId, wanted, signal) {
+      requireGroup("delete", groupId);
+      await topics.learn(wanted, signal);
+      for (const topic of wanted) throwIfFailed(topics.check("read", topic));
+      return auditOne(caller, "delete-offsets", groupId, groups.deleteOffsets(groupId, wanted, signal));
+    },
+    async deleteNamedOffsets(groupId, partitions, signal) {
+      requireGroup("delete", groupId);
+      return runAllowed(partitions, mayRead, (allowed) => {
+        const targets = allowed.map(({ topicName, partition }) => `${groupId}: ${topicName}-${partition}`);
+        return auditEach(caller, "delete-offsets", targets, groups.deleteNamedOffsets(groupId, allowed, signal));
+      });
+    },
+
+    listGroups: listVisible,
+    listLocalGroups: async () => (await groups.listLocalGroups()).filter(isListed),
+    async describeGroup(groupId, signal) {
+      requireGroup("describe", groupId);
+      return withoutHiddenTopics(await groups.describeGroup(groupId, signal));
+    },
+    async describeAsClassic(groupId, signal) {
+      requireGroup("describe", groupId);
+      const described = await groups.describeAsClassic(groupId, signal);
+      if (caller.isUnrestricted) return described;
+      // A classic member's bytes are its own, but those of other members are encoded by the coordinator.
+      const { classicProtocolType, members } = await groups.describeGroup(groupId, signal);
+      const isShown = (memberId: string) =>
+        members.some(
+          (member) => member.memberId === memberId && [...member.assigned, ...member.revoking, ...member.target].every(isNameVisible),
+        );
+      if (classicProtocolType !== undefined) return described;
+      const none = { metadata: new Uint8Array(0), assignment: new Uint8Array(0) };
+      return { ...described, members: described.members.map((member) => (isShown(member.memberId) ? member : { ...member, ...none })) };
+    },
+    async deleteGroup(groupId, signal) {
+      requireGroup("delete", groupId);
+      return auditOne(caller, "delete-group", groupId, groups.deleteGroup(groupId, signal));
+    },
+  };
+}
+
+/** The coordinator words each change as "topic NAME …". */
+function topicOfChange(change: string): string {
+  return change.split(" ")[1] ?? "";
+}

@@ -1,0 +1,10 @@
+// Authentication, ACLs, quotas and the audit log, for every protocol. Design: docs/decisions/0022-security.md.
+
+export { AccessControl, type AccessControlOptions, type AccessUpdate } from "./access-control.ts";
+export type * from "./gatekeeper.ts";
+export type { BrokerServices, ClientServices } from "./guard/services.ts";
+export * from "./limits.ts";
+export { type Credentials, type SaslClient, saslClient } from "./login/client.ts";
+export type { VerifyToken } from "./login/exchange.ts";
+export { credentialOfSaltedPassword, deriveCredential } from "./login/scram-keys.ts";
+export { openGatekeeper } from "./open-gatekeeper.ts";

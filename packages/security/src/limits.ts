@@ -1,0 +1,28 @@
+// Limits on connections that have not logged in, on logins and on the audit log. See docs/limits.md.
+
+/** A connection that has not logged in after this long is closed. */
+export const loginMsMax = 10_000;
+/** Input that a transport may buffer for a connection that has not logged in. */
+export const unauthenticatedBytesMax = 65_536;
+/** Connections that have not logged in. One more closes the oldest. */
+export const unauthenticatedConnectionsMax = 1_000;
+/** One SASL message or authorization header. */
+export const loginMessageBytesMax = 32_768;
+/** Users that one gRPC connection acts for at a time, as a proxy's does. One more ends the oldest session. */
+export const sessionsPerConnectionMax = 32;
+/** How long the token from a gRPC login can open new streams. */
+export const sessionTokenMs = 3_600_000;
+
+/** The response to a failed login waits this long. Source: Kafka's connection.failed.authentication.delay.ms. */
+export const failedLoginDelayMs = 100;
+/** Failed logins for one user from one address. Further attempts are rejected without a check. */
+export const userFailures = { burst: 10, perSecond: 1 } as const;
+/** The same for all users from one address. */
+export const addressFailures = { burst: 100, perSecond: 10 } as const;
+/** PLAIN passwords that wait to be hashed. */
+export const waitingPasswordsMax = 1_000;
+
+/** A repeated login or denial is written to the audit log once per window, and then counted. */
+export const auditWindowMs = 60_000;
+/** Distinct events of one kind per window. Further ones are only counted. */
+export const auditEventsMax = 1_000;

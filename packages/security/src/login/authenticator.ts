@@ -1,0 +1,150 @@
+// Verifies SASL logins and authorization headers, and delays and audits the failures.
+
+import { ClusterError, hostOf, type SaslMechanism, userNameBytesMax, userNameProblem } from "@varve/model";
+import { type Clock, type Entropy, type Hashing, sleep } from "@varve/runtime";
+import type { AuditLog } from "../audit-log.ts";
+import type { ClientConnection } from "../gatekeeper.ts";
+import { failedLoginDelayMs, loginMessageBytesMax } from "../limits.ts";
+import { fromBase64, fromSaslName, fromUtf8, loginFailure, toBase64 } from "./encoding.ts";
+import type { Attempt, Identity, ServerExchange, VerifyToken } from "./exchange.ts";
+import { FailureThrottle } from "./failure-throttle.ts";
+import { PasswordChecker } from "./password-checker.ts";
+import { scramServer } from "./scram-server.ts";
+import type { UserDirectory } from "./user-directory.ts";
+
+export interface AuthenticatorOptions {
+  readonly clock: Clock;
+  readonly entropy: Entropy;
+  readonly hashing: Hashing;
+  readonly audit: AuditLog;
+  readonly directory: UserDirectory;
+  readonly mechanisms: readonly SaslMechanism[];
+  readonly verifyToken: VerifyToken | undefined;
+}
+
+/** Takes the client's next message. `identity` is set when the exchange is complete. */
+export type SaslStep = (message: Uint8Array) => Promise<{ readonly response: Uint8Array; readonly identity?: Identity }>;
+
+const nonceBytes = 24;
+
+export class Authenticator {
+  readonly #options: AuthenticatorOptions;
+  readonly #throttle: FailureThrottle;
+  readonly #passwords: PasswordChecker;
+
+  constructor(options: AuthenticatorOptions) {
+    this.#options = options;
+    this.#throttle = new FailureThrottle(options.clock);
+    this.#passwords = new PasswordChecker(options.hashing, options.directory);
+  }
+
+  mechanisms({ isTls }: ClientConnection): readonly SaslMechanism[] {
+    const { mechanisms, verifyToken } = this.#options;
+    return mechanisms.filter((name) => name.startsWith("SCRAM") || (isTls && (name === "PLAIN" || verifyToken !== undefined)));
+  }
+
+  /** @throws {ClusterError} UNSUPPORTED_SASL_MECHANISM */
+  beginSasl(connection: ClientConnection, name: string): SaslStep {
+    const mechanism = this.#require(connection, name);
+    const attempt = this.#attempt(connection);
+    let exchange: ServerExchange | undefined;
+    let isExpectingMessage = true;
+    return (message) =>
+      this.#audited(connection, mechanism, attempt, async () => {
+        if (!isExpectingMessage) throw new ClusterError("ILLEGAL_SASL_STATE", "the login expects no message now");
+        isExpectingMessage = false;
+        requireSmall(message.length);
+        exchange ??= this.#exchange(mechanism, attempt, message);
+        const next = await exchange.next(message);
+        if (next.done) return next.value;
+        isExpectingMessage = true;
+        return { response: next.value };
+      });
+  }
+
+  /** Basic stands for PLAIN, and Bearer for OAUTHBEARER. */
+  async verifyHeader(connection: ClientConnection, authorization: string): Promise<Identity> {
+    const [, scheme, value = ""] = /^(basic|bearer) +(\S+)$/i.exec(authorization) ?? [];
+    if (scheme === undefined) throw loginFailure("the authorization header must be Basic or Bearer");
+    const mechanism = this.#require(connection, scheme.toLowerCase() === "basic" ? "PLAIN" : "OAUTHBEARER");
+    const attempt = this.#attempt(connection);
+    return this.#audited(connection, mechanism, attempt, async () => {
+      requireSmall(authorization.length);
+      if (mechanism === "OAUTHBEARER") return this.#verifyToken(attempt, value);
+      const [, user, password] = /^([^:]+):(.+)$/s.exec(fromUtf8(fromBase64(value))) ?? [];
+      if (user === undefined) throw loginFailure("Basic credentials have the form user:password");
+      return this.#passwords.check(attempt, user, password!);
+    });
+  }
+
+  #require(connection: ClientConnection, name: string): SaslMechanism {
+    const offered = this.mechanisms(connection);
+    const mechanism = offered.find((candidate) => candidate === name);
+    if (mechanism !== undefined) return mechanism;
+    const needsTls = this.mechanisms({ ...connection, isTls: true }).some((candidate) => candidate === name);
+    const problem = `${JSON.stringify(name.slice(0, 40))} ${needsTls ? "needs TLS" : "is not enabled"}`;
+    this.#options.audit.loginFailed(connection, { user: undefined, mechanism: undefined, cause: problem });
+    throw new ClusterError("UNSUPPORTED_SASL_MECHANISM", `${problem}; this connection offers ${offered.join(", ") || "no mechanism"}`);
+  }
+
+  #attempt({ address }: ClientConnection): Attempt {
+    return { user: undefined, throttled: (subject, check) => this.#throttle.run(hostOf(address) ?? address, subject, check) };
+  }
+
+  async *#exchange(mechanism: SaslMechanism, attempt: Attempt, message: Uint8Array): ServerExchange {
+    const { hashing, directory, entropy } = this.#options;
+    if (mechanism !== "PLAIN" && mechanism !== "OAUTHBEARER") {
+      return yield* scramServer({ hashing, directory, mechanism, nonce: toBase64(entropy.bytes(nonceBytes)) }, attempt, message);
+    }
+    const text = fromUtf8(message);
+    const identity = await (mechanism === "PLAIN" ? this.#plain(attempt, text) : this.#bearer(attempt, text));
+    return { identity, response: new Uint8Array(0) };
+  }
+
+  /** RFC 4616. */
+  #plain(attempt: Attempt, message: string): Promise<Identity> {
+    const [actAs, user, password, extra] = message.split("\0", 4);
+    if (!user || !password || extra !== undefined) throw loginFailure("a PLAIN message needs a user name and a password");
+    if (actAs !== "" && actAs !== user) throw loginFailure("a user cannot act as another one");
+    return this.#passwords.check(attempt, user, password);
+  }
+
+  /** RFC 7628. Extensions are ignored. */
+  async #bearer(attempt: Attempt, message: string): Promise<Identity> {
+    const [header = "", ...pairs] = message.split("\x01");
+    const gs2 = /^[ny],(?:a=([^,]*))?,$/.exec(header);
+    const token = pairs.map((pair) => /^auth=bearer +(\S+)$/i.exec(pair)?.[1]).find((value) => value !== undefined);
+    if (gs2 === null || token === undefined) throw loginFailure("the OAUTHBEARER message is malformed");
+    const identity = await this.#verifyToken(attempt, token);
+    if (gs2[1] && fromSaslName(gs2[1]) !== identity.user) throw loginFailure("a user cannot act as another one");
+    return identity;
+  }
+
+  async #verifyToken(attempt: Attempt, token: string): Promise<Identity> {
+    const { user, expiresMs } = await attempt.throttled(token, () => this.#options.verifyToken!(token));
+    attempt.user = user;
+    const problem = userNameProblem(user);
+    if (problem !== undefined) throw loginFailure(`the token is not acceptable: ${problem}`);
+    return { user, mechanism: "OAUTHBEARER", expiresMs };
+  }
+
+  async #audited<Result>(
+    connection: ClientConnection,
+    mechanism: SaslMechanism,
+    attempt: Attempt,
+    work: () => Promise<Result>,
+  ): Promise<Result> {
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+      this.#options.audit.loginFailed(connection, { user: attempt.user?.slice(0, userNameBytesMax), mechanism, cause: error.message });
+      await sleep(this.#options.clock, failedLoginDelayMs);
+      throw error;
+    }
+  }
+}
+
+function requireSmall(bytes: number): void {
+  if (bytes > loginMessageBytesMax) throw loginFailure(`the login message has ${bytes} bytes, the limit is ${loginMessageBytesMax}`);
+}

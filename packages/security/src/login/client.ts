@@ -1,0 +1,51 @@
+// The client's side of each SASL mechanism.
+
+import { type SaslMechanism, type ScramMechanism, scramIterationsMax, scramIterationsMin } from "@varve/model";
+import type { Hashing } from "@varve/runtime";
+import { fromBase64, fromUtf8, loginFailure, toBase64, toSaslName, toUtf8 } from "./encoding.ts";
+import { clientKeyOf, credentialOfSaltedPassword, hashOf, saltPassword, xor } from "./scram-keys.ts";
+
+export type Credentials =
+  | { readonly mechanism: Exclude<SaslMechanism, "OAUTHBEARER">; readonly username: string; readonly password: string }
+  | { readonly mechanism: "OAUTHBEARER"; readonly token: string };
+
+/**
+ * Yields the client's messages, and is resumed with the server's responses. It returns once the
+ * server has proved what the mechanism lets it prove.
+ * @throws {ClusterError} SASL_AUTHENTICATION_FAILED for an invalid response.
+ */
+export type SaslClient = AsyncGenerator<Uint8Array, void, Uint8Array>;
+
+/** @param nonce printable ASCII without a comma, random and never reused. */
+export async function* saslClient(hashing: Hashing, credentials: Credentials, nonce: string): SaslClient {
+  if (credentials.mechanism === "OAUTHBEARER") yield toUtf8(`n,,\x01auth=Bearer ${credentials.token}\x01\x01`);
+  else if (credentials.mechanism === "PLAIN") yield toUtf8(`\0${credentials.username}\0${credentials.password}`);
+  else yield* scramClient(hashing, credentials.mechanism, credentials, nonce);
+}
+
+async function* scramClient(
+  hashing: Hashing,
+  mechanism: ScramMechanism,
+  { username, password }: { readonly username: string; readonly password: string },
+  nonce: string,
+): SaslClient {
+  const first = `n=${toSaslName(username)},r=${nonce}`;
+  const challenge = fromUtf8(yield toUtf8(`n,,${first}`));
+  const [, fullNonce = "", salt = "", count] = /^r=([^,]+),s=([^,]+),i=(\d{1,10})(?:,|$)/.exec(challenge) ?? [];
+  if (!fullNonce.startsWith(nonce)) throw loginFailure("the broker sent an invalid SCRAM challenge");
+  const iterations = Number(count);
+  if (iterations < scramIterationsMin || iterations > scramIterationsMax) {
+    throw loginFailure(`the broker asked for ${iterations} SCRAM iterations; the range is ${scramIterationsMin} to ${scramIterationsMax}`);
+  }
+  const parameters = { mechanism, salt: fromBase64(salt), iterations };
+  const saltedPassword = await saltPassword(hashing, parameters, password);
+  const { storedKey, serverKey } = credentialOfSaltedPassword(hashing, parameters, saltedPassword);
+  const final = `c=biws,r=${fullNonce}`;
+  const signed = toUtf8(`${first},${challenge},${final}`);
+  const proof = xor(clientKeyOf(hashing, mechanism, saltedPassword), hashing.hmac(hashOf(mechanism), storedKey, signed));
+  const verifier = fromUtf8(yield toUtf8(`${final},p=${toBase64(proof)}`));
+  const signature = fromBase64(/^v=([^,]+)/.exec(verifier)?.[1] ?? "");
+  if (!hashing.equal(signature, hashing.hmac(hashOf(mechanism), serverKey, signed))) {
+    throw loginFailure("the broker could not prove that it knows this user's credential");
+  }
+}

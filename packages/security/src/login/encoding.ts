@@ -1,0 +1,41 @@
+// UTF-8 and base64 for login messages. Decoding is strict.
+
+import { ClusterError } from "@varve/model";
+
+export function loginFailure(message: string): ClusterError {
+  return new ClusterError("SASL_AUTHENTICATION_FAILED", message);
+}
+
+export function toUtf8(text: string): Uint8Array {
+  return new TextEncoder().encode(text);
+}
+
+/** @throws {ClusterError} SASL_AUTHENTICATION_FAILED */
+export function fromUtf8(bytes: Uint8Array): string {
+  try {
+    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+  } catch {
+    throw loginFailure("a login message is not valid UTF-8");
+  }
+}
+
+export function toBase64(bytes: Uint8Array): string {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+}
+
+/** @throws {ClusterError} SASL_AUTHENTICATION_FAILED */
+export function fromBase64(text: string): Uint8Array {
+  if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text)) throw loginFailure("a login message is not valid base64");
+  return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+}
+
+/** Escapes a user name for a GS2 header or a SCRAM message (RFC 5802, 5.1). */
+export function toSaslName(name: string): string {
+  return name.replaceAll("=", "=3D").replaceAll(",", "=2C");
+}
+
+/** @throws {ClusterError} SASL_AUTHENTICATION_FAILED */
+export function fromSaslName(text: string): string {
+  if (/=(?!2C|3D)/.test(text)) throw loginFailure("the user name has an unescaped =");
+  return text.replaceAll("=2C", ",").replaceAll("=3D", "=");
+}

@@ -1,0 +1,34 @@
+// The contract between the authenticator and the server's side of a SASL mechanism.
+
+import type { CallerDescription } from "@varve/api";
+
+/** The result of a login. */
+export interface Identity {
+  readonly user: string;
+  readonly mechanism: CallerDescription["mechanism"];
+  /** Set for a stored user, whose removal ends the session. */
+  readonly userId?: string | undefined;
+  /** Unix time. */
+  readonly expiresMs?: number | undefined;
+}
+
+/**
+ * Checks a JWT's signature and claims.
+ * @throws {ClusterError} SASL_AUTHENTICATION_FAILED, naming the cause but never the token.
+ */
+export type VerifyToken = (token: string) => Promise<{ readonly user: string; readonly expiresMs: number }>;
+
+/** One login attempt, for the audit log and the throttle. */
+export interface Attempt {
+  /** The user that the client claims to be, once known. */
+  user: string | undefined;
+  /**
+   * Runs a check of a secret and counts its failure.
+   * @param subject what is being guessed at: a user name, or a token.
+   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED instead of running it.
+   */
+  throttled<Result>(subject: string, check: () => Promise<Result>): Promise<Result>;
+}
+
+/** Starts with the client's first message, yields challenges and is resumed with their responses. */
+export type ServerExchange = AsyncGenerator<Uint8Array, { readonly identity: Identity; readonly response: Uint8Array }, Uint8Array>;

@@ -1,0 +1,44 @@
+// Looks up stored credentials without revealing which users exist.
+
+import { type ClusterError, type ScramCredential, type ScramMechanism, scramIterationsMax, scramKeyBytes, type User } from "@varve/model";
+import type { Entropy, Hashing } from "@varve/runtime";
+import { loginFailure, toUtf8 } from "./encoding.ts";
+import { saltBytes } from "./scram-keys.ts";
+
+export interface StoredCredential extends ScramCredential {
+  /** Undefined for a decoy, which no password matches. */
+  readonly userId: string | undefined;
+}
+
+export function wrongPassword(): ClusterError {
+  return loginFailure("wrong user name or password");
+}
+
+export class UserDirectory {
+  users: Pick<ReadonlyMap<string, User>, "get"> = new Map();
+  readonly #hashing: Hashing;
+  readonly #entropy: Entropy;
+  #decoyKey: Uint8Array | undefined;
+
+  constructor(hashing: Hashing, entropy: Entropy) {
+    this.#hashing = hashing;
+    this.#entropy = entropy;
+  }
+
+  /**
+   * An unknown user gets a decoy with a stable salt, so that the login fails where a wrong password would.
+   * @param mechanism undefined for any of the user's credentials.
+   */
+  credential(name: string, mechanism: ScramMechanism | undefined): StoredCredential {
+    const user = this.users.get(name);
+    const stored = user?.credentials.find((credential) => credential.mechanism === (mechanism ?? credential.mechanism));
+    return stored === undefined ? this.#decoy(name, mechanism ?? "SCRAM-SHA-256") : { ...stored, userId: user!.userId };
+  }
+
+  #decoy(name: string, mechanism: ScramMechanism): StoredCredential {
+    this.#decoyKey ??= this.#entropy.bytes(32);
+    const salt = this.#hashing.hmac("sha256", this.#decoyKey, toUtf8(`${mechanism} ${name}`)).slice(0, saltBytes);
+    const key = new Uint8Array(scramKeyBytes(mechanism));
+    return { mechanism, salt, iterations: scramIterationsMax, storedKey: key, serverKey: key, userId: undefined };
+  }
+}

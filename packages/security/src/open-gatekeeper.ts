@@ -1,0 +1,34 @@
+// A gatekeeper without logins, ACLs or quotas, for a transport that runs apart from a server.
+
+import { anonymousUser, ClusterError } from "@varve/model";
+import type { Gate, Gatekeeper, RateQuota, Session } from "./gatekeeper.ts";
+
+const unlimited: RateQuota = { bytesPerSecond: Number.POSITIVE_INFINITY, charge() {}, delayMs: () => 0 };
+
+export function openGatekeeper<Services>(services: Services): Gatekeeper<Services> {
+  const noLogin = (): never => {
+    throw new ClusterError("UNSUPPORTED_SASL_MECHANISM", "this listener has no logins");
+  };
+  return {
+    accept(): Gate<Services> {
+      const session: Session<Services> = {
+        user: anonymousUser,
+        services,
+        permissions: { allows: () => true, check: () => undefined },
+        produceQuota: unlimited,
+        fetchQuota: unlimited,
+        expiresMs: undefined,
+        ended: new AbortController().signal,
+        token: noLogin,
+      };
+      return {
+        mechanisms: [],
+        isAuthenticated: true,
+        implicitSession: () => session,
+        headerSession: () => session,
+        login: noLogin,
+        close() {},
+      };
+    },
+  };
+}
