@@ -19,6 +19,7 @@ const protoFiles = [
   "varve/v1/data.proto",
   "varve/v1/groups.proto",
   "varve/v1/metadata.proto",
+  "varve/v1/security.proto",
   "grpc/health/v1/health.proto",
 ] as const;
 

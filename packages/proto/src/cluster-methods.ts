@@ -26,6 +26,10 @@ interface Contents {
   readonly ReassignPartitions: [contract.ReassignPartitionsRequestInput, contract.ReassignPartitionsRequest];
   readonly CommittedIndex: [contract.CommittedIndexRequestInput, contract.CommittedIndexRequest];
   readonly DescribeQuorum: [contract.DescribeQuorumRequestInput, contract.DescribeQuorumRequest];
+  readonly AlterUsers: [contract.AlterUsersRequestInput, contract.AlterUsersRequest];
+  readonly CreateAcls: [contract.CreateAclsRequestInput, contract.CreateAclsRequest];
+  readonly DeleteAcls: [contract.DeleteAclsRequestInput, contract.DeleteAclsRequest];
+  readonly AlterQuotas: [contract.AlterQuotasRequestInput, contract.AlterQuotasRequest];
   readonly DescribeNode: [contract.DescribeNodeRequestInput, contract.DescribeNodeRequest];
   readonly LogBounds: [contract.LogBoundsRequestInput, contract.LogBoundsRequest];
   readonly LogPositions: [contract.LogPositionsRequestInput, contract.LogPositionsRequest];
@@ -60,6 +64,10 @@ export const clusterMethods: ClusterCodecs = {
   ReassignPartitions: clusterMethod("ReassignPartitions"),
   CommittedIndex: clusterMethod("CommittedIndex"),
   DescribeQuorum: clusterMethod("DescribeQuorum"),
+  AlterUsers: clusterMethod("AlterUsers"),
+  CreateAcls: clusterMethod("CreateAcls"),
+  DeleteAcls: clusterMethod("DeleteAcls"),
+  AlterQuotas: clusterMethod("AlterQuotas"),
   DescribeNode: clusterMethod("DescribeNode"),
   LogBounds: clusterMethod("LogBounds"),
   LogPositions: clusterMethod("LogPositions"),

@@ -984,10 +984,14 @@ export interface ClusterDefinition {
   AllocateProducerIds: MethodDefinition<CallerMessageInput, AllocateProducerIdsResponseInput, CallerMessage, AllocateProducerIdsResponse>
   AlterConfigs: MethodDefinition<CallerMessageInput, AlterConfigsResponseInput, CallerMessage, AlterConfigsResponse>
   AlterInSync: MethodDefinition<CallerMessageInput, AlterInSyncResponseInput, CallerMessage, AlterInSyncResponse>
+  AlterQuotas: MethodDefinition<CallerMessageInput, AlterQuotasResponseInput, CallerMessage, AlterQuotasResponse>
+  AlterUsers: MethodDefinition<CallerMessageInput, AlterUsersResponseInput, CallerMessage, AlterUsersResponse>
   CommittedIndex: MethodDefinition<CallerMessageInput, CommittedIndexResponseInput, CallerMessage, CommittedIndexResponse>
   ConfirmRemoval: MethodDefinition<CallerMessageInput, ConfirmRemovalResponseInput, CallerMessage, ConfirmRemovalResponse>
+  CreateAcls: MethodDefinition<CallerMessageInput, CreateAclsResponseInput, CallerMessage, CreateAclsResponse>
   CreatePartitions: MethodDefinition<CallerMessageInput, CreatePartitionsResponseInput, CallerMessage, CreatePartitionsResponse>
   CreateTopics: MethodDefinition<CallerMessageInput, CreateTopicsResponseInput, CallerMessage, CreateTopicsResponse>
+  DeleteAcls: MethodDefinition<CallerMessageInput, DeleteAclsResponseInput, CallerMessage, DeleteAclsResponse>
   DeleteTopics: MethodDefinition<CallerMessageInput, DeleteTopicsResponseInput, CallerMessage, DeleteTopicsResponse>
   DescribeNode: MethodDefinition<CallerMessageInput, DescribeNodeResponseInput, CallerMessage, DescribeNodeResponse>
   DescribeQuorum: MethodDefinition<CallerMessageInput, DescribeQuorumResponseInput, CallerMessage, DescribeQuorumResponse>
@@ -2747,6 +2751,32 @@ export interface TopicPartitions {
 }
 
 /**
+ * The fields are those of `Acl` in security.proto. Together they identify the ACL.
+ */
+export interface AclRecordInput {
+  principal?: string | undefined;
+  host?: string | undefined;
+  permission?: string | undefined;
+  operation?: string | undefined;
+  resourceType?: string | undefined;
+  resourceName?: string | undefined;
+  patternType?: string | undefined;
+}
+
+/**
+ * The fields are those of `Acl` in security.proto. Together they identify the ACL.
+ */
+export interface AclRecord {
+  principal: string;
+  host: string;
+  permission: string;
+  operation: string;
+  resourceType: string;
+  resourceName: string;
+  patternType: string;
+}
+
+/**
  * Preserves the highest broker epoch in a snapshot after the broker that had it was removed.
  */
 export interface BrokerEpochsRecordInput {
@@ -2933,7 +2963,15 @@ export interface MetadataRecordInput {
   brokerEpochs?: BrokerEpochsRecordInput | null | undefined;
   controllers?: ControllersRecordInput | null | undefined;
   featureLevel?: FeatureLevelRecordInput | null | undefined;
-  kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers"|"featureLevel" | undefined;
+  /**
+   * These five need feature level 3.
+   */
+  user?: UserRecordInput | null | undefined;
+  removeUser?: RemoveUserRecordInput | null | undefined;
+  acl?: AclRecordInput | null | undefined;
+  removeAcl?: AclRecordInput | null | undefined;
+  quota?: QuotaRecordInput | null | undefined;
+  kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers"|"featureLevel"|"user"|"removeUser"|"acl"|"removeAcl"|"quota" | undefined;
 }
 
 export interface MetadataRecord {
@@ -2953,7 +2991,15 @@ export interface MetadataRecord {
   brokerEpochs?: BrokerEpochsRecord | null | undefined;
   controllers?: ControllersRecord | null | undefined;
   featureLevel?: FeatureLevelRecord | null | undefined;
-  kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers"|"featureLevel" | undefined;
+  /**
+   * These five need feature level 3.
+   */
+  user?: UserRecord | null | undefined;
+  removeUser?: RemoveUserRecord | null | undefined;
+  acl?: AclRecord | null | undefined;
+  removeAcl?: AclRecord | null | undefined;
+  quota?: QuotaRecord | null | undefined;
+  kind?: "cluster"|"broker"|"topic"|"partition"|"partitionChange"|"removeTopic"|"topicConfig"|"producerIds"|"removedTopic"|"removeBroker"|"brokerEpochs"|"controllers"|"featureLevel"|"user"|"removeUser"|"acl"|"removeAcl"|"quota" | undefined;
 }
 
 /**
@@ -3069,6 +3115,38 @@ export interface ProducerIdsRecord {
 }
 
 /**
+ * Replaces a user's quota. A record without values removes it.
+ */
+export interface QuotaRecordInput {
+  /**
+   * A user name, or "*" for the default.
+   */
+  user?: string | undefined;
+  producerByteRate?: number | undefined;
+  consumerByteRate?: number | undefined;
+  connections?: number | undefined;
+  _producerByteRate?: "producerByteRate" | undefined;
+  _consumerByteRate?: "consumerByteRate" | undefined;
+  _connections?: "connections" | undefined;
+}
+
+/**
+ * Replaces a user's quota. A record without values removes it.
+ */
+export interface QuotaRecord {
+  /**
+   * A user name, or "*" for the default.
+   */
+  user: string;
+  producerByteRate?: number | undefined;
+  consumerByteRate?: number | undefined;
+  connections?: number | undefined;
+  _producerByteRate?: "producerByteRate" | undefined;
+  _consumerByteRate?: "consumerByteRate" | undefined;
+  _connections?: "connections" | undefined;
+}
+
+/**
  * Permanently removes a broker. No new replicas are placed on it.
  */
 export interface RemoveBrokerRecordInput {
@@ -3090,6 +3168,14 @@ export interface RemoveTopicRecord {
   topicId: Uint8Array;
 }
 
+export interface RemoveUserRecordInput {
+  name?: string | undefined;
+}
+
+export interface RemoveUserRecord {
+  name: string;
+}
+
 /**
  * The brokers that may still hold logs of a deleted topic. An empty list drops the entry.
  */
@@ -3104,6 +3190,34 @@ export interface RemovedTopicRecordInput {
 export interface RemovedTopicRecord {
   topicId: Uint8Array;
   holders: readonly number[];
+}
+
+/**
+ * SCRAM keys (RFC 5802). The password is never stored.
+ */
+export interface StoredCredentialInput {
+  /**
+   * "SCRAM-SHA-256" or "SCRAM-SHA-512".
+   */
+  mechanism?: string | undefined;
+  salt?: Uint8Array | undefined;
+  iterations?: number | undefined;
+  storedKey?: Uint8Array | undefined;
+  serverKey?: Uint8Array | undefined;
+}
+
+/**
+ * SCRAM keys (RFC 5802). The password is never stored.
+ */
+export interface StoredCredential {
+  /**
+   * "SCRAM-SHA-256" or "SCRAM-SHA-512".
+   */
+  mechanism: string;
+  salt: Uint8Array;
+  iterations: number;
+  storedKey: Uint8Array;
+  serverKey: Uint8Array;
 }
 
 /**
@@ -3144,6 +3258,606 @@ export interface TopicRecord {
    * one may have acked records that are not fsynced. Only snapshots carry it.
    */
   relaxedUntilEpoch: number;
+}
+
+/**
+ * Adds a user, or replaces all of a user's credentials.
+ */
+export interface UserRecordInput {
+  name?: string | undefined;
+  /**
+   * 16 random bytes. They survive a password change, but not a removal.
+   */
+  userId?: Uint8Array | undefined;
+  /**
+   * At least one, and at most one per mechanism.
+   */
+  credentials?: readonly StoredCredentialInput[] | undefined;
+}
+
+/**
+ * Adds a user, or replaces all of a user's credentials.
+ */
+export interface UserRecord {
+  name: string;
+  /**
+   * 16 random bytes. They survive a password change, but not a removal.
+   */
+  userId: Uint8Array;
+  /**
+   * At least one, and at most one per mechanism.
+   */
+  credentials: readonly StoredCredential[];
+}
+
+export interface AclInput {
+  /**
+   * "User:alice", or "User:*" for every user.
+   */
+  principal?: string | undefined;
+  /**
+   * An IP address, or "*".
+   */
+  host?: string | undefined;
+  /**
+   * "allow" or "deny".
+   */
+  permission?: string | undefined;
+  /**
+   * "all", "read", "write", "create", "delete", "alter", "describe", "cluster-action",
+   * "describe-configs", "alter-configs" or "idempotent-write".
+   */
+  operation?: string | undefined;
+  /**
+   * "topic", "group", "cluster" or "transactional-id".
+   */
+  resourceType?: string | undefined;
+  /**
+   * The literal name "*" matches every resource of the type. The cluster is "kafka-cluster".
+   */
+  resourceName?: string | undefined;
+  /**
+   * "literal" or "prefixed".
+   */
+  patternType?: string | undefined;
+}
+
+export interface Acl {
+  /**
+   * "User:alice", or "User:*" for every user.
+   */
+  principal: string;
+  /**
+   * An IP address, or "*".
+   */
+  host: string;
+  /**
+   * "allow" or "deny".
+   */
+  permission: string;
+  /**
+   * "all", "read", "write", "create", "delete", "alter", "describe", "cluster-action",
+   * "describe-configs", "alter-configs" or "idempotent-write".
+   */
+  operation: string;
+  /**
+   * "topic", "group", "cluster" or "transactional-id".
+   */
+  resourceType: string;
+  /**
+   * The literal name "*" matches every resource of the type. The cluster is "kafka-cluster".
+   */
+  resourceName: string;
+  /**
+   * "literal" or "prefixed".
+   */
+  patternType: string;
+}
+
+/**
+ * Selects the ACLs whose fields equal those that are set. An empty filter selects all.
+ */
+export interface AclFilterInput {
+  principal?: string | undefined;
+  host?: string | undefined;
+  permission?: string | undefined;
+  operation?: string | undefined;
+  resourceType?: string | undefined;
+  resourceName?: string | undefined;
+  /**
+   * Also "match", which selects every ACL that applies to `resource_name`.
+   */
+  patternType?: string | undefined;
+  _principal?: "principal" | undefined;
+  _host?: "host" | undefined;
+  _permission?: "permission" | undefined;
+  _operation?: "operation" | undefined;
+  _resourceType?: "resourceType" | undefined;
+  _resourceName?: "resourceName" | undefined;
+  _patternType?: "patternType" | undefined;
+}
+
+/**
+ * Selects the ACLs whose fields equal those that are set. An empty filter selects all.
+ */
+export interface AclFilter {
+  principal?: string | undefined;
+  host?: string | undefined;
+  permission?: string | undefined;
+  operation?: string | undefined;
+  resourceType?: string | undefined;
+  resourceName?: string | undefined;
+  /**
+   * Also "match", which selects every ACL that applies to `resource_name`.
+   */
+  patternType?: string | undefined;
+  _principal?: "principal" | undefined;
+  _host?: "host" | undefined;
+  _permission?: "permission" | undefined;
+  _operation?: "operation" | undefined;
+  _resourceType?: "resourceType" | undefined;
+  _resourceName?: "resourceName" | undefined;
+  _patternType?: "patternType" | undefined;
+}
+
+export interface AlterQuotasRequestInput {
+  changes?: readonly QuotaChangeInput[] | undefined;
+  validateOnly?: boolean | undefined;
+}
+
+export interface AlterQuotasRequest {
+  changes: readonly QuotaChange[];
+  validateOnly: boolean;
+}
+
+export interface AlterQuotasResponseInput {
+  results?: readonly SecurityChangeResultInput[] | undefined;
+}
+
+export interface AlterQuotasResponse {
+  results: readonly SecurityChangeResult[];
+}
+
+export interface AlterUsersRequestInput {
+  changes?: readonly UserChangeInput[] | undefined;
+}
+
+export interface AlterUsersRequest {
+  changes: readonly UserChange[];
+}
+
+export interface AlterUsersResponseInput {
+  results?: readonly SecurityChangeResultInput[] | undefined;
+}
+
+export interface AlterUsersResponse {
+  results: readonly SecurityChangeResult[];
+}
+
+export interface CreateAclsRequestInput {
+  /**
+   * Creating an existing ACL succeeds.
+   */
+  acls?: readonly AclInput[] | undefined;
+}
+
+export interface CreateAclsRequest {
+  /**
+   * Creating an existing ACL succeeds.
+   */
+  acls: readonly Acl[];
+}
+
+export interface CreateAclsResponseInput {
+  results?: readonly SecurityChangeResultInput[] | undefined;
+}
+
+export interface CreateAclsResponse {
+  results: readonly SecurityChangeResult[];
+}
+
+export interface CredentialDescriptionInput {
+  mechanism?: string | undefined;
+  iterations?: number | undefined;
+}
+
+export interface CredentialDescription {
+  mechanism: string;
+  iterations: number;
+}
+
+export interface DeleteAclsRequestInput {
+  filters?: readonly AclFilterInput[] | undefined;
+}
+
+export interface DeleteAclsRequest {
+  filters: readonly AclFilter[];
+}
+
+export interface DeleteAclsResponseInput {
+  results?: readonly DeletedAclsInput[] | undefined;
+}
+
+export interface DeleteAclsResponse {
+  results: readonly DeletedAcls[];
+}
+
+export interface DeletedAclsInput {
+  error?: ErrorInput | null | undefined;
+  /**
+   * An ACL is listed under the first filter that matches it.
+   */
+  acls?: readonly AclInput[] | undefined;
+}
+
+export interface DeletedAcls {
+  error: Error | null;
+  /**
+   * An ACL is listed under the first filter that matches it.
+   */
+  acls: readonly Acl[];
+}
+
+export interface DescribeCallerRequestInput {
+}
+
+export interface DescribeCallerRequest {
+}
+
+export interface DescribeCallerResponseInput {
+  /**
+   * "ANONYMOUS" without a login.
+   */
+  user?: string | undefined;
+  /**
+   * A SASL mechanism, "certificate" or "none".
+   */
+  mechanism?: string | undefined;
+  isSuperUser?: boolean | undefined;
+  /**
+   * This broker's access.control: "off", "permissive" or "enforce".
+   */
+  accessControl?: string | undefined;
+}
+
+export interface DescribeCallerResponse {
+  /**
+   * "ANONYMOUS" without a login.
+   */
+  user: string;
+  /**
+   * A SASL mechanism, "certificate" or "none".
+   */
+  mechanism: string;
+  isSuperUser: boolean;
+  /**
+   * This broker's access.control: "off", "permissive" or "enforce".
+   */
+  accessControl: string;
+}
+
+export interface ListAclsRequestInput {
+  filter?: AclFilterInput | null | undefined;
+}
+
+export interface ListAclsRequest {
+  filter: AclFilter | null;
+}
+
+export interface ListAclsResponseInput {
+  acls?: readonly AclInput[] | undefined;
+}
+
+export interface ListAclsResponse {
+  acls: readonly Acl[];
+}
+
+export interface ListQuotasRequestInput {
+}
+
+export interface ListQuotasRequest {
+}
+
+export interface ListQuotasResponseInput {
+  quotas?: readonly QuotaInput[] | undefined;
+}
+
+export interface ListQuotasResponse {
+  quotas: readonly Quota[];
+}
+
+export interface ListUsersRequestInput {
+}
+
+export interface ListUsersRequest {
+}
+
+export interface ListUsersResponseInput {
+  users?: readonly UserDescriptionInput[] | undefined;
+}
+
+export interface ListUsersResponse {
+  users: readonly UserDescription[];
+}
+
+export interface LoginRequestInput {
+  /**
+   * Only in the first message: "SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN" or "OAUTHBEARER".
+   */
+  mechanism?: string | undefined;
+  message?: Uint8Array | undefined;
+}
+
+export interface LoginRequest {
+  /**
+   * Only in the first message: "SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN" or "OAUTHBEARER".
+   */
+  mechanism: string;
+  message: Uint8Array;
+}
+
+export interface LoginResponseInput {
+  message?: Uint8Array | undefined;
+  /**
+   * Set in the last response. The client then sends `authorization: Bearer <token>` on its streams
+   * to this broker.
+   */
+  sessionToken?: string | undefined;
+  /**
+   * How long the broker accepts the token for new streams.
+   */
+  tokenLifetimeMs?: number | undefined;
+}
+
+export interface LoginResponse {
+  message: Uint8Array;
+  /**
+   * Set in the last response. The client then sends `authorization: Bearer <token>` on its streams
+   * to this broker.
+   */
+  sessionToken: string;
+  /**
+   * How long the broker accepts the token for new streams.
+   */
+  tokenLifetimeMs: number;
+}
+
+export interface QuotaInput {
+  /**
+   * A user name, or "*" for the default.
+   */
+  user?: string | undefined;
+  values?: readonly QuotaValueInput[] | undefined;
+}
+
+export interface Quota {
+  /**
+   * A user name, or "*" for the default.
+   */
+  user: string;
+  values: readonly QuotaValue[];
+}
+
+export interface QuotaChangeInput {
+  user?: string | undefined;
+  set?: readonly QuotaValueInput[] | undefined;
+  /**
+   * The keys to remove.
+   */
+  unset?: readonly string[] | undefined;
+}
+
+export interface QuotaChange {
+  user: string;
+  set: readonly QuotaValue[];
+  /**
+   * The keys to remove.
+   */
+  unset: readonly string[];
+}
+
+export interface QuotaValueInput {
+  /**
+   * "producer_byte_rate", "consumer_byte_rate" or "connections".
+   */
+  key?: string | undefined;
+  /**
+   * A whole number of at least 1. A double, as in Kafka's protocol.
+   */
+  value?: (number | string) | undefined;
+}
+
+export interface QuotaValue {
+  /**
+   * "producer_byte_rate", "consumer_byte_rate" or "connections".
+   */
+  key: string;
+  /**
+   * A whole number of at least 1. A double, as in Kafka's protocol.
+   */
+  value: number;
+}
+
+/**
+ * The keys of RFC 5802, which the client derives from the password.
+ */
+export interface ScramCredentialInput {
+  /**
+   * "SCRAM-SHA-256" or "SCRAM-SHA-512".
+   */
+  mechanism?: string | undefined;
+  salt?: Uint8Array | undefined;
+  /**
+   * 4,096 to 16,384.
+   */
+  iterations?: number | undefined;
+  storedKey?: Uint8Array | undefined;
+  serverKey?: Uint8Array | undefined;
+}
+
+/**
+ * The keys of RFC 5802, which the client derives from the password.
+ */
+export interface ScramCredential {
+  /**
+   * "SCRAM-SHA-256" or "SCRAM-SHA-512".
+   */
+  mechanism: string;
+  salt: Uint8Array;
+  /**
+   * 4,096 to 16,384.
+   */
+  iterations: number;
+  storedKey: Uint8Array;
+  serverKey: Uint8Array;
+}
+
+export interface SecurityDefinition {
+  AlterQuotas: MethodDefinition<AlterQuotasRequestInput, AlterQuotasResponseInput, AlterQuotasRequest, AlterQuotasResponse>
+  AlterUsers: MethodDefinition<AlterUsersRequestInput, AlterUsersResponseInput, AlterUsersRequest, AlterUsersResponse>
+  CreateAcls: MethodDefinition<CreateAclsRequestInput, CreateAclsResponseInput, CreateAclsRequest, CreateAclsResponse>
+  DeleteAcls: MethodDefinition<DeleteAclsRequestInput, DeleteAclsResponseInput, DeleteAclsRequest, DeleteAclsResponse>
+  DescribeCaller: MethodDefinition<DescribeCallerRequestInput, DescribeCallerResponseInput, DescribeCallerRequest, DescribeCallerResponse>
+  ListAcls: MethodDefinition<ListAclsRequestInput, ListAclsResponseInput, ListAclsRequest, ListAclsResponse>
+  ListQuotas: MethodDefinition<ListQuotasRequestInput, ListQuotasResponseInput, ListQuotasRequest, ListQuotasResponse>
+  ListUsers: MethodDefinition<ListUsersRequestInput, ListUsersResponseInput, ListUsersRequest, ListUsersResponse>
+  Login: MethodDefinition<LoginRequestInput, LoginResponseInput, LoginRequest, LoginResponse>
+  SyncAccess: MethodDefinition<SyncAccessRequestInput, SyncAccessResponseInput, SyncAccessRequest, SyncAccessResponse>
+  TestAccess: MethodDefinition<TestAccessRequestInput, TestAccessResponseInput, TestAccessRequest, TestAccessResponse>
+}
+
+export interface SecurityChangeResultInput {
+  error?: ErrorInput | null | undefined;
+}
+
+export interface SecurityChangeResult {
+  error: Error | null;
+}
+
+export interface SyncAccessRequestInput {
+}
+
+export interface SyncAccessRequest {
+}
+
+export interface SyncAccessResponseInput {
+}
+
+export interface SyncAccessResponse {
+}
+
+export interface TestAccessRequestInput {
+  /**
+   * Absent for the caller.
+   */
+  user?: string | undefined;
+  /**
+   * An IP address; absent for the caller's.
+   */
+  host?: string | undefined;
+  /**
+   * These three are as in `Acl`.
+   */
+  operation?: string | undefined;
+  resourceType?: string | undefined;
+  resourceName?: string | undefined;
+  _user?: "user" | undefined;
+  _host?: "host" | undefined;
+}
+
+export interface TestAccessRequest {
+  /**
+   * Absent for the caller.
+   */
+  user?: string | undefined;
+  /**
+   * An IP address; absent for the caller's.
+   */
+  host?: string | undefined;
+  /**
+   * These three are as in `Acl`.
+   */
+  operation: string;
+  resourceType: string;
+  resourceName: string;
+  _user?: "user" | undefined;
+  _host?: "host" | undefined;
+}
+
+export interface TestAccessResponseInput {
+  allowed?: boolean | undefined;
+  /**
+   * "super-user", "no-acl-found", "acl" or "default-deny".
+   */
+  reason?: string | undefined;
+  /**
+   * The deciding ACL, if the reason is "acl".
+   */
+  acl?: AclInput | null | undefined;
+}
+
+export interface TestAccessResponse {
+  allowed: boolean;
+  /**
+   * "super-user", "no-acl-found", "acl" or "default-deny".
+   */
+  reason: string;
+  /**
+   * The deciding ACL, if the reason is "acl".
+   */
+  acl: Acl | null;
+}
+
+/**
+ * Applied atomically. A user whose last credential is removed no longer exists.
+ */
+export interface UserChangeInput {
+  name?: string | undefined;
+  /**
+   * Adds or replaces credentials.
+   */
+  set?: readonly ScramCredentialInput[] | undefined;
+  /**
+   * The mechanisms whose credentials to remove. Must be empty with `remove_all`.
+   */
+  remove?: readonly string[] | undefined;
+  removeAll?: boolean | undefined;
+  /**
+   * "absent" or "present": the change fails unless the user is.
+   */
+  requires?: string | undefined;
+  _requires?: "requires" | undefined;
+}
+
+/**
+ * Applied atomically. A user whose last credential is removed no longer exists.
+ */
+export interface UserChange {
+  name: string;
+  /**
+   * Adds or replaces credentials.
+   */
+  set: readonly ScramCredential[];
+  /**
+   * The mechanisms whose credentials to remove. Must be empty with `remove_all`.
+   */
+  remove: readonly string[];
+  removeAll: boolean;
+  /**
+   * "absent" or "present": the change fails unless the user is.
+   */
+  requires?: string | undefined;
+  _requires?: "requires" | undefined;
+}
+
+export interface UserDescriptionInput {
+  name?: string | undefined;
+  credentials?: readonly CredentialDescriptionInput[] | undefined;
+}
+
+export interface UserDescription {
+  name: string;
+  credentials: readonly CredentialDescription[];
 }
 
 export interface HealthDefinition {

@@ -1036,6 +1036,22 @@ export const descriptor: object = {
                   "requestType": "CallerMessage",
                   "responseType": "DescribeQuorumResponse"
                 },
+                "AlterUsers": {
+                  "requestType": "CallerMessage",
+                  "responseType": "AlterUsersResponse"
+                },
+                "CreateAcls": {
+                  "requestType": "CallerMessage",
+                  "responseType": "CreateAclsResponse"
+                },
+                "DeleteAcls": {
+                  "requestType": "CallerMessage",
+                  "responseType": "DeleteAclsResponse"
+                },
+                "AlterQuotas": {
+                  "requestType": "CallerMessage",
+                  "responseType": "AlterQuotasResponse"
+                },
                 "DescribeNode": {
                   "requestType": "CallerMessage",
                   "responseType": "DescribeNodeResponse"
@@ -1967,7 +1983,12 @@ export const descriptor: object = {
                     "removeBroker",
                     "brokerEpochs",
                     "controllers",
-                    "featureLevel"
+                    "featureLevel",
+                    "user",
+                    "removeUser",
+                    "acl",
+                    "removeAcl",
+                    "quota"
                   ]
                 }
               },
@@ -2023,6 +2044,26 @@ export const descriptor: object = {
                 "featureLevel": {
                   "type": "FeatureLevelRecord",
                   "id": 13
+                },
+                "user": {
+                  "type": "UserRecord",
+                  "id": 14
+                },
+                "removeUser": {
+                  "type": "RemoveUserRecord",
+                  "id": 15
+                },
+                "acl": {
+                  "type": "AclRecord",
+                  "id": 16
+                },
+                "removeAcl": {
+                  "type": "AclRecord",
+                  "id": 17
+                },
+                "quota": {
+                  "type": "QuotaRecord",
+                  "id": 18
                 }
               }
             },
@@ -2285,6 +2326,686 @@ export const descriptor: object = {
                 "nextProducerId": {
                   "type": "int64",
                   "id": 1
+                }
+              }
+            },
+            "UserRecord": {
+              "fields": {
+                "name": {
+                  "type": "string",
+                  "id": 1
+                },
+                "userId": {
+                  "type": "bytes",
+                  "id": 2
+                },
+                "credentials": {
+                  "rule": "repeated",
+                  "type": "StoredCredential",
+                  "id": 3
+                }
+              }
+            },
+            "StoredCredential": {
+              "fields": {
+                "mechanism": {
+                  "type": "string",
+                  "id": 1
+                },
+                "salt": {
+                  "type": "bytes",
+                  "id": 2
+                },
+                "iterations": {
+                  "type": "int32",
+                  "id": 3
+                },
+                "storedKey": {
+                  "type": "bytes",
+                  "id": 4
+                },
+                "serverKey": {
+                  "type": "bytes",
+                  "id": 5
+                }
+              }
+            },
+            "RemoveUserRecord": {
+              "fields": {
+                "name": {
+                  "type": "string",
+                  "id": 1
+                }
+              }
+            },
+            "AclRecord": {
+              "fields": {
+                "principal": {
+                  "type": "string",
+                  "id": 1
+                },
+                "host": {
+                  "type": "string",
+                  "id": 2
+                },
+                "permission": {
+                  "type": "string",
+                  "id": 3
+                },
+                "operation": {
+                  "type": "string",
+                  "id": 4
+                },
+                "resourceType": {
+                  "type": "string",
+                  "id": 5
+                },
+                "resourceName": {
+                  "type": "string",
+                  "id": 6
+                },
+                "patternType": {
+                  "type": "string",
+                  "id": 7
+                }
+              }
+            },
+            "QuotaRecord": {
+              "oneofs": {
+                "_producerByteRate": {
+                  "oneof": [
+                    "producerByteRate"
+                  ]
+                },
+                "_consumerByteRate": {
+                  "oneof": [
+                    "consumerByteRate"
+                  ]
+                },
+                "_connections": {
+                  "oneof": [
+                    "connections"
+                  ]
+                }
+              },
+              "fields": {
+                "user": {
+                  "type": "string",
+                  "id": 1
+                },
+                "producerByteRate": {
+                  "type": "int64",
+                  "id": 2,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "consumerByteRate": {
+                  "type": "int64",
+                  "id": 3,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "connections": {
+                  "type": "int64",
+                  "id": 4,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                }
+              }
+            },
+            "Security": {
+              "methods": {
+                "Login": {
+                  "requestType": "LoginRequest",
+                  "requestStream": true,
+                  "responseType": "LoginResponse",
+                  "responseStream": true
+                },
+                "DescribeCaller": {
+                  "requestType": "DescribeCallerRequest",
+                  "responseType": "DescribeCallerResponse"
+                },
+                "ListUsers": {
+                  "requestType": "ListUsersRequest",
+                  "responseType": "ListUsersResponse"
+                },
+                "AlterUsers": {
+                  "requestType": "AlterUsersRequest",
+                  "responseType": "AlterUsersResponse"
+                },
+                "ListAcls": {
+                  "requestType": "ListAclsRequest",
+                  "responseType": "ListAclsResponse"
+                },
+                "CreateAcls": {
+                  "requestType": "CreateAclsRequest",
+                  "responseType": "CreateAclsResponse"
+                },
+                "DeleteAcls": {
+                  "requestType": "DeleteAclsRequest",
+                  "responseType": "DeleteAclsResponse"
+                },
+                "ListQuotas": {
+                  "requestType": "ListQuotasRequest",
+                  "responseType": "ListQuotasResponse"
+                },
+                "AlterQuotas": {
+                  "requestType": "AlterQuotasRequest",
+                  "responseType": "AlterQuotasResponse"
+                },
+                "SyncAccess": {
+                  "requestType": "SyncAccessRequest",
+                  "responseType": "SyncAccessResponse"
+                },
+                "TestAccess": {
+                  "requestType": "TestAccessRequest",
+                  "responseType": "TestAccessResponse"
+                }
+              }
+            },
+            "LoginRequest": {
+              "fields": {
+                "mechanism": {
+                  "type": "string",
+                  "id": 1
+                },
+                "message": {
+                  "type": "bytes",
+                  "id": 2
+                }
+              }
+            },
+            "LoginResponse": {
+              "fields": {
+                "message": {
+                  "type": "bytes",
+                  "id": 1
+                },
+                "sessionToken": {
+                  "type": "string",
+                  "id": 2
+                },
+                "tokenLifetimeMs": {
+                  "type": "uint64",
+                  "id": 3
+                }
+              }
+            },
+            "DescribeCallerRequest": {
+              "fields": {}
+            },
+            "DescribeCallerResponse": {
+              "fields": {
+                "user": {
+                  "type": "string",
+                  "id": 1
+                },
+                "mechanism": {
+                  "type": "string",
+                  "id": 2
+                },
+                "isSuperUser": {
+                  "type": "bool",
+                  "id": 3
+                },
+                "accessControl": {
+                  "type": "string",
+                  "id": 4
+                }
+              }
+            },
+            "SecurityChangeResult": {
+              "fields": {
+                "error": {
+                  "type": "Error",
+                  "id": 1
+                }
+              }
+            },
+            "ListUsersRequest": {
+              "fields": {}
+            },
+            "ListUsersResponse": {
+              "fields": {
+                "users": {
+                  "rule": "repeated",
+                  "type": "UserDescription",
+                  "id": 1
+                }
+              }
+            },
+            "UserDescription": {
+              "fields": {
+                "name": {
+                  "type": "string",
+                  "id": 1
+                },
+                "credentials": {
+                  "rule": "repeated",
+                  "type": "CredentialDescription",
+                  "id": 2
+                }
+              }
+            },
+            "CredentialDescription": {
+              "fields": {
+                "mechanism": {
+                  "type": "string",
+                  "id": 1
+                },
+                "iterations": {
+                  "type": "int32",
+                  "id": 2
+                }
+              }
+            },
+            "AlterUsersRequest": {
+              "fields": {
+                "changes": {
+                  "rule": "repeated",
+                  "type": "UserChange",
+                  "id": 1
+                }
+              }
+            },
+            "UserChange": {
+              "oneofs": {
+                "_requires": {
+                  "oneof": [
+                    "requires"
+                  ]
+                }
+              },
+              "fields": {
+                "name": {
+                  "type": "string",
+                  "id": 1
+                },
+                "set": {
+                  "rule": "repeated",
+                  "type": "ScramCredential",
+                  "id": 2
+                },
+                "remove": {
+                  "rule": "repeated",
+                  "type": "string",
+                  "id": 3
+                },
+                "removeAll": {
+                  "type": "bool",
+                  "id": 4
+                },
+                "requires": {
+                  "type": "string",
+                  "id": 5,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                }
+              }
+            },
+            "ScramCredential": {
+              "fields": {
+                "mechanism": {
+                  "type": "string",
+                  "id": 1
+                },
+                "salt": {
+                  "type": "bytes",
+                  "id": 2
+                },
+                "iterations": {
+                  "type": "int32",
+                  "id": 3
+                },
+                "storedKey": {
+                  "type": "bytes",
+                  "id": 4
+                },
+                "serverKey": {
+                  "type": "bytes",
+                  "id": 5
+                }
+              }
+            },
+            "AlterUsersResponse": {
+              "fields": {
+                "results": {
+                  "rule": "repeated",
+                  "type": "SecurityChangeResult",
+                  "id": 1
+                }
+              }
+            },
+            "Acl": {
+              "fields": {
+                "principal": {
+                  "type": "string",
+                  "id": 1
+                },
+                "host": {
+                  "type": "string",
+                  "id": 2
+                },
+                "permission": {
+                  "type": "string",
+                  "id": 3
+                },
+                "operation": {
+                  "type": "string",
+                  "id": 4
+                },
+                "resourceType": {
+                  "type": "string",
+                  "id": 5
+                },
+                "resourceName": {
+                  "type": "string",
+                  "id": 6
+                },
+                "patternType": {
+                  "type": "string",
+                  "id": 7
+                }
+              }
+            },
+            "AclFilter": {
+              "oneofs": {
+                "_principal": {
+                  "oneof": [
+                    "principal"
+                  ]
+                },
+                "_host": {
+                  "oneof": [
+                    "host"
+                  ]
+                },
+                "_permission": {
+                  "oneof": [
+                    "permission"
+                  ]
+                },
+                "_operation": {
+                  "oneof": [
+                    "operation"
+                  ]
+                },
+                "_resourceType": {
+                  "oneof": [
+                    "resourceType"
+                  ]
+                },
+                "_resourceName": {
+                  "oneof": [
+                    "resourceName"
+                  ]
+                },
+                "_patternType": {
+                  "oneof": [
+                    "patternType"
+                  ]
+                }
+              },
+              "fields": {
+                "principal": {
+                  "type": "string",
+                  "id": 1,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "host": {
+                  "type": "string",
+                  "id": 2,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "permission": {
+                  "type": "string",
+                  "id": 3,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "operation": {
+                  "type": "string",
+                  "id": 4,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "resourceType": {
+                  "type": "string",
+                  "id": 5,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "resourceName": {
+                  "type": "string",
+                  "id": 6,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "patternType": {
+                  "type": "string",
+                  "id": 7,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                }
+              }
+            },
+            "ListAclsRequest": {
+              "fields": {
+                "filter": {
+                  "type": "AclFilter",
+                  "id": 1
+                }
+              }
+            },
+            "ListAclsResponse": {
+              "fields": {
+                "acls": {
+                  "rule": "repeated",
+                  "type": "Acl",
+                  "id": 1
+                }
+              }
+            },
+            "CreateAclsRequest": {
+              "fields": {
+                "acls": {
+                  "rule": "repeated",
+                  "type": "Acl",
+                  "id": 1
+                }
+              }
+            },
+            "CreateAclsResponse": {
+              "fields": {
+                "results": {
+                  "rule": "repeated",
+                  "type": "SecurityChangeResult",
+                  "id": 1
+                }
+              }
+            },
+            "DeleteAclsRequest": {
+              "fields": {
+                "filters": {
+                  "rule": "repeated",
+                  "type": "AclFilter",
+                  "id": 1
+                }
+              }
+            },
+            "DeleteAclsResponse": {
+              "fields": {
+                "results": {
+                  "rule": "repeated",
+                  "type": "DeletedAcls",
+                  "id": 1
+                }
+              }
+            },
+            "DeletedAcls": {
+              "fields": {
+                "error": {
+                  "type": "Error",
+                  "id": 1
+                },
+                "acls": {
+                  "rule": "repeated",
+                  "type": "Acl",
+                  "id": 2
+                }
+              }
+            },
+            "ListQuotasRequest": {
+              "fields": {}
+            },
+            "ListQuotasResponse": {
+              "fields": {
+                "quotas": {
+                  "rule": "repeated",
+                  "type": "Quota",
+                  "id": 1
+                }
+              }
+            },
+            "Quota": {
+              "fields": {
+                "user": {
+                  "type": "string",
+                  "id": 1
+                },
+                "values": {
+                  "rule": "repeated",
+                  "type": "QuotaValue",
+                  "id": 2
+                }
+              }
+            },
+            "QuotaValue": {
+              "fields": {
+                "key": {
+                  "type": "string",
+                  "id": 1
+                },
+                "value": {
+                  "type": "double",
+                  "id": 2
+                }
+              }
+            },
+            "AlterQuotasRequest": {
+              "fields": {
+                "changes": {
+                  "rule": "repeated",
+                  "type": "QuotaChange",
+                  "id": 1
+                },
+                "validateOnly": {
+                  "type": "bool",
+                  "id": 2
+                }
+              }
+            },
+            "QuotaChange": {
+              "fields": {
+                "user": {
+                  "type": "string",
+                  "id": 1
+                },
+                "set": {
+                  "rule": "repeated",
+                  "type": "QuotaValue",
+                  "id": 2
+                },
+                "unset": {
+                  "rule": "repeated",
+                  "type": "string",
+                  "id": 3
+                }
+              }
+            },
+            "AlterQuotasResponse": {
+              "fields": {
+                "results": {
+                  "rule": "repeated",
+                  "type": "SecurityChangeResult",
+                  "id": 1
+                }
+              }
+            },
+            "SyncAccessRequest": {
+              "fields": {}
+            },
+            "SyncAccessResponse": {
+              "fields": {}
+            },
+            "TestAccessRequest": {
+              "oneofs": {
+                "_user": {
+                  "oneof": [
+                    "user"
+                  ]
+                },
+                "_host": {
+                  "oneof": [
+                    "host"
+                  ]
+                }
+              },
+              "fields": {
+                "user": {
+                  "type": "string",
+                  "id": 1,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "host": {
+                  "type": "string",
+                  "id": 2,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "operation": {
+                  "type": "string",
+                  "id": 3
+                },
+                "resourceType": {
+                  "type": "string",
+                  "id": 4
+                },
+                "resourceName": {
+                  "type": "string",
+                  "id": 5
+                }
+              }
+            },
+            "TestAccessResponse": {
+              "fields": {
+                "allowed": {
+                  "type": "bool",
+                  "id": 1
+                },
+                "reason": {
+                  "type": "string",
+                  "id": 2
+                },
+                "acl": {
+                  "type": "Acl",
+                  "id": 3
                 }
               }
             },

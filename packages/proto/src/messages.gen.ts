@@ -12862,9 +12862,14 @@ MetadataRecord.prototype.removeBroker = null;
 MetadataRecord.prototype.brokerEpochs = null;
 MetadataRecord.prototype.controllers = null;
 MetadataRecord.prototype.featureLevel = null;
+MetadataRecord.prototype.user = null;
+MetadataRecord.prototype.removeUser = null;
+MetadataRecord.prototype.acl = null;
+MetadataRecord.prototype.removeAcl = null;
+MetadataRecord.prototype.quota = null;
 var $oneOfFields;
 Object.defineProperty(MetadataRecord.prototype, "kind", {
-get: $util.oneOfGetter($oneOfFields = ["cluster", "broker", "topic", "partition", "partitionChange", "removeTopic", "topicConfig", "producerIds", "removedTopic", "removeBroker", "brokerEpochs", "controllers", "featureLevel"]),
+get: $util.oneOfGetter($oneOfFields = ["cluster", "broker", "topic", "partition", "partitionChange", "removeTopic", "topicConfig", "producerIds", "removedTopic", "removeBroker", "brokerEpochs", "controllers", "featureLevel", "user", "removeUser", "acl", "removeAcl", "quota"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 MetadataRecord.encode = function encode(m, w, q) {
@@ -12900,6 +12905,16 @@ if (m.controllers != null && Object.hasOwnProperty.call(m, "controllers"))
 $root.varve.v1.ControllersRecord.encode(m.controllers, w.uint32(98).fork(), q + 1).ldelim();
 if (m.featureLevel != null && Object.hasOwnProperty.call(m, "featureLevel"))
 $root.varve.v1.FeatureLevelRecord.encode(m.featureLevel, w.uint32(106).fork(), q + 1).ldelim();
+if (m.user != null && Object.hasOwnProperty.call(m, "user"))
+$root.varve.v1.UserRecord.encode(m.user, w.uint32(114).fork(), q + 1).ldelim();
+if (m.removeUser != null && Object.hasOwnProperty.call(m, "removeUser"))
+$root.varve.v1.RemoveUserRecord.encode(m.removeUser, w.uint32(122).fork(), q + 1).ldelim();
+if (m.acl != null && Object.hasOwnProperty.call(m, "acl"))
+$root.varve.v1.AclRecord.encode(m.acl, w.uint32(130).fork(), q + 1).ldelim();
+if (m.removeAcl != null && Object.hasOwnProperty.call(m, "removeAcl"))
+$root.varve.v1.AclRecord.encode(m.removeAcl, w.uint32(138).fork(), q + 1).ldelim();
+if (m.quota != null && Object.hasOwnProperty.call(m, "quota"))
+$root.varve.v1.QuotaRecord.encode(m.quota, w.uint32(146).fork(), q + 1).ldelim();
 return w;
 };
 MetadataRecord.decode = function decode(r, l, e, n) {
@@ -12965,6 +12980,26 @@ break;
 }
 case 13: {
 m.featureLevel = $root.varve.v1.FeatureLevelRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 14: {
+m.user = $root.varve.v1.UserRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 15: {
+m.removeUser = $root.varve.v1.RemoveUserRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 16: {
+m.acl = $root.varve.v1.AclRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 17: {
+m.removeAcl = $root.varve.v1.AclRecord.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 18: {
+m.quota = $root.varve.v1.QuotaRecord.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
 default:
@@ -13049,6 +13084,31 @@ if (!$util.isObject(d.featureLevel))
 throw TypeError(".varve.v1.MetadataRecord.featureLevel: object expected");
 m.featureLevel = $root.varve.v1.FeatureLevelRecord.fromObject(d.featureLevel, n + 1);
 }
+if (d.user != null) {
+if (!$util.isObject(d.user))
+throw TypeError(".varve.v1.MetadataRecord.user: object expected");
+m.user = $root.varve.v1.UserRecord.fromObject(d.user, n + 1);
+}
+if (d.removeUser != null) {
+if (!$util.isObject(d.removeUser))
+throw TypeError(".varve.v1.MetadataRecord.removeUser: object expected");
+m.removeUser = $root.varve.v1.RemoveUserRecord.fromObject(d.removeUser, n + 1);
+}
+if (d.acl != null) {
+if (!$util.isObject(d.acl))
+throw TypeError(".varve.v1.MetadataRecord.acl: object expected");
+m.acl = $root.varve.v1.AclRecord.fromObject(d.acl, n + 1);
+}
+if (d.removeAcl != null) {
+if (!$util.isObject(d.removeAcl))
+throw TypeError(".varve.v1.MetadataRecord.removeAcl: object expected");
+m.removeAcl = $root.varve.v1.AclRecord.fromObject(d.removeAcl, n + 1);
+}
+if (d.quota != null) {
+if (!$util.isObject(d.quota))
+throw TypeError(".varve.v1.MetadataRecord.quota: object expected");
+m.quota = $root.varve.v1.QuotaRecord.fromObject(d.quota, n + 1);
+}
 return m;
 };
 MetadataRecord.toObject = function toObject(m, o, q) {
@@ -13123,6 +13183,31 @@ if (m.featureLevel != null && Object.hasOwnProperty.call(m, "featureLevel")) {
 d.featureLevel = $root.varve.v1.FeatureLevelRecord.toObject(m.featureLevel, o, q + 1);
 if (o.oneofs)
 d.kind = "featureLevel";
+}
+if (m.user != null && Object.hasOwnProperty.call(m, "user")) {
+d.user = $root.varve.v1.UserRecord.toObject(m.user, o, q + 1);
+if (o.oneofs)
+d.kind = "user";
+}
+if (m.removeUser != null && Object.hasOwnProperty.call(m, "removeUser")) {
+d.removeUser = $root.varve.v1.RemoveUserRecord.toObject(m.removeUser, o, q + 1);
+if (o.oneofs)
+d.kind = "removeUser";
+}
+if (m.acl != null && Object.hasOwnProperty.call(m, "acl")) {
+d.acl = $root.varve.v1.AclRecord.toObject(m.acl, o, q + 1);
+if (o.oneofs)
+d.kind = "acl";
+}
+if (m.removeAcl != null && Object.hasOwnProperty.call(m, "removeAcl")) {
+d.removeAcl = $root.varve.v1.AclRecord.toObject(m.removeAcl, o, q + 1);
+if (o.oneofs)
+d.kind = "removeAcl";
+}
+if (m.quota != null && Object.hasOwnProperty.call(m, "quota")) {
+d.quota = $root.varve.v1.QuotaRecord.toObject(m.quota, o, q + 1);
+if (o.oneofs)
+d.kind = "quota";
 }
 return d;
 };
@@ -14995,6 +15080,4144 @@ ProducerIdsRecord.prototype.toJSON = function toJSON() {
 return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ProducerIdsRecord;
+})();
+v1.UserRecord = (function() {
+function UserRecord(p) {
+this.credentials = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+UserRecord.prototype.name = "";
+UserRecord.prototype.userId = $util.newBuffer([]);
+UserRecord.prototype.credentials = $util.emptyArray;
+UserRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.userId != null && Object.hasOwnProperty.call(m, "userId"))
+w.uint32(18).bytes(m.userId);
+if (m.credentials != null && m.credentials.length) {
+for (var i = 0; i < m.credentials.length; ++i)
+$root.varve.v1.StoredCredential.encode(m.credentials[i], w.uint32(26).fork(), q + 1).ldelim();
+}
+return w;
+};
+UserRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.UserRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+m.userId = r.bytes();
+break;
+}
+case 3: {
+if (!(m.credentials && m.credentials.length))
+m.credentials = [];
+m.credentials.push($root.varve.v1.StoredCredential.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+UserRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.UserRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.UserRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.UserRecord();
+if (d.name != null) {
+m.name = String(d.name);
+}
+if (d.userId != null) {
+if (typeof d.userId === "string")
+$util.base64.decode(d.userId, m.userId = $util.newBuffer($util.base64.length(d.userId)), 0);
+else if (d.userId.length >= 0)
+m.userId = d.userId;
+}
+if (d.credentials) {
+if (!Array.isArray(d.credentials))
+throw TypeError(".varve.v1.UserRecord.credentials: array expected");
+m.credentials = [];
+for (var i = 0; i < d.credentials.length; ++i) {
+if (!$util.isObject(d.credentials[i]))
+throw TypeError(".varve.v1.UserRecord.credentials: object expected");
+m.credentials[i] = $root.varve.v1.StoredCredential.fromObject(d.credentials[i], n + 1);
+}
+}
+return m;
+};
+UserRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.credentials = [];
+}
+if (o.defaults) {
+d.name = "";
+if (o.bytes === String)
+d.userId = "";
+else {
+d.userId = [];
+if (o.bytes !== Array)
+d.userId = $util.newBuffer(d.userId);
+}
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.userId != null && Object.hasOwnProperty.call(m, "userId")) {
+d.userId = o.bytes === String ? $util.base64.encode(m.userId, 0, m.userId.length) : o.bytes === Array ? Array.prototype.slice.call(m.userId) : m.userId;
+}
+if (m.credentials && m.credentials.length) {
+d.credentials = [];
+for (var j = 0; j < m.credentials.length; ++j) {
+d.credentials[j] = $root.varve.v1.StoredCredential.toObject(m.credentials[j], o, q + 1);
+}
+}
+return d;
+};
+UserRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return UserRecord;
+})();
+v1.StoredCredential = (function() {
+function StoredCredential(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+StoredCredential.prototype.mechanism = "";
+StoredCredential.prototype.salt = $util.newBuffer([]);
+StoredCredential.prototype.iterations = 0;
+StoredCredential.prototype.storedKey = $util.newBuffer([]);
+StoredCredential.prototype.serverKey = $util.newBuffer([]);
+StoredCredential.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.mechanism != null && Object.hasOwnProperty.call(m, "mechanism"))
+w.uint32(10).string(m.mechanism);
+if (m.salt != null && Object.hasOwnProperty.call(m, "salt"))
+w.uint32(18).bytes(m.salt);
+if (m.iterations != null && Object.hasOwnProperty.call(m, "iterations"))
+w.uint32(24).int32(m.iterations);
+if (m.storedKey != null && Object.hasOwnProperty.call(m, "storedKey"))
+w.uint32(34).bytes(m.storedKey);
+if (m.serverKey != null && Object.hasOwnProperty.call(m, "serverKey"))
+w.uint32(42).bytes(m.serverKey);
+return w;
+};
+StoredCredential.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.StoredCredential();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.mechanism = r.string();
+break;
+}
+case 2: {
+m.salt = r.bytes();
+break;
+}
+case 3: {
+m.iterations = r.int32();
+break;
+}
+case 4: {
+m.storedKey = r.bytes();
+break;
+}
+case 5: {
+m.serverKey = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+StoredCredential.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.StoredCredential)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.StoredCredential: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.StoredCredential();
+if (d.mechanism != null) {
+m.mechanism = String(d.mechanism);
+}
+if (d.salt != null) {
+if (typeof d.salt === "string")
+$util.base64.decode(d.salt, m.salt = $util.newBuffer($util.base64.length(d.salt)), 0);
+else if (d.salt.length >= 0)
+m.salt = d.salt;
+}
+if (d.iterations != null) {
+m.iterations = d.iterations | 0;
+}
+if (d.storedKey != null) {
+if (typeof d.storedKey === "string")
+$util.base64.decode(d.storedKey, m.storedKey = $util.newBuffer($util.base64.length(d.storedKey)), 0);
+else if (d.storedKey.length >= 0)
+m.storedKey = d.storedKey;
+}
+if (d.serverKey != null) {
+if (typeof d.serverKey === "string")
+$util.base64.decode(d.serverKey, m.serverKey = $util.newBuffer($util.base64.length(d.serverKey)), 0);
+else if (d.serverKey.length >= 0)
+m.serverKey = d.serverKey;
+}
+return m;
+};
+StoredCredential.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.mechanism = "";
+if (o.bytes === String)
+d.salt = "";
+else {
+d.salt = [];
+if (o.bytes !== Array)
+d.salt = $util.newBuffer(d.salt);
+}
+d.iterations = 0;
+if (o.bytes === String)
+d.storedKey = "";
+else {
+d.storedKey = [];
+if (o.bytes !== Array)
+d.storedKey = $util.newBuffer(d.storedKey);
+}
+if (o.bytes === String)
+d.serverKey = "";
+else {
+d.serverKey = [];
+if (o.bytes !== Array)
+d.serverKey = $util.newBuffer(d.serverKey);
+}
+}
+if (m.mechanism != null && Object.hasOwnProperty.call(m, "mechanism")) {
+d.mechanism = m.mechanism;
+}
+if (m.salt != null && Object.hasOwnProperty.call(m, "salt")) {
+d.salt = o.bytes === String ? $util.base64.encode(m.salt, 0, m.salt.length) : o.bytes === Array ? Array.prototype.slice.call(m.salt) : m.salt;
+}
+if (m.iterations != null && Object.hasOwnProperty.call(m, "iterations")) {
+d.iterations = m.iterations;
+}
+if (m.storedKey != null && Object.hasOwnProperty.call(m, "storedKey")) {
+d.storedKey = o.bytes === String ? $util.base64.encode(m.storedKey, 0, m.storedKey.length) : o.bytes === Array ? Array.prototype.slice.call(m.storedKey) : m.storedKey;
+}
+if (m.serverKey != null && Object.hasOwnProperty.call(m, "serverKey")) {
+d.serverKey = o.bytes === String ? $util.base64.encode(m.serverKey, 0, m.serverKey.length) : o.bytes === Array ? Array.prototype.slice.call(m.serverKey) : m.serverKey;
+}
+return d;
+};
+StoredCredential.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return StoredCredential;
+})();
+v1.RemoveUserRecord = (function() {
+function RemoveUserRecord(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+RemoveUserRecord.prototype.name = "";
+RemoveUserRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+return w;
+};
+RemoveUserRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.RemoveUserRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+RemoveUserRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.RemoveUserRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.RemoveUserRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.RemoveUserRecord();
+if (d.name != null) {
+m.name = String(d.name);
+}
+return m;
+};
+RemoveUserRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.name = "";
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+return d;
+};
+RemoveUserRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return RemoveUserRecord;
+})();
+v1.AclRecord = (function() {
+function AclRecord(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AclRecord.prototype.principal = "";
+AclRecord.prototype.host = "";
+AclRecord.prototype.permission = "";
+AclRecord.prototype.operation = "";
+AclRecord.prototype.resourceType = "";
+AclRecord.prototype.resourceName = "";
+AclRecord.prototype.patternType = "";
+AclRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.principal != null && Object.hasOwnProperty.call(m, "principal"))
+w.uint32(10).string(m.principal);
+if (m.host != null && Object.hasOwnProperty.call(m, "host"))
+w.uint32(18).string(m.host);
+if (m.permission != null && Object.hasOwnProperty.call(m, "permission"))
+w.uint32(26).string(m.permission);
+if (m.operation != null && Object.hasOwnProperty.call(m, "operation"))
+w.uint32(34).string(m.operation);
+if (m.resourceType != null && Object.hasOwnProperty.call(m, "resourceType"))
+w.uint32(42).string(m.resourceType);
+if (m.resourceName != null && Object.hasOwnProperty.call(m, "resourceName"))
+w.uint32(50).string(m.resourceName);
+if (m.patternType != null && Object.hasOwnProperty.call(m, "patternType"))
+w.uint32(58).string(m.patternType);
+return w;
+};
+AclRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AclRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.principal = r.string();
+break;
+}
+case 2: {
+m.host = r.string();
+break;
+}
+case 3: {
+m.permission = r.string();
+break;
+}
+case 4: {
+m.operation = r.string();
+break;
+}
+case 5: {
+m.resourceType = r.string();
+break;
+}
+case 6: {
+m.resourceName = r.string();
+break;
+}
+case 7: {
+m.patternType = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AclRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AclRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AclRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AclRecord();
+if (d.principal != null) {
+m.principal = String(d.principal);
+}
+if (d.host != null) {
+m.host = String(d.host);
+}
+if (d.permission != null) {
+m.permission = String(d.permission);
+}
+if (d.operation != null) {
+m.operation = String(d.operation);
+}
+if (d.resourceType != null) {
+m.resourceType = String(d.resourceType);
+}
+if (d.resourceName != null) {
+m.resourceName = String(d.resourceName);
+}
+if (d.patternType != null) {
+m.patternType = String(d.patternType);
+}
+return m;
+};
+AclRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.principal = "";
+d.host = "";
+d.permission = "";
+d.operation = "";
+d.resourceType = "";
+d.resourceName = "";
+d.patternType = "";
+}
+if (m.principal != null && Object.hasOwnProperty.call(m, "principal")) {
+d.principal = m.principal;
+}
+if (m.host != null && Object.hasOwnProperty.call(m, "host")) {
+d.host = m.host;
+}
+if (m.permission != null && Object.hasOwnProperty.call(m, "permission")) {
+d.permission = m.permission;
+}
+if (m.operation != null && Object.hasOwnProperty.call(m, "operation")) {
+d.operation = m.operation;
+}
+if (m.resourceType != null && Object.hasOwnProperty.call(m, "resourceType")) {
+d.resourceType = m.resourceType;
+}
+if (m.resourceName != null && Object.hasOwnProperty.call(m, "resourceName")) {
+d.resourceName = m.resourceName;
+}
+if (m.patternType != null && Object.hasOwnProperty.call(m, "patternType")) {
+d.patternType = m.patternType;
+}
+return d;
+};
+AclRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AclRecord;
+})();
+v1.QuotaRecord = (function() {
+function QuotaRecord(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QuotaRecord.prototype.user = "";
+QuotaRecord.prototype.producerByteRate = null;
+QuotaRecord.prototype.consumerByteRate = null;
+QuotaRecord.prototype.connections = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(QuotaRecord.prototype, "_producerByteRate", {
+get: $util.oneOfGetter($oneOfFields = ["producerByteRate"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(QuotaRecord.prototype, "_consumerByteRate", {
+get: $util.oneOfGetter($oneOfFields = ["consumerByteRate"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(QuotaRecord.prototype, "_connections", {
+get: $util.oneOfGetter($oneOfFields = ["connections"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+QuotaRecord.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.user != null && Object.hasOwnProperty.call(m, "user"))
+w.uint32(10).string(m.user);
+if (m.producerByteRate != null && Object.hasOwnProperty.call(m, "producerByteRate"))
+w.uint32(16).int64(m.producerByteRate);
+if (m.consumerByteRate != null && Object.hasOwnProperty.call(m, "consumerByteRate"))
+w.uint32(24).int64(m.consumerByteRate);
+if (m.connections != null && Object.hasOwnProperty.call(m, "connections"))
+w.uint32(32).int64(m.connections);
+return w;
+};
+QuotaRecord.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QuotaRecord();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.user = r.string();
+break;
+}
+case 2: {
+m.producerByteRate = r.int64();
+break;
+}
+case 3: {
+m.consumerByteRate = r.int64();
+break;
+}
+case 4: {
+m.connections = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QuotaRecord.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QuotaRecord)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QuotaRecord: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QuotaRecord();
+if (d.user != null) {
+m.user = String(d.user);
+}
+if (d.producerByteRate != null) {
+if ($util.Long)
+m.producerByteRate = $util.Long.fromValue(d.producerByteRate, false);
+else if (typeof d.producerByteRate === "string")
+m.producerByteRate = parseInt(d.producerByteRate, 10);
+else if (typeof d.producerByteRate === "number")
+m.producerByteRate = d.producerByteRate;
+else if (typeof d.producerByteRate === "object")
+m.producerByteRate = new $util.LongBits(d.producerByteRate.low >>> 0, d.producerByteRate.high >>> 0).toNumber();
+}
+if (d.consumerByteRate != null) {
+if ($util.Long)
+m.consumerByteRate = $util.Long.fromValue(d.consumerByteRate, false);
+else if (typeof d.consumerByteRate === "string")
+m.consumerByteRate = parseInt(d.consumerByteRate, 10);
+else if (typeof d.consumerByteRate === "number")
+m.consumerByteRate = d.consumerByteRate;
+else if (typeof d.consumerByteRate === "object")
+m.consumerByteRate = new $util.LongBits(d.consumerByteRate.low >>> 0, d.consumerByteRate.high >>> 0).toNumber();
+}
+if (d.connections != null) {
+if ($util.Long)
+m.connections = $util.Long.fromValue(d.connections, false);
+else if (typeof d.connections === "string")
+m.connections = parseInt(d.connections, 10);
+else if (typeof d.connections === "number")
+m.connections = d.connections;
+else if (typeof d.connections === "object")
+m.connections = new $util.LongBits(d.connections.low >>> 0, d.connections.high >>> 0).toNumber();
+}
+return m;
+};
+QuotaRecord.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.user = "";
+}
+if (m.user != null && Object.hasOwnProperty.call(m, "user")) {
+d.user = m.user;
+}
+if (m.producerByteRate != null && Object.hasOwnProperty.call(m, "producerByteRate")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.producerByteRate = typeof m.producerByteRate === "number" ? BigInt(m.producerByteRate) : $util.Long.fromBits(m.producerByteRate.low >>> 0, m.producerByteRate.high >>> 0, false).toBigInt();
+else if (typeof m.producerByteRate === "number")
+d.producerByteRate = o.longs === String ? String(m.producerByteRate) : m.producerByteRate;
+else
+d.producerByteRate = o.longs === String ? $util.Long.prototype.toString.call(m.producerByteRate) : o.longs === Number ? new $util.LongBits(m.producerByteRate.low >>> 0, m.producerByteRate.high >>> 0).toNumber() : m.producerByteRate;
+if (o.oneofs)
+d._producerByteRate = "producerByteRate";
+}
+if (m.consumerByteRate != null && Object.hasOwnProperty.call(m, "consumerByteRate")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.consumerByteRate = typeof m.consumerByteRate === "number" ? BigInt(m.consumerByteRate) : $util.Long.fromBits(m.consumerByteRate.low >>> 0, m.consumerByteRate.high >>> 0, false).toBigInt();
+else if (typeof m.consumerByteRate === "number")
+d.consumerByteRate = o.longs === String ? String(m.consumerByteRate) : m.consumerByteRate;
+else
+d.consumerByteRate = o.longs === String ? $util.Long.prototype.toString.call(m.consumerByteRate) : o.longs === Number ? new $util.LongBits(m.consumerByteRate.low >>> 0, m.consumerByteRate.high >>> 0).toNumber() : m.consumerByteRate;
+if (o.oneofs)
+d._consumerByteRate = "consumerByteRate";
+}
+if (m.connections != null && Object.hasOwnProperty.call(m, "connections")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.connections = typeof m.connections === "number" ? BigInt(m.connections) : $util.Long.fromBits(m.connections.low >>> 0, m.connections.high >>> 0, false).toBigInt();
+else if (typeof m.connections === "number")
+d.connections = o.longs === String ? String(m.connections) : m.connections;
+else
+d.connections = o.longs === String ? $util.Long.prototype.toString.call(m.connections) : o.longs === Number ? new $util.LongBits(m.connections.low >>> 0, m.connections.high >>> 0).toNumber() : m.connections;
+if (o.oneofs)
+d._connections = "connections";
+}
+return d;
+};
+QuotaRecord.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QuotaRecord;
+})();
+v1.LoginRequest = (function() {
+function LoginRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+LoginRequest.prototype.mechanism = "";
+LoginRequest.prototype.message = $util.newBuffer([]);
+LoginRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.mechanism != null && Object.hasOwnProperty.call(m, "mechanism"))
+w.uint32(10).string(m.mechanism);
+if (m.message != null && Object.hasOwnProperty.call(m, "message"))
+w.uint32(18).bytes(m.message);
+return w;
+};
+LoginRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LoginRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.mechanism = r.string();
+break;
+}
+case 2: {
+m.message = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+LoginRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.LoginRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.LoginRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.LoginRequest();
+if (d.mechanism != null) {
+m.mechanism = String(d.mechanism);
+}
+if (d.message != null) {
+if (typeof d.message === "string")
+$util.base64.decode(d.message, m.message = $util.newBuffer($util.base64.length(d.message)), 0);
+else if (d.message.length >= 0)
+m.message = d.message;
+}
+return m;
+};
+LoginRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.mechanism = "";
+if (o.bytes === String)
+d.message = "";
+else {
+d.message = [];
+if (o.bytes !== Array)
+d.message = $util.newBuffer(d.message);
+}
+}
+if (m.mechanism != null && Object.hasOwnProperty.call(m, "mechanism")) {
+d.mechanism = m.mechanism;
+}
+if (m.message != null && Object.hasOwnProperty.call(m, "message")) {
+d.message = o.bytes === String ? $util.base64.encode(m.message, 0, m.message.length) : o.bytes === Array ? Array.prototype.slice.call(m.message) : m.message;
+}
+return d;
+};
+LoginRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return LoginRequest;
+})();
+v1.LoginResponse = (function() {
+function LoginResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+LoginResponse.prototype.message = $util.newBuffer([]);
+LoginResponse.prototype.sessionToken = "";
+LoginResponse.prototype.tokenLifetimeMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+LoginResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.message != null && Object.hasOwnProperty.call(m, "message"))
+w.uint32(10).bytes(m.message);
+if (m.sessionToken != null && Object.hasOwnProperty.call(m, "sessionToken"))
+w.uint32(18).string(m.sessionToken);
+if (m.tokenLifetimeMs != null && Object.hasOwnProperty.call(m, "tokenLifetimeMs"))
+w.uint32(24).uint64(m.tokenLifetimeMs);
+return w;
+};
+LoginResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LoginResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.message = r.bytes();
+break;
+}
+case 2: {
+m.sessionToken = r.string();
+break;
+}
+case 3: {
+m.tokenLifetimeMs = r.uint64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+LoginResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.LoginResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.LoginResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.LoginResponse();
+if (d.message != null) {
+if (typeof d.message === "string")
+$util.base64.decode(d.message, m.message = $util.newBuffer($util.base64.length(d.message)), 0);
+else if (d.message.length >= 0)
+m.message = d.message;
+}
+if (d.sessionToken != null) {
+m.sessionToken = String(d.sessionToken);
+}
+if (d.tokenLifetimeMs != null) {
+if ($util.Long)
+m.tokenLifetimeMs = $util.Long.fromValue(d.tokenLifetimeMs, true);
+else if (typeof d.tokenLifetimeMs === "string")
+m.tokenLifetimeMs = parseInt(d.tokenLifetimeMs, 10);
+else if (typeof d.tokenLifetimeMs === "number")
+m.tokenLifetimeMs = d.tokenLifetimeMs;
+else if (typeof d.tokenLifetimeMs === "object")
+m.tokenLifetimeMs = new $util.LongBits(d.tokenLifetimeMs.low >>> 0, d.tokenLifetimeMs.high >>> 0).toNumber(true);
+}
+return m;
+};
+LoginResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.message = "";
+else {
+d.message = [];
+if (o.bytes !== Array)
+d.message = $util.newBuffer(d.message);
+}
+d.sessionToken = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, true);
+d.tokenLifetimeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.tokenLifetimeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.message != null && Object.hasOwnProperty.call(m, "message")) {
+d.message = o.bytes === String ? $util.base64.encode(m.message, 0, m.message.length) : o.bytes === Array ? Array.prototype.slice.call(m.message) : m.message;
+}
+if (m.sessionToken != null && Object.hasOwnProperty.call(m, "sessionToken")) {
+d.sessionToken = m.sessionToken;
+}
+if (m.tokenLifetimeMs != null && Object.hasOwnProperty.call(m, "tokenLifetimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.tokenLifetimeMs = typeof m.tokenLifetimeMs === "number" ? BigInt(m.tokenLifetimeMs) : $util.Long.fromBits(m.tokenLifetimeMs.low >>> 0, m.tokenLifetimeMs.high >>> 0, true).toBigInt();
+else if (typeof m.tokenLifetimeMs === "number")
+d.tokenLifetimeMs = o.longs === String ? String(m.tokenLifetimeMs) : m.tokenLifetimeMs;
+else
+d.tokenLifetimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.tokenLifetimeMs) : o.longs === Number ? new $util.LongBits(m.tokenLifetimeMs.low >>> 0, m.tokenLifetimeMs.high >>> 0).toNumber(true) : m.tokenLifetimeMs;
+}
+return d;
+};
+LoginResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return LoginResponse;
+})();
+v1.DescribeCallerRequest = (function() {
+function DescribeCallerRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeCallerRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+DescribeCallerRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeCallerRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeCallerRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DescribeCallerRequest)
+return d;
+return new $root.varve.v1.DescribeCallerRequest();
+};
+DescribeCallerRequest.toObject = function toObject() {
+return {};
+};
+DescribeCallerRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DescribeCallerRequest;
+})();
+v1.DescribeCallerResponse = (function() {
+function DescribeCallerResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeCallerResponse.prototype.user = "";
+DescribeCallerResponse.prototype.mechanism = "";
+DescribeCallerResponse.prototype.isSuperUser = false;
+DescribeCallerResponse.prototype.accessControl = "";
+DescribeCallerResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.user != null && Object.hasOwnProperty.call(m, "user"))
+w.uint32(10).string(m.user);
+if (m.mechanism != null && Object.hasOwnProperty.call(m, "mechanism"))
+w.uint32(18).string(m.mechanism);
+if (m.isSuperUser != null && Object.hasOwnProperty.call(m, "isSuperUser"))
+w.uint32(24).bool(m.isSuperUser);
+if (m.accessControl != null && Object.hasOwnProperty.call(m, "accessControl"))
+w.uint32(34).string(m.accessControl);
+return w;
+};
+DescribeCallerResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeCallerResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.user = r.string();
+break;
+}
+case 2: {
+m.mechanism = r.string();
+break;
+}
+case 3: {
+m.isSuperUser = r.bool();
+break;
+}
+case 4: {
+m.accessControl = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeCallerResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DescribeCallerResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DescribeCallerResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DescribeCallerResponse();
+if (d.user != null) {
+m.user = String(d.user);
+}
+if (d.mechanism != null) {
+m.mechanism = String(d.mechanism);
+}
+if (d.isSuperUser != null) {
+m.isSuperUser = Boolean(d.isSuperUser);
+}
+if (d.accessControl != null) {
+m.accessControl = String(d.accessControl);
+}
+return m;
+};
+DescribeCallerResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.user = "";
+d.mechanism = "";
+d.isSuperUser = false;
+d.accessControl = "";
+}
+if (m.user != null && Object.hasOwnProperty.call(m, "user")) {
+d.user = m.user;
+}
+if (m.mechanism != null && Object.hasOwnProperty.call(m, "mechanism")) {
+d.mechanism = m.mechanism;
+}
+if (m.isSuperUser != null && Object.hasOwnProperty.call(m, "isSuperUser")) {
+d.isSuperUser = m.isSuperUser;
+}
+if (m.accessControl != null && Object.hasOwnProperty.call(m, "accessControl")) {
+d.accessControl = m.accessControl;
+}
+return d;
+};
+DescribeCallerResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DescribeCallerResponse;
+})();
+v1.SecurityChangeResult = (function() {
+function SecurityChangeResult(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+SecurityChangeResult.prototype.error = null;
+SecurityChangeResult.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+return w;
+};
+SecurityChangeResult.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SecurityChangeResult();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+SecurityChangeResult.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.SecurityChangeResult)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.SecurityChangeResult: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.SecurityChangeResult();
+if (d.error != null) {
+if (!$util.isObject(d.error))
+throw TypeError(".varve.v1.SecurityChangeResult.error: object expected");
+m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
+}
+return m;
+};
+SecurityChangeResult.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+return d;
+};
+SecurityChangeResult.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return SecurityChangeResult;
+})();
+v1.ListUsersRequest = (function() {
+function ListUsersRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListUsersRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+ListUsersRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListUsersRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListUsersRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ListUsersRequest)
+return d;
+return new $root.varve.v1.ListUsersRequest();
+};
+ListUsersRequest.toObject = function toObject() {
+return {};
+};
+ListUsersRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ListUsersRequest;
+})();
+v1.ListUsersResponse = (function() {
+function ListUsersResponse(p) {
+this.users = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListUsersResponse.prototype.users = $util.emptyArray;
+ListUsersResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.users != null && m.users.length) {
+for (var i = 0; i < m.users.length; ++i)
+$root.varve.v1.UserDescription.encode(m.users[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+ListUsersResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListUsersResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.users && m.users.length))
+m.users = [];
+m.users.push($root.varve.v1.UserDescription.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListUsersResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ListUsersResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ListUsersResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ListUsersResponse();
+if (d.users) {
+if (!Array.isArray(d.users))
+throw TypeError(".varve.v1.ListUsersResponse.users: array expected");
+m.users = [];
+for (var i = 0; i < d.users.length; ++i) {
+if (!$util.isObject(d.users[i]))
+throw TypeError(".varve.v1.ListUsersResponse.users: object expected");
+m.users[i] = $root.varve.v1.UserDescription.fromObject(d.users[i], n + 1);
+}
+}
+return m;
+};
+ListUsersResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.users = [];
+}
+if (m.users && m.users.length) {
+d.users = [];
+for (var j = 0; j < m.users.length; ++j) {
+d.users[j] = $root.varve.v1.UserDescription.toObject(m.users[j], o, q + 1);
+}
+}
+return d;
+};
+ListUsersResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ListUsersResponse;
+})();
+v1.UserDescription = (function() {
+function UserDescription(p) {
+this.credentials = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+UserDescription.prototype.name = "";
+UserDescription.prototype.credentials = $util.emptyArray;
+UserDescription.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.credentials != null && m.credentials.length) {
+for (var i = 0; i < m.credentials.length; ++i)
+$root.varve.v1.CredentialDescription.encode(m.credentials[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+UserDescription.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.UserDescription();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+if (!(m.credentials && m.credentials.length))
+m.credentials = [];
+m.credentials.push($root.varve.v1.CredentialDescription.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+UserDescription.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.UserDescription)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.UserDescription: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.UserDescription();
+if (d.name != null) {
+m.name = String(d.name);
+}
+if (d.credentials) {
+if (!Array.isArray(d.credentials))
+throw TypeError(".varve.v1.UserDescription.credentials: array expected");
+m.credentials = [];
+for (var i = 0; i < d.credentials.length; ++i) {
+if (!$util.isObject(d.credentials[i]))
+throw TypeError(".varve.v1.UserDescription.credentials: object expected");
+m.credentials[i] = $root.varve.v1.CredentialDescription.fromObject(d.credentials[i], n + 1);
+}
+}
+return m;
+};
+UserDescription.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.credentials = [];
+}
+if (o.defaults) {
+d.name = "";
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.credentials && m.credentials.length) {
+d.credentials = [];
+for (var j = 0; j < m.credentials.length; ++j) {
+d.credentials[j] = $root.varve.v1.CredentialDescription.toObject(m.credentials[j], o, q + 1);
+}
+}
+return d;
+};
+UserDescription.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return UserDescription;
+})();
+v1.CredentialDescription = (function() {
+function CredentialDescription(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CredentialDescription.prototype.mechanism = "";
+CredentialDescription.prototype.iterations = 0;
+CredentialDescription.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.mechanism != null && Object.hasOwnProperty.call(m, "mechanism"))
+w.uint32(10).string(m.mechanism);
+if (m.iterations != null && Object.hasOwnProperty.call(m, "iterations"))
+w.uint32(16).int32(m.iterations);
+return w;
+};
+CredentialDescription.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CredentialDescription();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.mechanism = r.string();
+break;
+}
+case 2: {
+m.iterations = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CredentialDescription.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.CredentialDescription)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.CredentialDescription: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.CredentialDescription();
+if (d.mechanism != null) {
+m.mechanism = String(d.mechanism);
+}
+if (d.iterations != null) {
+m.iterations = d.iterations | 0;
+}
+return m;
+};
+CredentialDescription.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.mechanism = "";
+d.iterations = 0;
+}
+if (m.mechanism != null && Object.hasOwnProperty.call(m, "mechanism")) {
+d.mechanism = m.mechanism;
+}
+if (m.iterations != null && Object.hasOwnProperty.call(m, "iterations")) {
+d.iterations = m.iterations;
+}
+return d;
+};
+CredentialDescription.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return CredentialDescription;
+})();
+v1.AlterUsersRequest = (function() {
+function AlterUsersRequest(p) {
+this.changes = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AlterUsersRequest.prototype.changes = $util.emptyArray;
+AlterUsersRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.changes != null && m.changes.length) {
+for (var i = 0; i < m.changes.length; ++i)
+$root.varve.v1.UserChange.encode(m.changes[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+AlterUsersRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterUsersRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.changes && m.changes.length))
+m.changes = [];
+m.changes.push($root.varve.v1.UserChange.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AlterUsersRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AlterUsersRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AlterUsersRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AlterUsersRequest();
+if (d.changes) {
+if (!Array.isArray(d.changes))
+throw TypeError(".varve.v1.AlterUsersRequest.changes: array expected");
+m.changes = [];
+for (var i = 0; i < d.changes.length; ++i) {
+if (!$util.isObject(d.changes[i]))
+throw TypeError(".varve.v1.AlterUsersRequest.changes: object expected");
+m.changes[i] = $root.varve.v1.UserChange.fromObject(d.changes[i], n + 1);
+}
+}
+return m;
+};
+AlterUsersRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.changes = [];
+}
+if (m.changes && m.changes.length) {
+d.changes = [];
+for (var j = 0; j < m.changes.length; ++j) {
+d.changes[j] = $root.varve.v1.UserChange.toObject(m.changes[j], o, q + 1);
+}
+}
+return d;
+};
+AlterUsersRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AlterUsersRequest;
+})();
+v1.UserChange = (function() {
+function UserChange(p) {
+this.set = [];
+this.remove = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+UserChange.prototype.name = "";
+UserChange.prototype.set = $util.emptyArray;
+UserChange.prototype.remove = $util.emptyArray;
+UserChange.prototype.removeAll = false;
+UserChange.prototype.requires = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(UserChange.prototype, "_requires", {
+get: $util.oneOfGetter($oneOfFields = ["requires"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+UserChange.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.name != null && Object.hasOwnProperty.call(m, "name"))
+w.uint32(10).string(m.name);
+if (m.set != null && m.set.length) {
+for (var i = 0; i < m.set.length; ++i)
+$root.varve.v1.ScramCredential.encode(m.set[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+if (m.remove != null && m.remove.length) {
+for (var i = 0; i < m.remove.length; ++i)
+w.uint32(26).string(m.remove[i]);
+}
+if (m.removeAll != null && Object.hasOwnProperty.call(m, "removeAll"))
+w.uint32(32).bool(m.removeAll);
+if (m.requires != null && Object.hasOwnProperty.call(m, "requires"))
+w.uint32(42).string(m.requires);
+return w;
+};
+UserChange.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.UserChange();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.name = r.string();
+break;
+}
+case 2: {
+if (!(m.set && m.set.length))
+m.set = [];
+m.set.push($root.varve.v1.ScramCredential.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 3: {
+if (!(m.remove && m.remove.length))
+m.remove = [];
+m.remove.push(r.string());
+break;
+}
+case 4: {
+m.removeAll = r.bool();
+break;
+}
+case 5: {
+m.requires = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+UserChange.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.UserChange)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.UserChange: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.UserChange();
+if (d.name != null) {
+m.name = String(d.name);
+}
+if (d.set) {
+if (!Array.isArray(d.set))
+throw TypeError(".varve.v1.UserChange.set: array expected");
+m.set = [];
+for (var i = 0; i < d.set.length; ++i) {
+if (!$util.isObject(d.set[i]))
+throw TypeError(".varve.v1.UserChange.set: object expected");
+m.set[i] = $root.varve.v1.ScramCredential.fromObject(d.set[i], n + 1);
+}
+}
+if (d.remove) {
+if (!Array.isArray(d.remove))
+throw TypeError(".varve.v1.UserChange.remove: array expected");
+m.remove = [];
+for (var i = 0; i < d.remove.length; ++i) {
+m.remove[i] = String(d.remove[i]);
+}
+}
+if (d.removeAll != null) {
+m.removeAll = Boolean(d.removeAll);
+}
+if (d.requires != null) {
+m.requires = String(d.requires);
+}
+return m;
+};
+UserChange.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.set = [];
+d.remove = [];
+}
+if (o.defaults) {
+d.name = "";
+d.removeAll = false;
+}
+if (m.name != null && Object.hasOwnProperty.call(m, "name")) {
+d.name = m.name;
+}
+if (m.set && m.set.length) {
+d.set = [];
+for (var j = 0; j < m.set.length; ++j) {
+d.set[j] = $root.varve.v1.ScramCredential.toObject(m.set[j], o, q + 1);
+}
+}
+if (m.remove && m.remove.length) {
+d.remove = [];
+for (var j = 0; j < m.remove.length; ++j) {
+d.remove[j] = m.remove[j];
+}
+}
+if (m.removeAll != null && Object.hasOwnProperty.call(m, "removeAll")) {
+d.removeAll = m.removeAll;
+}
+if (m.requires != null && Object.hasOwnProperty.call(m, "requires")) {
+d.requires = m.requires;
+if (o.oneofs)
+d._requires = "requires";
+}
+return d;
+};
+UserChange.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return UserChange;
+})();
+v1.ScramCredential = (function() {
+function ScramCredential(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ScramCredential.prototype.mechanism = "";
+ScramCredential.prototype.salt = $util.newBuffer([]);
+ScramCredential.prototype.iterations = 0;
+ScramCredential.prototype.storedKey = $util.newBuffer([]);
+ScramCredential.prototype.serverKey = $util.newBuffer([]);
+ScramCredential.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.mechanism != null && Object.hasOwnProperty.call(m, "mechanism"))
+w.uint32(10).string(m.mechanism);
+if (m.salt != null && Object.hasOwnProperty.call(m, "salt"))
+w.uint32(18).bytes(m.salt);
+if (m.iterations != null && Object.hasOwnProperty.call(m, "iterations"))
+w.uint32(24).int32(m.iterations);
+if (m.storedKey != null && Object.hasOwnProperty.call(m, "storedKey"))
+w.uint32(34).bytes(m.storedKey);
+if (m.serverKey != null && Object.hasOwnProperty.call(m, "serverKey"))
+w.uint32(42).bytes(m.serverKey);
+return w;
+};
+ScramCredential.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ScramCredential();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.mechanism = r.string();
+break;
+}
+case 2: {
+m.salt = r.bytes();
+break;
+}
+case 3: {
+m.iterations = r.int32();
+break;
+}
+case 4: {
+m.storedKey = r.bytes();
+break;
+}
+case 5: {
+m.serverKey = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ScramCredential.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ScramCredential)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ScramCredential: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ScramCredential();
+if (d.mechanism != null) {
+m.mechanism = String(d.mechanism);
+}
+if (d.salt != null) {
+if (typeof d.salt === "string")
+$util.base64.decode(d.salt, m.salt = $util.newBuffer($util.base64.length(d.salt)), 0);
+else if (d.salt.length >= 0)
+m.salt = d.salt;
+}
+if (d.iterations != null) {
+m.iterations = d.iterations | 0;
+}
+if (d.storedKey != null) {
+if (typeof d.storedKey === "string")
+$util.base64.decode(d.storedKey, m.storedKey = $util.newBuffer($util.base64.length(d.storedKey)), 0);
+else if (d.storedKey.length >= 0)
+m.storedKey = d.storedKey;
+}
+if (d.serverKey != null) {
+if (typeof d.serverKey === "string")
+$util.base64.decode(d.serverKey, m.serverKey = $util.newBuffer($util.base64.length(d.serverKey)), 0);
+else if (d.serverKey.length >= 0)
+m.serverKey = d.serverKey;
+}
+return m;
+};
+ScramCredential.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.mechanism = "";
+if (o.bytes === String)
+d.salt = "";
+else {
+d.salt = [];
+if (o.bytes !== Array)
+d.salt = $util.newBuffer(d.salt);
+}
+d.iterations = 0;
+if (o.bytes === String)
+d.storedKey = "";
+else {
+d.storedKey = [];
+if (o.bytes !== Array)
+d.storedKey = $util.newBuffer(d.storedKey);
+}
+if (o.bytes === String)
+d.serverKey = "";
+else {
+d.serverKey = [];
+if (o.bytes !== Array)
+d.serverKey = $util.newBuffer(d.serverKey);
+}
+}
+if (m.mechanism != null && Object.hasOwnProperty.call(m, "mechanism")) {
+d.mechanism = m.mechanism;
+}
+if (m.salt != null && Object.hasOwnProperty.call(m, "salt")) {
+d.salt = o.bytes === String ? $util.base64.encode(m.salt, 0, m.salt.length) : o.bytes === Array ? Array.prototype.slice.call(m.salt) : m.salt;
+}
+if (m.iterations != null && Object.hasOwnProperty.call(m, "iterations")) {
+d.iterations = m.iterations;
+}
+if (m.storedKey != null && Object.hasOwnProperty.call(m, "storedKey")) {
+d.storedKey = o.bytes === String ? $util.base64.encode(m.storedKey, 0, m.storedKey.length) : o.bytes === Array ? Array.prototype.slice.call(m.storedKey) : m.storedKey;
+}
+if (m.serverKey != null && Object.hasOwnProperty.call(m, "serverKey")) {
+d.serverKey = o.bytes === String ? $util.base64.encode(m.serverKey, 0, m.serverKey.length) : o.bytes === Array ? Array.prototype.slice.call(m.serverKey) : m.serverKey;
+}
+return d;
+};
+ScramCredential.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ScramCredential;
+})();
+v1.AlterUsersResponse = (function() {
+function AlterUsersResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AlterUsersResponse.prototype.results = $util.emptyArray;
+AlterUsersResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.SecurityChangeResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+AlterUsersResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterUsersResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.SecurityChangeResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AlterUsersResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AlterUsersResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AlterUsersResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AlterUsersResponse();
+if (d.results) {
+if (!Array.isArray(d.results))
+throw TypeError(".varve.v1.AlterUsersResponse.results: array expected");
+m.results = [];
+for (var i = 0; i < d.results.length; ++i) {
+if (!$util.isObject(d.results[i]))
+throw TypeError(".varve.v1.AlterUsersResponse.results: object expected");
+m.results[i] = $root.varve.v1.SecurityChangeResult.fromObject(d.results[i], n + 1);
+}
+}
+return m;
+};
+AlterUsersResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.SecurityChangeResult.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+AlterUsersResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AlterUsersResponse;
+})();
+v1.Acl = (function() {
+function Acl(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+Acl.prototype.principal = "";
+Acl.prototype.host = "";
+Acl.prototype.permission = "";
+Acl.prototype.operation = "";
+Acl.prototype.resourceType = "";
+Acl.prototype.resourceName = "";
+Acl.prototype.patternType = "";
+Acl.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.principal != null && Object.hasOwnProperty.call(m, "principal"))
+w.uint32(10).string(m.principal);
+if (m.host != null && Object.hasOwnProperty.call(m, "host"))
+w.uint32(18).string(m.host);
+if (m.permission != null && Object.hasOwnProperty.call(m, "permission"))
+w.uint32(26).string(m.permission);
+if (m.operation != null && Object.hasOwnProperty.call(m, "operation"))
+w.uint32(34).string(m.operation);
+if (m.resourceType != null && Object.hasOwnProperty.call(m, "resourceType"))
+w.uint32(42).string(m.resourceType);
+if (m.resourceName != null && Object.hasOwnProperty.call(m, "resourceName"))
+w.uint32(50).string(m.resourceName);
+if (m.patternType != null && Object.hasOwnProperty.call(m, "patternType"))
+w.uint32(58).string(m.patternType);
+return w;
+};
+Acl.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Acl();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.principal = r.string();
+break;
+}
+case 2: {
+m.host = r.string();
+break;
+}
+case 3: {
+m.permission = r.string();
+break;
+}
+case 4: {
+m.operation = r.string();
+break;
+}
+case 5: {
+m.resourceType = r.string();
+break;
+}
+case 6: {
+m.resourceName = r.string();
+break;
+}
+case 7: {
+m.patternType = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+Acl.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.Acl)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.Acl: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.Acl();
+if (d.principal != null) {
+m.principal = String(d.principal);
+}
+if (d.host != null) {
+m.host = String(d.host);
+}
+if (d.permission != null) {
+m.permission = String(d.permission);
+}
+if (d.operation != null) {
+m.operation = String(d.operation);
+}
+if (d.resourceType != null) {
+m.resourceType = String(d.resourceType);
+}
+if (d.resourceName != null) {
+m.resourceName = String(d.resourceName);
+}
+if (d.patternType != null) {
+m.patternType = String(d.patternType);
+}
+return m;
+};
+Acl.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.principal = "";
+d.host = "";
+d.permission = "";
+d.operation = "";
+d.resourceType = "";
+d.resourceName = "";
+d.patternType = "";
+}
+if (m.principal != null && Object.hasOwnProperty.call(m, "principal")) {
+d.principal = m.principal;
+}
+if (m.host != null && Object.hasOwnProperty.call(m, "host")) {
+d.host = m.host;
+}
+if (m.permission != null && Object.hasOwnProperty.call(m, "permission")) {
+d.permission = m.permission;
+}
+if (m.operation != null && Object.hasOwnProperty.call(m, "operation")) {
+d.operation = m.operation;
+}
+if (m.resourceType != null && Object.hasOwnProperty.call(m, "resourceType")) {
+d.resourceType = m.resourceType;
+}
+if (m.resourceName != null && Object.hasOwnProperty.call(m, "resourceName")) {
+d.resourceName = m.resourceName;
+}
+if (m.patternType != null && Object.hasOwnProperty.call(m, "patternType")) {
+d.patternType = m.patternType;
+}
+return d;
+};
+Acl.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return Acl;
+})();
+v1.AclFilter = (function() {
+function AclFilter(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AclFilter.prototype.principal = null;
+AclFilter.prototype.host = null;
+AclFilter.prototype.permission = null;
+AclFilter.prototype.operation = null;
+AclFilter.prototype.resourceType = null;
+AclFilter.prototype.resourceName = null;
+AclFilter.prototype.patternType = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AclFilter.prototype, "_principal", {
+get: $util.oneOfGetter($oneOfFields = ["principal"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AclFilter.prototype, "_host", {
+get: $util.oneOfGetter($oneOfFields = ["host"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AclFilter.prototype, "_permission", {
+get: $util.oneOfGetter($oneOfFields = ["permission"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AclFilter.prototype, "_operation", {
+get: $util.oneOfGetter($oneOfFields = ["operation"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AclFilter.prototype, "_resourceType", {
+get: $util.oneOfGetter($oneOfFields = ["resourceType"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AclFilter.prototype, "_resourceName", {
+get: $util.oneOfGetter($oneOfFields = ["resourceName"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(AclFilter.prototype, "_patternType", {
+get: $util.oneOfGetter($oneOfFields = ["patternType"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+AclFilter.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.principal != null && Object.hasOwnProperty.call(m, "principal"))
+w.uint32(10).string(m.principal);
+if (m.host != null && Object.hasOwnProperty.call(m, "host"))
+w.uint32(18).string(m.host);
+if (m.permission != null && Object.hasOwnProperty.call(m, "permission"))
+w.uint32(26).string(m.permission);
+if (m.operation != null && Object.hasOwnProperty.call(m, "operation"))
+w.uint32(34).string(m.operation);
+if (m.resourceType != null && Object.hasOwnProperty.call(m, "resourceType"))
+w.uint32(42).string(m.resourceType);
+if (m.resourceName != null && Object.hasOwnProperty.call(m, "resourceName"))
+w.uint32(50).string(m.resourceName);
+if (m.patternType != null && Object.hasOwnProperty.call(m, "patternType"))
+w.uint32(58).string(m.patternType);
+return w;
+};
+AclFilter.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AclFilter();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.principal = r.string();
+break;
+}
+case 2: {
+m.host = r.string();
+break;
+}
+case 3: {
+m.permission = r.string();
+break;
+}
+case 4: {
+m.operation = r.string();
+break;
+}
+case 5: {
+m.resourceType = r.string();
+break;
+}
+case 6: {
+m.resourceName = r.string();
+break;
+}
+case 7: {
+m.patternType = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AclFilter.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AclFilter)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AclFilter: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AclFilter();
+if (d.principal != null) {
+m.principal = String(d.principal);
+}
+if (d.host != null) {
+m.host = String(d.host);
+}
+if (d.permission != null) {
+m.permission = String(d.permission);
+}
+if (d.operation != null) {
+m.operation = String(d.operation);
+}
+if (d.resourceType != null) {
+m.resourceType = String(d.resourceType);
+}
+if (d.resourceName != null) {
+m.resourceName = String(d.resourceName);
+}
+if (d.patternType != null) {
+m.patternType = String(d.patternType);
+}
+return m;
+};
+AclFilter.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (m.principal != null && Object.hasOwnProperty.call(m, "principal")) {
+d.principal = m.principal;
+if (o.oneofs)
+d._principal = "principal";
+}
+if (m.host != null && Object.hasOwnProperty.call(m, "host")) {
+d.host = m.host;
+if (o.oneofs)
+d._host = "host";
+}
+if (m.permission != null && Object.hasOwnProperty.call(m, "permission")) {
+d.permission = m.permission;
+if (o.oneofs)
+d._permission = "permission";
+}
+if (m.operation != null && Object.hasOwnProperty.call(m, "operation")) {
+d.operation = m.operation;
+if (o.oneofs)
+d._operation = "operation";
+}
+if (m.resourceType != null && Object.hasOwnProperty.call(m, "resourceType")) {
+d.resourceType = m.resourceType;
+if (o.oneofs)
+d._resourceType = "resourceType";
+}
+if (m.resourceName != null && Object.hasOwnProperty.call(m, "resourceName")) {
+d.resourceName = m.resourceName;
+if (o.oneofs)
+d._resourceName = "resourceName";
+}
+if (m.patternType != null && Object.hasOwnProperty.call(m, "patternType")) {
+d.patternType = m.patternType;
+if (o.oneofs)
+d._patternType = "patternType";
+}
+return d;
+};
+AclFilter.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AclFilter;
+})();
+v1.ListAclsRequest = (function() {
+function ListAclsRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListAclsRequest.prototype.filter = null;
+ListAclsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.filter != null && Object.hasOwnProperty.call(m, "filter"))
+$root.varve.v1.AclFilter.encode(m.filter, w.uint32(10).fork(), q + 1).ldelim();
+return w;
+};
+ListAclsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListAclsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.filter = $root.varve.v1.AclFilter.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListAclsRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ListAclsRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ListAclsRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ListAclsRequest();
+if (d.filter != null) {
+if (!$util.isObject(d.filter))
+throw TypeError(".varve.v1.ListAclsRequest.filter: object expected");
+m.filter = $root.varve.v1.AclFilter.fromObject(d.filter, n + 1);
+}
+return m;
+};
+ListAclsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.filter = null;
+}
+if (m.filter != null && Object.hasOwnProperty.call(m, "filter")) {
+d.filter = $root.varve.v1.AclFilter.toObject(m.filter, o, q + 1);
+}
+return d;
+};
+ListAclsRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ListAclsRequest;
+})();
+v1.ListAclsResponse = (function() {
+function ListAclsResponse(p) {
+this.acls = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListAclsResponse.prototype.acls = $util.emptyArray;
+ListAclsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.acls != null && m.acls.length) {
+for (var i = 0; i < m.acls.length; ++i)
+$root.varve.v1.Acl.encode(m.acls[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+ListAclsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListAclsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.acls && m.acls.length))
+m.acls = [];
+m.acls.push($root.varve.v1.Acl.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListAclsResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ListAclsResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ListAclsResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ListAclsResponse();
+if (d.acls) {
+if (!Array.isArray(d.acls))
+throw TypeError(".varve.v1.ListAclsResponse.acls: array expected");
+m.acls = [];
+for (var i = 0; i < d.acls.length; ++i) {
+if (!$util.isObject(d.acls[i]))
+throw TypeError(".varve.v1.ListAclsResponse.acls: object expected");
+m.acls[i] = $root.varve.v1.Acl.fromObject(d.acls[i], n + 1);
+}
+}
+return m;
+};
+ListAclsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.acls = [];
+}
+if (m.acls && m.acls.length) {
+d.acls = [];
+for (var j = 0; j < m.acls.length; ++j) {
+d.acls[j] = $root.varve.v1.Acl.toObject(m.acls[j], o, q + 1);
+}
+}
+return d;
+};
+ListAclsResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ListAclsResponse;
+})();
+v1.CreateAclsRequest = (function() {
+function CreateAclsRequest(p) {
+this.acls = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CreateAclsRequest.prototype.acls = $util.emptyArray;
+CreateAclsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.acls != null && m.acls.length) {
+for (var i = 0; i < m.acls.length; ++i)
+$root.varve.v1.Acl.encode(m.acls[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+CreateAclsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CreateAclsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.acls && m.acls.length))
+m.acls = [];
+m.acls.push($root.varve.v1.Acl.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CreateAclsRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.CreateAclsRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.CreateAclsRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.CreateAclsRequest();
+if (d.acls) {
+if (!Array.isArray(d.acls))
+throw TypeError(".varve.v1.CreateAclsRequest.acls: array expected");
+m.acls = [];
+for (var i = 0; i < d.acls.length; ++i) {
+if (!$util.isObject(d.acls[i]))
+throw TypeError(".varve.v1.CreateAclsRequest.acls: object expected");
+m.acls[i] = $root.varve.v1.Acl.fromObject(d.acls[i], n + 1);
+}
+}
+return m;
+};
+CreateAclsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.acls = [];
+}
+if (m.acls && m.acls.length) {
+d.acls = [];
+for (var j = 0; j < m.acls.length; ++j) {
+d.acls[j] = $root.varve.v1.Acl.toObject(m.acls[j], o, q + 1);
+}
+}
+return d;
+};
+CreateAclsRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return CreateAclsRequest;
+})();
+v1.CreateAclsResponse = (function() {
+function CreateAclsResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CreateAclsResponse.prototype.results = $util.emptyArray;
+CreateAclsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.SecurityChangeResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+CreateAclsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CreateAclsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.SecurityChangeResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CreateAclsResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.CreateAclsResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.CreateAclsResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.CreateAclsResponse();
+if (d.results) {
+if (!Array.isArray(d.results))
+throw TypeError(".varve.v1.CreateAclsResponse.results: array expected");
+m.results = [];
+for (var i = 0; i < d.results.length; ++i) {
+if (!$util.isObject(d.results[i]))
+throw TypeError(".varve.v1.CreateAclsResponse.results: object expected");
+m.results[i] = $root.varve.v1.SecurityChangeResult.fromObject(d.results[i], n + 1);
+}
+}
+return m;
+};
+CreateAclsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.SecurityChangeResult.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+CreateAclsResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return CreateAclsResponse;
+})();
+v1.DeleteAclsRequest = (function() {
+function DeleteAclsRequest(p) {
+this.filters = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DeleteAclsRequest.prototype.filters = $util.emptyArray;
+DeleteAclsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.filters != null && m.filters.length) {
+for (var i = 0; i < m.filters.length; ++i)
+$root.varve.v1.AclFilter.encode(m.filters[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+DeleteAclsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteAclsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.filters && m.filters.length))
+m.filters = [];
+m.filters.push($root.varve.v1.AclFilter.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DeleteAclsRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DeleteAclsRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DeleteAclsRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DeleteAclsRequest();
+if (d.filters) {
+if (!Array.isArray(d.filters))
+throw TypeError(".varve.v1.DeleteAclsRequest.filters: array expected");
+m.filters = [];
+for (var i = 0; i < d.filters.length; ++i) {
+if (!$util.isObject(d.filters[i]))
+throw TypeError(".varve.v1.DeleteAclsRequest.filters: object expected");
+m.filters[i] = $root.varve.v1.AclFilter.fromObject(d.filters[i], n + 1);
+}
+}
+return m;
+};
+DeleteAclsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.filters = [];
+}
+if (m.filters && m.filters.length) {
+d.filters = [];
+for (var j = 0; j < m.filters.length; ++j) {
+d.filters[j] = $root.varve.v1.AclFilter.toObject(m.filters[j], o, q + 1);
+}
+}
+return d;
+};
+DeleteAclsRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DeleteAclsRequest;
+})();
+v1.DeleteAclsResponse = (function() {
+function DeleteAclsResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DeleteAclsResponse.prototype.results = $util.emptyArray;
+DeleteAclsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.DeletedAcls.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+DeleteAclsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteAclsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.DeletedAcls.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DeleteAclsResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DeleteAclsResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DeleteAclsResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DeleteAclsResponse();
+if (d.results) {
+if (!Array.isArray(d.results))
+throw TypeError(".varve.v1.DeleteAclsResponse.results: array expected");
+m.results = [];
+for (var i = 0; i < d.results.length; ++i) {
+if (!$util.isObject(d.results[i]))
+throw TypeError(".varve.v1.DeleteAclsResponse.results: object expected");
+m.results[i] = $root.varve.v1.DeletedAcls.fromObject(d.results[i], n + 1);
+}
+}
+return m;
+};
+DeleteAclsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.DeletedAcls.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+DeleteAclsResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DeleteAclsResponse;
+})();
+v1.DeletedAcls = (function() {
+function DeletedAcls(p) {
+this.acls = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DeletedAcls.prototype.error = null;
+DeletedAcls.prototype.acls = $util.emptyArray;
+DeletedAcls.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+if (m.acls != null && m.acls.length) {
+for (var i = 0; i < m.acls.length; ++i)
+$root.varve.v1.Acl.encode(m.acls[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+DeletedAcls.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeletedAcls();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+if (!(m.acls && m.acls.length))
+m.acls = [];
+m.acls.push($root.varve.v1.Acl.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DeletedAcls.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DeletedAcls)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DeletedAcls: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DeletedAcls();
+if (d.error != null) {
+if (!$util.isObject(d.error))
+throw TypeError(".varve.v1.DeletedAcls.error: object expected");
+m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
+}
+if (d.acls) {
+if (!Array.isArray(d.acls))
+throw TypeError(".varve.v1.DeletedAcls.acls: array expected");
+m.acls = [];
+for (var i = 0; i < d.acls.length; ++i) {
+if (!$util.isObject(d.acls[i]))
+throw TypeError(".varve.v1.DeletedAcls.acls: object expected");
+m.acls[i] = $root.varve.v1.Acl.fromObject(d.acls[i], n + 1);
+}
+}
+return m;
+};
+DeletedAcls.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.acls = [];
+}
+if (o.defaults) {
+d.error = null;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+if (m.acls && m.acls.length) {
+d.acls = [];
+for (var j = 0; j < m.acls.length; ++j) {
+d.acls[j] = $root.varve.v1.Acl.toObject(m.acls[j], o, q + 1);
+}
+}
+return d;
+};
+DeletedAcls.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DeletedAcls;
+})();
+v1.ListQuotasRequest = (function() {
+function ListQuotasRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListQuotasRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+ListQuotasRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListQuotasRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListQuotasRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ListQuotasRequest)
+return d;
+return new $root.varve.v1.ListQuotasRequest();
+};
+ListQuotasRequest.toObject = function toObject() {
+return {};
+};
+ListQuotasRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ListQuotasRequest;
+})();
+v1.ListQuotasResponse = (function() {
+function ListQuotasResponse(p) {
+this.quotas = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListQuotasResponse.prototype.quotas = $util.emptyArray;
+ListQuotasResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.quotas != null && m.quotas.length) {
+for (var i = 0; i < m.quotas.length; ++i)
+$root.varve.v1.Quota.encode(m.quotas[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+ListQuotasResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListQuotasResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.quotas && m.quotas.length))
+m.quotas = [];
+m.quotas.push($root.varve.v1.Quota.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListQuotasResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ListQuotasResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ListQuotasResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ListQuotasResponse();
+if (d.quotas) {
+if (!Array.isArray(d.quotas))
+throw TypeError(".varve.v1.ListQuotasResponse.quotas: array expected");
+m.quotas = [];
+for (var i = 0; i < d.quotas.length; ++i) {
+if (!$util.isObject(d.quotas[i]))
+throw TypeError(".varve.v1.ListQuotasResponse.quotas: object expected");
+m.quotas[i] = $root.varve.v1.Quota.fromObject(d.quotas[i], n + 1);
+}
+}
+return m;
+};
+ListQuotasResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.quotas = [];
+}
+if (m.quotas && m.quotas.length) {
+d.quotas = [];
+for (var j = 0; j < m.quotas.length; ++j) {
+d.quotas[j] = $root.varve.v1.Quota.toObject(m.quotas[j], o, q + 1);
+}
+}
+return d;
+};
+ListQuotasResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ListQuotasResponse;
+})();
+v1.Quota = (function() {
+function Quota(p) {
+this.values = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+Quota.prototype.user = "";
+Quota.prototype.values = $util.emptyArray;
+Quota.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.user != null && Object.hasOwnProperty.call(m, "user"))
+w.uint32(10).string(m.user);
+if (m.values != null && m.values.length) {
+for (var i = 0; i < m.values.length; ++i)
+$root.varve.v1.QuotaValue.encode(m.values[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+Quota.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Quota();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.user = r.string();
+break;
+}
+case 2: {
+if (!(m.values && m.values.length))
+m.values = [];
+m.values.push($root.varve.v1.QuotaValue.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+Quota.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.Quota)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.Quota: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.Quota();
+if (d.user != null) {
+m.user = String(d.user);
+}
+if (d.values) {
+if (!Array.isArray(d.values))
+throw TypeError(".varve.v1.Quota.values: array expected");
+m.values = [];
+for (var i = 0; i < d.values.length; ++i) {
+if (!$util.isObject(d.values[i]))
+throw TypeError(".varve.v1.Quota.values: object expected");
+m.values[i] = $root.varve.v1.QuotaValue.fromObject(d.values[i], n + 1);
+}
+}
+return m;
+};
+Quota.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.values = [];
+}
+if (o.defaults) {
+d.user = "";
+}
+if (m.user != null && Object.hasOwnProperty.call(m, "user")) {
+d.user = m.user;
+}
+if (m.values && m.values.length) {
+d.values = [];
+for (var j = 0; j < m.values.length; ++j) {
+d.values[j] = $root.varve.v1.QuotaValue.toObject(m.values[j], o, q + 1);
+}
+}
+return d;
+};
+Quota.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return Quota;
+})();
+v1.QuotaValue = (function() {
+function QuotaValue(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QuotaValue.prototype.key = "";
+QuotaValue.prototype.value = 0;
+QuotaValue.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.key != null && Object.hasOwnProperty.call(m, "key"))
+w.uint32(10).string(m.key);
+if (m.value != null && Object.hasOwnProperty.call(m, "value"))
+w.uint32(17).double(m.value);
+return w;
+};
+QuotaValue.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QuotaValue();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.key = r.string();
+break;
+}
+case 2: {
+m.value = r.double();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QuotaValue.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QuotaValue)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QuotaValue: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QuotaValue();
+if (d.key != null) {
+m.key = String(d.key);
+}
+if (d.value != null) {
+m.value = Number(d.value);
+}
+return m;
+};
+QuotaValue.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.key = "";
+d.value = 0;
+}
+if (m.key != null && Object.hasOwnProperty.call(m, "key")) {
+d.key = m.key;
+}
+if (m.value != null && Object.hasOwnProperty.call(m, "value")) {
+d.value = o.json && !isFinite(m.value) ? String(m.value) : m.value;
+}
+return d;
+};
+QuotaValue.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QuotaValue;
+})();
+v1.AlterQuotasRequest = (function() {
+function AlterQuotasRequest(p) {
+this.changes = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AlterQuotasRequest.prototype.changes = $util.emptyArray;
+AlterQuotasRequest.prototype.validateOnly = false;
+AlterQuotasRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.changes != null && m.changes.length) {
+for (var i = 0; i < m.changes.length; ++i)
+$root.varve.v1.QuotaChange.encode(m.changes[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly"))
+w.uint32(16).bool(m.validateOnly);
+return w;
+};
+AlterQuotasRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterQuotasRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.changes && m.changes.length))
+m.changes = [];
+m.changes.push($root.varve.v1.QuotaChange.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 2: {
+m.validateOnly = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AlterQuotasRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AlterQuotasRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AlterQuotasRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AlterQuotasRequest();
+if (d.changes) {
+if (!Array.isArray(d.changes))
+throw TypeError(".varve.v1.AlterQuotasRequest.changes: array expected");
+m.changes = [];
+for (var i = 0; i < d.changes.length; ++i) {
+if (!$util.isObject(d.changes[i]))
+throw TypeError(".varve.v1.AlterQuotasRequest.changes: object expected");
+m.changes[i] = $root.varve.v1.QuotaChange.fromObject(d.changes[i], n + 1);
+}
+}
+if (d.validateOnly != null) {
+m.validateOnly = Boolean(d.validateOnly);
+}
+return m;
+};
+AlterQuotasRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.changes = [];
+}
+if (o.defaults) {
+d.validateOnly = false;
+}
+if (m.changes && m.changes.length) {
+d.changes = [];
+for (var j = 0; j < m.changes.length; ++j) {
+d.changes[j] = $root.varve.v1.QuotaChange.toObject(m.changes[j], o, q + 1);
+}
+}
+if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly")) {
+d.validateOnly = m.validateOnly;
+}
+return d;
+};
+AlterQuotasRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AlterQuotasRequest;
+})();
+v1.QuotaChange = (function() {
+function QuotaChange(p) {
+this.set = [];
+this.unset = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QuotaChange.prototype.user = "";
+QuotaChange.prototype.set = $util.emptyArray;
+QuotaChange.prototype.unset = $util.emptyArray;
+QuotaChange.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.user != null && Object.hasOwnProperty.call(m, "user"))
+w.uint32(10).string(m.user);
+if (m.set != null && m.set.length) {
+for (var i = 0; i < m.set.length; ++i)
+$root.varve.v1.QuotaValue.encode(m.set[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+if (m.unset != null && m.unset.length) {
+for (var i = 0; i < m.unset.length; ++i)
+w.uint32(26).string(m.unset[i]);
+}
+return w;
+};
+QuotaChange.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QuotaChange();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.user = r.string();
+break;
+}
+case 2: {
+if (!(m.set && m.set.length))
+m.set = [];
+m.set.push($root.varve.v1.QuotaValue.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 3: {
+if (!(m.unset && m.unset.length))
+m.unset = [];
+m.unset.push(r.string());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QuotaChange.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QuotaChange)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QuotaChange: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QuotaChange();
+if (d.user != null) {
+m.user = String(d.user);
+}
+if (d.set) {
+if (!Array.isArray(d.set))
+throw TypeError(".varve.v1.QuotaChange.set: array expected");
+m.set = [];
+for (var i = 0; i < d.set.length; ++i) {
+if (!$util.isObject(d.set[i]))
+throw TypeError(".varve.v1.QuotaChange.set: object expected");
+m.set[i] = $root.varve.v1.QuotaValue.fromObject(d.set[i], n + 1);
+}
+}
+if (d.unset) {
+if (!Array.isArray(d.unset))
+throw TypeError(".varve.v1.QuotaChange.unset: array expected");
+m.unset = [];
+for (var i = 0; i < d.unset.length; ++i) {
+m.unset[i] = String(d.unset[i]);
+}
+}
+return m;
+};
+QuotaChange.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.set = [];
+d.unset = [];
+}
+if (o.defaults) {
+d.user = "";
+}
+if (m.user != null && Object.hasOwnProperty.call(m, "user")) {
+d.user = m.user;
+}
+if (m.set && m.set.length) {
+d.set = [];
+for (var j = 0; j < m.set.length; ++j) {
+d.set[j] = $root.varve.v1.QuotaValue.toObject(m.set[j], o, q + 1);
+}
+}
+if (m.unset && m.unset.length) {
+d.unset = [];
+for (var j = 0; j < m.unset.length; ++j) {
+d.unset[j] = m.unset[j];
+}
+}
+return d;
+};
+QuotaChange.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QuotaChange;
+})();
+v1.AlterQuotasResponse = (function() {
+function AlterQuotasResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AlterQuotasResponse.prototype.results = $util.emptyArray;
+AlterQuotasResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.SecurityChangeResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+AlterQuotasResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterQuotasResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.SecurityChangeResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AlterQuotasResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AlterQuotasResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AlterQuotasResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AlterQuotasResponse();
+if (d.results) {
+if (!Array.isArray(d.results))
+throw TypeError(".varve.v1.AlterQuotasResponse.results: array expected");
+m.results = [];
+for (var i = 0; i < d.results.length; ++i) {
+if (!$util.isObject(d.results[i]))
+throw TypeError(".varve.v1.AlterQuotasResponse.results: object expected");
+m.results[i] = $root.varve.v1.SecurityChangeResult.fromObject(d.results[i], n + 1);
+}
+}
+return m;
+};
+AlterQuotasResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.SecurityChangeResult.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+AlterQuotasResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AlterQuotasResponse;
+})();
+v1.SyncAccessRequest = (function() {
+function SyncAccessRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+SyncAccessRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+SyncAccessRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SyncAccessRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+SyncAccessRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.SyncAccessRequest)
+return d;
+return new $root.varve.v1.SyncAccessRequest();
+};
+SyncAccessRequest.toObject = function toObject() {
+return {};
+};
+SyncAccessRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return SyncAccessRequest;
+})();
+v1.SyncAccessResponse = (function() {
+function SyncAccessResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+SyncAccessResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+SyncAccessResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.SyncAccessResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+SyncAccessResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.SyncAccessResponse)
+return d;
+return new $root.varve.v1.SyncAccessResponse();
+};
+SyncAccessResponse.toObject = function toObject() {
+return {};
+};
+SyncAccessResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return SyncAccessResponse;
+})();
+v1.TestAccessRequest = (function() {
+function TestAccessRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TestAccessRequest.prototype.user = null;
+TestAccessRequest.prototype.host = null;
+TestAccessRequest.prototype.operation = "";
+TestAccessRequest.prototype.resourceType = "";
+TestAccessRequest.prototype.resourceName = "";
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(TestAccessRequest.prototype, "_user", {
+get: $util.oneOfGetter($oneOfFields = ["user"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(TestAccessRequest.prototype, "_host", {
+get: $util.oneOfGetter($oneOfFields = ["host"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+TestAccessRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.user != null && Object.hasOwnProperty.call(m, "user"))
+w.uint32(10).string(m.user);
+if (m.host != null && Object.hasOwnProperty.call(m, "host"))
+w.uint32(18).string(m.host);
+if (m.operation != null && Object.hasOwnProperty.call(m, "operation"))
+w.uint32(26).string(m.operation);
+if (m.resourceType != null && Object.hasOwnProperty.call(m, "resourceType"))
+w.uint32(34).string(m.resourceType);
+if (m.resourceName != null && Object.hasOwnProperty.call(m, "resourceName"))
+w.uint32(42).string(m.resourceName);
+return w;
+};
+TestAccessRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TestAccessRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.user = r.string();
+break;
+}
+case 2: {
+m.host = r.string();
+break;
+}
+case 3: {
+m.operation = r.string();
+break;
+}
+case 4: {
+m.resourceType = r.string();
+break;
+}
+case 5: {
+m.resourceName = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TestAccessRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.TestAccessRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.TestAccessRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.TestAccessRequest();
+if (d.user != null) {
+m.user = String(d.user);
+}
+if (d.host != null) {
+m.host = String(d.host);
+}
+if (d.operation != null) {
+m.operation = String(d.operation);
+}
+if (d.resourceType != null) {
+m.resourceType = String(d.resourceType);
+}
+if (d.resourceName != null) {
+m.resourceName = String(d.resourceName);
+}
+return m;
+};
+TestAccessRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.operation = "";
+d.resourceType = "";
+d.resourceName = "";
+}
+if (m.user != null && Object.hasOwnProperty.call(m, "user")) {
+d.user = m.user;
+if (o.oneofs)
+d._user = "user";
+}
+if (m.host != null && Object.hasOwnProperty.call(m, "host")) {
+d.host = m.host;
+if (o.oneofs)
+d._host = "host";
+}
+if (m.operation != null && Object.hasOwnProperty.call(m, "operation")) {
+d.operation = m.operation;
+}
+if (m.resourceType != null && Object.hasOwnProperty.call(m, "resourceType")) {
+d.resourceType = m.resourceType;
+}
+if (m.resourceName != null && Object.hasOwnProperty.call(m, "resourceName")) {
+d.resourceName = m.resourceName;
+}
+return d;
+};
+TestAccessRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return TestAccessRequest;
+})();
+v1.TestAccessResponse = (function() {
+function TestAccessResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TestAccessResponse.prototype.allowed = false;
+TestAccessResponse.prototype.reason = "";
+TestAccessResponse.prototype.acl = null;
+TestAccessResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.allowed != null && Object.hasOwnProperty.call(m, "allowed"))
+w.uint32(8).bool(m.allowed);
+if (m.reason != null && Object.hasOwnProperty.call(m, "reason"))
+w.uint32(18).string(m.reason);
+if (m.acl != null && Object.hasOwnProperty.call(m, "acl"))
+$root.varve.v1.Acl.encode(m.acl, w.uint32(26).fork(), q + 1).ldelim();
+return w;
+};
+TestAccessResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TestAccessResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.allowed = r.bool();
+break;
+}
+case 2: {
+m.reason = r.string();
+break;
+}
+case 3: {
+m.acl = $root.varve.v1.Acl.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TestAccessResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.TestAccessResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.TestAccessResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.TestAccessResponse();
+if (d.allowed != null) {
+m.allowed = Boolean(d.allowed);
+}
+if (d.reason != null) {
+m.reason = String(d.reason);
+}
+if (d.acl != null) {
+if (!$util.isObject(d.acl))
+throw TypeError(".varve.v1.TestAccessResponse.acl: object expected");
+m.acl = $root.varve.v1.Acl.fromObject(d.acl, n + 1);
+}
+return m;
+};
+TestAccessResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.allowed = false;
+d.reason = "";
+d.acl = null;
+}
+if (m.allowed != null && Object.hasOwnProperty.call(m, "allowed")) {
+d.allowed = m.allowed;
+}
+if (m.reason != null && Object.hasOwnProperty.call(m, "reason")) {
+d.reason = m.reason;
+}
+if (m.acl != null && Object.hasOwnProperty.call(m, "acl")) {
+d.acl = $root.varve.v1.Acl.toObject(m.acl, o, q + 1);
+}
+return d;
+};
+TestAccessResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return TestAccessResponse;
 })();
 v1.FindCoordinatorRequest = (function() {
 function FindCoordinatorRequest(p) {

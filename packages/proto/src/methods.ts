@@ -3,7 +3,7 @@
 
 import type { MethodDefinition } from "@grpc/proto-loader";
 import { type MessageCodec, messageCodec } from "./codec.ts";
-import type { AdminDefinition, GroupsDefinition, HealthDefinition } from "./contract.gen.ts";
+import type { AdminDefinition, GroupsDefinition, HealthDefinition, SecurityDefinition } from "./contract.gen.ts";
 import { healthMessages, varveMessages } from "./messages.gen.ts";
 
 /** A method whose messages go through protobufjs. */
@@ -61,6 +61,21 @@ export const groupMethods: Codecs<GroupsDefinition> = {
   DeleteGroup: groupMethod("DeleteGroup"),
 };
 
+/** Login is a stream in both directions; the others are unary. */
+export const securityMethods: Codecs<SecurityDefinition> = {
+  Login: securityMethod("Login"),
+  DescribeCaller: securityMethod("DescribeCaller"),
+  ListUsers: securityMethod("ListUsers"),
+  AlterUsers: securityMethod("AlterUsers"),
+  ListAcls: securityMethod("ListAcls"),
+  CreateAcls: securityMethod("CreateAcls"),
+  DeleteAcls: securityMethod("DeleteAcls"),
+  ListQuotas: securityMethod("ListQuotas"),
+  AlterQuotas: securityMethod("AlterQuotas"),
+  SyncAccess: securityMethod("SyncAccess"),
+  TestAccess: securityMethod("TestAccess"),
+};
+
 /** Watch streams the same response message that Check returns. */
 export const healthMethods: Codecs<HealthDefinition> = {
   Check: healthMethod("Check"),
@@ -86,6 +101,16 @@ function groupMethod<A extends object, B extends object, C extends object, D ext
     path: `/varve.v1.Groups/${name}`,
     request: messageCodec(varveMessages[`${prefix}Request`], `${prefix}Request`),
     response: messageCodec(varveMessages[`${prefix}Response`], `${prefix}Response`),
+  };
+}
+
+function securityMethod<A extends object, B extends object, C extends object, D extends object>(
+  name: keyof SecurityDefinition,
+): MethodCodec<A, B, C, D> {
+  return {
+    path: `/varve.v1.Security/${name}`,
+    request: messageCodec(varveMessages[`${name}Request`], `${name}Request`),
+    response: messageCodec(varveMessages[`${name}Response`], `${name}Response`),
   };
 }
 
