@@ -88,6 +88,8 @@ export class SyncProof {
     const events = accept({
       method: stream.method,
       peer: stream.peer,
+      connection: stream.connection,
+      authorization: stream.authorization,
       write: (message) => {
         this.#onResponse(message instanceof Uint8Array ? message : Buffer.concat(message), unacked);
         return stream.write(message);

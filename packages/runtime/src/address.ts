@@ -5,3 +5,9 @@ export function splitAddress(address: string): { readonly host: string; readonly
   const colon = address.lastIndexOf(":");
   return { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
 }
+
+export function formatAddress(host = "", port = 0): string {
+  // A dual-stack listener reports IPv4 addresses as ::ffff:a.b.c.d.
+  const unmapped = host.replace(/^::ffff:(?=\d+\.)/, "");
+  return unmapped.includes(":") ? `[${unmapped}]:${port}` : `${unmapped}:${port}`;
+}

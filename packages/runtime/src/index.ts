@@ -1,6 +1,6 @@
 // Ports: the interfaces for all I/O, implemented in `@varve/runtime/node` and `@varve/sim`.
 
-export { splitAddress } from "./address.ts";
+export { formatAddress, splitAddress } from "./address.ts";
 export * from "./clock.ts";
 export * from "./disk.ts";
 export * from "./entropy.ts";

@@ -1,7 +1,7 @@
 // The message network port, modelled on gRPC: bidirectional streams of whole, ordered messages with
 // half-close and a final status. A unary call has one message in each direction.
 
-import type { ClientTls, ServerTls } from "./tls.ts";
+import type { ClientTls, ConnectionSecurity, ServerTls } from "./tls.ts";
 
 /** gRPC's status codes, by name. Source: grpc/doc/statuscodes.md. */
 export const statusNumbers = {
@@ -31,6 +31,8 @@ export interface StreamStatus {
   readonly message: string;
   /** The Varve error name from the `varve-error` trailer, if any. */
   readonly error?: string;
+  /** One end rejected the other's certificate, or only one end uses TLS. `message` names the cause. */
+  readonly isTlsFailure?: true;
 }
 
 /** The events of one end of a stream. They never fire from inside a call to the stream. */
@@ -68,12 +70,32 @@ export interface OutgoingStream extends StreamEnd {
   cancel(): void;
 }
 
+/** A connection that a listener has accepted. */
+export interface IncomingConnection extends ConnectionSecurity {
+  /** The client's `host:port`, with an IPv6 host in brackets. */
+  readonly address: string;
+  /** Ends open streams with UNAVAILABLE and disconnects. Statuses already sent with `finish` go out first. */
+  close(): void;
+}
+
+/** The state that a listener's owner keeps for a connection. */
+export interface ConnectionOwner {
+  /** Read when a stream opens, resumes, writes or finishes. The first true lifts `unauthenticatedBytesMax` for good. */
+  readonly isAuthenticated: boolean;
+  /** Called once, and never from inside a call to the connection. */
+  closed(): void;
+}
+
 /** The server's end. */
 export interface IncomingStream extends StreamEnd {
   /** `/package.Service/Method`. */
   readonly method: string;
   /** Identifies the stream's connection, for limits and logs. */
   readonly peer: string;
+  /** The same object for all streams of a connection. */
+  readonly connection: IncomingConnection;
+  /** The request's `authorization` header. */
+  readonly authorization: string | undefined;
   /**
    * Sends the status after pending messages. If the client reads nothing for a minute, the stream
    * is reset: `closed` fires here with this status, and the client gets RESOURCE_EXHAUSTED.
@@ -99,6 +121,10 @@ export interface ListenOptions {
   /** The methods that receive bulk data. Their connections get a large receive window. */
   readonly bulkMethods: readonly string[];
   readonly tls?: ServerTls | undefined;
+  /** Called once per connection, before its first stream. */
+  readonly onConnection?: ((connection: IncomingConnection) => ConnectionOwner) | undefined;
+  /** Limits the input buffered for a connection until its owner reports it authenticated. The simulator ignores it. */
+  readonly unauthenticatedBytesMax?: number | undefined;
 }
 
 export interface ConnectOptions {
@@ -118,8 +144,11 @@ export interface MessageConnection {
   readonly address: string;
   /** Bytes read on the current connection, including parts of messages. A change shows that the peer is alive. */
   readonly receivedBytes?: number;
-  /** @param method `/package.Service/Method`. When the peer cannot be reached the stream closes with UNAVAILABLE. */
-  open(method: string, events: StreamEvents): OutgoingStream;
+  /**
+   * @param method `/package.Service/Method`. When the peer cannot be reached the stream closes with UNAVAILABLE.
+   * @param authorization the request's `authorization` header, in printable ASCII.
+   */
+  open(method: string, events: StreamEvents, authorization?: string): OutgoingStream;
   /** Cancels its streams. */
   close(): Promise<void>;
 }

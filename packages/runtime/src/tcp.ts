@@ -1,5 +1,7 @@
 // The TCP port: ordered byte streams, for protocols that do their own framing.
 
+import type { ConnectionSecurity, ServerTls } from "./tls.ts";
+
 export interface TcpEvents {
   /** The chunk belongs to the receiver. Chunk boundaries are unrelated to those of the writes. */
   data(chunk: Uint8Array): void;
@@ -11,6 +13,7 @@ export interface TcpSocket {
   /** Both are `host:port`, with an IPv6 host in brackets. */
   readonly localAddress: string;
   readonly remoteAddress: string;
+  readonly security: ConnectionSecurity;
   /**
    * Sends the chunks with one vectored write, without copying them.
    * @param done called once, asynchronously, when the kernel has taken them or the socket has closed.
@@ -38,9 +41,10 @@ export interface TcpListener {
 export interface TcpNetwork {
   /**
    * @param address `host:port`; port 0 picks a free one.
+   * @param accept with `tls`, called after the handshake.
    * @throws if the address cannot be bound.
    */
-  listen(address: string, accept: (socket: TcpSocket) => TcpEvents): Promise<TcpListener>;
+  listen(address: string, accept: (socket: TcpSocket) => TcpEvents, tls?: ServerTls): Promise<TcpListener>;
   /** No event precedes the result. The signal cancels only the attempt. */
   connect(address: string, events: TcpEvents, signal: AbortSignal): Promise<TcpSocket>;
 }

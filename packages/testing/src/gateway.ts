@@ -2,7 +2,9 @@
 // see network partitions, pauses and crashes.
 
 import type {
+  ConnectionOwner,
   ConnectOptions,
+  IncomingConnection,
   IncomingStream,
   ListenOptions,
   MessageConnection,
@@ -13,12 +15,6 @@ import type {
 } from "@varve/runtime";
 
 const closeGraceMs = 0;
-
-/** The simulated connection that carries one external connection's streams. */
-interface Link {
-  readonly connection: MessageConnection;
-  streams: number;
-}
 
 export class Gateway {
   readonly #outside: MessageNetwork;
@@ -54,32 +50,35 @@ export class Gateway {
 
   /** The listener stays open while its node is down, so the port survives restarts. */
   async #open(options: ListenOptions): Promise<MessageListener> {
-    const links = new Map<string, Link>();
-    const proxy = await this.#outside.listen({ ...options, address: "127.0.0.1:0" }, (stream) => this.#forward(stream, options, links));
+    // One simulated connection per external connection, because a login belongs to its connection.
+    const links = new Map<IncomingConnection, MessageConnection>();
+    const onConnection = (connection: IncomingConnection): ConnectionOwner => {
+      const link = this.#inside.connect(options.address, { messageBytesMax: options.messageBytesMax });
+      links.set(connection, link);
+      const closed = (): void => {
+        links.delete(connection);
+        void link.close();
+      };
+      return { isAuthenticated: true, closed };
+    };
+    const proxy = await this.#outside.listen({ ...options, address: "127.0.0.1:0", onConnection }, (stream) =>
+      this.#forward(stream, links.get(stream.connection)!),
+    );
     this.#proxies.set(options.address, proxy);
     return proxy;
   }
 
-  #forward(incoming: IncomingStream, { address, messageBytesMax }: ListenOptions, links: Map<string, Link>): StreamEvents {
-    const { peer } = incoming;
-    const link = links.get(peer) ?? { connection: this.#inside.connect(address, { messageBytesMax }), streams: 0 };
-    links.set(peer, link);
-    link.streams += 1;
-    const outgoing: OutgoingStream = link.connection.open(incoming.method, {
+  #forward(incoming: IncomingStream, link: MessageConnection): StreamEvents {
+    const responses: StreamEvents = {
       message: (bytes) => {
         if (!incoming.write(bytes)) outgoing.pause();
       },
       room: () => incoming.resume(),
       // `closed` follows and forwards the status.
       ended: () => {},
-      closed: (status) => {
-        incoming.finish(status);
-        link.streams -= 1;
-        if (link.streams > 0) return;
-        links.delete(peer);
-        void link.connection.close();
-      },
-    });
+      closed: (status) => incoming.finish(status),
+    };
+    const outgoing: OutgoingStream = link.open(incoming.method, responses, incoming.authorization);
     return {
       message: (bytes) => {
         if (!outgoing.write(bytes)) incoming.pause();

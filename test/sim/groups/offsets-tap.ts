@@ -54,23 +54,27 @@ function observeCalls(network: MessageNetwork, taps: Readonly<Record<string, Tap
       return {
         address,
         close: () => connection.close(),
-        open(method, events) {
+        open(method, events, authorization) {
           const tap = taps[method];
-          if (tap === undefined) return connection.open(method, events);
+          if (tap === undefined) return connection.open(method, events, authorization);
           let settle: ReturnType<Tap> | undefined;
           let response: Uint8Array | undefined;
-          const stream = connection.open(method, {
-            message(bytes) {
-              response = bytes;
-              events.message(bytes);
+          const stream = connection.open(
+            method,
+            {
+              message(bytes) {
+                response = bytes;
+                events.message(bytes);
+              },
+              closed(status) {
+                settle?.(response, status);
+                events.closed(status);
+              },
+              room: () => events.room(),
+              ended: () => events.ended(),
             },
-            closed(status) {
-              settle?.(response, status);
-              events.closed(status);
-            },
-            room: () => events.room(),
-            ended: () => events.ended(),
-          });
+            authorization,
+          );
           return {
             write(message) {
               settle = tap(message instanceof Uint8Array ? message : Buffer.concat(message));

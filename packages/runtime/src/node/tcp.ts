@@ -2,8 +2,9 @@
 
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { splitAddress } from "../address.ts";
+import { formatAddress, splitAddress } from "../address.ts";
 import type { TcpEvents, TcpNetwork, TcpSocket } from "../tcp.ts";
+import { plaintextConnection } from "../tls.ts";
 
 /** Absorbs a reconnect storm. The kernel caps it at net.core.somaxconn. */
 const backlog = 65_535;
@@ -47,6 +48,7 @@ export const nodeTcp: TcpNetwork = {
 class NodeSocket implements TcpSocket {
   readonly localAddress: string;
   readonly remoteAddress: string;
+  readonly security = plaintextConnection;
   readonly #raw: Socket;
 
   constructor(raw: Socket) {
@@ -104,9 +106,3 @@ class NodeSocket implements TcpSocket {
 }
 
 function ignoreError(): void {}
-
-function formatAddress(host = "", port = 0): string {
-  // A dual-stack listener reports IPv4 addresses as ::ffff:a.b.c.d.
-  const unmapped = host.replace(/^::ffff:(?=\d+\.)/, "");
-  return unmapped.includes(":") ? `[${unmapped}]:${port}` : `${unmapped}:${port}`;
-}

@@ -36,8 +36,8 @@ export class ClientConnection implements MessageConnection, SideOwner {
     return this.#current?.receivedBytes ?? 0;
   }
 
-  open(method: string, events: StreamEvents): OutgoingStream {
-    const stream = new SimStream(this.#incarnation, method, this.address, true);
+  open(method: string, events: StreamEvents, authorization?: string): OutgoingStream {
+    const stream = new SimStream(this.#incarnation, method, this.address, true, authorization);
     stream.setEvents(events);
     if (!this.#incarnation.alive) return stream;
     if (!this.#isOpen) stream.close(cancelled);

@@ -1,11 +1,22 @@
 // The simulated `MessageListener`: accepts streams, and drains its connections on close.
 
-import type { IncomingStream, ListenOptions, MessageListener, StreamEvents, StreamStatus } from "@varve/runtime";
+import {
+  type ConnectionOwner,
+  type IncomingConnection,
+  type IncomingStream,
+  type ListenOptions,
+  type MessageListener,
+  plaintextConnection,
+  type StreamEvents,
+  type StreamStatus,
+} from "@varve/runtime";
 import { type Incarnation, never } from "../incarnation.ts";
 import type { ScheduledEvent } from "../scheduler.ts";
 import type { Side, SideOwner } from "./side.ts";
+import type { SimStream } from "./stream.ts";
 
 const shutDown: StreamStatus = { status: "UNAVAILABLE", message: "the server is shutting down" };
+const disconnected: StreamStatus = { status: "UNAVAILABLE", message: "the server closed the connection" };
 
 export type Accept = (stream: IncomingStream) => StreamEvents | StreamStatus;
 
@@ -17,6 +28,9 @@ export class Listener implements MessageListener, SideOwner {
   /** Unbinds the address. */
   readonly #release: () => void;
   readonly #sides = new Set<Side>();
+  /** Created with a connection's first stream. */
+  readonly #connections = new Map<Side, { readonly connection: IncomingConnection; readonly owner: ConnectionOwner | undefined }>();
+  readonly #disconnecting = new Set<Side>();
   #isAccepting = true;
   #closeWaiters: (() => void)[] = [];
   #graceTimer: ScheduledEvent | undefined;
@@ -38,10 +52,12 @@ export class Listener implements MessageListener, SideOwner {
     this.#sides.add(side);
   }
 
-  accept(stream: IncomingStream): StreamEvents | StreamStatus {
+  accept(stream: SimStream, side: Side): StreamEvents | StreamStatus {
     if (!this.#isAccepting) return shutDown;
+    const connection = this.#connections.get(side)?.connection ?? this.#announce(side);
+    if (this.#disconnecting.has(side)) return disconnected;
     if (!this.options.methods.includes(stream.method)) return { status: "UNIMPLEMENTED", message: `${stream.method}: no such method here` };
-    return this.#accept(stream);
+    return this.#accept(Object.assign(stream, { connection }));
   }
 
   receivedGoAway(): void {}
@@ -53,6 +69,10 @@ export class Listener implements MessageListener, SideOwner {
 
   lost(side: Side): void {
     this.#sides.delete(side);
+    this.#disconnecting.delete(side);
+    const owner = this.#connections.get(side)?.owner;
+    this.#connections.delete(side);
+    if (owner !== undefined) this.incarnation.scheduler.afterInOrder(0, () => this.incarnation.deliver(() => owner.closed()));
     this.#closeWhenDone();
   }
 
@@ -73,6 +93,17 @@ export class Listener implements MessageListener, SideOwner {
       this.#closeWaiters.push(resolve);
       this.#closeSoon();
     });
+  }
+
+  #announce(side: Side): IncomingConnection {
+    const close = (): void => {
+      if (!side.isUp) return;
+      this.#disconnecting.add(side);
+      this.incarnation.scheduler.afterInOrder(0, () => this.incarnation.deliver(() => side.close(disconnected)));
+    };
+    const connection = { ...plaintextConnection, address: side.peer, close };
+    this.#connections.set(side, { connection, owner: this.options.onConnection?.(connection) });
+    return connection;
   }
 
   #closeSoon(): void {

@@ -27,7 +27,7 @@ export interface SideOwner {
    * The peer opened a stream.
    * @returns its event handlers, or a status to reject it.
    */
-  accept(stream: SimStream): StreamEvents | StreamStatus;
+  accept(stream: SimStream, side: Side): StreamEvents | StreamStatus;
   /** The peer sent GOAWAY. */
   receivedGoAway(): void;
   streamEnded(): void;
@@ -139,7 +139,8 @@ export class Side implements Carrier {
     }
     stream.number = ++this.#lastNumber;
     this.#streams.set(stream.number, stream);
-    this.send({ kind: "open", stream: stream.number, method: stream.method, bytes: frameHeaderBytes + stream.method.length });
+    const { method, authorization } = stream;
+    this.send({ kind: "open", stream: stream.number, method, authorization, bytes: frameHeaderBytes + method.length });
     stream.attach(this);
   }
 
@@ -182,7 +183,7 @@ export class Side implements Carrier {
       this.send(
         this.role === "client"
           ? { kind: "cancel", stream: number, bytes: frameHeaderBytes }
-          : { kind: "status", stream: number, status, bytes: frameHeaderBytes },
+          : { kind: "status", stream: number, status: stream.failure ?? status, bytes: frameHeaderBytes },
       );
     }
     this.send({ kind: "close", bytes: frameHeaderBytes });
@@ -262,7 +263,7 @@ export class Side implements Carrier {
     this.#lastReceivedMs = this.#links.scheduler.nowMs;
     switch (frame.kind) {
       case "open":
-        return this.#accept(frame.stream, frame.method);
+        return this.#accept(frame.stream, frame.method, frame.authorization);
       case "ping":
         return this.send({ kind: "pong", bytes: frameHeaderBytes });
       case "pong":
@@ -277,11 +278,11 @@ export class Side implements Carrier {
     }
   }
 
-  #accept(number: number, method: string): void {
-    const stream = new SimStream(this.incarnation, method, this.peer, false);
+  #accept(number: number, method: string, authorization: string | undefined): void {
+    const stream = new SimStream(this.incarnation, method, this.peer, false, authorization);
     stream.number = number;
     this.#streams.set(number, stream);
-    const result = this.#owner.accept(stream);
+    const result = this.#owner.accept(stream, this);
     if (!("closed" in result)) {
       this.#streams.delete(number);
       this.send({ kind: "status", stream: number, status: result, bytes: frameHeaderBytes + result.message.length });

@@ -1,6 +1,6 @@
 // The simulated network: hosts, listeners, connection handshakes and fault injection.
 
-import type { ConnectOptions, MessageConnection, MessageNetwork, TcpEvents, TcpNetwork, TcpSocket } from "@varve/runtime";
+import type { ConnectOptions, ListenOptions, MessageConnection, MessageNetwork, TcpEvents, TcpNetwork, TcpSocket } from "@varve/runtime";
 import { type Death, type Incarnation, never } from "../incarnation.ts";
 import { quiet } from "../scheduler.ts";
 import { ClientConnection } from "./client-connection.ts";
@@ -14,6 +14,7 @@ const firstPort = 40_000;
 const dialRepeatMs = 1_000;
 const dialMsMax = 5_000;
 const handshakeBytes = 60;
+const noTls = "the simulated network does not support TLS";
 const loopbacks: readonly string[] = ["localhost", "127.0.0.1", "::1"];
 
 interface TcpBinding {
@@ -56,7 +57,7 @@ export class SimNetwork {
     host.isPowered = true;
     return {
       listen: (options, accept) =>
-        this.#bind(host, incarnation, options.address, (address, release) => new Listener(address, incarnation, options, accept, release)),
+        this.#bind(host, incarnation, options, (address, release) => new Listener(address, incarnation, options, accept, release)),
       connect: (address, options) => this.#connect(host, incarnation, address, options),
     };
   }
@@ -65,8 +66,8 @@ export class SimNetwork {
   tcpPort(incarnation: Incarnation): TcpNetwork {
     const host = this.#host(incarnation.node);
     return {
-      listen: (requested, accept) =>
-        this.#bind(host, incarnation, requested, (address, close) => ({ address, incarnation, accept, close })),
+      listen: (requested, accept, tls) =>
+        this.#bind(host, incarnation, { address: requested, tls }, (address, close) => ({ address, incarnation, accept, close })),
       connect: (address, events, signal) => this.#connectTcp(host, incarnation, address, events, signal),
     };
   }
@@ -138,10 +139,11 @@ export class SimNetwork {
   async #bind<Bound extends Listener | TcpBinding>(
     host: SimHost,
     incarnation: Incarnation,
-    requested: string,
+    { address: requested, tls }: Pick<ListenOptions, "address" | "tls">,
     create: (address: string, release: () => void) => Bound,
   ): Promise<Bound> {
     if (!incarnation.alive) return never();
+    if (tls !== undefined) throw new Error(`cannot listen on ${requested}: ${noTls}`);
     const parsed = parse(requested);
     const port = parsed.port === 0 ? ++this.#lastPort : parsed.port;
     const address = `${parsed.host}:${port}`;
@@ -158,6 +160,7 @@ export class SimNetwork {
   }
 
   #connect(host: SimHost, incarnation: Incarnation, address: string, options: ConnectOptions): MessageConnection {
+    if (options.tls !== undefined) throw new Error(`cannot connect to ${address}: ${noTls}`);
     return new ClientConnection(address, options, incarnation, (to, owner, up, failed) =>
       this.#dial(host, incarnation, to, owner, up, failed),
     );

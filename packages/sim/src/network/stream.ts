@@ -1,7 +1,7 @@
 // One end of a message stream, client or server. It splits outgoing messages into frames under flow
 // control, and reassembles incoming ones.
 
-import type { IncomingStream, OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
+import type { OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import type { Incarnation } from "../incarnation.ts";
 import { hashBytes } from "../trace.ts";
 import { dataBytesMax, type Frame, frameHeaderBytes, messageHeaderBytes } from "./frame.ts";
@@ -28,9 +28,10 @@ const unreadMsMax = 60_000;
 /** The write buffer limit before the stream has a connection. */
 const unconnectedBufferBytes = 65_536;
 
-export class SimStream implements OutgoingStream, IncomingStream {
+export class SimStream implements OutgoingStream {
   readonly method: string;
   readonly peer: string;
+  readonly authorization: string | undefined;
   readonly #incarnation: Incarnation;
   readonly #isCaller: boolean;
   /** The stream ID, assigned by the connection. */
@@ -59,15 +60,21 @@ export class SimStream implements OutgoingStream, IncomingStream {
   #otherHasEnded = false;
   #otherStatus: StreamStatus | undefined;
 
-  constructor(incarnation: Incarnation, method: string, peer: string, isCaller: boolean) {
+  constructor(incarnation: Incarnation, method: string, peer: string, isCaller: boolean, authorization: string | undefined) {
     this.#incarnation = incarnation;
     this.method = method;
     this.peer = peer;
+    this.authorization = authorization;
     this.#isCaller = isCaller;
   }
 
   get isOpen(): boolean {
     return this.#isOpen;
+  }
+
+  /** The error passed to `finish`, if any. */
+  get failure(): StreamStatus | undefined {
+    return this.#finalFrame?.kind === "status" && this.#finalFrame.status.status !== "OK" ? this.#finalFrame.status : undefined;
   }
 
   setEvents(events: StreamEvents): void {

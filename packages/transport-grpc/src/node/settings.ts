@@ -4,6 +4,8 @@
 export const silenceMsMaxDefault = 20_000;
 /** A connection without streams is closed after this time, as Kafka's are. */
 export const idleConnectionMs = 600_000;
+/** How long a closed connection may take to send its last frames. */
+export const lingerMsMax = 1_000;
 /** nghttp2 memory per session, for headers and queued frames. Above it, new streams are rejected. */
 export const sessionMegabytesMax = 64;
 /**

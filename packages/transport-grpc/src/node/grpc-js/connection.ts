@@ -1,7 +1,7 @@
 // Client connection for control calls: one grpc-js channel, with at most one TCP connection.
 
 import { isIP, type Socket } from "node:net";
-import { type ChannelCredentials, Client, credentials as channelCredentials, connectivityState } from "@grpc/grpc-js";
+import { type ChannelCredentials, Client, credentials as channelCredentials, connectivityState, Metadata } from "@grpc/grpc-js";
 import type { ConnectOptions, MessageConnection, OutgoingStream, StreamEvents } from "@varve/runtime";
 import { failedStream } from "../failed-stream.ts";
 import { watchLiveness } from "../liveness.ts";
@@ -67,9 +67,11 @@ export class GrpcConnection implements MessageConnection {
     return this.#socket?.bytesRead ?? 0;
   }
 
-  open(method: string, events: StreamEvents): OutgoingStream {
+  open(method: string, events: StreamEvents, authorization?: string): OutgoingStream {
     if (this.#isClosed) return failedStream(`the connection to ${this.address} is closed`, events);
-    const call = this.#client.makeBidiStreamRequest(method, toBuffer, toBytes);
+    const metadata = new Metadata();
+    if (authorization !== undefined) metadata.set("authorization", authorization);
+    const call = this.#client.makeBidiStreamRequest(method, toBuffer, toBytes, metadata);
     const stream = new GrpcOutgoingStream(call, events, (closed) => {
       this.#open.delete(closed);
       if (this.#open.size === 0) this.#whenEmpty?.();

@@ -7,7 +7,7 @@ import type { ConnectOptions, MessageConnection, OutgoingStream, StreamEvents } 
 import { splitAddress } from "@varve/runtime";
 import { failedStream } from "../failed-stream.ts";
 import { watchLiveness } from "../liveness.ts";
-import { downloadWindowBytes, sessionMegabytesMax, silenceMsMaxDefault, streamsPerConnectionWindow } from "../settings.ts";
+import { downloadWindowBytes, lingerMsMax, sessionMegabytesMax, silenceMsMaxDefault, streamsPerConnectionWindow } from "../settings.ts";
 import { Http2OutgoingStream } from "./outgoing-stream.ts";
 
 /** One TCP connection. After a GOAWAY it lives on until its streams have ended. */
@@ -20,8 +20,6 @@ interface Link {
 
 /** Time per address of a host name. Node's default would abandon an address that is merely far away. */
 const addressAttemptMs = 2_000;
-/** How long a closed connection may take to send its last frames. */
-const lingerMsMax = 1_000;
 
 export class Http2Connection implements MessageConnection {
   readonly address: string;
@@ -41,11 +39,11 @@ export class Http2Connection implements MessageConnection {
     return this.#current?.socket.bytesRead ?? 0;
   }
 
-  open(method: string, events: StreamEvents): OutgoingStream {
+  open(method: string, events: StreamEvents, authorization?: string): OutgoingStream {
     if (this.#isClosed) return failedStream(`the connection to ${this.address} is closed`, events);
     try {
       if (this.#current === undefined || !isUsable(this.#current)) this.#current = this.#dial();
-      return this.#openOn(this.#current, method, events);
+      return this.#openOn(this.#current, method, events, authorization);
     } catch (error) {
       // Node throws on a malformed address.
       return failedStream(`cannot connect: ${(error as Error).message}`, events);
@@ -64,10 +62,10 @@ export class Http2Connection implements MessageConnection {
     await new Promise((resolve) => process.nextTick(resolve));
   }
 
-  #openOn(link: Link, method: string, events: StreamEvents): OutgoingStream {
+  #openOn(link: Link, method: string, events: StreamEvents, authorization: string | undefined): OutgoingStream {
     const { socket, session, streams } = link;
     const headers = { ":method": "POST", ":path": method, ":authority": this.address, "content-type": "application/grpc", te: "trailers" };
-    const stream = new Http2OutgoingStream(session.request(headers), events, {
+    const stream = new Http2OutgoingStream(session.request(authorization === undefined ? headers : { ...headers, authorization }), events, {
       messageBytesMax: this.#options.messageBytesMax,
       connectionError: () => (session.destroyed || socket.destroyed ? describeLoss(link.error) : undefined),
       onClosed: (closed) => {

@@ -1,13 +1,13 @@
 // The server's end of a gRPC call on an HTTP/2 stream.
 
 import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from "node:http2";
-import type { IncomingStream, OutgoingMessage, StreamEvents, StreamStatus } from "@varve/runtime";
+import type { IncomingConnection, IncomingStream, OutgoingMessage, StreamEvents, StreamStatus } from "@varve/runtime";
 import { toTrailers } from "../trailers.ts";
 import { MessageReader } from "./message-reader.ts";
 import { MessageWriter } from "./message-writer.ts";
 
 export interface IncomingStreamOptions {
-  readonly peer: string;
+  readonly connection: IncomingConnection;
   readonly messageBytesMax: number;
   /** How long the peer may read nothing after `finish` before a reset. */
   readonly flushStallMsMax: number;
@@ -23,6 +23,8 @@ const timerMsMax = 2_147_483_647;
 export class Http2IncomingStream implements IncomingStream {
   readonly method: string;
   readonly peer: string;
+  readonly connection: IncomingConnection;
+  readonly authorization: string | undefined;
   readonly #stream: ServerHttp2Stream;
   readonly #reader: MessageReader;
   readonly #writer: MessageWriter;
@@ -33,9 +35,15 @@ export class Http2IncomingStream implements IncomingStream {
   /** Set once the stream is finishing or closed. */
   #status: StreamStatus | undefined;
 
-  constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, { peer, messageBytesMax, flushStallMsMax }: IncomingStreamOptions) {
+  constructor(
+    stream: ServerHttp2Stream,
+    headers: IncomingHttpHeaders,
+    { connection, messageBytesMax, flushStallMsMax }: IncomingStreamOptions,
+  ) {
     this.method = headers[":path"] ?? "";
-    this.peer = peer;
+    this.peer = connection.address;
+    this.connection = connection;
+    this.authorization = headers.authorization;
     this.#stream = stream;
     this.#flushStallMsMax = flushStallMsMax;
     this.#writer = new MessageWriter(stream, () => {

@@ -1,0 +1,130 @@
+// The server's end of an HTTP/2 connection: its streams, receive window and timeouts.
+
+import { type IncomingHttpHeaders, performServerHandshake, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
+import type { Socket } from "node:net";
+import {
+  type ConnectionOwner,
+  type ConnectionSecurity,
+  formatAddress,
+  type IncomingConnection,
+  type IncomingStream,
+  type ListenOptions,
+  type PeerCertificate,
+  type StreamEvents,
+  type StreamStatus,
+} from "@varve/runtime";
+import { watchLiveness } from "../liveness.ts";
+import { idleConnectionMs, lingerMsMax, sessionMegabytesMax, silenceMsMaxDefault, streamsPerConnectionWindow } from "../settings.ts";
+import { Http2IncomingStream } from "./incoming-stream.ts";
+
+export type Accept = (stream: IncomingStream) => StreamEvents | StreamStatus;
+
+export interface ListenerSettings {
+  readonly receiveWindowBytes: number;
+  /** Called when a peer has acked its connection's larger receive window. */
+  readonly onWidened: () => void;
+  readonly flushStallMsMax: number;
+}
+
+export interface IncomingConnectionOptions extends ListenOptions, ListenerSettings {
+  readonly accept: Accept;
+}
+
+const disconnected: StreamStatus = { status: "UNAVAILABLE", message: "the server closed the connection" };
+
+export class Http2IncomingConnection implements IncomingConnection {
+  readonly address: string;
+  readonly isTls: boolean;
+  readonly certificate: PeerCertificate | undefined;
+  readonly #socket: Socket;
+  readonly #session: ServerHttp2Session;
+  readonly #options: IncomingConnectionOptions;
+  readonly #streams = new Set<Http2IncomingStream>();
+  readonly #idleTimer: NodeJS.Timeout;
+  readonly #owner: ConnectionOwner | undefined;
+  #isWidened = false;
+  #isClosed = false;
+
+  constructor(socket: Socket, security: ConnectionSecurity, options: IncomingConnectionOptions) {
+    this.address = formatAddress(socket.remoteAddress, socket.remotePort);
+    this.isTls = security.isTls;
+    this.certificate = security.certificate;
+    this.#socket = socket;
+    this.#options = options;
+    const session = performServerHandshake(socket, {
+      maxSessionMemory: sessionMegabytesMax,
+      settings: { maxConcurrentStreams: options.streamsPerConnectionMax },
+    });
+    this.#session = session;
+    this.#idleTimer = setTimeout(() => this.#streams.size === 0 && this.drain(), idleConnectionMs).unref();
+    // The socket's "close" follows every error.
+    session.on("error", ignoreError);
+    session.on("stream", (stream, headers) => this.#onStream(stream, headers));
+    socket.on("close", () => {
+      clearTimeout(this.#idleTimer);
+      this.#owner?.closed();
+    });
+    watchLiveness(
+      {
+        socket: () => (socket.destroyed ? undefined : socket),
+        isPinged: () => true,
+        ping: () => void (session.destroyed || session.ping(ignoreError)),
+        drop: () => socket.destroy(),
+      },
+      silenceMsMaxDefault,
+    );
+    this.#owner = options.onConnection?.(this);
+  }
+
+  /** Sends GOAWAY, and closes the connection after its last stream. */
+  drain(): void {
+    this.#session.close();
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    for (const stream of this.#streams) stream.finish(disconnected);
+    this.drain();
+    setTimeout(() => this.#socket.destroy(), lingerMsMax).unref();
+  }
+
+  #onStream(http2Stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+    // "close" follows every error.
+    http2Stream.on("error", ignoreError);
+    // The peer can reset a stream in the packet that opens it.
+    if (http2Stream.closed || http2Stream.destroyed) return void http2Stream.destroy();
+    if (headers[":method"] !== "POST" || headers["content-type"]?.startsWith("application/grpc") !== true) {
+      return http2Stream.respond({ ":status": 415 }, { endStream: true });
+    }
+    const { messageBytesMax, flushStallMsMax, bulkMethods, accept } = this.#options;
+    const stream = new Http2IncomingStream(http2Stream, headers, { connection: this, messageBytesMax, flushStallMsMax });
+    this.#streams.add(stream);
+    http2Stream.on("close", () => {
+      this.#streams.delete(stream);
+      if (this.#streams.size === 0 && !this.#socket.destroyed) this.#idleTimer.refresh();
+    });
+    if (!this.#isWidened && bulkMethods.includes(stream.method)) this.#widen();
+    const result = this.#isClosed ? disconnected : accept(stream);
+    if (isStatus(result)) stream.finish(result);
+    else stream.start(result);
+  }
+
+  /** HTTP/2's default window limits uploads to 64 KiB per round trip. */
+  #widen(): void {
+    const { receiveWindowBytes, onWidened } = this.#options;
+    this.#isWidened = true;
+    this.#session.setLocalWindowSize(receiveWindowBytes * streamsPerConnectionWindow);
+    // The setting also applies to streams that are already open (RFC 9113, 6.9.2).
+    this.#session.settings({ initialWindowSize: receiveWindowBytes }, (error) => {
+      if (!error) onWidened();
+    });
+  }
+}
+
+/** Both types have a `message`, but only a status has a string there. */
+function isStatus(result: StreamEvents | StreamStatus): result is StreamStatus {
+  return typeof result.message === "string";
+}
+
+function ignoreError(): void {}
