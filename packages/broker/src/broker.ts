@@ -12,6 +12,7 @@ import type {
   PeerIdentity,
   PeerStream,
   PeerStreamEvents,
+  SecurityStore,
 } from "@varve/api";
 import type { HighWatermarkCheckpoint, LogStore } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
@@ -54,6 +55,7 @@ import { Partitions } from "./partitions.ts";
 import { ProducerIds } from "./producer-ids.ts";
 import { Replication } from "./replication/replication.ts";
 import { RequestDeadlines } from "./request-deadlines.ts";
+import { securityStore } from "./security-store.ts";
 
 export interface BrokerOptions {
   readonly nodeId: NodeId;
@@ -80,6 +82,8 @@ export interface Broker {
   /** The API for one client listener. Responses hold each broker's address on that listener. */
   api(listener: ListenerId): BrokerApi;
   groupApi(listener: ListenerId): CoordinatorApi;
+  /** Users, ACLs and quotas. It checks no permissions. */
+  readonly security: SecurityStore;
   /**
    * Registers and follows the metadata. Resolves once the registration is applied locally.
    * @throws the signal's reason; {ClusterError} if registration fails permanently.
@@ -238,6 +242,7 @@ export function createBroker(
   return {
     api: (listener) => clientApi(context, listener),
     groupApi: (listener) => groupApi(context, groups, listener),
+    security: securityStore(context),
     get orphaned() {
       return link.orphaned;
     },

@@ -3,11 +3,14 @@
 
 import type { ControllerApi } from "@varve/api";
 import type { BrokerImage } from "@varve/metadata";
-import type { NodeId } from "@varve/model";
+import { featureLevels, type NodeId } from "@varve/model";
 import type { Entropy } from "@varve/runtime";
 import { allocateProducerIds } from "./decide/allocate-producer-ids.ts";
+import { createAcls, deleteAcls } from "./decide/alter-acls.ts";
 import { alterConfigs } from "./decide/alter-configs.ts";
 import { alterInSync } from "./decide/alter-in-sync.ts";
+import { alterQuotas } from "./decide/alter-quotas.ts";
+import { alterUsers } from "./decide/alter-users.ts";
 import { confirmRemoval } from "./decide/confirm-removal.ts";
 import { createPartitions } from "./decide/create-partitions.ts";
 import { createTopics, type TopicDefaults } from "./decide/create-topics.ts";
@@ -22,8 +25,8 @@ import { setControllers } from "./decide/set-controllers.ts";
 import { type Contest, contestsOf, fingerprint } from "./decide/unclean-recovery.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
 import type { FeatureUpgrade } from "./feature-upgrade.ts";
-import { freshTopicIds } from "./fresh-ids.ts";
-import { requestTopicsMax } from "./limits.ts";
+import { freshTopicIds, freshUuid } from "./fresh-ids.ts";
+import { requestSecurityChangesMax, requestTopicsMax } from "./limits.ts";
 import { type SurveyPorts, surveyLogs } from "./log-survey.ts";
 import type { Quorum } from "./quorum/quorum.ts";
 import type { Sessions } from "./sessions.ts";
@@ -103,6 +106,23 @@ export function controllerApi(
       loop.submit((image) => reportDamage(image, brokerId, brokerEpoch, replicas), signal),
     electLeaders: (partitions, kind, signal) => loop.submit((image) => electLeaders(image, partitions, kind), signal),
     reassignPartitions: (changes, signal) => loop.submit((image) => reassignPartitions(image, changes), signal),
+    async alterUsers(changes, signal) {
+      await upgrade.pollIfBelow(featureLevels.security);
+      const userIds = changes.slice(0, requestSecurityChangesMax).map(() => freshUuid(entropy));
+      return loop.submit((image) => alterUsers(image, changes, userIds, upgrade.blockers), signal);
+    },
+    async createAcls(acls, signal) {
+      await upgrade.pollIfBelow(featureLevels.security);
+      return loop.submit((image) => createAcls(image, acls, upgrade.blockers), signal);
+    },
+    async deleteAcls(filters, signal) {
+      await upgrade.pollIfBelow(featureLevels.security);
+      return loop.submit((image) => deleteAcls(image, filters, upgrade.blockers), signal);
+    },
+    async alterQuotas(changes, validateOnly, signal) {
+      await upgrade.pollIfBelow(featureLevels.security);
+      return loop.submit((image) => alterQuotas(image, changes, validateOnly, upgrade.blockers), signal);
+    },
     describeQuorum: async () => quorum.describe(),
     async committedIndex(signal) {
       loop.requireActive();

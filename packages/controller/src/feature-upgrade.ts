@@ -63,6 +63,11 @@ export class FeatureUpgrade {
     return closedGate(config, this.#options.image().featureLevel) !== undefined;
   }
 
+  /** Polls if the cluster is below `level`, so that a request need not wait for the next poll. */
+  async pollIfBelow(level: number): Promise<void> {
+    if (this.#options.image().featureLevel < level) await this.poll();
+  }
+
   /** This controller has become active. */
   start(): void {
     this.stop();

@@ -7,6 +7,7 @@ import type { contract } from "@varve/proto";
 import { decodeMetadataRecord, encodeMetadataRecord } from "@varve/proto";
 import type { MetadataRecord, PartitionChangeRecord, PartitionRecord } from "./record.ts";
 import { recordProblem } from "./record-rules.ts";
+import { securityRecordOf } from "./security-codec.ts";
 
 /**
  * @returns a new buffer.
@@ -67,6 +68,18 @@ function toMessage(record: MetadataRecord): contract.MetadataRecordInput {
       return { topicConfig: { topicId: uuidFromText(record.topicId), key: record.key, value: record.value } };
     case "producer-ids":
       return { producerIds: { nextProducerId: record.nextProducerId } };
+    case "user":
+      return { user: { ...record.user, userId: uuidFromText(record.user.userId) } };
+    case "remove-user":
+      return { removeUser: { name: record.name } };
+    case "acl":
+      return { acl: record.acl };
+    case "remove-acl":
+      return { removeAcl: record.acl };
+    case "quota": {
+      const { producer_byte_rate: producerByteRate, consumer_byte_rate: consumerByteRate, connections } = record.values;
+      return { quota: { user: record.user, producerByteRate, consumerByteRate, connections } };
+    }
   }
 }
 
@@ -106,6 +119,8 @@ function fromMessage(message: contract.MetadataRecord): MetadataRecord {
     return { kind: "topic-config", topicId: topicId(id), key, value: value ?? undefined };
   }
   if (message.producerIds != null) return { kind: "producer-ids", nextProducerId: message.producerIds.nextProducerId };
+  const security = securityRecordOf(message);
+  if (security !== undefined) return security;
   throw new ClusterError("UNSUPPORTED_VERSION", "the metadata log holds a record of a kind that this version does not know");
 }
 

@@ -2,15 +2,18 @@
 // replay.ts derives new images, which share unchanged parts.
 
 import {
+  type Acl,
   defaults,
   featureLevels,
   type ListenerId,
   type NamedListener,
   type NodeId,
+  type QuotaValues,
   type TopicConfig,
   type TopicConfigKey,
   type TopicId,
   topicConfigTable,
+  type User,
 } from "@varve/model";
 import type { ControllerEndpoint, PartitionState } from "./record.ts";
 import { SortedMap } from "./sorted-map.ts";
@@ -87,6 +90,12 @@ export interface MetadataImage {
   readonly lastBrokerEpoch: number;
   /** The first unallocated producer id. */
   readonly nextProducerId: number;
+  /** Keyed by name. Empty below `featureLevels.security`, as are `acls` and `quotas`. */
+  readonly users: SortedMap<string, User>;
+  /** Keyed by `aclKey`. */
+  readonly acls: SortedMap<string, Acl>;
+  /** Keyed by user name or `defaultQuotaUser`. Each quota has at least one value. */
+  readonly quotas: SortedMap<string, QuotaValues>;
 }
 
 export const emptyImage: MetadataImage = {
@@ -102,6 +111,9 @@ export const emptyImage: MetadataImage = {
   replicaCount: 0,
   lastBrokerEpoch: 0,
   nextProducerId: 0,
+  users: SortedMap.empty(),
+  acls: SortedMap.empty(),
+  quotas: SortedMap.empty(),
 };
 
 /** Shared by all topics without overrides. */

@@ -25,6 +25,7 @@ export {
   recordProblem,
 } from "./record-rules.ts";
 export { replay, replayAll } from "./replay.ts";
+export { aclFilterProblem, credentialsProblem, quotaProblem } from "./security-rules.ts";
 export { snapshotLength, snapshotRecords } from "./snapshot.ts";
 export type { Change } from "./sorted-map.ts";
 export { SortedMap } from "./sorted-map.ts";

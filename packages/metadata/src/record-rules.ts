@@ -1,8 +1,19 @@
 // Stateless validation of metadata records: number ranges, string lengths and consistent replica
 // sets.
 
-import { hostOf, type NamedListener, type NodeId, namedListenersMax, uuidFromText, validateTopicName } from "@varve/model";
+import {
+  aclProblem,
+  hostOf,
+  type NamedListener,
+  type NodeId,
+  namedListenersMax,
+  type User,
+  userNameProblem,
+  uuidFromText,
+  validateTopicName,
+} from "@varve/model";
 import type { BrokerRecord, ControllersRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord, PartitionState } from "./record.ts";
+import { credentialsProblem, quotaProblem } from "./security-rules.ts";
 
 /** Fits the longest DNS name, a colon and a port. */
 export const addressLengthMax = 261;
@@ -53,6 +64,15 @@ export function recordProblem(record: MetadataRecord): string | undefined {
       return text("key", record.key, configTextLengthMax) ?? text("value", record.value ?? "", configTextLengthMax);
     case "producer-ids":
       return positive("next_producer_id", record.nextProducerId);
+    case "user":
+      return userProblem(record.user);
+    case "remove-user":
+      return userNameProblem(record.name);
+    case "acl":
+    case "remove-acl":
+      return aclProblem(record.acl);
+    case "quota":
+      return quotaProblem(record.user, record.values);
   }
 }
 
@@ -103,6 +123,11 @@ function brokerProblem({ brokerId, epoch, addresses, listeners = [], clusterAddr
     text("rack", rack, failureDomainLengthMax) ??
     text("host", host, failureDomainLengthMax)
   );
+}
+
+function userProblem({ name, userId, credentials }: User): string | undefined {
+  if (credentials.length === 0) return "credentials are empty";
+  return userNameProblem(name) ?? thrownBy("user_id", () => uuidFromText(userId)) ?? credentialsProblem(credentials);
 }
 
 function addressProblem({ controllers }: ControllersRecord): string | undefined {

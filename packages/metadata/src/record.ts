@@ -1,7 +1,7 @@
 // Record types of the metadata log, mirroring proto/varve/v1/metadata.proto. codec.ts encodes them
 // and replay.ts applies them.
 
-import type { NamedListener, NodeId, TopicId } from "@varve/model";
+import type { Acl, NamedListener, NodeId, QuotaValues, TopicId, User } from "@varve/model";
 
 /** Written once, before any other. */
 export interface ClusterRecord {
@@ -152,6 +152,34 @@ export interface ProducerIdsRecord {
   readonly nextProducerId: number;
 }
 
+/** Adds a user, or replaces the credentials of one with the same `userId`. */
+export interface UserRecord {
+  readonly kind: "user";
+  readonly user: User;
+}
+
+export interface RemoveUserRecord {
+  readonly kind: "remove-user";
+  readonly name: string;
+}
+
+/** Adds an ACL that does not exist, or removes one that does. */
+export interface AclRecord {
+  readonly kind: "acl" | "remove-acl";
+  readonly acl: Acl;
+}
+
+/** Replaces a user's quota. Empty `values` remove it. */
+export interface QuotaRecord {
+  readonly kind: "quota";
+  /** A user name, or `defaultQuotaUser`. */
+  readonly user: string;
+  readonly values: QuotaValues;
+}
+
+/** Written only from `featureLevels.security`. */
+export type SecurityRecord = UserRecord | RemoveUserRecord | AclRecord | QuotaRecord;
+
 export type MetadataRecord =
   | ClusterRecord
   | FeatureLevelRecord
@@ -165,4 +193,5 @@ export type MetadataRecord =
   | RemoveTopicRecord
   | RemovedTopicRecord
   | TopicConfigRecord
-  | ProducerIdsRecord;
+  | ProducerIdsRecord
+  | SecurityRecord;

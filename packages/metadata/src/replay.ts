@@ -20,6 +20,7 @@ import type {
   TopicRecord,
 } from "./record.ts";
 import { replicaSetsProblem } from "./record-rules.ts";
+import { replaySecurity } from "./replay-security.ts";
 import { SortedMap } from "./sorted-map.ts";
 
 const noNodes: readonly NodeId[] = [];
@@ -57,6 +58,12 @@ export function replay(image: MetadataImage, record: MetadataRecord): MetadataIm
       return replayTopicConfig(image, record);
     case "producer-ids":
       return replayProducerIds(image, record);
+    case "user":
+    case "remove-user":
+    case "acl":
+    case "remove-acl":
+    case "quota":
+      return replaySecurity(image, record);
   }
 }
 

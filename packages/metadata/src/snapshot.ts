@@ -33,9 +33,13 @@ export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord
     }
   }
   for (const [topicId, holders] of image.removedTopics) yield { kind: "removed-topic", topicId, holders };
+  for (const user of image.users.values()) yield { kind: "user", user };
+  for (const acl of image.acls.values()) yield { kind: "acl", acl };
+  for (const [user, values] of image.quotas) yield { kind: "quota", user, values };
 }
 
 /** Estimates the record count of a snapshot, ignoring configs and former replicas. */
 export function snapshotLength(image: MetadataImage): number {
-  return 4 + image.brokers.size + image.topics.size + image.partitionCount + image.removedTopics.size;
+  const security = image.users.size + image.acls.size + image.quotas.size;
+  return 4 + image.brokers.size + image.topics.size + image.partitionCount + image.removedTopics.size + security;
 }

@@ -51,6 +51,10 @@ const noController: ControllerApi = {
   reportDamage: reject,
   electLeaders: reject,
   reassignPartitions: reject,
+  alterUsers: reject,
+  createAcls: reject,
+  deleteAcls: reject,
+  alterQuotas: reject,
   committedIndex: reject,
   describeQuorum: reject,
 };

@@ -1,7 +1,7 @@
-// gRPC client for one broker: admin and group calls, produce and fetch streams. It connects on
-// first use and after a lost connection, but never retries a request.
+// gRPC client for one broker: admin, group and security calls, produce and fetch streams. It
+// connects on first use and after a lost connection, but never retries a request.
 
-import type { ClusterApi, GroupApi } from "@varve/api";
+import type { ClusterApi, GroupApi, SecurityApi } from "@varve/api";
 import { healthMethods, servingStatus } from "@varve/proto";
 import type { Clock, MessageNetwork } from "@varve/runtime";
 import { checksumRecords } from "./admin/checksums.ts";
@@ -17,6 +17,7 @@ import { type FetchCall, type FetchCallEvents, openFetchCall } from "./fetch-cal
 import { groupCaller } from "./groups/caller.ts";
 import { callerCallMsDefault, fetchWindowBytesDefault, messageBytesMax } from "./limits.ts";
 import { openProduceCall, type ProduceCall, type ProduceCallEvents } from "./produce-call.ts";
+import { securityCaller } from "./security/caller.ts";
 import { TopicIds } from "./topic-ids.ts";
 
 export interface GrpcCallerOptions {
@@ -42,6 +43,8 @@ export interface GrpcCaller {
    * aborted. Heartbeats have no timeout of their own.
    */
   readonly groups: GroupApi;
+  /** Rejects as `admin` does. */
+  readonly security: SecurityApi;
   /** See `MessageConnection`. */
   receivedBytes(): number;
   openProduce(events: ProduceCallEvents): ProduceCall;
@@ -66,6 +69,7 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
     address,
     admin: adminCaller(calls),
     groups: groupCaller(calls),
+    security: securityCaller(calls),
     receivedBytes: () => connection.receivedBytes ?? 0,
     openProduce: (events) => openProduceCall(connection, clock, topicIds, events),
     openFetch: (events, windowBytes = fetchWindowBytesDefault) => openFetchCall(connection, clock, topicIds, windowBytes, events),

@@ -8,7 +8,7 @@ import type { KnownController } from "../cluster.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
 import type { QuorumWatch } from "../metadata/quorum-watch.ts";
 import { ActiveController, type ActiveControllerOptions, type ControllerCall, wasNotExecuted } from "./active-controller.ts";
-import { alterConfigs, assignmentFailure, createTopics } from "./older-controller.ts";
+import { alterConfigs, assignmentFailure, createTopics, securityChange } from "./older-controller.ts";
 
 /** How long to wait for a change to apply locally. It is committed, so a timeout still succeeds. */
 export const applyTimeoutMs = 20_000;
@@ -79,6 +79,10 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
     const { response, by } = await active.sendAtMostOnce(call, signal);
     await waitUntilApplied(by, signal);
     return response;
+  }
+
+  function sendSecurityChange<Result>(call: ControllerCall<Result>, signal: AbortSignal): Promise<Result> {
+    return sendChange(securityChange(call, metadata.image.featureLevel), signal);
   }
 
   /** Waits up to `applyTimeoutMs` for the change acknowledged by `by` to apply locally. */
@@ -161,5 +165,10 @@ export function controllerLink(options: ControllerLinkOptions): ControllerLink {
     removeBroker: (brokerId, signal) => sendChange((api, within) => api.removeBroker(brokerId, within), signal),
     addController: (nodeId, address, signal) => sendChange((api, within) => api.addController(nodeId, address, within), signal),
     removeController: (nodeId, signal) => sendChange((api, within) => api.removeController(nodeId, within), signal),
+    alterUsers: (changes, signal) => sendSecurityChange((api, within) => api.alterUsers(changes, within), signal),
+    createAcls: (acls, signal) => sendSecurityChange((api, within) => api.createAcls(acls, within), signal),
+    deleteAcls: (filters, signal) => sendSecurityChange((api, within) => api.deleteAcls(filters, within), signal),
+    alterQuotas: (changes, validateOnly, signal) =>
+      sendSecurityChange((api, within) => api.alterQuotas(changes, validateOnly, within), signal),
   };
 }

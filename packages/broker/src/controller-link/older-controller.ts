@@ -1,5 +1,6 @@
-// An active controller of an older version rejects gated topic configs as unknown, and ignores
-// manual replica assignments. These requests fail with an error that names the feature level instead.
+// An active controller of an older version rejects gated topic configs and security changes as
+// unknown, and ignores manual replica assignments. These requests fail with an error that names the
+// feature level instead.
 
 import type { ConfigChange, NewTopic, Outcome, ReplicaAssignments, TopicSummary } from "@varve/api";
 import {
@@ -52,6 +53,20 @@ export function alterConfigs(change: ConfigChange, clusterLevel: number): Contro
   };
 }
 
+export function securityChange<Result>(change: ControllerCall<Result>, clusterLevel: number): ControllerCall<Result> {
+  return async (api, signal, controllerId) => {
+    try {
+      return await change(api, signal, controllerId);
+    } catch (error) {
+      const needs = `users, ACLs and quotas need feature level ${featureLevels.security}`;
+      // A controller that knows the method names the level, and the nodes that hold it back.
+      if (!(error instanceof ClusterError) || error.code !== "UNSUPPORTED_VERSION" || error.message.includes(needs)) throw error;
+      const message = `${needs}, but the cluster is at level ${clusterLevel}: ${olderController(controllerId)}`;
+      throw new ClusterError("UNSUPPORTED_VERSION", message, { cause: error });
+    }
+  };
+}
+
 /** Undefined if `assignments` may be sent to the controller. */
 export function assignmentFailure(assignments: ReplicaAssignments | undefined, clusterLevel: number): Failure | undefined {
   const level = featureLevels.kafkaAdmin;
@@ -69,5 +84,9 @@ function olderControllerError(
 ): ClusterError | undefined {
   const gate = closedGate(config, clusterLevel);
   if (gate === undefined || "problems" in parseTopicConfig(config)) return undefined;
-  return gateError(topicName, gate, clusterLevel, `node ${controllerId}, the active controller, runs an older version (upgrade it)`);
+  return gateError(topicName, gate, clusterLevel, olderController(controllerId));
+}
+
+function olderController(controllerId: NodeId): string {
+  return `node ${controllerId}, the active controller, runs an older version (upgrade it)`;
 }

@@ -9,11 +9,20 @@ export const leadershipDoubtMsMax = 10_000;
 
 /**
  * Resolves when this broker has applied all metadata that was committed before the call.
+ * @throws {ClusterError} REQUEST_TIMED_OUT or NOT_CONTROLLER if no controller responds in time; the
+ * signal's reason.
+ */
+export function readBarrier({ clock, link, metadata }: BrokerContext, signal: AbortSignal): Promise<void> {
+  return attempt(clock, leadershipDoubtMsMax, signal, async (within) => metadata.waitImage(await link.committedIndex(within), within));
+}
+
+/**
+ * `readBarrier` for a partition leader.
  * @returns OFFSET_NOT_AVAILABLE if no controller responds in time.
  */
-export async function awaitCurrentMetadata({ clock, link, metadata }: BrokerContext, signal: AbortSignal): Promise<Failure | undefined> {
+export async function awaitCurrentMetadata(context: BrokerContext, signal: AbortSignal): Promise<Failure | undefined> {
   try {
-    await attempt(clock, leadershipDoubtMsMax, signal, async (within) => metadata.waitImage(await link.committedIndex(within), within));
+    await readBarrier(context, signal);
     return undefined;
   } catch (error) {
     if (signal.aborted) throw error;

@@ -1,5 +1,5 @@
 // The operations of `ControllerApi`. Forwarded client requests reuse the messages and conversions
-// of src/admin under a different method path.
+// of src/admin and src/security under a different method path.
 
 import type {
   BrokerHeartbeat,
@@ -16,8 +16,9 @@ import type {
   Reassignment,
   TopicReference,
   TopicSummary,
+  UserChange,
 } from "@varve/api";
-import { type NodeId, type TopicId, uuidFromText } from "@varve/model";
+import { type Acl, type AclFilter, type NodeId, type TopicId, uuidFromText } from "@varve/model";
 import { clusterMethods } from "@varve/proto";
 import type { Nothing } from "../admin/cluster.ts";
 import * as configs from "../admin/configs.ts";
@@ -37,6 +38,7 @@ import {
   toTopicId,
   toUuid,
 } from "../admin/values.ts";
+import * as security from "../security/operations.ts";
 
 export type ControllerOperation<Request, Result> = Operation<ControllerApi, Request, Result>;
 
@@ -86,6 +88,26 @@ export const addController: ControllerOperation<health.AddControllerRequest, voi
   ...health.addController,
   path: clusterMethods.AddController.path,
   call: (api, { nodeId, address }, signal) => api.addController(nodeId, address, signal),
+};
+
+export const alterUsers: ControllerOperation<readonly UserChange[], readonly Outcome<void>[]> = {
+  ...security.alterUsers,
+  path: clusterMethods.AlterUsers.path,
+};
+
+export const createAcls: ControllerOperation<readonly Acl[], readonly Outcome<void>[]> = {
+  ...security.createAcls,
+  path: clusterMethods.CreateAcls.path,
+};
+
+export const deleteAcls: ControllerOperation<readonly AclFilter[], readonly Outcome<readonly Acl[]>[]> = {
+  ...security.deleteAcls,
+  path: clusterMethods.DeleteAcls.path,
+};
+
+export const alterQuotas: ControllerOperation<security.AlterQuotasRequest, readonly Outcome<void>[]> = {
+  ...security.alterQuotas,
+  path: clusterMethods.AlterQuotas.path,
 };
 
 export const removeController: ControllerOperation<NodeId, boolean> = operation(clusterMethods.RemoveController, {
@@ -249,6 +271,10 @@ export const forwardedOperations: readonly AnyControllerOperation[] = [
   removeBroker,
   addController,
   removeController,
+  alterUsers,
+  createAcls,
+  deleteAcls,
+  alterQuotas,
 ];
 
 /** All controller operations that the cluster listener serves. */

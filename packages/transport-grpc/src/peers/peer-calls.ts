@@ -101,6 +101,10 @@ function controllerApi(call: CallController): ControllerApi {
     },
     electLeaders: (partitions, kind, signal) => call(operations.electLeaders, { partitions, kind }, signal),
     reassignPartitions: (changes, signal) => call(operations.reassignPartitions, changes, signal),
+    alterUsers: (changes, signal) => call(operations.alterUsers, changes, signal),
+    createAcls: (acls, signal) => call(operations.createAcls, acls, signal),
+    deleteAcls: (filters, signal) => call(operations.deleteAcls, filters, signal),
+    alterQuotas: (changes, validateOnly, signal) => call(operations.alterQuotas, { changes, validateOnly }, signal),
     describeQuorum: (signal) => call(operations.describeQuorum, {}, signal),
     committedIndex: (signal) => call(operations.committedIndex, {}, signal),
   };

@@ -1,0 +1,38 @@
+// Implements `SecurityStore`: changes go to the controller, and listings come from the metadata
+// image after a read barrier.
+
+import type { SecurityStore } from "@varve/api";
+import { aclFilterProblem, type MetadataImage } from "@varve/metadata";
+import { aclMatchesFilter, ClusterError } from "@varve/model";
+import type { BrokerContext } from "./context.ts";
+import { readBarrier } from "./metadata/read-barrier.ts";
+
+export function securityStore(context: BrokerContext): SecurityStore {
+  const { link, metadata } = context;
+
+  async function currentImage(signal: AbortSignal): Promise<MetadataImage> {
+    await readBarrier(context, signal);
+    return metadata.image;
+  }
+
+  return {
+    alterUsers: (changes, signal) => link.alterUsers(changes, signal),
+    createAcls: (acls, signal) => link.createAcls(acls, signal),
+    deleteAcls: (filters, signal) => link.deleteAcls(filters, signal),
+    alterQuotas: (changes, validateOnly, signal) => link.alterQuotas(changes, validateOnly, signal),
+    async listUsers(signal) {
+      return [...(await currentImage(signal)).users.values()].map(({ name, credentials }) => ({
+        name,
+        credentials: credentials.map(({ mechanism, iterations }) => ({ mechanism, iterations })),
+      }));
+    },
+    async listAcls(filter, signal) {
+      const problem = aclFilterProblem(filter);
+      if (problem !== undefined) throw new ClusterError("INVALID_REQUEST", problem);
+      return [...(await currentImage(signal)).acls.values()].filter((acl) => aclMatchesFilter(acl, filter));
+    },
+    listQuotas: async (signal) => [...(await currentImage(signal)).quotas].map(([user, values]) => ({ user, values })),
+    // `BrokerOptions.onImage`, which feeds access control, gets each image before it is applied.
+    syncAccess: (signal) => readBarrier(context, signal),
+  };
+}

@@ -1,0 +1,55 @@
+// Finds the first of many filters that matches an ACL, as `aclMatchesFilter` defines it. Trying
+// 1,000 filters on each of 20,000 ACLs would block the event loop for seconds.
+
+import { type Acl, type AclFilter, aclResourceNameBytesMax } from "@varve/model";
+
+const equalFields = ["principal", "host", "permission", "operation", "resourceType"] as const;
+
+/** The filters that accept each value of one field, as a bit set: bit n stands for filter n. */
+class FieldIndex {
+  #anyValue = 0n;
+  readonly #byValue = new Map<string, bigint>();
+
+  /** @param value undefined accepts every value. */
+  add(bit: bigint, value: string | undefined): void {
+    if (value === undefined) this.#anyValue |= bit;
+    else this.#byValue.set(value, (this.#byValue.get(value) ?? 0n) | bit);
+  }
+
+  accepting(value: string): bigint {
+    return this.#anyValue | (this.#byValue.get(value) ?? 0n);
+  }
+}
+
+export class AclFilterIndex {
+  readonly #fields = equalFields.map((field) => ({ field, index: new FieldIndex() }));
+  /** By the ACL's pattern type. */
+  readonly #names = { literal: new FieldIndex(), prefixed: new FieldIndex() };
+
+  /** @param filters must be valid. */
+  constructor(filters: readonly AclFilter[]) {
+    for (const [at, filter] of filters.entries()) {
+      const bit = 1n << BigInt(at);
+      for (const { field, index } of this.#fields) index.add(bit, filter[field]);
+      this.#addName(bit, filter);
+    }
+  }
+
+  /** The filter's position; undefined if none matches. */
+  firstMatch(acl: Acl): number | undefined {
+    let bits = this.#names[acl.patternType].accepting(acl.resourceName);
+    for (const { field, index } of this.#fields) bits &= index.accepting(acl[field]);
+    // `bits & -bits` is the lowest bit that is set.
+    return bits === 0n ? undefined : (bits & -bits).toString(2).length - 1;
+  }
+
+  #addName(bit: bigint, { patternType, resourceName: name }: AclFilter): void {
+    const { literal, prefixed } = this.#names;
+    if (patternType !== "prefixed") literal.add(bit, name);
+    if (patternType !== "literal") prefixed.add(bit, name);
+    if (patternType !== "match" || name === undefined) return;
+    literal.add(bit, "*");
+    const longest = Math.min(name.length - 1, aclResourceNameBytesMax);
+    for (let length = 1; length <= longest; length += 1) prefixed.add(bit, name.slice(0, length));
+  }
+}

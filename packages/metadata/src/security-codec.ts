@@ -1,0 +1,36 @@
+// Converts the records of users, ACLs and quotas from protobuf. codec.ts validates the result,
+// including the enumerated strings.
+
+import { type Acl, type ScramMechanism, uuidToText } from "@varve/model";
+import type { contract } from "@varve/proto";
+import type { QuotaRecord, SecurityRecord, UserRecord } from "./record.ts";
+
+/** Undefined for a record of any other kind. */
+export function securityRecordOf({ user, removeUser, acl, removeAcl, quota }: contract.MetadataRecord): SecurityRecord | undefined {
+  if (user != null) return userRecordOf(user);
+  if (removeUser != null) return { kind: "remove-user", name: removeUser.name };
+  if (acl != null) return { kind: "acl", acl: acl as Acl };
+  if (removeAcl != null) return { kind: "remove-acl", acl: removeAcl as Acl };
+  return quota == null ? undefined : quotaRecordOf(quota);
+}
+
+function userRecordOf({ name, userId, credentials }: contract.UserRecord): UserRecord {
+  // Copies the keys, which would otherwise keep the whole log entry or snapshot part in memory.
+  const copies = credentials.map(({ mechanism, salt, iterations, storedKey, serverKey }) => ({
+    mechanism: mechanism as ScramMechanism,
+    salt: new Uint8Array(salt),
+    iterations,
+    storedKey: new Uint8Array(storedKey),
+    serverKey: new Uint8Array(serverKey),
+  }));
+  return { kind: "user", user: { name, userId: uuidToText(userId), credentials: copies } };
+}
+
+function quotaRecordOf({ user, producerByteRate, consumerByteRate, connections }: contract.QuotaRecord): QuotaRecord {
+  const values = {
+    ...(producerByteRate === undefined ? {} : { producer_byte_rate: producerByteRate }),
+    ...(consumerByteRate === undefined ? {} : { consumer_byte_rate: consumerByteRate }),
+    ...(connections === undefined ? {} : { connections }),
+  };
+  return { kind: "quota", user, values };
+}

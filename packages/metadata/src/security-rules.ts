@@ -1,0 +1,53 @@
+// Stateless validation of users, ACL filters and quotas. Messages may be sent to clients, and never
+// include key material.
+
+import {
+  type AclFilter,
+  aclOperations,
+  aclResourceTypes,
+  credentialProblem,
+  labelProblem,
+  type QuotaValues,
+  quotaKeys,
+  quotaValueProblem,
+  type ScramCredential,
+  userNameBytesMax,
+} from "@varve/model";
+
+const filterChoices = {
+  permission: ["allow", "deny"],
+  operation: aclOperations,
+  resourceType: aclResourceTypes,
+  patternType: ["literal", "prefixed", "match"],
+} as const;
+
+/** Undefined if each credential is valid and has a mechanism of its own. */
+export function credentialsProblem(credentials: readonly ScramCredential[]): string | undefined {
+  for (const [at, credential] of credentials.entries()) {
+    const problem = credentialProblem(credential);
+    if (problem !== undefined) return problem;
+    if (credentials.findIndex(({ mechanism }) => mechanism === credential.mechanism) !== at) {
+      return `there are two ${credential.mechanism} credentials`;
+    }
+  }
+  return undefined;
+}
+
+/** Undefined if every enumerated field that `filter` sets has a known value. */
+export function aclFilterProblem(filter: AclFilter): string | undefined {
+  for (const field of ["permission", "operation", "resourceType", "patternType"] as const) {
+    const choices: readonly string[] = filterChoices[field];
+    const value = filter[field];
+    if (value !== undefined && !choices.includes(value)) return `the filter's ${field} must be one of ${choices.join(", ")}`;
+  }
+  return undefined;
+}
+
+/** Undefined if `values` may be stored for `user`, who may also be the default or the anonymous user. */
+export function quotaProblem(user: string, values: QuotaValues): string | undefined {
+  for (const key of quotaKeys) {
+    const problem = values[key] === undefined ? undefined : quotaValueProblem(key, values[key]);
+    if (problem !== undefined) return problem;
+  }
+  return labelProblem("the user name", user, userNameBytesMax);
+}
