@@ -22,6 +22,7 @@ import { withDeadline } from "./deadline.ts";
 import { GroupAdmin } from "./group-admin/group-admin.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-calls.ts";
 import { listPositions, type PartitionOffset, type Position } from "./list-positions.ts";
+import { SecurityAdmin } from "./security-admin/security-admin.ts";
 
 const topicsPerPage = 1_000;
 
@@ -62,14 +63,16 @@ export interface ReplicaOffsets extends TopicPartition {
   readonly below: Offset;
 }
 
-/** Manages topics, groups and the cluster. Available as `varve.admin`. */
+/** Manages topics, groups, security and the cluster. Available as `varve.admin`. */
 export class Admin {
   readonly groups: GroupAdmin;
+  readonly security: SecurityAdmin;
   readonly #context: ClientContext;
 
   constructor(context: ClientContext) {
     this.#context = context;
     this.groups = new GroupAdmin(context);
+    this.security = new SecurityAdmin(context);
   }
 
   /** Returns the cluster id and its brokers. */

@@ -1,12 +1,15 @@
 // State shared by the producers, consumers and admin client of one `Varve`.
 
-import type { Ports } from "@varve/runtime";
+import type { Hashing, Ports } from "@varve/runtime";
 import type { Brokers } from "./brokers.ts";
 import type { CoordinatorCalls } from "./coordinator-calls.ts";
 import type { MetadataCache } from "./metadata-cache.ts";
 
 /** A client's I/O. If these are supplied, no Node module is loaded. */
-export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression">;
+export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression"> & {
+  /** Needed for SCRAM logins, and to set passwords. */
+  readonly hashing?: Hashing | undefined;
+};
 
 /** The calls and objects whose options are checked, as warnings name them. */
 export type OptionPlace =

@@ -23,7 +23,10 @@ const probeTimeoutMs = 1_000;
 /** A broker that resumes after a stall responds on all its connections within this time. */
 const resumeGraceMs = 200;
 
-export type Connection = Pick<GrpcCaller, "address" | "admin" | "groups" | "receivedBytes" | "openProduce" | "openFetch" | "close">;
+export type Connection = Pick<
+  GrpcCaller,
+  "address" | "admin" | "groups" | "security" | "receivedBytes" | "openProduce" | "openFetch" | "close"
+>;
 
 type StreamEvents = ProduceCallEvents & FetchCallEvents;
 

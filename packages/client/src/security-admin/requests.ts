@@ -1,0 +1,126 @@
+// Validates the arguments of `varve.admin.security` and fills in their defaults. Unlike other
+// options, an unknown field is an error: ignoring it could widen an ACL or a deletion.
+
+import type { AccessQuery, QuotaChange } from "@varve/api";
+import {
+  type Acl,
+  type AclFilter,
+  type AclOperation,
+  type AclResourceType,
+  aclProblem,
+  ClusterError,
+  clusterResource,
+  labelProblem,
+  type QuotaKey,
+  quotaKeys,
+  quotaValueProblem,
+  userNameBytesMax,
+  userNameProblem,
+} from "@varve/model";
+
+/** In UTF-8 bytes. */
+export const passwordBytesMax = 1_024;
+
+export interface AclSpec {
+  /** `User:alice`, or `User:*` for every user. */
+  readonly principal: string;
+  readonly operation: AclOperation;
+  readonly resourceType: AclResourceType;
+  /** `*` matches every resource of the type. Optional for the cluster. */
+  readonly resourceName?: string | undefined;
+  /** Defaults to `literal`. */
+  readonly patternType?: Acl["patternType"] | undefined;
+  /** Defaults to `allow`. */
+  readonly permission?: Acl["permission"] | undefined;
+  /** The client's IP address. Defaults to `*`. */
+  readonly host?: string | undefined;
+}
+
+export interface AccessTest {
+  /** A user name, without `User:`. Defaults to the caller. */
+  readonly user?: string | undefined;
+  /** An IP address. Defaults to the caller's. */
+  readonly host?: string | undefined;
+  readonly operation: AclOperation;
+  /** `name` is optional for the cluster. */
+  readonly resource: { readonly type: AclResourceType; readonly name?: string | undefined };
+}
+
+/** `null` removes a value. Absent keys are left unchanged. */
+export type QuotaChanges = { readonly [Key in QuotaKey]?: number | null | undefined };
+
+const aclFields: readonly (keyof Acl)[] = ["principal", "operation", "resourceType", "resourceName", "patternType", "permission", "host"];
+
+/** @throws {ClusterError} UNACCEPTABLE_CREDENTIAL */
+export function checkUserName(name: string): void {
+  const problem = typeof name === "string" ? userNameProblem(name) : "the user name must be a string";
+  if (problem !== undefined) throw new ClusterError("UNACCEPTABLE_CREDENTIAL", problem);
+}
+
+/** @throws {ClusterError} UNACCEPTABLE_CREDENTIAL */
+export function checkPassword(password: string): void {
+  const bytes = typeof password === "string" ? new TextEncoder().encode(password).length : 0;
+  if (bytes >= 1 && bytes <= passwordBytesMax) return;
+  throw new ClusterError("UNACCEPTABLE_CREDENTIAL", `a password must be a string of 1 to ${passwordBytesMax} bytes`);
+}
+
+/** @throws {ClusterError} INVALID_REQUEST, as do the functions below. */
+export function aclOf(spec: AclSpec, what: string): Acl {
+  checkFields(what, spec, aclFields);
+  checkStrings(what, spec);
+  const { principal = "", operation, resourceType, host = "*", patternType = "literal", permission = "allow" } = spec;
+  const resourceName = nameOf(resourceType, spec.resourceName);
+  const acl = { principal, host, permission, operation, resourceType, resourceName, patternType };
+  rejectProblem(what, aclProblem(acl));
+  return acl;
+}
+
+/** The broker checks the enumerated values. */
+export function checkAclFilter(filter: AclFilter): void {
+  checkFields("ACL filter", filter, aclFields);
+  checkStrings("ACL filter", filter);
+}
+
+export function accessQueryOf(test: AccessTest): AccessQuery {
+  checkFields("testAccess", test, ["user", "host", "operation", "resource"]);
+  const { user, host, operation, resource } = test;
+  checkFields("testAccess resource", resource, ["type", "name"]);
+  checkStrings("testAccess", { user, host, operation, ...resource });
+  const name = nameOf(resource.type, resource.name);
+  if (name === "") rejectProblem("testAccess", "the resource name is empty");
+  return { user, host, operation, resource: { type: resource.type, name } };
+}
+
+export function quotaChangeOf(user: string, changes: QuotaChanges): QuotaChange {
+  checkFields("setQuota", changes, quotaKeys);
+  rejectProblem("setQuota", typeof user === "string" ? labelProblem("the user name", user, userNameBytesMax) : "the user must be a string");
+  const set: { [Key in QuotaKey]?: number } = {};
+  for (const key of quotaKeys) {
+    const value = changes[key];
+    if (value === undefined || value === null) continue;
+    rejectProblem("setQuota", quotaValueProblem(key, value));
+    set[key] = value;
+  }
+  return { user, set, unset: quotaKeys.filter((key) => changes[key] === null) };
+}
+
+function nameOf(type: AclResourceType, name: string | undefined): string {
+  return name ?? (type === "cluster" ? clusterResource.name : "");
+}
+
+function checkFields(what: string, given: unknown, fields: readonly string[]): void {
+  // An array, a Map or a promise has no fields, so as a filter it would select every ACL.
+  if (Object.prototype.toString.call(given) !== "[object Object]") rejectProblem(what, "expected an object");
+  const unknown = Object.keys(given as object).find((field) => !fields.includes(field));
+  if (unknown !== undefined) rejectProblem(what, `unknown field ${JSON.stringify(unknown)}; the fields are ${fields.join(", ")}`);
+}
+
+function checkStrings(what: string, given: object): void {
+  for (const [field, value] of Object.entries(given)) {
+    if (value !== undefined && typeof value !== "string") rejectProblem(what, `${field} must be a string`);
+  }
+}
+
+function rejectProblem(what: string, problem: string | undefined): void {
+  if (problem !== undefined) throw new ClusterError("INVALID_REQUEST", `${what}: ${problem}`);
+}
