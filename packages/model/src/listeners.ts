@@ -8,7 +8,7 @@ export interface NamedListener {
   readonly name: string;
   /** "kafka". Not a union, because a newer broker may register other values. */
   readonly protocol: string;
-  /** "plaintext". */
+  /** "plaintext" or "tls". */
   readonly security: string;
   /** `host:port`. */
   readonly address: string;

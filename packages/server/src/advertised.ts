@@ -31,7 +31,7 @@ export function advertisedAddresses(
   const listeners = resolve("advertised.kafka.listener", bound.kafkaAddresses).map((address, at) => ({
     name: kafkaListenerName(at),
     protocol: "kafka",
-    security: "plaintext",
+    security: config["tls.cert.file"] === "" ? "plaintext" : "tls",
     address,
   }));
   return { addresses: resolve("advertised.listener", bound.addresses), listeners, clusterAddress };

@@ -1,10 +1,12 @@
 // Opens a broker's gRPC and Kafka listeners, which share one pool of request memory.
 
 import type { Broker } from "@varve/broker";
-import type { ServerConfig } from "@varve/model";
+import type { ListenerId, ServerConfig } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
+import type { AccessControl } from "@varve/security";
 import { type Health, requestPool, serveGrpc } from "@varve/transport-grpc";
 import type { KafkaListener } from "@varve/transport-kafka";
+import { hashingOf } from "./access.ts";
 import { kafkaListenerName } from "./advertised.ts";
 import type { ServerPorts } from "./server-ports.ts";
 import { transportLimits } from "./settings.ts";
@@ -17,20 +19,23 @@ export interface ClientListeners {
   drain(graceMs: number): Promise<void>;
 }
 
+interface Served {
+  readonly broker: Broker;
+  readonly access: AccessControl;
+  readonly health: Health;
+}
+
 /** @throws if an address cannot be bound; nothing is left open then. */
-export async function listenForClients(config: ServerConfig, ports: ServerPorts, broker: Broker, health: Health): Promise<ClientListeners> {
+export async function listenForClients(config: ServerConfig, ports: ServerPorts, served: Served): Promise<ClientListeners> {
+  const { health } = served;
   const { clock, logger, metrics } = ports;
   const pool = requestPool(config["memory.pool.bytes"]);
-  const [endpoint, ...additionalEndpoints] = config.listener.map((address, at) => ({
-    address,
-    api: broker.api(at),
-    groups: broker.groupApi(at),
-  }));
+  const [endpoint, ...additionalEndpoints] = config.listener.map((address, at) => endpointOf(address, at, ports, served));
   const network = await ports.loadNetwork();
   const limits = transportLimits(config);
   const grpc = await serveGrpc({ ...endpoint!, additionalEndpoints, network, pool, limits, health, clock, logger, metrics });
   try {
-    const kafka = config["kafka.listener"].length === 0 ? undefined : await listenForKafka(config, ports, broker, health, pool);
+    const kafka = config["kafka.listener"].length === 0 ? undefined : await listenForKafka(config, ports, served, pool);
     return {
       grpcAddresses: grpc.addresses,
       kafkaAddresses: kafka?.addresses ?? [],
@@ -44,24 +49,22 @@ export async function listenForClients(config: ServerConfig, ports: ServerPorts,
   }
 }
 
-async function listenForKafka(
-  config: ServerConfig,
-  ports: ServerPorts,
-  broker: Broker,
-  health: Health,
-  pool: MemoryPool,
-): Promise<KafkaListener> {
+async function listenForKafka(config: ServerConfig, ports: ServerPorts, served: Served, pool: MemoryPool): Promise<KafkaListener> {
+  const { broker, health } = served;
   const { serveKafka } = ports.kafkaTransport ?? (await import("@varve/transport-kafka"));
   return serveKafka({
     ...ports,
-    endpoints: config["kafka.listener"].map((address, at) => {
-      const name = kafkaListenerName(at);
-      return { address, api: broker.api(name), groups: broker.groupApi(name) };
-    }),
+    ...{ hashing: hashingOf(ports) },
+    endpoints: config["kafka.listener"].map((address, at) => endpointOf(address, kafkaListenerName(at), ports, served)),
     pool,
     limits: { connectionsMax: config.connections, idleMsMax: config["connections.max.idle.ms"] },
     autoCreateTopics: config["auto.create.topics.enable"],
     // Until its listeners are published, this broker would be missing from its own Metadata responses.
     isServing: () => health.isServing && broker.image.brokers.get(config["node.id"])?.listeners !== undefined,
   });
+}
+
+function endpointOf(address: string, listener: ListenerId, { security }: ServerPorts, { broker, access }: Served) {
+  const services = { api: broker.api(listener), groups: broker.groupApi(listener), security: broker.security };
+  return { ...services, address, gatekeeper: access.gatekeeper(services), tls: security?.tls?.clients };
 }

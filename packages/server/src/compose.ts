@@ -5,9 +5,12 @@ import type { PeerIdentity } from "@varve/api";
 import { type Broker, createBroker } from "@varve/broker";
 import { type Controller, openQuorum, type Quorum, startController } from "@varve/controller";
 import { DataDirectoryError, HighWatermarkCheckpoint, type LogStore, openLogStore } from "@varve/log";
+import type { MetadataImage } from "@varve/metadata";
 import { featureLevels, type ServerConfig, uuidToText } from "@varve/model";
 import { DiskError } from "@varve/runtime";
+import type { AccessControl } from "@varve/security";
 import { connectPeers, Health, type PeerListener, type Peers, servePeers } from "@varve/transport-grpc";
+import { createAccessControl, followAccess } from "./access.ts";
 import { advertisedAddresses } from "./advertised.ts";
 import { type ClientListeners, listenForClients } from "./client-listeners.ts";
 import { votersOf } from "./config/voters.ts";
@@ -19,6 +22,7 @@ import { readinessChecks } from "./readiness.ts";
 import type { ServerPorts } from "./server-ports.ts";
 import type { ServerView } from "./server-view.ts";
 import { brokerOptions, controllerOptions, logStoreOptions, quorumOptions } from "./settings.ts";
+import { createSuperUser } from "./super-user.ts";
 import { viewOf } from "./view-of.ts";
 import { waitForDiskSpace } from "./wait-for-disk-space.ts";
 
@@ -95,6 +99,7 @@ async function start(
   const { logger, entropy, clock } = ports;
   const onStorageFailure = (error: Error) =>
     hooks.fatal(error instanceof DiskError && error.kind === "no-space" ? "diskFull" : "diskFailed", error);
+  const access = components.add(createAccessControl(config, ports), closeComponent);
   await waitForDiskSpace(ports, config["disk.free.bytes"], signal);
   const logs = components.add(await openLogStore(ports, logStoreOptions(config, onStorageFailure), signal), (store) => store.close());
   const { clusterId, nodeId } = logs.identity;
@@ -103,7 +108,12 @@ async function start(
   const voters = votersOf(config);
 
   const peers =
-    voters.length === 0 ? undefined : components.add(connectPeers({ network: await ports.loadNetwork(), clock, identity }), closeComponent);
+    voters.length === 0
+      ? undefined
+      : components.add(
+          connectPeers({ network: await ports.loadNetwork(), clock, identity, tls: ports.security?.tls?.cluster }),
+          closeComponent,
+        );
   let broker: Broker | undefined;
   const replicas = () => broker?.partitions() ?? [];
   const checkpoint =
@@ -118,7 +128,10 @@ async function start(
       startController(quorum, ports, { ...controllerOptions(config, peers?.connect), clusterId, featureLevelMax, onStorageFailure }),
       closeComponent,
     );
-  const onImage = watchFeatureLevel(ports, logs);
+  const imageListeners = [watchFeatureLevel(ports, logs), followAccess(access)];
+  const onImage = (image: MetadataImage) => {
+    for (const listener of imageListeners) listener(image);
+  };
   controller?.follow(onImage);
   broker = config.roles.includes("broker")
     ? components.add(
@@ -137,7 +150,7 @@ async function start(
   if (known !== undefined && known !== clusterId) throw foreignMetadata(clusterId, known);
 
   const health = new Health();
-  const listener = broker && components.add(await listenForClients(config, ports, broker, health), (open) => open.drain(0));
+  const listener = broker && components.add(await listenForClients(config, ports, { broker, access, health }), (open) => open.drain(0));
   const addresses = listener?.grpcAddresses ?? [];
   const kafkaAddresses = listener?.kafkaAddresses ?? [];
   const clusterAddress = config["advertised.cluster.listener"] || (clusterListener?.address ?? "");
@@ -145,11 +158,13 @@ async function start(
   // Registration needs the bound addresses. Requests are rejected until the broker has started.
   const [brokerStart, httpStart] = await Promise.allSettled([
     broker?.start(advertised, signal),
-    serveHttp(config, ports, hooks, { logs, health, broker }),
+    serveHttp(config, ports, hooks, { logs, health, broker, access }),
   ]);
   const http = httpStart.status === "fulfilled" ? httpStart.value : undefined;
   if (http !== undefined) components.add(http, closeComponent);
   for (const result of [brokerStart, httpStart]) if (result.status === "rejected") throw result.reason;
+  if (broker !== undefined)
+    await createSuperUser(config, ports, broker, components.add(new AbortController(), (closing) => closing.abort()).signal);
   health.set(true);
   if (broker !== undefined && kafkaAddresses.length > 0 && broker.image.featureLevel < featureLevels.namedListeners) {
     logger.info(`Kafka clients are served once all nodes are up and the cluster reaches feature level ${featureLevels.namedListeners}`);
@@ -246,25 +261,32 @@ function hasQuorumLeader(leadership: Controller["leadership"]): boolean {
 
 async function listenForPeers(
   config: ServerConfig,
-  { clock, logger, metrics, loadNetwork }: ServerPorts,
+  { clock, logger, metrics, loadNetwork, security }: ServerPorts,
   identity: PeerIdentity,
   roles: { readonly quorum: Quorum | undefined; readonly controller: Controller | undefined; readonly broker: Broker | undefined },
 ): Promise<PeerListener> {
   const address = config["cluster.listener"];
   const api = peerApi(roles, { incarnation: identity.incarnation, featureLevels: reportedFeatureLevels(config) });
-  return servePeers({ network: await loadNetwork(), clock, logger, metrics, identity, address, api });
+  return servePeers({ network: await loadNetwork(), clock, logger, metrics, identity, address, api, tls: security?.tls?.cluster });
 }
 
 async function serveHttp(
   config: ServerConfig,
-  { logger }: ServerPorts,
+  { logger, security }: ServerPorts,
   hooks: ServerHooks,
-  { logs, health, broker }: { readonly logs: LogStore; readonly broker: Broker | undefined; readonly health: Health },
+  {
+    logs,
+    health,
+    broker,
+    access,
+  }: { readonly logs: LogStore; readonly broker: Broker | undefined; readonly health: Health; readonly access: AccessControl },
 ): Promise<HttpListener | undefined> {
   const address = config["http.listener"];
   if (address === "" || hooks.serveHttp === undefined) return undefined;
   return hooks.serveHttp(address, {
     logger,
+    tls: security?.tls?.clients,
+    gatekeeper: access.bareGatekeeper(),
     exposeMetrics: hooks.exposeMetrics ?? (async () => ({ contentType: "text/plain", text: "" })),
     readiness: () => [
       ...readinessChecks({ isServing: health.isServing, logs, loopDelayMs: hooks.loopDelayMs?.() }),

@@ -1,7 +1,9 @@
 // Assembles and runs a server from a config and a set of ports.
 
 export { type RunningServer, type ServerHooks, startServer } from "./compose.ts";
+export { ConfigError } from "./config/config-error.ts";
 export { type ConfigSources, environmentName, flagName, type LoadedConfig, loadServerConfig } from "./config/load.ts";
 export { type ExitReason, exitCodes } from "./exit-codes.ts";
 export type { HttpListener, Observed, ReadinessCheck } from "./observed.ts";
+export type { SecurityPorts } from "./server-ports.ts";
 export type { BrokerView, ControllerView, MetadataView, PartitionView, ServerView } from "./server-view.ts";

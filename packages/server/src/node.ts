@@ -34,7 +34,7 @@ const readinessWindowMs = 5_000;
 /**
  * Resolves once the server is serving. A disk failure, violated invariant or uncaught error ends
  * the process with the matching exit code.
- * @throws as `startServer`.
+ * @throws {ConfigError} if a file that a setting names is unusable; otherwise as `startServer`.
  */
 export async function startNodeServer({ config, pretty }: NodeServerOptions, signal: AbortSignal): Promise<RunningServer> {
   const level = config["log.level"];
@@ -73,9 +73,11 @@ export async function startNodeServer({ config, pretty }: NodeServerOptions, sig
     void loadNetwork()
       .then(() => isIPv6("::1"))
       .catch(() => {});
+  const isSecured = config["tls.cert.file"] !== "" || config["access.control"] !== "off";
+  const security = isSecured ? await (await import("./node/security-ports.ts")).loadSecurityPorts(config, { logger, metrics }) : undefined;
   const ports = nodePorts({ dataFolder: config["data.dir"], compression: nodeCompression, logger, metrics, whileStoreOpens });
   const hooks = { fatal, serveHttp, exposeMetrics: () => metrics.expose(), loopDelayMs };
-  const server = await startServer(config, { ...ports, loadNetwork }, hooks, signal);
+  const server = await startServer(config, { ...ports, loadNetwork, security }, hooks, signal);
   // Imported last: it takes 4 ms, and the flags matter only under load.
   const { setFlagsFromString } = await import("node:v8");
   for (const flag of brokerMemoryFlags) setFlagsFromString(flag);

@@ -1,6 +1,7 @@
 // The interface between a server and its HTTP listener for probes and metrics.
 
-import type { Logger } from "@varve/runtime";
+import type { Logger, ServerTls } from "@varve/runtime";
+import type { Gatekeeper } from "@varve/security";
 
 export interface ReadinessCheck {
   readonly name: string;
@@ -10,6 +11,9 @@ export interface ReadinessCheck {
 
 export interface Observed {
   readonly logger: Logger;
+  readonly tls: ServerTls | undefined;
+  /** Guards the metrics. The probes need no login. */
+  readonly gatekeeper: Gatekeeper<unknown>;
   /** Renders the response to a metrics scrape. */
   exposeMetrics(): Promise<{ readonly contentType: string; readonly text: string }>;
   readiness(): readonly ReadinessCheck[];

@@ -1,12 +1,26 @@
 // The I/O that a server runs on: Node's or the simulator's.
 
-import type { MessageNetwork, Ports, TcpNetwork } from "@varve/runtime";
+import type { Hashing, Logger, MessageNetwork, Ports, ServerTls, TcpNetwork } from "@varve/runtime";
+import type { VerifyToken } from "@varve/security";
 import type { serveKafka } from "@varve/transport-kafka";
+
+/** What the security settings refer to, already loaded. */
+export interface SecurityPorts {
+  readonly hashing: Hashing;
+  /** For the client and HTTP listeners, and for connections between nodes. */
+  readonly tls?: { readonly clients: ServerTls; readonly cluster: ServerTls } | undefined;
+  readonly verifyToken?: VerifyToken | undefined;
+  readonly superUserPassword?: string | undefined;
+  /** Defaults to the server's logger. */
+  readonly auditLogger?: Logger | undefined;
+}
 
 export interface ServerPorts extends Omit<Ports, "network"> {
   /** Lazy, because on Node it imports a library. */
   readonly loadNetwork: () => Promise<MessageNetwork>;
   readonly tcp: TcpNetwork;
+  /** Required with TLS or access control. */
+  readonly security?: SecurityPorts | undefined;
   /** Imported on demand if absent. A simulation passes it in, since an import takes real time. */
   readonly kafkaTransport?: { readonly serveKafka: typeof serveKafka } | undefined;
 }

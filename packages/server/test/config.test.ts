@@ -165,3 +165,29 @@ test("no two settings share a variable or a flag", () => {
   expect(new Set(keys.map(environmentName)).size).toBe(keys.length);
   expect(new Set(keys.map(flagName)).size).toBe(keys.length);
 });
+
+const tls = { "tls.cert.file": "node.crt", "tls.key.file": "node.key" };
+const secure = { ...tls, "access.control": "enforce", "super.users": "User:admin" };
+const jwks = "sasl.oauthbearer.jwks.endpoint.url";
+const claims = { "sasl.oauthbearer.expected.issuer": "idp", "sasl.oauthbearer.expected.audience": "varve" };
+
+test.each([
+  ["a public listener with TLS and access control", { ...secure, listener: "10.0.0.1:7070" }, []],
+  ["one with TLS alone", { ...tls, listener: "10.0.0.1:7070" }, ["needs access.control=enforce"]],
+  ["one in permissive mode", { ...secure, "access.control": "permissive", listener: "10.0.0.1:7070" }, ["needs access.control=enforce"]],
+  ["one that accepts plaintext", { ...secure, "tls.required": "false", "http.listener": "10.0.0.1:9644" }, ["needs tls.required=true"]],
+  ["a certificate without a key", { "tls.cert.file": "node.crt" }, ["needs tls.key.file"]],
+  ["a cluster without a CA", { ...secure, ...voters }, ["tls.ca.file is needed"]],
+  ["access control without a super user", { "access.control": "enforce" }, ["needs super.users"]],
+  ["a wildcard super user", { ...secure, "super.users": "User:*" }, ["reserved"]],
+  ["super users without access control", { "super.users": "admin" }, ["has no effect"]],
+  ["keys without expected claims", { ...secure, [jwks]: "https://idp.test/keys" }, ["expected.issuer", "expected.audience"]],
+  ["keys over plain HTTP", { ...secure, ...claims, [jwks]: "http://idp.test/keys" }, ["must be an https:"]],
+  ["keys in a file", { ...secure, ...claims, [jwks]: "file:///etc/varve/jwks.json" }, []],
+])("security settings: %s", (_, flags, expected) => {
+  expect(problems({ flags })).toEqual(expected.map((text) => expect.stringContaining(text)));
+});
+
+test("a client's credentials in the environment are not taken for settings", () => {
+  expect(problems({ environment: { VARVE_USER: "a", VARVE_PASSWORD_FILE: "b", VARVE_TLS_CA: "c", VARVE_PROFILE: "d" } })).toEqual([]);
+});

@@ -1,6 +1,7 @@
 // Health and metrics over HTTP, on a real socket.
 
 import { connect, type Socket } from "node:net";
+import { openGatekeeper } from "@varve/security";
 import type { Observed, ReadinessCheck } from "@varve/server";
 import { afterEach, expect, test } from "vitest";
 import { serveHttp } from "../src/http/listener.ts";
@@ -14,6 +15,8 @@ async function serve(checks: readonly ReadinessCheck[]) {
   const silent = { debug() {}, info() {}, warn() {}, error() {}, with: () => silent };
   const observed: Observed = {
     logger: silent,
+    tls: undefined,
+    gatekeeper: openGatekeeper(undefined),
     exposeMetrics: async () => ({ contentType: "text/plain; version=0.0.4", text: "varve_partitions 3\n" }),
     readiness: () => checks,
   };
@@ -56,6 +59,8 @@ test("a 65th connection is closed until one of the others ends", async () => {
   const silent = { debug() {}, info() {}, warn() {}, error() {}, with: () => silent };
   const listener = await serveHttp("127.0.0.1:0", {
     logger: silent,
+    tls: undefined,
+    gatekeeper: openGatekeeper(undefined),
     exposeMetrics: async () => ({ contentType: "text/plain", text: "" }),
     readiness: () => [good],
   });

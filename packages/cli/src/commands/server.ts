@@ -5,7 +5,7 @@ import process from "node:process";
 import { DataDirectoryError } from "@varve/log";
 import { CorruptionError, type ServerConfig } from "@varve/model";
 import { DiskError } from "@varve/runtime";
-import { type ExitReason, exitCodes, loadServerConfig } from "@varve/server";
+import { ConfigError, type ExitReason, exitCodes, loadServerConfig } from "@varve/server";
 import { type Invocation, UsageError } from "../definition/command.ts";
 import type { formatFlags, serverFlags } from "../definition/flag-tables.ts";
 import { variableOf } from "../definition/flags.ts";
@@ -36,7 +36,8 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
       // A controller-only node has no client listener.
       const what = addresses.length === 0 ? "controls the cluster" : `listens on ${addresses.join(", ")}`;
       const kafka = kafkaAddresses.length === 0 ? "" : `, Kafka on ${kafkaAddresses.join(", ")}`;
-      output.print(`varve ${what}${kafka}${httpAddress === undefined ? "" : `, health and metrics on http://${httpAddress}`}`);
+      const scheme = config["tls.cert.file"] === "" ? "http" : "https";
+      output.print(`varve ${what}${kafka}${httpAddress === undefined ? "" : `, health and metrics on ${scheme}://${httpAddress}`}`);
     }
     await output.flush();
     await aborted(signal);
@@ -85,6 +86,7 @@ async function loadConfig(invocation: Invocation<Flags>): Promise<ServerConfig> 
 }
 
 function reasonOf(error: unknown): ExitReason | undefined {
+  if (error instanceof ConfigError) return "config";
   if (error instanceof DataDirectoryError) return "dataDirectory";
   if (error instanceof DiskError && error.kind === "no-space") return "diskFull";
   if (error instanceof DiskError) return isDirectoryProblem(error) ? "dataDirectory" : "diskFailed";

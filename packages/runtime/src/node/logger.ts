@@ -12,8 +12,8 @@ export type LogLevel = (typeof logLevels)[number];
 
 export interface LogOptions {
   readonly level: LogLevel;
-  /** 1 for stdout, 2 for stderr. */
-  readonly descriptor: 1 | 2;
+  /** 1 for stdout, 2 for stderr, or that of an open file. */
+  readonly descriptor: number;
   /** Human-readable lines instead of JSON. For terminals only. */
   readonly pretty?: boolean;
 }

@@ -1,6 +1,7 @@
 // Validates the addresses that a server binds and advertises.
 
 import { hostOf, isLoopback, namedListenersMax, type ServerConfig } from "@varve/model";
+import { missingSecurity } from "./security.ts";
 
 export function listenerProblems(config: ServerConfig): readonly string[] {
   return [...boundProblems(config), ...advertisedProblems(config)];
@@ -14,11 +15,12 @@ function* boundProblems(config: ServerConfig): Generator<string> {
     ...(config["http.listener"] === "" ? [] : [["http.listener", config["http.listener"]] as const]),
     ...config["kafka.listener"].map((address) => ["kafka.listener", address] as const),
   ];
+  const missing = config.insecure ? undefined : missingSecurity(config);
   for (const [at, [key, address]] of listeners.entries()) {
     const host = hostOf(address);
     if (host === undefined) yield malformed(key, address);
-    else if (!config.insecure && !isLoopback(host)) {
-      yield `${key} ${address} is not loopback: there is no encryption and no authentication yet, so this needs --insecure (or VARVE_INSECURE=true)`;
+    else if (missing !== undefined && !isLoopback(host)) {
+      yield `${key} ${address} is not loopback, so it needs ${missing}, or else --insecure (VARVE_INSECURE=true)`;
     } else if (key === "kafka.listener" && !address.endsWith(":0")) {
       const owner = listeners.slice(0, at).find(([, other]) => other === address);
       if (owner !== undefined) yield `${key} ${address} is already used by ${owner[0]}: each listener needs its own port`;

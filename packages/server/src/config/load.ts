@@ -3,6 +3,7 @@
 
 import { defaults, type Property, parseValue, printValue, type ServerConfig, type ServerConfigKey, serverConfigTable } from "@varve/model";
 import { listenerProblems } from "./listeners.ts";
+import { securityProblems } from "./security.ts";
 import { clusterProblems } from "./voters.ts";
 
 export interface ConfigSources {
@@ -20,6 +21,8 @@ export type LoadedConfig =
 
 /** Variables meant for the client, the launcher, the tests or deploy/compose.yaml. */
 const otherVariables = /^VARVE_(?:BOOTSTRAP|CONFIG|FORMAT|TIMEOUT|TEST_.*|UP_.*|IMAGE|(?:KAFKA_)?PORT_[1-3])$/;
+/** The client's credentials. */
+const loginVariables = /^VARVE_(?:PROFILE|PROFILES_FILE|TLS(?:_CA|_CERT|_KEY|_SERVER_NAME)?|USER|MECHANISM|(?:PASSWORD|TOKEN)(?:_FILE)?)$/;
 /**
  * Variables that Kubernetes injects for a Service named varve*, such as
  * `VARVE_PORT=tcp://10.96.0.7:7070`. A numeric `VARVE_PORT` is a user's mistake and is still
@@ -53,7 +56,8 @@ export function loadServerConfig(sources: ConfigSources): LoadedConfig {
   for (const [key, value] of sources.file?.values ?? []) set(key, printValue(value), sources.file!.name);
   const keyOfVariable = new Map(Object.keys(serverConfigTable).map((key) => [environmentName(key), key]));
   for (const [name, text] of sources.environment) {
-    if (!name.startsWith("VARVE_") || otherVariables.test(name) || serviceLink.test(`${name}=${text}`)) continue;
+    if (!name.startsWith("VARVE_") || otherVariables.test(name) || loginVariables.test(name) || serviceLink.test(`${name}=${text}`))
+      continue;
     const key = keyOfVariable.get(name);
     if (key === undefined) problems.push(`environment: ${name} names no setting; \`varve server --help\` lists them`);
     else set(key, text, `environment variable ${name}`);
@@ -61,7 +65,7 @@ export function loadServerConfig(sources: ConfigSources): LoadedConfig {
   for (const [key, text] of sources.flags) set(key, text, `flag --${flagName(key)}`);
 
   const config = values as ServerConfig;
-  problems.push(...listenerProblems(config), ...clusterProblems(config));
+  problems.push(...listenerProblems(config), ...clusterProblems(config), ...securityProblems(config));
   return problems.length > 0 ? { kind: "problems", problems } : { kind: "ok", config, sourceOf };
 }
 

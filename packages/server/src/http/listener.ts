@@ -1,22 +1,31 @@
 // Health and metrics over HTTP, for probes and Prometheus: four GET routes, and nothing else.
 
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import { hostOf } from "@varve/model";
+import { type ErrorCode, hostOf } from "@varve/model";
 import type { HttpListener, Observed } from "../observed.ts";
+import { HttpAccess } from "./access.ts";
 
 /** Probes are short-lived, so a low cap is enough. */
 export const connectionsMax = 64;
 const requestTimeoutMs = 10_000;
+
+/** Any other failure of a login is 401. */
+const statusOfError: Readonly<Partial<Record<ErrorCode, number>>> = {
+  CLUSTER_AUTHORIZATION_FAILED: 403,
+  THROTTLING_QUOTA_EXCEEDED: 429,
+  BROKER_NOT_AVAILABLE: 503,
+};
 
 /**
  * @param address `host:port`; port 0 picks a free one.
  * @throws if the address is in use.
  */
 export async function serveHttp(address: string, observed: Observed): Promise<HttpListener> {
+  const access = new HttpAccess(observed.gatekeeper);
   const server = createServer(
     { requestTimeout: requestTimeoutMs, headersTimeout: requestTimeoutMs, maxHeaderSize: 8192 },
     (request, response) => {
-      respond(request, response, observed).catch((error: unknown) => {
+      respond(request, response, observed, access).catch((error: unknown) => {
         observed.logger.error("an HTTP request failed", { error: error instanceof Error ? error : new Error(String(error)) });
         response.destroy();
       });
@@ -41,7 +50,7 @@ export async function serveHttp(address: string, observed: Observed): Promise<Ht
   };
 }
 
-async function respond(request: IncomingMessage, response: ServerResponse, observed: Observed): Promise<void> {
+async function respond(request: IncomingMessage, response: ServerResponse, observed: Observed, access: HttpAccess): Promise<void> {
   const { pathname, searchParams } = new URL(request.url ?? "/", "http://localhost");
   const send = (status: number, type: string, body: string) => {
     response.writeHead(status, { "content-type": type, "cache-control": "no-store" }).end(request.method === "HEAD" ? undefined : body);
@@ -61,6 +70,12 @@ async function respond(request: IncomingMessage, response: ServerResponse, obser
       return send(ready ? 200 : 503, "text/plain", `${ready && !searchParams.has("verbose") ? brief : lines.join("\n")}\n`);
     }
     case "/metrics": {
+      const failure = await access.checkDescribe(request);
+      if (failure !== undefined) {
+        const status = statusOfError[failure.code] ?? 401;
+        if (status === 401) response.setHeader("www-authenticate", 'Basic realm="varve", charset="UTF-8"');
+        return send(status, "text/plain; charset=utf-8", `${failure.message}\n`);
+      }
       const { contentType, text } = await observed.exposeMetrics();
       return send(200, contentType, text);
     }

@@ -1,0 +1,44 @@
+// Creates a node's access control, and keeps it in step with the committed metadata.
+
+import { emptyImage, type MetadataImage } from "@varve/metadata";
+import { type Acl, ClusterError, invariant, type ServerConfig } from "@varve/model";
+import type { Hashing } from "@varve/runtime";
+import { AccessControl } from "@varve/security";
+import type { ServerPorts } from "./server-ports.ts";
+
+export function hashingOf({ security }: ServerPorts): Hashing {
+  const disabled = (): never => {
+    throw new ClusterError("SECURITY_DISABLED", "this broker runs with access.control=off");
+  };
+  return security?.hashing ?? { hash: disabled, hmac: disabled, pbkdf2: disabled, equal: disabled };
+}
+
+export function createAccessControl(config: ServerConfig, ports: ServerPorts): AccessControl {
+  const { security, logger } = ports;
+  invariant(config["access.control"] === "off" || security !== undefined, "access.control needs the security ports");
+  invariant(config["tls.cert.file"] === "" || security?.tls !== undefined, "tls.cert.file needs the TLS ports");
+  if (config["access.control"] === "permissive")
+    logger.warn("access.control is permissive: anonymous clients are served, and ACLs are not enforced");
+  if (security?.tls !== undefined && !config["tls.required"])
+    logger.warn("tls.required is false: plaintext clients and nodes are accepted");
+  const auditLogger = security?.auditLogger ?? logger;
+  return new AccessControl({ ...ports, config, hashing: hashingOf(ports), auditLogger, verifyToken: security?.verifyToken });
+}
+
+/** Returns a listener for committed images. */
+export function followAccess(access: AccessControl): (image: MetadataImage) => void {
+  let before = emptyImage;
+  return (image) => {
+    const { users, acls, quotas } = image;
+    if (users === before.users && acls === before.acls && quotas === before.quotas) return;
+    const addedAcls: Acl[] = [];
+    const removedAcls: Acl[] = [];
+    // An ACL's key holds all its fields, so a "changed" entry is an equal one from a snapshot.
+    for (const change of acls.changesSince(before.acls)) {
+      if (change.kind === "added") addedAcls.push(change.after);
+      else if (change.kind === "removed") removedAcls.push(change.before);
+    }
+    before = image;
+    access.update({ users, quotas, addedAcls, removedAcls });
+  };
+}

@@ -1,0 +1,88 @@
+// Loads what the security settings name: certificates, keys, the first password and the audit file.
+
+import { openSync } from "node:fs";
+import type { ServerConfig } from "@varve/model";
+import type { Logger, Metrics, ServerTls } from "@varve/runtime";
+import { nodeHashing, nodeLogger } from "@varve/runtime/node";
+import { jwtVerifier } from "@varve/security/node";
+import { ConfigError } from "../config/config-error.ts";
+import type { SecurityPorts } from "../server-ports.ts";
+import { readSettingFile } from "./setting-file.ts";
+import { TlsFiles, tlsPollMs } from "./tls-files.ts";
+
+interface Observers {
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+/** Rejected TLS connections are logged at most this often per kind of listener. */
+const rejectionLogIntervalMs = 10_000;
+
+/**
+ * The tls files are reloaded for as long as the process runs.
+ * @throws {ConfigError}
+ */
+export async function loadSecurityPorts(config: ServerConfig, observers: Observers): Promise<SecurityPorts> {
+  return {
+    hashing: nodeHashing,
+    superUserPassword: await readPassword(config["super.user.password.file"]),
+    verifyToken: await loadTokenVerifier(config, observers.logger),
+    auditLogger: openAuditFile(config["audit.log.file"]),
+    tls: config["tls.cert.file"] === "" ? undefined : await loadTls(config, observers),
+  };
+}
+
+async function readPassword(path: string): Promise<string | undefined> {
+  const key = "super.user.password.file";
+  if (path === "") return undefined;
+  const password = (await readSettingFile(key, path)).replace(/\r?\n$/, "");
+  if (password === "" || /[\r\n\0]/.test(password)) throw new ConfigError(`${key} ${path} must hold one line: the password`);
+  return password;
+}
+
+async function loadTokenVerifier(config: ServerConfig, logger: Logger): Promise<SecurityPorts["verifyToken"]> {
+  const key = "sasl.oauthbearer.jwks.endpoint.url";
+  if (config[key] === "") return undefined;
+  return jwtVerifier({
+    jwksUrl: config[key],
+    issuer: config["sasl.oauthbearer.expected.issuer"],
+    audience: config["sasl.oauthbearer.expected.audience"],
+    userClaim: config["sasl.oauthbearer.sub.claim.name"],
+    logger,
+  }).catch((cause: Error) => {
+    throw new ConfigError(`cannot load ${key} ${config[key]}: ${cause.message}`, { cause });
+  });
+}
+
+function openAuditFile(path: string): Logger | undefined {
+  try {
+    return path === "" ? undefined : nodeLogger({ level: "info", descriptor: openSync(path, "a", 0o600) });
+  } catch (cause) {
+    throw new ConfigError(`cannot open audit.log.file ${path}: ${(cause as Error).message}`, { cause });
+  }
+}
+
+async function loadTls(config: ServerConfig, { logger, metrics }: Observers): Promise<SecurityPorts["tls"]> {
+  const files = await TlsFiles.open(config, { logger, metrics });
+  const poll = () => void setTimeout(() => files.poll().then(poll), tlsPollMs).unref();
+  poll();
+  const rejections = metrics.counter({
+    name: "varve_tls_rejected_connections_total",
+    help: "Connections rejected for plaintext, a failed handshake or their certificate.",
+  });
+  const reporter = (listener: string): ServerTls["rejected"] => {
+    let loggedMs = Number.NEGATIVE_INFINITY;
+    return (client, cause) => {
+      rejections.add(1);
+      if (performance.now() - loggedMs < rejectionLogIntervalMs) return;
+      loggedMs = performance.now();
+      logger.warn("rejected a connection", { listener, client, cause });
+    };
+  };
+  const allowPlaintext = !config["tls.required"];
+  const clientCertificate = config["tls.client.ca.file"] === "" ? "none" : "optional";
+  return {
+    clients: { material: () => files.clients, clientCertificate, allowPlaintext, rejected: reporter("client") },
+    cluster: { material: () => files.cluster, clientCertificate: "required", allowPlaintext, rejected: reporter("cluster") },
+  };
+}

@@ -1,0 +1,23 @@
+// Reads a small text file that a setting names.
+
+import { readFile, stat } from "node:fs/promises";
+import { ConfigError } from "../config/config-error.ts";
+
+const fileBytesMax = 1_048_576;
+
+/**
+ * Accepts the byte order marks that Windows tools write.
+ * @throws {ConfigError} which never quotes the contents.
+ */
+export async function readSettingFile(key: string, path: string): Promise<string> {
+  // Secret contents are sometimes given in place of the path.
+  if (path.includes("-----BEGIN")) throw new ConfigError(`${key} must be the path of a file, not its contents`);
+  try {
+    const status = await stat(path);
+    if (!status.isFile() || status.size > fileBytesMax) throw new Error(`it must be a regular file of at most ${fileBytesMax} bytes`);
+    const bytes = await readFile(path);
+    return new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8").decode(bytes);
+  } catch (cause) {
+    throw new ConfigError(`cannot read ${key} ${path}: ${(cause as Error).message}`, { cause });
+  }
+}
