@@ -4,9 +4,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ConnectOptions, connect, type Varve } from "@varve/client";
-import { featureLevels, uuidToText } from "@varve/model";
+import { featureLevels, principalOf, userNameProblem, uuidToText } from "@varve/model";
 import type { MessageNetwork } from "@varve/runtime";
-import { nodeCompression, nodeTcp } from "@varve/runtime/node";
+import { blockingHashing, nodeCompression, nodeTcp } from "@varve/runtime/node";
 import {
   createWorld,
   healthyDisk,
@@ -20,7 +20,7 @@ import {
 import { loadGrpcNetwork } from "@varve/transport-grpc";
 import { Gateway } from "./gateway.ts";
 import { TestNode } from "./node.ts";
-import { configOf, hostOf, insideAddress } from "./node-config.ts";
+import { configOf, hostOf, insideAddress, type NodeSettings } from "./node-config.ts";
 import { type Pace, realPace, virtualPace, Wakeup } from "./pace.ts";
 import { realTimers } from "./real-timers.ts";
 import { TcpGateway } from "./tcp-gateway.ts";
@@ -49,13 +49,18 @@ const lowLatency: WorldFaults = {
  * @throws {RangeError} if `brokers` is not 1 to 9, or a virtual clock is combined with a real disk, ports or Kafka.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
-  const { brokers = 3, clock = "real", disk = "memory", ports = false, kafka = false, config } = options;
+  const { brokers = 3, clock = "real", disk = "memory", ports = false, kafka = false, superUser, config } = options;
   if (!Number.isInteger(brokers) || brokers < 1 || brokers > nodesMax)
     throw new RangeError(`a test cluster has 1 to ${nodesMax} brokers, not ${brokers}`);
   if (clock === "virtual" && (disk === "folder" || ports)) throw new RangeError('disk: "folder" and ports: true need the real clock');
   if (kafka && clock === "virtual") throw new RangeError("kafka: true needs the real clock, on which Kafka clients run");
   if (kafka && (config?.["feature.level.max"] ?? Number.POSITIVE_INFINITY) < featureLevels.namedListeners) {
     throw new RangeError(`kafka: true needs a feature.level.max of at least ${featureLevels.namedListeners}`);
+  }
+  const problem = superUser && userNameProblem(superUser.username);
+  if (problem !== undefined) throw new RangeError(`superUser: ${problem}`);
+  if (superUser && (config?.["feature.level.max"] ?? Number.POSITIVE_INFINITY) < featureLevels.security) {
+    throw new RangeError(`superUser needs a feature.level.max of at least ${featureLevels.security}`);
   }
   const directory = disk === "folder" ? await mkdtemp(join(tmpdir(), "varve-")) : undefined;
   const cluster = new ClusterInProcess(options, { directory, network: ports ? await loadGrpcNetwork() : undefined });
@@ -94,7 +99,11 @@ class ClusterInProcess implements TestCluster {
   #ending: Promise<void> | undefined;
 
   constructor(options: ClusterOptions, real: RealResources) {
-    const { brokers = 3, clock = "real", seed = 1, kafka = false, config = {} } = options;
+    const { brokers = 3, clock = "real", seed = 1, kafka = false, superUser } = options;
+    const config: NodeSettings = {
+      ...(superUser && { "access.control": "enforce", "super.users": [principalOf(superUser.username)] }),
+      ...options.config,
+    };
     this.#options = options;
     this.#real = real;
     this.#world = createWorld({
@@ -122,6 +131,7 @@ class ClusterInProcess implements TestCluster {
         config: configOf(topology, config),
         directory: real.directory,
         gateway: this.#gateway,
+        security: { hashing: blockingHashing, superUserPassword: superUser?.password },
         failed: (error) => this.#fail(hostOf(node), error),
       });
     });
@@ -132,6 +142,7 @@ class ClusterInProcess implements TestCluster {
     await this.run(Promise.all(this.#nodes.map((node) => node.start())));
     // Kafka clients cache their first Metadata response, so it should list every broker.
     while (this.#nodes.some((node) => node.kafkaBrokerCount < this.#kafkaBootstrap.length)) await this.run(this.pass(metadataPollMs));
+    while (this.#options.superUser && !this.#nodes.every((node) => node.knowsUsers)) await this.run(this.pass(metadataPollMs));
     this.#bootstrap = this.#nodes.flatMap(({ address }) => address ?? []);
     if (this.#options.clock === "virtual" || this.#bootstrap.length > 0 || this.#real.directory !== undefined) return;
     await this.#pace.stop();
@@ -152,7 +163,7 @@ class ClusterInProcess implements TestCluster {
     const varve = await this.run(
       connect(
         this.#nodes.map((_, at) => insideAddress(at + 1)),
-        { ...options, ports },
+        { ...{ auth: this.#options.superUser }, ...options, ports: { ...ports, hashing: blockingHashing } },
       ),
     );
     this.#clients.add(varve);

@@ -16,7 +16,8 @@ type ManagedSetting =
   | "advertised.cluster.listener"
   | "controller.quorum.voters"
   | "http.listener"
-  | "insecure";
+  | "insecure"
+  | Extract<keyof ServerConfig, `tls.${string}` | `sasl.oauthbearer.${string}` | `${string}.file`>;
 
 /**
  * "real" follows the wall clock. "virtual" advances at full speed, only while the test waits for

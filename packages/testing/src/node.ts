@@ -4,7 +4,7 @@
 import { join } from "node:path";
 import type { ServerConfig } from "@varve/model";
 import type { Disk, MessageNetwork, OpenKeyValueStore } from "@varve/runtime";
-import { type RunningServer, startServer } from "@varve/server";
+import { type RunningServer, type SecurityPorts, startServer } from "@varve/server";
 import type { Death, SimNode } from "@varve/sim";
 import { serveKafka } from "@varve/transport-kafka";
 import type { Gateway } from "./gateway.ts";
@@ -19,6 +19,7 @@ export interface NodeOptions {
   readonly directory: string | undefined;
   /** Undefined without real ports. */
   readonly gateway: Gateway | undefined;
+  readonly security: SecurityPorts;
   /** Called with an error that would crash a real process. */
   readonly failed: (error: unknown) => void;
 }
@@ -59,6 +60,10 @@ export class TestNode {
     return [...brokers].filter(({ listeners }) => listeners !== undefined).length;
   }
 
+  get knowsUsers(): boolean {
+    return (this.#incarnation?.running?.view.broker?.metadata.image.users.size ?? 0) > 0;
+  }
+
   /** Gives each Kafka listener a real address, which the node advertises. Call once, before `start`. */
   async exposeKafka(gateway: TcpGateway): Promise<readonly string[]> {
     this.#kafkaGateway = gateway;
@@ -89,6 +94,7 @@ export class TestNode {
       openStore: storage.openStore,
       loadNetwork: async () => network,
       kafkaTransport: { serveKafka },
+      security: this.#options.security,
     };
     incarnation.running = await Promise.race([startServer(config, serverPorts, hooks, signal), incarnation.ended.promise]);
     for (const address of this.#kafkaAddresses) await this.#kafkaGateway?.resume(address);

@@ -20,6 +20,11 @@ export interface ClusterOptions {
    * the real clock. See `TestCluster.kafkaBootstrap`.
    */
   readonly kafka?: boolean | undefined;
+  /**
+   * Requires logins and enforces ACLs, with this user as the only one and the super user. There is no
+   * TLS, so clients log in with SCRAM. See docs/testing.md.
+   */
+  readonly superUser?: { readonly username: string; readonly password: string } | undefined;
   /** Overrides server settings on every node. */
   readonly config?: NodeSettings | undefined;
   /** Seeds all randomness. With a virtual clock, the same seed gives the same run. Default 1. */
@@ -33,7 +38,7 @@ export interface TestCluster extends AsyncDisposable {
   readonly bootstrap: readonly string[];
   /** `host:port` of every node for Kafka clients, stable across restarts; empty without `kafka: true`. */
   readonly kafkaBootstrap: string[];
-  /** Connects a client over the cluster's network and clock. It is stopped with the cluster. */
+  /** Connects a client over the cluster's network and clock. It is stopped with the cluster. `auth` defaults to the super user. */
   connect(options?: Omit<ConnectOptions, "ports">): Promise<Varve>;
   /**
    * Kills a node like `kill -9`. "power" simulates a power failure, which can also lose unsynced
