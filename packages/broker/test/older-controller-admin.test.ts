@@ -3,7 +3,7 @@
 import type { ConfigChange, ControllerApi, NewTopic } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { expect, test, vi } from "vitest";
-import { alterConfigs, createTopics } from "../src/controller-link/older-controller.ts";
+import { alterConfigs, createTopics, securityChange } from "../src/controller-link/older-controller.ts";
 
 const { signal } = new AbortController();
 
@@ -23,4 +23,14 @@ test("keys that the controller does not know are left out of an unset", async ()
   const controller = { alterConfigs: vi.fn().mockRejectedValueOnce(new ClusterError("INVALID_CONFIG", "unknown key")) };
   await alterConfigs(change, 1)(controller as unknown as ControllerApi, signal, 1);
   expect(controller.alterConfigs).toHaveBeenLastCalledWith({ ...change, unset: ["cleanup.policy"] }, signal);
+});
+
+test("a security change that the controller does not implement names it, and a newer controller's error is kept", async () => {
+  const failingWith = (message: string) =>
+    securityChange(() => Promise.reject(new ClusterError("UNSUPPORTED_VERSION", message)), 1)({} as ControllerApi, signal, 7);
+  await expect(failingWith("n7:7071: unknown method")).rejects.toThrow(
+    "need feature level 3, but the cluster is at level 1: node 7, the active",
+  );
+  const gated = "users, ACLs and quotas need feature level 3, but the cluster is at level 1: node 2 is unreachable";
+  await expect(failingWith(gated)).rejects.toThrow(gated);
 });

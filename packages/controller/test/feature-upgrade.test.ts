@@ -13,7 +13,7 @@ import { PeerProcesses } from "./peer-processes.ts";
 import { inProcess, patient } from "./platform.ts";
 import { ScriptedLog } from "./scripted-log.ts";
 
-type Versions = Record<number, "old" | "new" | "down">;
+type Versions = Record<number, "old" | "level 2" | "new" | "down">;
 const top = supportedFeatureLevels.max;
 
 /** Nodes 1 and 2 are quorum members. The script may change `versions`. */
@@ -25,6 +25,7 @@ function withPeers(versions: Versions, script: (controller: Controller, nextPoll
     const describeNode = async (nodeId: number): Promise<NodeDescription> => {
       await sleep(ports.clock, 20);
       if (versions[nodeId] === "new") return { incarnation: uuidOf(nodeId), featureLevels: supportedFeatureLevels };
+      if (versions[nodeId] === "level 2") return { incarnation: uuidOf(nodeId), featureLevels: { min: 1, max: 2 } };
       throw new ClusterError(versions[nodeId] === "old" ? "UNSUPPORTED_VERSION" : "NETWORK_EXCEPTION", "no response");
     };
     const controller = await started(log, ports, {
@@ -78,6 +79,31 @@ test.each([
     await expect(api.alterConfigs(change, patient)).rejects.toMatchObject(failure);
     Object.assign(versions, { 1: "new", 2: "new" });
     await api.alterConfigs(change, patient);
+  });
+});
+
+test.each([
+  ["old", 1],
+  ["level 2", 2],
+] as const)("with a node that is %s, security changes name it, and work as soon as it is upgraded", (version, level) => {
+  const versions: Versions = { 1: "new", 2: version };
+  return withPeers(versions, async (controller) => {
+    const { api } = controller;
+    const quota = { user: "*", set: { connections: 1 }, unset: [] };
+    const changes = [
+      () => api.alterUsers([], patient),
+      () => api.createAcls([], patient),
+      () => api.deleteAcls([{}], patient),
+      () => api.alterQuotas([quota], false, patient),
+    ];
+    const message = expect.stringContaining(
+      `need feature level 3, but the cluster is at level ${level}: node 2 supports only level ${level}`,
+    );
+    for (const change of changes) await expect(change()).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION", message });
+    versions[2] = "new";
+    await api.alterQuotas([quota], false, patient);
+    expect(controller.image.featureLevel).toBe(3);
+    expect(controller.image.quotas.size).toBe(1);
   });
 });
 

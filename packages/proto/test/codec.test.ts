@@ -58,6 +58,8 @@ function values(field: protobuf.Field): fc.Arbitrary<unknown> {
       return fc.nat(0xffffffff);
     case "int64":
       return fc.maxSafeInteger();
+    case "double":
+      return fc.double();
     default:
       throw new Error(`no values for ${field.type}`);
   }

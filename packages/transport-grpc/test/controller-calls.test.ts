@@ -45,6 +45,8 @@ const registration = {
 const newTopic = { name: "orders", partitionCount: 3, replicationFactor: undefined, config: new Map([["retention.ms", "1"]]) };
 const inSyncReplicas = [1, 2].map((nodeId) => ({ nodeId, incarnation: incarnationOf(nodeId) }));
 const change = { id, leaderEpoch: 4, partitionEpoch: 9, inSyncReplicas };
+const resource = { resourceType: "topic", resourceName: "orders", patternType: "literal" };
+const acl = { principal: "User:alice", host: "*", permission: "allow", operation: "read", ...resource };
 const summary = { name: "orders", topicId, partitionCount: 3, replicationFactor: 2 };
 
 /** Each operation's request and response. `deleteTopics` lists ids before names, which the message reverses. */
@@ -67,6 +69,10 @@ const calls: readonly (readonly [name: keyof ControllerApi, request: readonly un
   ["electLeaders", [[], "preferred"], [failed("b")]],
   ["reassignPartitions", [[{ id, replicas: [3, 1] }]], [ok(undefined), failed("c")]],
   ["committedIndex", [], 2 ** 52],
+  ["alterUsers", [[{ name: "alice", set: [], remove: "all", requires: "present" }]], [ok(undefined)]],
+  ["createAcls", [[acl]], [failed("d")]],
+  ["deleteAcls", [[{ principal: "User:alice" }]], [ok([acl])]],
+  ["alterQuotas", [[{ user: "*", set: { connections: 1 }, unset: [] }], true], [ok(undefined)]],
 ];
 
 test("every operation round-trips its request and result", () =>
