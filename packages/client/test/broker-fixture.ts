@@ -2,6 +2,7 @@
 
 import { type Compression, codecs } from "@varve/model";
 import { nodeCompression } from "@varve/runtime/node";
+import { openGatekeeper } from "@varve/security";
 import { createWorld, noFaults, type SimNode, type World, type WorldFaults } from "@varve/sim";
 import { type GrpcListener, Health, serveGrpc } from "@varve/transport-grpc";
 import { type ConnectOptions, connect, type Varve } from "../src/index.ts";
@@ -47,7 +48,7 @@ export async function fixture(options: { seed?: number; faults?: WorldFaults; co
     const { clock, network, logger, metrics } = broker.ports;
     const health = new Health();
     health.set(true);
-    return serveGrpc({ network, api: cluster.api, address, health, clock, logger, metrics });
+    return serveGrpc({ network, gatekeeper: openGatekeeper({ api: cluster.api }), address, health, clock, logger, metrics });
   };
   await world.run(serve(), runMsMax);
   const varve = await world.run(connect(address, { ports: client.ports, ...options.connect }), runMsMax);

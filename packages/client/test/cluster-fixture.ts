@@ -2,6 +2,7 @@
 // leaders. Each broker learns of a change after its own delay.
 
 import type { Compression } from "@varve/model";
+import { openGatekeeper } from "@varve/security";
 import { createWorld, noFaults, type SimNode, type World, type WorldFaults } from "@varve/sim";
 import { Health, serveGrpc } from "@varve/transport-grpc";
 import { type ConnectOptions, connect, type Varve } from "../src/index.ts";
@@ -86,7 +87,7 @@ export class ClusterFixture {
     const broker = known ?? this.cluster.register(id, address);
     const health = new Health();
     health.set(true);
-    await serveGrpc({ network, api: broker.api, address, health, clock, logger, metrics });
+    await serveGrpc({ network, gatekeeper: openGatekeeper({ api: broker.api }), address, health, clock, logger, metrics });
     this.#away.delete(id);
     if (known !== undefined) this.cluster.register(id, address);
   }

@@ -1,20 +1,33 @@
 // Server side of a fetch stream. Requests wait for data concurrently; responses need credit and a
 // writable transport. At most one response with batches is buffered, and others are reread later.
+// While its user is over quota, a stream starts no reads and buffers no batches.
 
-import type { FetchRequest, FetchResult } from "@varve/api";
-import { ClusterError, type ErrorCode, type Failure, invariant } from "@varve/model";
-import type { IncomingStream, StreamStatus } from "@varve/runtime";
+import type { ClusterApi, FetchRequest } from "@varve/api";
+import { ClusterError, type ErrorCode, invariant } from "@varve/model";
+import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
 import { type DecodedFetch, decodeFetchRequest, encodeFetchResponse, type FetchResponse } from "./fetch-codec.ts";
-import { fetchBytesMax, fetchBytesUnderPressureMax, fetchCreditBytesMax, fetchInFlightMax, initialCreditBytes } from "./limits.ts";
-import { drainingMessage, type ServedContext, type ServedStream } from "./served-stream.ts";
+import { batchBytes, failures, withoutBatches } from "./fetch-responses.ts";
+import {
+  fetchBytesMax,
+  fetchBytesUnderPressureMax,
+  fetchCreditBytesMax,
+  fetchInFlightMax,
+  initialCreditBytes,
+  throttledFetchMsMax,
+} from "./limits.ts";
+import { drainingStatus, type GrpcSession, type ServedContext, type ServedStream } from "./served-stream.ts";
 import { failedStatus, okStatus, toClusterError } from "./status.ts";
+import type { Throttle } from "./throttle.ts";
 import type { RejectionReason } from "./transport-metrics.ts";
 
 const labels = { method: "fetch" } as const;
+const overdueCheckMs = 1_000;
 
 interface PendingFetch {
   readonly correlation: number;
   readonly request: FetchRequest;
+  /** From then on (monotonic), the quota no longer delays the response but empties it. */
+  readonly overdueMs: number;
 }
 
 /** A response that cannot be sent yet, with the request to reread if its batches are dropped. */
@@ -27,6 +40,8 @@ export class FetchStream implements ServedStream {
   readonly #stream: IncomingStream;
   readonly #context: ServedContext;
   readonly #onClosed: (stream: ServedStream) => void;
+  readonly #api: ClusterApi;
+  readonly #throttle: Throttle;
   readonly #abort = new AbortController();
   /** Correlation ids of pending requests. */
   readonly #correlations = new Set<number>();
@@ -48,11 +63,14 @@ export class FetchStream implements ServedStream {
   /** Batch bytes in `#held`. */
   #heldBytes = 0;
   #lastActivityMs: number;
+  #overdueCheck: Timer | undefined;
 
-  constructor(stream: IncomingStream, context: ServedContext, onClosed: (stream: ServedStream) => void) {
+  constructor(stream: IncomingStream, context: ServedContext, onClosed: (stream: ServedStream) => void, session: GrpcSession) {
     this.#stream = stream;
     this.#context = context;
     this.#onClosed = onClosed;
+    this.#api = session.services.api;
+    this.#throttle = context.throttles.of(session.fetchQuota);
     this.#lastActivityMs = context.clock.monotonicMs();
   }
 
@@ -86,8 +104,8 @@ export class FetchStream implements ServedStream {
   }
 
   /** Closes at once: fetches have no side effects, so the client can retry on the next leader. */
-  drain(): void {
-    this.#finish({ status: "UNAVAILABLE", message: drainingMessage });
+  drain(status: StreamStatus = drainingStatus): void {
+    this.#finish(status);
   }
 
   sweep(nowMs: number): void {
@@ -128,7 +146,8 @@ export class FetchStream implements ServedStream {
       const failure = { code: "THROTTLING_QUOTA_EXCEEDED", message } as const;
       this.#respond({ correlation, results: failures(decoded.request.entries.length, failure) }, undefined);
     } else {
-      this.#queued.push({ correlation, request: decoded.request });
+      const { request } = decoded;
+      this.#queued.push({ correlation, request, overdueMs: this.#lastActivityMs + request.maxWaitMs + throttledFetchMsMax });
     }
     this.#advance();
   }
@@ -137,8 +156,8 @@ export class FetchStream implements ServedStream {
     return this.#isWritable && this.#creditBytes > 0 && this.#state !== "finished";
   }
 
-  /** Sends held responses and starts reads, as far as credit and backpressure allow. */
-  #advance(): void {
+  /** Sends held responses and starts reads, as far as credit, backpressure and the quota allow. */
+  #advance(hasQuota = false): void {
     while (this.#canSend) {
       const held = this.#held.shift();
       if (held === undefined) break;
@@ -147,7 +166,9 @@ export class FetchStream implements ServedStream {
       this.#setBufferedBytes(this.#unsentBytes, this.#heldBytes - heldBytes);
       this.#send(held.response);
     }
-    if (this.#canSend && !this.#isRereading) {
+    if (!this.#canSend || this.#queued.length + this.#rereads.length === 0) return;
+    if (!hasQuota && this.#throttle.isBlocked) return this.#awaitQuota();
+    if (!this.#isRereading) {
       const pending = this.#rereads.shift();
       if (pending !== undefined) {
         this.#isRereading = true;
@@ -156,7 +177,7 @@ export class FetchStream implements ServedStream {
         });
       }
     }
-    if (!this.#canSend || this.#hasReadThisTurn) return;
+    if (this.#hasReadThisTurn) return;
     const pending = this.#queued.shift();
     if (pending === undefined) return;
     // One read per event loop turn: a cached read is sent before the next starts, so none is
@@ -171,16 +192,33 @@ export class FetchStream implements ServedStream {
     this.#advance();
   };
 
+  readonly #onQuota = (): void => this.#advance(true);
+
+  #awaitQuota(): void {
+    const { clock } = this.#context;
+    this.#throttle.wait(this.#onQuota);
+    this.#overdueCheck ??= clock.setTimer(overdueCheckMs, () => {
+      this.#overdueCheck = undefined;
+      const nowMs = clock.monotonicMs();
+      const overdue = [...this.#rereads, ...this.#queued].filter(({ overdueMs }) => overdueMs <= nowMs);
+      this.#rereads = this.#rereads.filter(({ overdueMs }) => overdueMs > nowMs);
+      this.#queued = this.#queued.filter(({ overdueMs }) => overdueMs > nowMs);
+      // The smallest read that still yields each partition's offsets.
+      for (const pending of overdue) this.#read(pending, { ...pending.request, maxWaitMs: 0, maxBytes: 1 }, () => {}, withoutBatches);
+      this.#advance();
+    });
+  }
+
   /** @param onSettled called when the read completes, before its response is handled. */
-  #read(pending: PendingFetch, request: FetchRequest, onSettled: () => void): void {
+  #read(pending: PendingFetch, request: FetchRequest, onSettled: () => void, filter = (response: FetchResponse) => response): void {
     const entryCount = request.entries.length;
     const limitedRequest = { ...request, bytesMaxNow: this.#bytesMaxNow };
     // Invariant and corruption errors stay unhandled on purpose, to end the process.
-    void this.#context.api.fetch(limitedRequest, this.#abort.signal).then(
+    void this.#api.fetch(limitedRequest, this.#abort.signal).then(
       (results) => {
         onSettled();
         invariant(results.length === entryCount, () => `${entryCount} fetch entries had ${results.length} results`);
-        this.#respond({ correlation: pending.correlation, results }, pending);
+        this.#respond(filter({ correlation: pending.correlation, results }), pending);
         this.#advance();
       },
       (error: unknown) => {
@@ -193,13 +231,17 @@ export class FetchStream implements ServedStream {
 
   readonly #bytesMaxNow = (): number => {
     const { fetches, limits } = this.#context;
-    return fetches.unsentBytes > limits.fetchUnsentBytesMax ? fetchBytesUnderPressureMax : fetchBytesMax;
+    const bytesMax = fetches.unsentBytes > limits.fetchUnsentBytesMax ? fetchBytesUnderPressureMax : fetchBytesMax;
+    return Math.min(bytesMax, Math.ceil(this.#throttle.quota.bytesPerSecond));
   };
 
   #respond(response: FetchResponse, pending: PendingFetch | undefined): void {
     if (this.#state === "finished") return;
     const bytes = batchBytes(response);
-    if (this.#canSend && this.#held.length === 0) {
+    if (bytes > 0 && pending !== undefined && this.#throttle.isOverdrawn) {
+      // Long polls that started within the quota can all complete at once.
+      this.#rereads.push(pending);
+    } else if (this.#canSend && this.#held.length === 0) {
       this.#send(response);
     } else if (bytes === 0) {
       this.#held.push({ response, pending });
@@ -223,6 +265,7 @@ export class FetchStream implements ServedStream {
 
   #send(response: FetchResponse): void {
     const { message, byteLength } = encodeFetchResponse(response);
+    this.#throttle.quota.charge(batchBytes(response));
     this.#creditBytes -= byteLength;
     this.#correlations.delete(response.correlation);
     this.#context.fetches.count -= 1;
@@ -263,6 +306,8 @@ export class FetchStream implements ServedStream {
 
   #release(): void {
     this.#state = "finished";
+    this.#throttle.cancel(this.#onQuota);
+    this.#overdueCheck?.cancel();
     this.#context.fetches.count -= this.#correlations.size;
     this.#correlations.clear();
     this.#queued = [];
@@ -272,13 +317,4 @@ export class FetchStream implements ServedStream {
     this.#heldBatchesSinceMs = undefined;
     this.#abort.abort();
   }
-}
-
-function batchBytes(response: FetchResponse): number {
-  return response.results.reduce((bytes, result) => (result.kind === "batches" ? bytes + result.byteLength : bytes), 0);
-}
-
-function failures(count: number, failure: Failure): readonly FetchResult[] {
-  const result = { kind: "failed", failure: { code: failure.code, message: failure.message } } as const;
-  return new Array<FetchResult>(count).fill(result);
 }

@@ -10,6 +10,7 @@ export { type ClientEndpoint, type GrpcListener, type GrpcListenerOptions, reque
 export { type ConnectPeersOptions, connectPeers, type Peers } from "./peers/connect-peers.ts";
 export { type PeerListener, type ServePeersOptions, servePeers } from "./peers/serve-peers.ts";
 export type { ProduceCall, ProduceCallEvents, ProduceDone } from "./produce-call.ts";
+export type { GrpcServices } from "./served-stream.ts";
 
 /** Loads the network on demand, which saves 40 ms in processes that do not use it. */
 export async function loadGrpcNetwork(): Promise<MessageNetwork> {

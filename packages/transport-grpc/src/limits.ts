@@ -58,6 +58,15 @@ export const heartbeatBytesInProcessMax = 67_108_864;
 /** Server-side deadline, after which the call ends with DEADLINE_EXCEEDED. */
 export const unaryCallMsMax = 60_000;
 
+// Logins and quotas
+
+/** Logins of one connection, plus its health calls until it has logged in. */
+export const sessionlessStreamsMax = 8;
+/** A user that is this far over a byte rate cannot even use credit or finish reads it already has. */
+export const quotaDebtMsMax = 1_000;
+/** A throttled fetch gets an empty response this long past its wait, before the client would time out. */
+export const throttledFetchMsMax = 5_000;
+
 // Configurable connection and stream limits
 
 export interface GrpcLimits {

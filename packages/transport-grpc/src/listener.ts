@@ -1,10 +1,10 @@
-// The client-facing gRPC server: admits streams within the limits, routes each to its method's
-// handler, and drains them on shutdown.
+// The client-facing gRPC server: gives each connection a gate, sweeps the open streams, and drains
+// them on shutdown.
 
-import type { ClusterApi, GroupApi } from "@varve/api";
-import { fetchMethod, groupMethods, healthMethods, produceMethod } from "@varve/proto";
+import { healthMethods, produceMethod, securityMethods } from "@varve/proto";
 import {
   type Clock,
+  type IncomingConnection,
   type IncomingStream,
   type Logger,
   MemoryPool,
@@ -16,13 +16,8 @@ import {
   type StreamStatus,
   type Timer,
 } from "@varve/runtime";
-import type { ClientServices, Gatekeeper } from "@varve/security";
-import type { Operation } from "./admin/operation.ts";
-import { operations } from "./admin/operations.ts";
-import { FetchStream } from "./fetch-stream.ts";
-import { HeartbeatStream } from "./groups/heartbeat-stream.ts";
-import { groupOperations } from "./groups/operations.ts";
-import { checkHealth, type Health, HealthWatch } from "./health.ts";
+import { type Gatekeeper, unauthenticatedBytesMax } from "@varve/security";
+import { type Health, HealthWatch } from "./health.ts";
 import {
   adminRequestBytesMax,
   defaultGrpcLimits,
@@ -32,22 +27,20 @@ import {
   produceWindowBytesMax,
   sweepIntervalMs,
 } from "./limits.ts";
-import { ProduceStream } from "./produce-stream.ts";
-import { UnaryCall, type UnaryHandler } from "./serve-unary.ts";
-import { drainingMessage, type ServedContext, type ServedStream, startingMessage } from "./served-stream.ts";
-import { failedStatus } from "./status.ts";
+import { sessionMethods } from "./methods.ts";
+import { drainingMessage, type GrpcServices, type ServedStream, startingMessage } from "./served-stream.ts";
+import { Admission, type AdmissionHost, isHealthMethod } from "./sessions/admission.ts";
+import { StreamCounts } from "./stream-counts.ts";
+import { Throttles } from "./throttle.ts";
 import { TopicIds } from "./topic-ids.ts";
-import { type TransportMetrics, transportMetrics } from "./transport-metrics.ts";
+import { transportMetrics } from "./transport-metrics.ts";
 
 /** One address that serves clients. */
 export interface ClientEndpoint {
   /** `host:port`; port 0 picks a free port. */
   readonly address: string;
-  /** The API for this endpoint. It advertises the broker addresses reachable from its network. */
-  readonly api: ClusterApi;
-  /** Without it, the Groups service is UNIMPLEMENTED. */
-  readonly groups?: GroupApi | undefined;
-  readonly gatekeeper?: Gatekeeper<ClientServices>;
+  /** The only way to the broker. Its API advertises the addresses reachable from this endpoint's network. */
+  readonly gatekeeper: Gatekeeper<GrpcServices>;
   readonly tls?: ServerTls | undefined;
 }
 
@@ -93,30 +86,16 @@ export function requestPool(poolBytesMax: number): MemoryPool {
   return new MemoryPool({ poolBytesMax, windowBytesMax: produceWindowBytesMax, windowBytesMin: initialCreditBytes });
 }
 
-const healthWatchMethod = healthMethods.Watch.path;
-const heartbeatMethod = groupMethods.Heartbeat.path;
-
-/** Open streams of one connection. */
-interface StreamCounts {
-  all: number;
-  data: number;
-}
-
-interface BoundEndpoint {
-  readonly address: string;
-  readonly context: ServedContext;
-  readonly groups: GroupApi | undefined;
-  readonly unary: ReadonlyMap<string, UnaryHandler>;
+interface BoundEndpoint extends ClientEndpoint {
   listener: MessageListener | undefined;
 }
 
 class GrpcServer implements GrpcListener {
   readonly #options: GrpcListenerOptions;
-  readonly #limits: GrpcLimits;
-  readonly #metrics: TransportMetrics;
+  readonly #host: AdmissionHost;
   readonly #endpoints: readonly BoundEndpoint[];
   readonly #streams = new Set<ServedStream>();
-  readonly #streamsOfPeer = new Map<string, StreamCounts>();
+  readonly #admissions = new WeakMap<IncomingConnection, Admission>();
   #sweep: Timer | undefined;
   #draining: Promise<void> | undefined;
   /** Called whenever a stream has ended. */
@@ -126,34 +105,41 @@ class GrpcServer implements GrpcListener {
     const { clock, health, additionalEndpoints = [] } = options;
     const limits = { ...defaultGrpcLimits, ...options.limits };
     const producePool = options.pool ?? requestPool(limits.producePoolBytesMax);
+    const counts = new StreamCounts(limits);
     const metrics = transportMetrics(options.metrics, "varve_grpc", {
       streams: () => this.#streams.size,
-      connections: () => this.#streamsOfPeer.size,
+      connections: () => counts.connections,
     });
     const held = { name: "varve_grpc_produce_held_bytes", help: "Bytes of pending gRPC produce requests and Kafka requests." } as const;
     options.metrics.gauge(held, () => producePool.heldBytes);
     this.#options = options;
     const fetches = { count: 0, unsentBytes: 0 };
     const heartbeats = { count: 0, bytes: 0 };
-    const shared = {
+    const context = {
       clock,
       limits,
       topicIds: new TopicIds(),
       producePool,
+      throttles: new Throttles(clock),
       metrics,
       callBytesMax: adminRequestBytesMax,
       fetches,
       heartbeats,
     };
-    this.#limits = limits;
-    this.#metrics = metrics;
-    this.#endpoints = [options, ...additionalEndpoints].map((endpoint) => ({
-      address: endpoint.address,
-      context: { ...shared, api: endpoint.api },
-      groups: endpoint.groups,
-      unary: unaryHandlers(endpoint, health),
-      listener: undefined,
-    }));
+    this.#host = {
+      context,
+      counts,
+      health,
+      opened: (stream) => {
+        this.#streams.add(stream);
+        this.#scheduleSweep();
+      },
+      closed: (stream) => {
+        this.#streams.delete(stream);
+        this.#onEnded();
+      },
+    };
+    this.#endpoints = [options, ...additionalEndpoints].map((endpoint) => ({ ...endpoint, listener: undefined }));
   }
 
   get address(): string {
@@ -167,13 +153,14 @@ class GrpcServer implements GrpcListener {
   /** @throws if an address is in use, after closing the endpoints already bound. */
   async listen(): Promise<void> {
     const { network, logger } = this.#options;
-    const { streamsPerConnectionMax } = this.#limits;
+    const { streamsPerConnectionMax } = this.#host.context.limits;
+    const methods = [...sessionMethods(), securityMethods.Login.path, healthMethods.Check.path, healthMethods.Watch.path];
+    const common = { messageBytesMax, unauthenticatedBytesMax, streamsPerConnectionMax, methods, bulkMethods: [produceMethod] };
     try {
       for (const endpoint of this.#endpoints) {
-        const { address, unary } = endpoint;
-        const methods = [produceMethod, fetchMethod, heartbeatMethod, healthWatchMethod, ...unary.keys()];
-        const options = { address, messageBytesMax, streamsPerConnectionMax, methods, bulkMethods: [produceMethod] };
-        endpoint.listener = await network.listen(options, (stream) => this.#accept(stream, endpoint));
+        const { address, gatekeeper, tls } = endpoint;
+        const onConnection = (connection: IncomingConnection) => this.#connected(connection, gatekeeper);
+        endpoint.listener = await network.listen({ ...common, address, tls, onConnection }, (stream) => this.#accept(stream));
         logger.info("gRPC listener started", { address: endpoint.listener.address });
       }
     } catch (error) {
@@ -217,78 +204,28 @@ class GrpcServer implements GrpcListener {
     });
   }
 
-  #accept(stream: IncomingStream, endpoint: BoundEndpoint): StreamEvents | StreamStatus {
-    const { method, peer } = stream;
-    const isHealth = method === healthMethods.Check.path || method === healthWatchMethod;
-    if (!this.#options.health.isServing && !isHealth) {
-      // Until the metadata is applied, clients would wrongly be told that their topics do not
-      // exist.
+  #connected(connection: IncomingConnection, gatekeeper: Gatekeeper<GrpcServices>): { readonly isAuthenticated: boolean; closed(): void } {
+    const { address, certificate, isTls } = connection;
+    const gate = gatekeeper.accept({ protocol: "grpc", address, isTls, certificate }, (cause) => {
+      this.#options.logger.debug("gRPC connection dropped", { address, cause });
+      connection.close();
+    });
+    this.#admissions.set(connection, new Admission(this.#host, gate));
+    return {
+      get isAuthenticated() {
+        return gate.isAuthenticated;
+      },
+      closed: () => gate.close(),
+    };
+  }
+
+  #accept(stream: IncomingStream): StreamEvents | StreamStatus {
+    if (!this.#options.health.isServing && !isHealthMethod(stream.method)) {
+      // Until the metadata is applied, clients would wrongly be told that their topics or users do
+      // not exist.
       return { status: "UNAVAILABLE", message: this.#draining === undefined ? startingMessage : drainingMessage };
     }
-    const isData = method === produceMethod || method === fetchMethod;
-    const exceeded = this.#exceededLimit(peer, isData);
-    if (exceeded !== undefined) {
-      this.#metrics.rejections.add(1, { reason: "streams" });
-      return failedStatus("THROTTLING_QUOTA_EXCEEDED", exceeded);
-    }
-    const served = this.#serve(stream, endpoint, (ended) => this.#ended(ended, peer, isData));
-    if (served === undefined) return { status: "UNIMPLEMENTED", message: `unknown method ${method.slice(0, 100)}` };
-    this.#streams.add(served);
-    const counts = this.#streamsOfPeer.get(peer) ?? { all: 0, data: 0 };
-    counts.all += 1;
-    if (isData) counts.data += 1;
-    this.#streamsOfPeer.set(peer, counts);
-    this.#scheduleSweep();
-    return served;
-  }
-
-  /** Describes the limit that another stream from `peer` would exceed, if any. */
-  #exceededLimit(peer: string, isData: boolean): string | undefined {
-    const { connectionsMax, dataStreamsPerConnectionMax, streamsMax, streamsPerConnectionMax } = this.#limits;
-    const counts = this.#streamsOfPeer.get(peer);
-    if (this.#streams.size >= streamsMax) return `the server has ${streamsMax} open streams, which is the limit`;
-    if (counts === undefined) {
-      const isFull = this.#streamsOfPeer.size >= connectionsMax;
-      return isFull ? `the server has ${connectionsMax} connections with open streams, which is the limit` : undefined;
-    }
-    if (counts.all >= streamsPerConnectionMax) return `the connection has ${streamsPerConnectionMax} open streams, which is the limit`;
-    if (isData && counts.data >= dataStreamsPerConnectionMax) {
-      return `the connection has ${dataStreamsPerConnectionMax} produce and fetch streams, which is the limit`;
-    }
-    return undefined;
-  }
-
-  #serve(
-    stream: IncomingStream,
-    { context, groups, unary }: BoundEndpoint,
-    onClosed: (stream: ServedStream) => void,
-  ): ServedStream | undefined {
-    switch (stream.method) {
-      case produceMethod:
-        return new ProduceStream(stream, context, onClosed);
-      case fetchMethod:
-        return new FetchStream(stream, context, onClosed);
-      case heartbeatMethod:
-        return groups === undefined ? undefined : new HeartbeatStream(stream, context, onClosed, groups);
-      case healthWatchMethod:
-        return new HealthWatch(stream, context, onClosed, this.#options.health);
-      default: {
-        const handler = unary.get(stream.method);
-        const method = stream.method === healthMethods.Check.path ? "health" : operations.has(stream.method) ? "admin" : "groups";
-        return handler === undefined ? undefined : new UnaryCall(stream, context, onClosed, method, handler);
-      }
-    }
-  }
-
-  #ended(stream: ServedStream, peer: string, isData: boolean): void {
-    this.#streams.delete(stream);
-    const counts = this.#streamsOfPeer.get(peer);
-    if (counts !== undefined) {
-      counts.all -= 1;
-      if (isData) counts.data -= 1;
-      if (counts.all === 0) this.#streamsOfPeer.delete(peer);
-    }
-    this.#onEnded();
+    return this.#admissions.get(stream.connection)!.admit(stream);
   }
 
   /** One timer serves all streams, and stops when there are none. */
@@ -300,18 +237,4 @@ class GrpcServer implements GrpcListener {
       if (this.#streams.size > 0 && this.#draining === undefined) this.#scheduleSweep();
     });
   }
-}
-
-/** The unary handlers, by method path. */
-function unaryHandlers({ api, groups }: ClientEndpoint, health: Health): ReadonlyMap<string, UnaryHandler> {
-  const handlers = new Map<string, UnaryHandler>([[healthMethods.Check.path, checkHealth(health)]]);
-  const serve = <Api>(target: Api, operation: Operation<Api, unknown, unknown>) => {
-    handlers.set(operation.path, async (bytes, signal) => {
-      const request: unknown = operation.decodeRequest(bytes);
-      return operation.encodeResult(await operation.call(target, request, signal));
-    });
-  };
-  for (const operation of operations.values()) serve(api, operation);
-  if (groups !== undefined) for (const operation of groupOperations) serve(groups, operation);
-  return handlers;
 }

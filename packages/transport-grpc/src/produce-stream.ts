@@ -1,13 +1,16 @@
 // Server side of a produce stream. Requests reach the API synchronously, in arrival order. The
 // responses of one event loop turn share a message, which also returns credit. See data.proto.
+// A user over its quota gets no credit. Requests that arrive far over it wait outside the memory pool.
 
-import type { Acks, ProduceRequest, ProduceResult } from "@varve/api";
-import { ClusterError, type ErrorCode, type Failure, invariant } from "@varve/model";
+import type { Acks, ClusterApi, ProduceRequest, ProduceResult } from "@varve/api";
+import { ClusterError, type ErrorCode, invariant } from "@varve/model";
 import type { IncomingStream, MemoryShare, StreamStatus } from "@varve/runtime";
-import { initialCreditBytes, produceInFlightMax, resultsPerResponseMax } from "./limits.ts";
+import { initialCreditBytes, produceInFlightMax } from "./limits.ts";
 import { decodeProduceRequest, encodeProduceResponse, type ProduceAnswer } from "./produce-codec.ts";
-import { drainingMessage, type ServedContext, type ServedStream } from "./served-stream.ts";
+import { failures, splitResponses } from "./produce-responses.ts";
+import { drainingStatus, type GrpcSession, type ServedContext, type ServedStream } from "./served-stream.ts";
 import { failedStatus, okStatus, toClusterError } from "./status.ts";
+import type { Throttle } from "./throttle.ts";
 import type { RejectionReason } from "./transport-metrics.ts";
 
 const labels = { method: "produce" } as const;
@@ -16,11 +19,17 @@ export class ProduceStream implements ServedStream {
   readonly #stream: IncomingStream;
   readonly #context: ServedContext;
   readonly #onClosed: (stream: ServedStream) => void;
+  readonly #api: ClusterApi;
+  readonly #throttle: Throttle;
   readonly #share: MemoryShare;
   readonly #abort = new AbortController();
   /** Correlation ids of requests still being processed, except those with acks=none. */
   readonly #correlations = new Set<number>();
   #state: "open" | "half-closed" | "draining" | "finished" = "open";
+  #drainStatus = drainingStatus;
+  /** Messages that wait for the quota. The stream is paused meanwhile. */
+  #throttled: Uint8Array[] = [];
+  #hasResponded = false;
   /** The client's remaining credit; negative if its last message overdrew it. */
   #creditBytes = initialCreditBytes;
   #inFlight = 0;
@@ -35,10 +44,12 @@ export class ProduceStream implements ServedStream {
   #isWritable = true;
   #lastActivityMs: number;
 
-  constructor(stream: IncomingStream, context: ServedContext, onClosed: (stream: ServedStream) => void) {
+  constructor(stream: IncomingStream, context: ServedContext, onClosed: (stream: ServedStream) => void, session: GrpcSession) {
     this.#stream = stream;
     this.#context = context;
     this.#onClosed = onClosed;
+    this.#api = session.services.api;
+    this.#throttle = context.throttles.of(session.produceQuota);
     this.#share = context.producePool.join();
     this.#lastActivityMs = context.clock.monotonicMs();
   }
@@ -51,12 +62,12 @@ export class ProduceStream implements ServedStream {
     }
     this.#creditBytes -= bytes.length;
     this.#receivedBytes += bytes.length;
-    try {
-      this.#handleRequest(bytes);
-    } catch (error) {
-      const { code, message } = toClusterError(error);
-      this.#reject("malformed", code, message);
-    }
+    // A new stream's initial credit must not take it past the streams that are waiting.
+    const mustWait = this.#throttled.length > 0 || this.#throttle.isOverdrawn || (!this.#hasResponded && this.#throttle.hasWaiters);
+    if (!mustWait) return this.#process(bytes);
+    this.#throttled.push(bytes);
+    this.#throttle.wait(this.#onQuota);
+    this.#updateReading();
   }
 
   room(): void {
@@ -75,8 +86,11 @@ export class ProduceStream implements ServedStream {
     this.#onClosed(this);
   }
 
-  drain(): void {
+  /** A request that has no response when the stream finishes was not executed. */
+  drain(status: StreamStatus = drainingStatus): void {
     if (this.#state === "finished") return;
+    this.#drainStatus = status;
+    this.#throttled = [];
     this.#state = "draining";
     this.#finishIfComplete();
   }
@@ -87,13 +101,33 @@ export class ProduceStream implements ServedStream {
     const { streamIdleMsMax, streamStallMsMax } = this.#context.limits;
     if (!this.#isWritable && quietMs >= streamStallMsMax) {
       this.#reject("stalled", "THROTTLING_QUOTA_EXCEEDED", `the client read no response for ${streamStallMsMax} ms`);
-    } else if (this.#inFlight === 0 && quietMs >= streamIdleMsMax) {
+    } else if (this.#inFlight === 0 && quietMs >= streamIdleMsMax && !this.#throttle.isWaiting(this.#onQuota)) {
       this.#context.metrics.rejections.add(1, { reason: "idle" });
       this.#finish({ status: "UNAVAILABLE", message: `the stream was idle for ${streamIdleMsMax} ms` });
     } else if (this.#inFlight === 0 && this.#share.heldBytes === 0) {
       this.#share.rest();
     }
   }
+
+  #process(bytes: Uint8Array): void {
+    this.#throttle.quota.charge(bytes.length);
+    try {
+      this.#handleRequest(bytes);
+    } catch (error) {
+      const { code, message } = toClusterError(error);
+      this.#reject("malformed", code, message);
+    }
+  }
+
+  /** It is this stream's turn: runs a waiting request, or grants the credit that was withheld. */
+  readonly #onQuota = (): void => {
+    this.#touch();
+    const bytes = this.#throttled.shift();
+    if (bytes === undefined) return this.#write([], this.#grant());
+    this.#process(bytes);
+    if (this.#throttled.length > 0) this.#throttle.wait(this.#onQuota);
+    this.#updateReading();
+  };
 
   /** @throws {ClusterError} if the stream must end. */
   #handleRequest(bytes: Uint8Array): void {
@@ -106,7 +140,7 @@ export class ProduceStream implements ServedStream {
       this.#correlations.add(decoded.correlation);
     }
     this.#inFlight += 1;
-    if (this.#inFlight >= produceInFlightMax) this.#setReading(false);
+    this.#updateReading();
     if (decoded.kind === "invalid") {
       this.#respond(decoded.correlation, acks, 0, failures(decoded.entryCount, decoded.failure));
     } else if (this.#share.take(bytes.length)) {
@@ -123,7 +157,7 @@ export class ProduceStream implements ServedStream {
     const { acks } = request;
     const entryCount = request.entries.length;
     // Invariant and corruption errors stay unhandled on purpose, to end the process.
-    void this.#context.api.produce(request, this.#abort.signal).then(
+    void this.#api.produce(request, this.#abort.signal).then(
       (results) => {
         invariant(acks === "none" || results.length === entryCount, () => `${entryCount} produce entries had ${results.length} results`);
         this.#respond(correlation, acks, byteLength, results);
@@ -167,21 +201,34 @@ export class ProduceStream implements ServedStream {
     this.#completedRequests = 0;
     const answers = this.#responses;
     this.#responses = [];
-    const grantedBytes = Math.max(0, this.#share.windowBytes - this.#share.heldBytes - this.#creditBytes);
-    this.#creditBytes += grantedBytes;
+    const isBlocked = this.#throttle.isBlocked;
+    if (isBlocked) this.#throttle.wait(this.#onQuota);
+    if (isBlocked && this.#inFlight === 0) this.#share.rest();
+    const grantedBytes = isBlocked ? 0 : this.#grant();
     for (const part of splitResponses(answers)) this.#write(part.answers, part.isLast ? grantedBytes : 0);
-    if (this.#inFlight < produceInFlightMax) this.#setReading(true);
+    this.#updateReading();
     this.#finishIfComplete();
   }
 
+  /** Tops the credit up to the stream's share of memory, or to one second of its quota. */
+  #grant(): number {
+    const targetBytes = Math.min(this.#share.windowBytes - this.#share.heldBytes, Math.ceil(this.#throttle.quota.bytesPerSecond));
+    const grantedBytes = Math.max(0, targetBytes - this.#creditBytes);
+    this.#creditBytes += grantedBytes;
+    return grantedBytes;
+  }
+
   #write(answers: readonly ProduceAnswer[], creditBytes: number): void {
-    if (answers.length === 0 && creditBytes === 0) return;
+    // The first response is sent even if empty: without one, the client may replay its requests.
+    if (answers.length === 0 && creditBytes === 0 && this.#hasResponded) return;
+    this.#hasResponded = true;
     const { message, byteLength } = encodeProduceResponse({ answers, creditBytes });
     this.#context.metrics.sentBytes.add(byteLength, labels);
     if (!this.#stream.write(message)) this.#isWritable = false;
   }
 
-  #setReading(isReading: boolean): void {
+  #updateReading(): void {
+    const isReading = this.#inFlight < produceInFlightMax && this.#throttled.length === 0;
     if (this.#isReading === isReading) return;
     this.#isReading = isReading;
     if (isReading) this.#stream.resume();
@@ -193,9 +240,9 @@ export class ProduceStream implements ServedStream {
   }
 
   #finishIfComplete(): void {
-    if (this.#inFlight > 0) return;
+    if (this.#inFlight > 0 || this.#throttled.length > 0) return;
     if (this.#state === "half-closed") this.#finish(okStatus);
-    if (this.#state === "draining") this.#finish({ status: "UNAVAILABLE", message: drainingMessage });
+    if (this.#state === "draining") this.#finish(this.#drainStatus);
   }
 
   #reject(reason: RejectionReason, code: ErrorCode, message: string): void {
@@ -212,33 +259,12 @@ export class ProduceStream implements ServedStream {
   /** Requests still being processed return their pool bytes later, in `#respond`. */
   #release(): void {
     this.#state = "finished";
+    this.#throttled = [];
+    this.#throttle.cancel(this.#onQuota);
     this.#responses = [];
     this.#share.give(this.#completedBytes);
     this.#completedBytes = 0;
     this.#share.rest();
     this.#abort.abort();
   }
-}
-
-function failures(count: number, failure: Failure): readonly ProduceResult[] {
-  const result = { kind: "failed", failure: { code: failure.code, message: failure.message } } as const;
-  return new Array<ProduceResult>(count).fill(result);
-}
-
-/** Splits responses into messages of bounded size. Yields at least one, to carry credit. */
-function* splitResponses(
-  answers: readonly ProduceAnswer[],
-): Generator<{ readonly answers: readonly ProduceAnswer[]; readonly isLast: boolean }> {
-  let begin = 0;
-  let results = 0;
-  for (let index = 0; index < answers.length; index += 1) {
-    const count = answers[index]!.results.length;
-    if (results + count > resultsPerResponseMax && index > begin) {
-      yield { answers: answers.slice(begin, index), isLast: false };
-      begin = index;
-      results = 0;
-    }
-    results += count;
-  }
-  yield { answers: begin === 0 ? answers : answers.slice(begin), isLast: true };
 }

@@ -3,8 +3,8 @@
 
 import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
 import { unaryCallMsMax } from "./limits.ts";
-import { drainingMessage, type ServedContext, type ServedStream } from "./served-stream.ts";
-import { failedStatus, okStatus, toClusterError } from "./status.ts";
+import { drainingStatus, type ServedContext, type ServedStream } from "./served-stream.ts";
+import { errorStatus, failedStatus, okStatus } from "./status.ts";
 import type { ServedMethod } from "./transport-metrics.ts";
 
 /** Returns the encoded response or a failure status. A thrown `ClusterError` becomes a status. */
@@ -72,8 +72,8 @@ export class UnaryCall implements ServedStream {
   }
 
   /** A running call completes. One still awaiting its request is safe to close. */
-  drain(): void {
-    if (this.#state === "open") this.#finish({ status: "UNAVAILABLE", message: drainingMessage });
+  drain(status: StreamStatus = drainingStatus): void {
+    if (this.#state === "open") this.#finish(status);
   }
 
   /** The deadline already covers idle and stalled calls. */
@@ -92,8 +92,7 @@ export class UnaryCall implements ServedStream {
       this.#stream.write(response);
       this.#finish(okStatus);
     } catch (error) {
-      const { code, message } = toClusterError(error);
-      this.#finish(failedStatus(code, message));
+      this.#finish(errorStatus(error));
     }
   }
 

@@ -1,14 +1,16 @@
 // The interface between the listener and its stream handlers.
 
-import type { ClusterApi } from "@varve/api";
-import type { Clock, MemoryPool, StreamEvents } from "@varve/runtime";
+import type { ClusterApi, GroupApi, SecurityApi } from "@varve/api";
+import type { Clock, MemoryPool, StreamEvents, StreamStatus } from "@varve/runtime";
+import type { Session } from "@varve/security";
 import type { GrpcLimits } from "./limits.ts";
+import type { Throttles } from "./throttle.ts";
 import type { TopicIds } from "./topic-ids.ts";
 import type { TransportMetrics } from "./transport-metrics.ts";
 
 export interface ServedStream extends StreamEvents {
-  /** Stops accepting requests, completes those in flight, then finishes with UNAVAILABLE. */
-  drain(): void;
+  /** Stops accepting requests, completes those in flight, then finishes with `status`, by default `drainingStatus`. */
+  drain(status?: StreamStatus): void;
   /**
    * Called periodically to close an idle or stalled stream.
    * @param nowMs monotonic time.
@@ -16,13 +18,22 @@ export interface ServedStream extends StreamEvents {
   sweep(nowMs: number): void;
 }
 
+/** What a session gives access to. A missing service is UNIMPLEMENTED. */
+export interface GrpcServices {
+  readonly api: ClusterApi;
+  readonly groups?: GroupApi | undefined;
+  readonly security?: SecurityApi | undefined;
+}
+
+export type GrpcSession = Session<GrpcServices>;
+
 /** State shared by a listener's streams. */
 export interface ServedContext {
-  readonly api: ClusterApi;
   readonly clock: Clock;
   readonly limits: GrpcLimits;
   readonly topicIds: TopicIds;
   readonly producePool: MemoryPool;
+  readonly throttles: Throttles;
   readonly metrics: TransportMetrics;
   /** Maximum encoded size of a unary request. */
   readonly callBytesMax: number;
@@ -34,3 +45,4 @@ export interface ServedContext {
 
 export const startingMessage = "the server is starting";
 export const drainingMessage = "the server is shutting down";
+export const drainingStatus: StreamStatus = { status: "UNAVAILABLE", message: drainingMessage };

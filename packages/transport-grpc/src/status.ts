@@ -27,6 +27,14 @@ const statusNames: Readonly<Partial<Record<ErrorCode, StatusName>>> = {
   INVALID_GROUP_ID: "INVALID_ARGUMENT",
   GROUP_ID_NOT_FOUND: "NOT_FOUND",
   TOPIC_AUTHORIZATION_FAILED: "PERMISSION_DENIED",
+  GROUP_AUTHORIZATION_FAILED: "PERMISSION_DENIED",
+  CLUSTER_AUTHORIZATION_FAILED: "PERMISSION_DENIED",
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: "PERMISSION_DENIED",
+  SASL_AUTHENTICATION_FAILED: "UNAUTHENTICATED",
+  UNSUPPORTED_SASL_MECHANISM: "UNAUTHENTICATED",
+  ILLEGAL_SASL_STATE: "UNAUTHENTICATED",
+  UNACCEPTABLE_CREDENTIAL: "INVALID_ARGUMENT",
+  RESOURCE_NOT_FOUND: "NOT_FOUND",
   UNSUPPORTED_VERSION: "UNIMPLEMENTED",
   TOPIC_ALREADY_EXISTS: "ALREADY_EXISTS",
   POLICY_VIOLATION: "RESOURCE_EXHAUSTED",
@@ -40,7 +48,7 @@ const errorCodes: Readonly<Partial<Record<StatusName, ErrorCode>>> = {
   NOT_FOUND: "UNKNOWN_TOPIC_OR_PARTITION",
   ALREADY_EXISTS: "TOPIC_ALREADY_EXISTS",
   PERMISSION_DENIED: "TOPIC_AUTHORIZATION_FAILED",
-  UNAUTHENTICATED: "TOPIC_AUTHORIZATION_FAILED",
+  UNAUTHENTICATED: "SASL_AUTHENTICATION_FAILED",
   RESOURCE_EXHAUSTED: "THROTTLING_QUOTA_EXCEEDED",
   OUT_OF_RANGE: "OFFSET_OUT_OF_RANGE",
   UNIMPLEMENTED: "UNSUPPORTED_VERSION",
@@ -51,6 +59,12 @@ export const okStatus: StreamStatus = { status: "OK", message: "" };
 export function failedStatus(error: ErrorCode, message: string): StreamStatus {
   const status = statusNames[error] ?? (errorTable[error].retriable ? "UNAVAILABLE" : "FAILED_PRECONDITION");
   return { status, message, error };
+}
+
+/** The status for an API failure. Throws as `toClusterError`. */
+export function errorStatus(error: unknown): StreamStatus {
+  const { code, message } = toClusterError(error);
+  return failedStatus(code, message);
 }
 
 /** Converts an API failure. Rethrows invariant and corruption errors, which must end the process. */

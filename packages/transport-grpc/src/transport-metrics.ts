@@ -3,7 +3,7 @@
 import type { Counter, Metrics } from "@varve/runtime";
 
 export type PeerMethod = "controller" | "quorum" | "snapshot" | "metadata" | "replicate" | "presence";
-export type ServedMethod = "produce" | "fetch" | "admin" | "groups" | "heartbeat" | "health" | PeerMethod;
+export type ServedMethod = "produce" | "fetch" | "admin" | "groups" | "heartbeat" | "health" | "login" | "security" | PeerMethod;
 export type RejectionReason = "malformed" | "credit" | "memory" | "in-flight" | "streams" | "idle" | "stalled" | "stranger";
 
 export interface TransportMetrics {

@@ -3,6 +3,7 @@
 import { ClusterError } from "@varve/model";
 import { adminMethods, fetchMethod, healthMethods, produceMethod, servingStatus } from "@varve/proto";
 import type { MessageConnection } from "@varve/runtime";
+import { openGatekeeper } from "@varve/security";
 import { expect, test } from "vitest";
 import { adminRequestBytesMax, defaultGrpcLimits, serveGrpc, unaryCallMsMax } from "../src/index.ts";
 import { decodeProduceResponse } from "../src/produce-codec.ts";
@@ -305,7 +306,15 @@ test("the death of a client's process ends its streams", () =>
 test("a second listener on the same address fails", () =>
   onStage(async ({ world, api, health, server, listener }) => {
     const { network, clock, logger, metrics } = server.ports;
-    const second = serveGrpc({ network, api: api.api, address: listener.address, health, clock, logger, metrics });
+    const second = serveGrpc({
+      network,
+      gatekeeper: openGatekeeper({ api: api.api }),
+      address: listener.address,
+      health,
+      clock,
+      logger,
+      metrics,
+    });
     await expect(world.run(second)).rejects.toThrow();
   }));
 

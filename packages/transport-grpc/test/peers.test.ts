@@ -4,6 +4,7 @@ import type { ClusterApi, PeerConnection } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { callerMessage, produceMethod, quorumMethod, replicateMethod, snapshotMethod } from "@varve/proto";
 import { pattern, sameBytes } from "@varve/runtime/contract";
+import { openGatekeeper } from "@varve/security";
 import { drawFaults } from "@varve/sim";
 import { expect, test } from "vitest";
 import {
@@ -227,7 +228,7 @@ test("a full client listener does not affect the cluster listener", () =>
     health.set(true);
     const limits = { connectionsMax: 3, streamsMax: 3 };
     const ports = { network, clock, logger, metrics, health, limits };
-    const clients = await world.run(serveGrpc({ ...ports, api: {} as ClusterApi, address: "server:7070" }));
+    const clients = await world.run(serveGrpc({ ...ports, gatekeeper: openGatekeeper({ api: {} as ClusterApi }), address: "server:7070" }));
     const flood = Array.from({ length: 50 }, () => {
       const connection = client.ports.network.connect(clients.address, { messageBytesMax: 1_000 });
       return new RecordedStream(connection, produceMethod);

@@ -3,6 +3,7 @@
 import type { GroupApi } from "@varve/api";
 import type { Logger, Metrics } from "@varve/runtime";
 import { nodeClock } from "@varve/runtime/node";
+import { openGatekeeper } from "@varve/security";
 import { type GrpcListener, Health, loadGrpcNetwork, serveGrpc } from "../src/index.ts";
 import { PlayedApi } from "./rig.ts";
 
@@ -24,7 +25,13 @@ export async function onRealStage(play: (stage: RealStage) => Promise<void>, gro
   const health = new Health();
   health.set(true);
   const ports = { clock: nodeClock, logger: silent, metrics: uncounted };
-  const listener = await serveGrpc({ network, api: api.api, groups, address: "127.0.0.1:0", health, ...ports });
+  const listener = await serveGrpc({
+    network,
+    gatekeeper: openGatekeeper({ api: api.api, groups }),
+    address: "127.0.0.1:0",
+    health,
+    ...ports,
+  });
   try {
     await play({ api, listener, health });
   } finally {

@@ -3,8 +3,9 @@
 import type { ClusterApi, FetchRequest, FetchResult, GroupApi, ProduceRequest, ProduceResult } from "@varve/api";
 import { type Compression, type Offset, type TopicId, uuidToText } from "@varve/model";
 import type { MessageConnection, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
+import { type Gatekeeper, openGatekeeper } from "@varve/security";
 import { createWorld, healthyNetwork, noFaults, type SimNode, type World, type WorldFaults } from "@varve/sim";
-import { type GrpcLimits, type GrpcListener, Health, messageBytesMax, serveGrpc } from "../src/index.ts";
+import { type GrpcLimits, type GrpcListener, type GrpcServices, Health, messageBytesMax, serveGrpc } from "../src/index.ts";
 
 const missing = (): never => {
   throw new Error("these tests have no codecs");
@@ -85,8 +86,8 @@ export class RecordedStream implements StreamEvents {
   readonly stream: OutgoingStream;
   onMessage: (message: Uint8Array) => void = () => {};
 
-  constructor(connection: MessageConnection, method: string) {
-    this.stream = connection.open(method, this);
+  constructor(connection: MessageConnection, method: string, authorization?: string) {
+    this.stream = connection.open(method, this, authorization);
   }
 
   write(message: Uint8Array): void {
@@ -122,6 +123,7 @@ export interface Stage {
 
 export interface StageOptions {
   readonly groups?: GroupApi;
+  readonly gatekeeper?: (services: GrpcServices, server: SimNode) => Gatekeeper<GrpcServices>;
   readonly limits?: Partial<GrpcLimits>;
   readonly faults?: WorldFaults;
   readonly seed?: number;
@@ -148,8 +150,7 @@ export async function onStage(play: (stage: Stage) => Promise<void>, options: St
   const limits = options.limits ?? {};
   const listening = serveGrpc({
     network,
-    api: api.api,
-    groups: options.groups,
+    gatekeeper: (options.gatekeeper ?? openGatekeeper)({ api: api.api, groups: options.groups }, server),
     address: "server:9092",
     limits,
     health,

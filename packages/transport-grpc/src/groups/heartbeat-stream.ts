@@ -5,7 +5,7 @@ import { ClusterError } from "@varve/model";
 import type { contract } from "@varve/proto";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import { heartbeatBytesInProcessMax, heartbeatsInProcessMax, heartbeatsPerStreamMax } from "../limits.ts";
-import { drainingMessage, type ServedContext, type ServedStream } from "../served-stream.ts";
+import { drainingStatus, type ServedContext, type ServedStream } from "../served-stream.ts";
 import { failedStatus, okStatus, toClusterError } from "../status.ts";
 import { decodeHeartbeats, encodeResult, type HeartbeatResult, takeMessage, toHeartbeatRequest } from "./heartbeat-codec.ts";
 
@@ -66,8 +66,8 @@ export class HeartbeatStream implements ServedStream {
   }
 
   /** Held heartbeats would only delay the shutdown: their members must find another coordinator. */
-  drain(): void {
-    this.#finish({ status: "UNAVAILABLE", message: drainingMessage });
+  drain(status: StreamStatus = drainingStatus): void {
+    this.#finish(status);
   }
 
   sweep(nowMs: number): void {

@@ -1,0 +1,76 @@
+// Routes a stream that has a session to its method's handler.
+
+import { fetchMethod, groupMethods, produceMethod } from "@varve/proto";
+import type { IncomingStream, StreamStatus } from "@varve/runtime";
+import type { Operation } from "./admin/operation.ts";
+import { operations } from "./admin/operations.ts";
+import { FetchStream } from "./fetch-stream.ts";
+import { HeartbeatStream } from "./groups/heartbeat-stream.ts";
+import { groupOperations } from "./groups/operations.ts";
+import { ProduceStream } from "./produce-stream.ts";
+import { securityOperations } from "./security/operations.ts";
+import { UnaryCall } from "./serve-unary.ts";
+import type { GrpcSession, ServedContext, ServedStream } from "./served-stream.ts";
+import type { ServedMethod } from "./transport-metrics.ts";
+
+/** Returns undefined if the session lacks the method's service. */
+type Route = (
+  stream: IncomingStream,
+  context: ServedContext,
+  session: GrpcSession,
+  onClosed: (stream: ServedStream) => void,
+) => ServedStream | undefined;
+
+let routes: ReadonlyMap<string, Route> | undefined;
+
+/** Built on first use, so that a bundler can drop the handlers from a client. */
+function routeTable(): ReadonlyMap<string, Route> {
+  routes ??= new Map<string, Route>([
+    [produceMethod, (stream, context, session, onClosed) => new ProduceStream(stream, context, onClosed, session)],
+    [fetchMethod, (stream, context, session, onClosed) => new FetchStream(stream, context, onClosed, session)],
+    [
+      groupMethods.Heartbeat.path,
+      (stream, context, { services: { groups } }, onClosed) => groups && new HeartbeatStream(stream, context, onClosed, groups),
+    ],
+    ...unaryRoutes(operations.values(), "admin", ({ services }) => services.api),
+    ...unaryRoutes(groupOperations, "groups", ({ services }) => services.groups),
+    ...unaryRoutes(securityOperations, "security", ({ services }) => services.security),
+  ]);
+  return routes;
+}
+
+/** The paths of the methods that need a session. */
+export function sessionMethods(): readonly string[] {
+  return [...routeTable().keys()];
+}
+
+export function isDataMethod(method: string): boolean {
+  return method === produceMethod || method === fetchMethod;
+}
+
+export function serveMethod(
+  stream: IncomingStream,
+  context: ServedContext,
+  session: GrpcSession,
+  onClosed: (stream: ServedStream) => void,
+): ServedStream | StreamStatus {
+  const served = routeTable().get(stream.method)?.(stream, context, session, onClosed);
+  return served ?? { status: "UNIMPLEMENTED", message: `unknown method ${stream.method.slice(0, 100)}` };
+}
+
+function unaryRoutes<Api>(
+  served: Iterable<Operation<Api, unknown, unknown>>,
+  label: ServedMethod,
+  apiOf: (session: GrpcSession) => Api | undefined,
+): readonly (readonly [string, Route])[] {
+  return Array.from(served, (operation) => [
+    operation.path,
+    (stream, context, session, onClosed) => {
+      const api = apiOf(session);
+      if (api === undefined) return undefined;
+      return new UnaryCall(stream, context, onClosed, label, async (bytes, signal) =>
+        operation.encodeResult(await operation.call(api, operation.decodeRequest(bytes), signal)),
+      );
+    },
+  ]);
+}

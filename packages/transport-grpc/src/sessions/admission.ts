@@ -1,0 +1,131 @@
+// Decides what a new stream may do: finds its session, applies the stream limits, and ends the
+// stream with its session. Only health checks and logins are served without a session.
+
+import { healthMethods, securityMethods } from "@varve/proto";
+import type { IncomingStream, StreamStatus } from "@varve/runtime";
+import type { Gate } from "@varve/security";
+import { checkHealth, type Health, HealthWatch } from "../health.ts";
+import { sessionlessStreamsMax } from "../limits.ts";
+import { isDataMethod, serveMethod } from "../methods.ts";
+import { UnaryCall } from "../serve-unary.ts";
+import type { GrpcServices, GrpcSession, ServedContext, ServedStream } from "../served-stream.ts";
+import { errorStatus, failedStatus } from "../status.ts";
+import type { StreamCounts } from "../stream-counts.ts";
+import { LoginStream } from "./login-stream.ts";
+import { PendingStream } from "./pending-stream.ts";
+
+/** The listener, as its connections see it. */
+export interface AdmissionHost {
+  readonly context: ServedContext;
+  readonly counts: StreamCounts;
+  readonly health: Health;
+  opened(stream: ServedStream): void;
+  closed(stream: ServedStream): void;
+}
+
+type Admitted = ServedStream | StreamStatus;
+type Serve = (onClosed: (stream: ServedStream) => void) => Admitted;
+
+export function isHealthMethod(method: string): boolean {
+  return method === healthMethods.Check.path || method === healthMethods.Watch.path;
+}
+
+/** Admits the streams of one connection. */
+export class Admission {
+  readonly #host: AdmissionHost;
+  readonly #gate: Gate<GrpcServices>;
+  readonly #streamsOfSession = new WeakMap<GrpcSession, Set<ServedStream>>();
+  #sessionlessStreams = 0;
+
+  constructor(host: AdmissionHost, gate: Gate<GrpcServices>) {
+    this.#host = host;
+    this.#gate = gate;
+  }
+
+  admit(stream: IncomingStream): Admitted {
+    const { context, health } = this.#host;
+    const gate = this.#gate;
+    const { authorization, method } = stream;
+    if (method === securityMethods.Login.path) return this.#sessionless((onClosed) => new LoginStream(stream, context, onClosed, gate));
+    if (isHealthMethod(method)) {
+      const serve: Serve = (onClosed) =>
+        method === healthMethods.Watch.path
+          ? new HealthWatch(stream, context, onClosed, health)
+          : new UnaryCall(stream, context, onClosed, "health", checkHealth(health));
+      return gate.isAuthenticated ? this.#counted(stream, serve) : this.#sessionless(serve);
+    }
+    try {
+      const session = authorization === undefined ? gate.implicitSession() : gate.headerSession(authorization);
+      return session instanceof Promise ? this.#await(stream, session) : this.#inSession(stream, session);
+    } catch (error) {
+      return errorStatus(error);
+    }
+  }
+
+  /** Only the transport's limit on streams per connection applies while the header is verified. */
+  #await(stream: IncomingStream, verifying: Promise<GrpcSession>): ServedStream {
+    const pending = new PendingStream(stream, (closed) => this.#host.closed(closed));
+    this.#host.opened(pending);
+    // Invariant errors stay unhandled on purpose, to end the process.
+    void verifying.then(
+      (session) => pending.start(() => this.#inSession(stream, session)),
+      (error: unknown) => pending.drain(errorStatus(error)),
+    );
+    return pending;
+  }
+
+  #inSession(stream: IncomingStream, session: GrpcSession): Admitted {
+    if (session.ended.aborted) return errorStatus(session.ended.reason);
+    const streams = this.#streamsOf(session);
+    const served = this.#counted(stream, (onClosed) =>
+      serveMethod(stream, this.#host.context, session, (closed) => {
+        streams.delete(closed);
+        onClosed(closed);
+      }),
+    );
+    if (!("status" in served)) streams.add(served);
+    return served;
+  }
+
+  #streamsOf(session: GrpcSession): Set<ServedStream> {
+    const known = this.#streamsOfSession.get(session);
+    if (known !== undefined) return known;
+    const streams = new Set<ServedStream>();
+    this.#streamsOfSession.set(session, streams);
+    session.ended.addEventListener("abort", () => {
+      for (const stream of [...streams]) stream.drain(errorStatus(session.ended.reason));
+    });
+    return streams;
+  }
+
+  #counted({ method, peer }: IncomingStream, serve: Serve): Admitted {
+    const { counts } = this.#host;
+    const isData = isDataMethod(method);
+    return this.#open(counts.exceededLimit(peer, isData), serve, (change) => counts.add(peer, isData, change));
+  }
+
+  /** Limited per connection only, so that a flood of such streams blocks no other client. */
+  #sessionless(serve: Serve): Admitted {
+    const isFull = this.#sessionlessStreams >= sessionlessStreamsMax;
+    const exceeded = isFull ? `the connection has ${sessionlessStreamsMax} streams without a login, which is the limit` : undefined;
+    return this.#open(exceeded, serve, (change) => {
+      this.#sessionlessStreams += change;
+    });
+  }
+
+  #open(exceeded: string | undefined, serve: Serve, count: (change: 1 | -1) => void): Admitted {
+    const host = this.#host;
+    if (exceeded !== undefined) {
+      host.context.metrics.rejections.add(1, { reason: "streams" });
+      return failedStatus("THROTTLING_QUOTA_EXCEEDED", exceeded);
+    }
+    const served = serve((closed) => {
+      count(-1);
+      host.closed(closed);
+    });
+    if ("status" in served) return served;
+    count(1);
+    host.opened(served);
+    return served;
+  }
+}
