@@ -4,7 +4,7 @@
 import type { ClusterDescription } from "@varve/api";
 import { ClusterError, type ErrorCode, type NodeId } from "@varve/model";
 import { type Clock, type Entropy, sleep } from "@varve/runtime";
-import type { FetchCall, FetchCallEvents, ProduceCall, ProduceCallEvents } from "@varve/transport-grpc";
+import { type FetchCall, type FetchCallEvents, isAccessError, type ProduceCall, type ProduceCallEvents } from "@varve/transport-grpc";
 import { Backoff } from "./backoff.ts";
 import { ClusterView } from "./cluster-view.ts";
 import { type Connection, Connections } from "./connections.ts";
@@ -122,7 +122,7 @@ export class Brokers {
       return result;
     } catch (error) {
       this.failed(address, error);
-      if (isBrokerUnavailable(error)) this.#connections.closeIdle(address);
+      if (isBrokerUnavailable(error) || isAccessError(error)) this.#connections.closeIdle(address);
       throw error;
     }
   }
@@ -159,7 +159,8 @@ export class Brokers {
     const callAny = (address: string, within: AbortSignal) => this.call(address, (connection) => lookUp(connection, within));
     const onUnresponsive = (address: string) => this.#unresponsive.set(address, clock.monotonicMs());
     try {
-      const response = await hedgedRequest({ clock, addresses, send: callAny, onUnresponsive }, signal);
+      const prefersTlsError = this.clusterId === undefined;
+      const response = await hedgedRequest({ clock, addresses, send: callAny, prefersTlsError, onUnresponsive }, signal);
       this.#unresponsive.delete(response.address);
       if (this.#unresponsive.has(this.#preferred)) this.#preferred = response.address;
       return response;

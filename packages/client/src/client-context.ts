@@ -14,6 +14,8 @@ export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compres
 /** The calls and objects whose options are checked, as warnings name them. */
 export type OptionPlace =
   | "connect"
+  | "tls"
+  | "auth"
   | "producer"
   | "send"
   | "record"

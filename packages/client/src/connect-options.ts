@@ -3,8 +3,41 @@
 import type { ClusterError } from "@varve/model";
 import type { ClientPorts } from "./client-context.ts";
 
+/** Certificates and keys are PEM text, not paths. */
+export interface TlsOptions {
+  /** The CAs to trust, instead of Node's. */
+  readonly ca?: string | Uint8Array | undefined;
+  /** A client certificate. Without `auth`, its common name is the user. */
+  readonly cert?: string | Uint8Array | undefined;
+  readonly key?: string | Uint8Array | undefined;
+  /** The name that every broker's certificate must have. Defaults to the host in the broker's address. */
+  readonly serverName?: string | undefined;
+}
+
+export interface PasswordAuth {
+  readonly username: string;
+  readonly password: string;
+  /** Default "SCRAM-SHA-256". "PLAIN" needs `tls`. */
+  readonly mechanism?: "SCRAM-SHA-256" | "SCRAM-SHA-512" | "PLAIN" | undefined;
+  readonly token?: undefined;
+}
+
+export interface TokenAuth {
+  /** A JWT, or a function that returns a current one and is called for each login. Needs `tls`. */
+  readonly token: string | (() => string | Promise<string>);
+  readonly username?: undefined;
+  readonly password?: undefined;
+  readonly mechanism?: undefined;
+}
+
+export type AuthOptions = PasswordAuth | TokenAuth;
+
 /** The ranges of the numeric options are in `connectBounds`. */
 export interface ConnectOptions {
+  /** Encrypts all connections. `true` trusts Node's CAs. */
+  readonly tls?: boolean | TlsOptions | undefined;
+  /** The login. The client repeats it when a session expires or a broker restarts. */
+  readonly auth?: AuthOptions | undefined;
   /** Aborts the connection attempt. */
   readonly signal?: AbortSignal | undefined;
   /** Replaces Node's clock, randomness, network and compression, as in a simulation. */

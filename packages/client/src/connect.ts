@@ -1,10 +1,11 @@
 // `connect`: parses bootstrap addresses, builds the client and waits for a broker to respond.
 
 import { ClusterError } from "@varve/model";
-import { grpcCaller, loadGrpcNetwork } from "@varve/transport-grpc";
+import { grpcCaller, loadGrpcNetwork, secureNetwork } from "@varve/transport-grpc";
 import { Brokers } from "./brokers.ts";
 import type { ClientPorts } from "./client-context.ts";
 import type { ConnectOptions } from "./connect-options.ts";
+import { parseAuth, parseTls } from "./connect-security.ts";
 import { CoordinatorCalls } from "./coordinator-calls.ts";
 import { ConnectError } from "./errors.ts";
 import { isBrokerUnavailable } from "./hedged-request.ts";
@@ -29,17 +30,26 @@ export const bootstrapMax = 100;
  * @param bootstrap `varve://host:port,host:port` (the scheme is optional), or an array of
  * addresses.
  * @throws {ClusterError} INVALID_CONFIG; {ConnectError} if no broker responds within
- * `requestTimeoutMs`; the signal's reason.
+ * `requestTimeoutMs`; {TlsError}, {ConnectionQuotaError} or SASL_AUTHENTICATION_FAILED without
+ * waiting that long; the signal's reason.
  */
 export async function connect(bootstrap: string | readonly string[], options: ConnectOptions = {}): Promise<Varve> {
-  const { signal, ports: given, onUnreachable, ...numbers } = options;
+  const { signal, ports: given, onUnreachable, tls: tlsOptions, auth, ...numbers } = options;
   const unknownOptions = new UnknownOptions((message) => void warn(message));
   unknownOptions.check("connect", options);
   const addresses = parseBootstrap(bootstrap);
   const settings = withDefaults(connectBounds, numbers);
+  const tls = parseTls(tlsOptions);
+  const credentials = parseAuth(auth, tls !== undefined);
+  if (typeof tlsOptions === "object") unknownOptions.check("tls", tlsOptions);
+  unknownOptions.check("auth", auth);
   signal?.throwIfAborted();
   const ports = given ?? (await nodePorts());
-  const { clock, entropy, network } = ports;
+  const { clock, entropy, hashing } = ports;
+  if (credentials !== undefined && hashing === undefined)
+    throw new ClusterError("INVALID_CONFIG", "auth: the ports given to connect() lack hashing");
+  const login = credentials && hashing && { clock, entropy, hashing, credentials };
+  const network = tls === undefined && login === undefined ? ports.network : secureNetwork(ports.network, { clock, tls, login });
   const { requestTimeoutMs, retryBackoffMs, retryBackoffMsMax } = settings;
   const brokers = new Brokers({
     clock,
@@ -84,8 +94,8 @@ function withPortHint(message: string): string {
 
 async function nodePorts(): Promise<ClientPorts> {
   // Destructured, so that a bundler can drop the server-only exports.
-  const { nodeClock, nodeCompression, nodeEntropy } = await import("@varve/runtime/node");
-  return { clock: nodeClock, entropy: nodeEntropy(), compression: nodeCompression, network: await loadGrpcNetwork() };
+  const { nodeClock, nodeCompression, nodeEntropy, nodeHashing } = await import("@varve/runtime/node");
+  return { clock: nodeClock, entropy: nodeEntropy(), compression: nodeCompression, hashing: nodeHashing, network: await loadGrpcNetwork() };
 }
 
 async function warn(message: string): Promise<void> {

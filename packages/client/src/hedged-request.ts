@@ -3,6 +3,7 @@
 
 import { ClusterError, type ErrorCode } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
+import { isAccessError, TlsError } from "@varve/transport-grpc";
 
 /** How long to wait for a response before also trying the next broker. */
 const hedgeDelayMs = 250;
@@ -39,6 +40,11 @@ export interface HedgeOptions<T> {
   readonly addresses: readonly string[];
   /** Must be safe to repeat. Its signal aborts when another broker responds. */
   readonly send: (address: string, signal: AbortSignal) => Promise<T>;
+  /**
+   * What to throw if some brokers are unavailable and the others fail TLS. A client that has never
+   * connected is probably misconfigured, while any other should wait for the outage to end.
+   */
+  readonly prefersTlsError: boolean;
   /** Called for a broker that failed, or did not respond within the hedge delay. */
   readonly onUnresponsive: (address: string) => void;
 }
@@ -48,13 +54,15 @@ export interface HedgeOptions<T> {
  * signal's reason.
  */
 export function hedgedRequest<T>(
-  { clock, addresses, send, onUnresponsive }: HedgeOptions<T>,
+  { clock, addresses, send, prefersTlsError, onUnresponsive }: HedgeOptions<T>,
   signal: AbortSignal,
 ): Promise<BrokerResponse<T>> {
   return new Promise((resolve, reject) => {
     const others = new AbortController();
     let sentCount = 0;
     let inFlight = 0;
+    let failure: unknown;
+    const deniedBy = new Set<string>();
     let hedgeTimer: Timer | undefined;
     const settle = (complete: () => void) => {
       if (others.signal.aborted) return;
@@ -78,11 +86,15 @@ export function hedgedRequest<T>(
         (error: unknown) => {
           if (others.signal.aborted) return;
           inFlight -= 1;
-          if (!isBrokerUnavailable(error) && !isThrottled(error)) return settle(() => reject(error));
+          const isTls = error instanceof TlsError;
+          if (!isBrokerUnavailable(error) && !isThrottled(error) && !isTls) return settle(() => reject(error));
+          if (failure === undefined || isTls === prefersTlsError || isTls === failure instanceof TlsError) failure = error;
+          if (isAccessError(error)) deniedBy.add(address);
+          if (addresses.every((other) => deniedBy.has(other))) return settle(() => reject(error));
           onUnresponsive(address);
           // After the first pass, only the hedge timer sends further requests.
           if (sentCount < addresses.length) sendNext();
-          else if (inFlight === 0) settle(() => reject(error));
+          else if (inFlight === 0) settle(() => reject(failure));
         },
       );
     };

@@ -26,6 +26,7 @@ export type {
 } from "@varve/api";
 export { ClusterError, type Codec, type ErrorCode, type Failure, type Offset, type TopicId, toOffset } from "@varve/model";
 export type { RecordField, RecordHeader } from "@varve/record";
+export { ConnectionQuotaError, TlsError } from "@varve/transport-grpc";
 export {
   Admin,
   type ChangeOptions,
@@ -38,7 +39,7 @@ export {
 export type { CallOptions } from "./call-options.ts";
 export type { ClientPorts } from "./client-context.ts";
 export { connect, defaultPort } from "./connect.ts";
-export type { ConnectOptions } from "./connect-options.ts";
+export type { AuthOptions, ConnectOptions, PasswordAuth, TlsOptions, TokenAuth } from "./connect-options.ts";
 export { ConsumedBatch, type RecordView } from "./consumer/consumed-batch.ts";
 export { Consumer } from "./consumer/consumer.ts";
 export type { Assignment, ConsumerOptions, Until } from "./consumer/consumer-options.ts";
@@ -76,4 +77,5 @@ export { Producer, type ProducerOptions, type SendOptions, type WaitOptions } fr
 export type { HeadersInput, ProducerRecord } from "./producer/producer-record.ts";
 export type { RawBatch, RawClient } from "./producer/raw-client.ts";
 export type { GroupRun, HandlerContext, RecordHandler, RetryOptions, RunOptions } from "./run/run-options.ts";
+export type * from "./security-admin/index.ts";
 export { Varve, type VarveSendOptions } from "./varve.ts";

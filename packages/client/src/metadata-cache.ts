@@ -4,6 +4,7 @@
 import type { Outcome, TopicDescription } from "@varve/api";
 import { ClusterError, type TopicId } from "@varve/model";
 import type { Clock, Entropy } from "@varve/runtime";
+import { isAccessError } from "@varve/transport-grpc";
 import { Alarm } from "./alarm.ts";
 import { withJitter } from "./backoff.ts";
 import { type BrokerCall, type Brokers, isTransient } from "./brokers.ts";
@@ -140,6 +141,7 @@ export class MetadataCache {
       signal?.throwIfAborted();
       const topic = this.get(name);
       if (topic?.kind === "known") return topic;
+      if (lookups > 0 && isAccessError(this.#lastError)) throw this.#lastError;
       if (topic?.kind === "missing" && lookups > 0 && this.isGone(topic)) throw new ClusterError(topic.failure.code, topic.failure.message);
       const waitedMs = clock.monotonicMs() - sinceMs;
       const hasFailed = topic === undefined && lookups > 0 && this.#lastError !== undefined;

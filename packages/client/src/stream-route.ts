@@ -21,7 +21,7 @@ export interface StreamRouteOptions<Call> {
   /** The stream can take more requests. */
   readonly ready: () => void;
   /** The stream has closed, and the callbacks of all its requests have run. */
-  readonly lost: () => void;
+  readonly lost: (error: ClusterError | undefined) => void;
 }
 
 /** A route that has been without a stream this long can be discarded, along with its backoff. */
@@ -96,7 +96,7 @@ export class StreamRoute<Call extends { cancel(): void }> {
     this.#call?.cancel();
   }
 
-  #closed(error?: ClusterError): void {
+  #closed(error: ClusterError | undefined): void {
     this.#call = undefined;
     this.#probeState = "none";
     if (this.#isClosed) return;
@@ -105,7 +105,7 @@ export class StreamRoute<Call extends { cancel(): void }> {
     if (this.#failures > 0) this.#options.brokers.failed(this.address, error);
     this.#failures += 1;
     this.#retryAtMs = now() + backoff.delayMs(this.#failures);
-    lost();
+    lost(error);
   }
 
   async #probe(): Promise<void> {
@@ -116,7 +116,7 @@ export class StreamRoute<Call extends { cancel(): void }> {
       await brokers.call(this.address, ({ admin }) => admin.describeCluster(brokers.signal));
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
-      this.#closed();
+      this.#closed(error);
       return;
     }
     this.#probeState = "passed";

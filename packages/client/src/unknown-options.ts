@@ -3,7 +3,7 @@
 
 import type { ChangeOptions, ConfigChanges, RecordsBefore, TopicSpec } from "./admin.ts";
 import type { OptionChecker, OptionPlace } from "./client-context.ts";
-import type { ConnectOptions } from "./connect-options.ts";
+import type { AuthOptions, ConnectOptions, TlsOptions } from "./connect-options.ts";
 import type { Assignment, ConsumerOptions } from "./consumer/consumer-options.ts";
 import type { GroupConsumerOptions } from "./group/group-options.ts";
 import { connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options.ts";
@@ -14,6 +14,8 @@ import type { VarveSendOptions } from "./varve.ts";
 
 interface OptionsByPlace {
   connect: ConnectOptions;
+  tls: TlsOptions;
+  auth: AuthOptions;
   producer: ProducerOptions;
   send: VarveSendOptions;
   record: ProducerRecord;
@@ -40,7 +42,9 @@ const member = {
 };
 
 const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
-  connect: { ...names("signal", "ports", "onUnreachable"), ...connectBounds },
+  connect: { ...names("signal", "ports", "onUnreachable", "tls", "auth"), ...connectBounds },
+  tls: names("ca", "cert", "key", "serverName"),
+  auth: names("username", "password", "mechanism", "token"),
   producer: { ...names("acks", "compression", "idempotent", "stopOnError", "extendOnProgress"), ...producerBounds },
   send: names("acks", "compression", "signal"),
   record: names("key", "value", "headers", "timestamp", "partition"),
@@ -57,6 +61,9 @@ const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Plac
 
 /** By normalized name. Each suggestion starts with one of our options. */
 const suggestions: ReadonlyMap<string, string> = new Map([
+  ["ssl", "tls: true, or tls: { ca, cert, key }"],
+  ["sasl", "auth: { username, password, mechanism }, or auth: { token }"],
+  ["oauthbearerprovider", "token"],
   ["numpartitions", "partitions"],
   ["partitioncount", "partitions"],
   ["replicas", "replicationFactor"],

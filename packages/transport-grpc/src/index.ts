@@ -2,6 +2,7 @@
 
 import type { MessageNetwork } from "@varve/runtime";
 
+export { ConnectionQuotaError, isAccessError, TlsError } from "./access-errors.ts";
 export { type GrpcCaller, type GrpcCallerOptions, grpcCaller } from "./caller.ts";
 export type { FetchCall, FetchCallEvents, FetchDone } from "./fetch-call.ts";
 export { Health } from "./health.ts";
@@ -11,6 +12,7 @@ export { type ConnectPeersOptions, connectPeers, type Peers } from "./peers/conn
 export { type PeerListener, type ServePeersOptions, servePeers } from "./peers/serve-peers.ts";
 export type { ProduceCall, ProduceCallEvents, ProduceDone } from "./produce-call.ts";
 export type { GrpcServices } from "./served-stream.ts";
+export { secureNetwork } from "./sessions/secure-network.ts";
 
 /** Loads the network on demand, which saves 40 ms in processes that do not use it. */
 export async function loadGrpcNetwork(): Promise<MessageNetwork> {

@@ -116,6 +116,8 @@ export const uploadBytesPerMsMin = 25;
 export const callerDownloadMsMax = 600_000;
 /** Default timeout of a unary call. */
 export const callerCallMsDefault = 30_000;
+/** Timeout of a login, including the call to the token function. */
+export const callerLoginMsMax = 15_000;
 /** Default limit on a fetch stream's response bytes in transit or unreleased. */
 export const fetchWindowBytesDefault = 16_777_216;
 

@@ -3,6 +3,12 @@
 
 import { ClusterError, CorruptionError, type ErrorCode, errorTable, InvariantError } from "@varve/model";
 import type { StatusName, StreamStatus } from "@varve/runtime";
+import { ConnectionQuotaError, TlsError } from "./access-errors.ts";
+
+/** A status that this process may have made up, and so can carry the error behind it. */
+export interface LocalStatus extends StreamStatus {
+  readonly cause?: unknown;
+}
 
 /** Unlisted errors map to UNAVAILABLE if retriable, otherwise to FAILED_PRECONDITION. */
 const statusNames: Readonly<Partial<Record<ErrorCode, StatusName>>> = {
@@ -74,13 +80,21 @@ export function toClusterError(error: unknown): ClusterError {
   return new ClusterError("UNKNOWN_SERVER_ERROR", error instanceof Error ? error.message : String(error), { cause: error });
 }
 
+/** Kafka has one code for all quotas, so only the broker's text tells this one apart. */
+export function isConnectionQuotaStatus({ error, message }: StreamStatus): boolean {
+  return error === "THROTTLING_QUOTA_EXCEEDED" && /quota of \d+ connections/.test(message);
+}
+
 /**
  * The error for requests still pending when a stream ends.
  * @param address the peer, for the error message.
  */
-export function fromStatus(status: StreamStatus, address: string): ClusterError {
+export function fromStatus(status: LocalStatus, address: string): ClusterError {
+  if (status.isTlsFailure) return new TlsError(`${address}: ${status.message}`);
+  if (isConnectionQuotaStatus(status)) return new ConnectionQuotaError(`${address}: ${status.message}`);
   const named = status.error !== undefined && Object.hasOwn(errorTable, status.error) ? (status.error as ErrorCode) : undefined;
   const code = named ?? errorCodes[status.status] ?? "NETWORK_EXCEPTION";
   const hint = named === undefined && status.status === "UNIMPLEMENTED" ? "; if this node runs an older version of Varve, upgrade it" : "";
-  return new ClusterError(code, `${address}: ${status.message === "" ? `the stream ended with ${status.status}` : status.message}${hint}`);
+  const text = status.message === "" ? `the stream ended with ${status.status}` : status.message;
+  return new ClusterError(code, `${address}: ${text}${hint}`, "cause" in status ? { cause: status.cause } : undefined);
 }

@@ -3,7 +3,7 @@
 
 import type { FetchEntry, FetchResult } from "@varve/api";
 import { ClusterError } from "@varve/model";
-import { entriesMax, type FetchCall } from "@varve/transport-grpc";
+import { entriesMax, type FetchCall, isAccessError } from "@varve/transport-grpc";
 import { Alarm } from "../alarm.ts";
 import type { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
@@ -229,7 +229,7 @@ export class Fetcher {
       needsProbe: false,
       open: (to, events) => brokers.openFetch(to, events, this.#settings.prefetchBytes),
       ready: () => this.schedule(),
-      lost: () => this.schedule(),
+      lost: (error) => (isAccessError(error) ? this.#owner.failed(error) : this.schedule()),
     });
     const route: Route = { stream, size: new FetchSize(), heldBytes: 0, lastResponseBytes: 0 };
     this.#routes.set(address, route);

@@ -2,6 +2,7 @@
 // applies the `onOutOfRange` and `onDamaged` policies.
 
 import { ClusterError, type Failure, type Offset } from "@varve/model";
+import { isAccessError } from "@varve/transport-grpc";
 import { Backoff } from "../backoff.ts";
 import type { ClientContext } from "../client-context.ts";
 import { DamagedRecordsError } from "../errors.ts";
@@ -344,7 +345,13 @@ export class PartitionReader implements BatchSource {
       const topic = metadata.get(name);
       const read = this.positions.filter((position) => position.topic === name);
       if (read.length === 0) continue;
-      if (this.#group === undefined && topic?.kind === "missing" && metadata.isGone(topic)) {
+      // Without access, a partition that has lost its leader would wait forever.
+      if (isAccessError(metadata.lastError) && read.some(({ retry }) => retry.suspectSinceMs !== undefined)) {
+        this.#end({ kind: "failed", error: metadata.lastError });
+        return;
+      }
+      const isDenied = topic?.kind === "missing" && topic.failure.code === "TOPIC_AUTHORIZATION_FAILED";
+      if (isDenied || (this.#group === undefined && topic?.kind === "missing" && metadata.isGone(topic))) {
         this.#end({ kind: "failed", error: new ClusterError(topic.failure.code, topic.failure.message) });
         return;
       }

@@ -4,6 +4,7 @@
 import { ClusterError, type Failure, type TopicId, validateTopicName } from "@varve/model";
 import { type HeaderField, type RecordField, recordBytesBound } from "@varve/record";
 import type { Clock, Entropy } from "@varve/runtime";
+import { isAccessError } from "@varve/transport-grpc";
 import { type Brokers, isTransient } from "../brokers.ts";
 import type { DeliveryError } from "../errors.ts";
 import type { MetadataCache } from "../metadata-cache.ts";
@@ -323,7 +324,11 @@ export class Accumulator implements QueueOwner {
     const { metadata } = this.#options;
     const found = metadata.get(name);
     const { lastError } = metadata;
-    if (found?.kind === "known") {
+    if (isAccessError(lastError)) {
+      this.#failHeld(topic, topic.held.splice(0), lastError);
+      // These queues wait for a new leader, which the client cannot learn of.
+      for (const queue of topic.queues) if (queue?.isLeaderSuspect && queue.inFlightSinceMs === undefined) queue.deny(lastError);
+    } else if (found?.kind === "known") {
       const before = topic.placedBy;
       if (before?.topicId !== found.topicId && before?.partitions.length !== found.partitions.length) this.#repartition(topic, found);
       topic.metadata = found;

@@ -197,6 +197,18 @@ export class BatchQueue {
     this.#retryBatch(nowMs, batch, failure);
   }
 
+  /** The broker rejected the stream, so it did not execute this attempt. */
+  notExecuted(batch: PendingBatch, attempt: Attempt): void {
+    if (this.#endAttempt(batch, attempt)) this.#confirmedOn = undefined;
+  }
+
+  /** Fails every batch, with `failure` as the cause. The queue can be used again once access is granted. */
+  deny(failure: Failure): void {
+    this.#lastFailure = failure;
+    this.failAll(failure);
+    this.#lastFailure = undefined;
+  }
+
   /** With acks "none", a batch succeeds once the transport has taken it. */
   handedOver(batch: PendingBatch): void {
     this.#inFlight -= 1;

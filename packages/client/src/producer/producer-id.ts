@@ -2,14 +2,17 @@
 // so a new one is requested if the cluster id changes.
 
 import type { ProducerIdentity } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, type Failure } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
+import { isAccessError } from "@varve/transport-grpc";
 import type { Backoff } from "../backoff.ts";
 import type { BrokerCall, Brokers } from "../brokers.ts";
 
 export interface ProducerIdOwner {
   known(): void;
-  /** The request failed with a non-retriable error. */
+  /** The client lacks access. The next `request` tries again. */
+  denied(failure: Failure): void;
+  /** The request failed with another non-retriable error. */
   rejected(error: ClusterError): void;
 }
 
@@ -62,6 +65,12 @@ export class ProducerId {
       } catch (error) {
         if (this.#signal.aborted || this.#brokers.signal.aborted) return;
         if (!(error instanceof ClusterError)) throw error;
+        const denial = denialOf(error);
+        if (denial !== undefined) {
+          this.#isRequesting = false;
+          this.#owner.denied(denial);
+          return;
+        }
         if (!error.retriable && error.code !== "BROKER_NOT_AVAILABLE") {
           this.#owner.rejected(error);
           return;
@@ -70,4 +79,10 @@ export class ProducerId {
       }
     }
   }
+}
+
+/** A broker gives an id to any user who may write to a topic, so that is the permission to ask for. */
+function denialOf(error: ClusterError): Failure | undefined {
+  if (error.code !== "CLUSTER_AUTHORIZATION_FAILED") return isAccessError(error) ? error : undefined;
+  return { code: "TOPIC_AUTHORIZATION_FAILED", message: "the user lacks the write permission on this topic, and on every other" };
 }

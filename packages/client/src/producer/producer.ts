@@ -170,6 +170,7 @@ export class Producer implements AsyncDisposable {
         ? undefined
         : new ProducerId(clock, brokers, backoff, this.#ending.signal, {
             known: () => this.#sender.wakeAll(),
+            denied: (failure) => this.#sender.denyAll(failure),
             rejected: (error) => this.#fail(error),
           });
     const accumulator = this.#accumulator;

@@ -2,9 +2,9 @@
 // timer. The batch queues decide ordering, sequence numbers and retries.
 
 import type { Acks, ProduceEntry, ProduceResult } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, type Failure } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import { entriesMax, type ProduceCall } from "@varve/transport-grpc";
+import { entriesMax, isAccessError, type ProduceCall } from "@varve/transport-grpc";
 import { Alarm } from "../alarm.ts";
 import type { Backoff } from "../backoff.ts";
 import type { Brokers } from "../brokers.ts";
@@ -87,6 +87,15 @@ export class Sender {
     const leader = this.#options.accumulator.destinationOf(queue)?.leader;
     if (leader !== undefined) this.#routes.get(leader)?.stream.skipBackoff();
     this.wake(queue);
+  }
+
+  /** Fails the batches that wait for a producer id. */
+  denyAll(failure: Failure): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const queue of [...this.#active]) {
+      queue.deny(failure);
+      this.#track(queue, nowMs);
+    }
   }
 
   isDisconnected(address: string): boolean {
@@ -179,7 +188,7 @@ export class Sender {
         needsProbe: this.#options.acks === "none",
         open: (to, events) => brokers.openProduce(to, events),
         ready: () => this.#fill(route, now()),
-        lost: () => this.#fill(route, now()),
+        lost: (error) => (isAccessError(error) ? this.#deny(route, error) : this.#fill(route, now())),
       }),
     };
     this.#routes.set(address, route);
@@ -234,6 +243,16 @@ export class Sender {
     }
   }
 
+  /** The broker does not admit this client, so all that waits for it fails. A later record tries again. */
+  #deny({ queues, stream }: Route, error: ClusterError): void {
+    const denied = [...queues];
+    queues.clear();
+    for (const queue of denied) {
+      if (this.#options.accumulator.destinationOf(queue)?.leader === stream.address) queue.deny(error);
+      this.wake(queue);
+    }
+  }
+
   /** The broker is unreachable. Schedules a reconnect and has its queues check for a new leader. */
   #postpone({ queues, stream }: Route, nowMs: number): void {
     if (queues.size === 0) return;
@@ -248,12 +267,17 @@ export class Sender {
     const { batches, queues, route } = request;
     const nowMs = this.#options.clock.monotonicMs();
     if (!(outcome instanceof ClusterError)) route.stream.onResponse();
+    const isDenied: boolean = isAccessError(outcome);
     for (let at = 0; at < queues.length; at += 1) {
       const queue = queues[at]!;
       const batch = batches[at]!;
       if (this.#options.acks === "none") queue.handedOver(batch);
-      else if (outcome instanceof ClusterError) queue.lost(nowMs, batch, { code: outcome.code, message: outcome.message }, request);
-      else queue.onResponse(nowMs, batch, outcome[at]!, request);
+      else if (!(outcome instanceof ClusterError)) queue.onResponse(nowMs, batch, outcome[at]!, request);
+      else if (isDenied) {
+        // `#deny` follows, when the stream has closed.
+        queue.notExecuted(batch, request);
+        route.queues.add(queue);
+      } else queue.lost(nowMs, batch, { code: outcome.code, message: outcome.message }, request);
       if (!this.#isClosed) this.wake(queue);
     }
   }

@@ -10,12 +10,14 @@ import { type SizeLimit, sizeKeys } from "./rejections.ts";
 /** A batch up to this size fits into a request of any broker version, even behind `requestBytes` of others. */
 export const sharedBatchBytesMax = 5_242_880;
 const refreshMs = 10_000;
+/** Producing does not need the describe-configs permission, and every denial is audited. */
+const deniedRefreshMs = 600_000;
 
 export class TopicLimits {
   readonly #clock: Clock;
   readonly #brokers: Brokers;
   readonly #onLookUp: () => void;
-  readonly #known = new Map<string, { readonly limit: SizeLimit | undefined; readonly asOfMs: number }>();
+  readonly #known = new Map<string, { readonly limit: SizeLimit | undefined; readonly asOfMs: number; readonly isDenied: boolean }>();
   readonly #pending = new Set<string>();
 
   constructor(clock: Clock, brokers: Brokers, onLookUp: () => void) {
@@ -29,6 +31,7 @@ export class TopicLimits {
     const batch = queue.firstWaiting;
     if (batch === undefined || (hasAcks && batch.sizeBytes <= sharedBatchBytesMax)) return true;
     const known = this.#known.get(queue.topic);
+    if (known?.isDenied && batch.createdMs - known.asOfMs <= deniedRefreshMs) return true;
     const isOver = batch.sizeBytes > (known?.limit?.bytes ?? sharedBatchBytesMax);
     if (known === undefined || batch.createdMs - known.asOfMs > (isOver ? 0 : refreshMs)) {
       if (!this.#pending.has(queue.topic)) void this.#lookUp(queue.topic);
@@ -41,6 +44,7 @@ export class TopicLimits {
   async #lookUp(topic: string): Promise<void> {
     const asOfMs = this.#clock.monotonicMs();
     let limit: SizeLimit | undefined;
+    let isDenied = false;
     this.#pending.add(topic);
     try {
       const config = await this.#brokers.lookUp(`describing ${topic}`, ({ admin }, signal) => admin.describeConfigs(topic, signal));
@@ -49,9 +53,10 @@ export class TopicLimits {
     } catch (error) {
       // Without a limit the batch is sent as it is, and the broker decides.
       if (!(error instanceof ClusterError)) throw error;
+      isDenied = error.code === "TOPIC_AUTHORIZATION_FAILED";
     }
     this.#pending.delete(topic);
-    this.#known.set(topic, { limit, asOfMs });
+    this.#known.set(topic, { limit, asOfMs, isDenied });
     this.#onLookUp();
   }
 }

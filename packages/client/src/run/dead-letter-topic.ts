@@ -40,6 +40,9 @@ export class DeadLetterTopic {
     const admin = new Admin(context);
     const [described] = await admin.describeTopics([this.name], { signal });
     if (described!.kind === "ok") return;
+    // A user who cannot see the topic cannot write to it either, even after creating it.
+    const { code, message } = described!.failure;
+    if (code === "TOPIC_AUTHORIZATION_FAILED") throw new ClusterError(code, `the dead-letter topic needs the write permission: ${message}`);
     const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     const spec = { name: this.name, config: { "max.message.bytes": batchBytesMax } };
     try {

@@ -1,0 +1,81 @@
+// Validates the `tls` and `auth` options of `connect`. No error message quotes a key or a secret.
+
+import { ClusterError } from "@varve/model";
+import type { ClientTls } from "@varve/runtime";
+import type { Credentials } from "@varve/security";
+import type { AuthOptions, ConnectOptions, TlsOptions, TokenAuth } from "./connect-options.ts";
+
+const passwordMechanisms: readonly string[] = ["SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"];
+
+/** @throws {ClusterError} INVALID_CONFIG. */
+export function parseTls(tls: ConnectOptions["tls"]): ClientTls | undefined {
+  if (tls === undefined || tls === false) return undefined;
+  if (tls !== true && !isObject(tls)) throw invalid("tls must be true, false or an object with ca, cert, key or serverName");
+  const options: TlsOptions = tls === true ? {} : tls;
+  const material = { ca: pemOf(options, "ca"), cert: pemOf(options, "cert"), key: pemOf(options, "key") };
+  if (material.cert !== undefined && material.key === undefined) throw invalid("tls.cert needs tls.key, the certificate's private key");
+  if (material.key !== undefined && material.cert === undefined) throw invalid("tls.key needs tls.cert, the client certificate");
+  const { serverName } = options;
+  if (serverName !== undefined && !isText(serverName)) throw invalid("tls.serverName must be a host name");
+  return { material: () => material, serverName };
+}
+
+/**
+ * @returns the source of each login's credentials.
+ * @throws {ClusterError} INVALID_CONFIG.
+ */
+export function parseAuth(auth: AuthOptions | undefined, hasTls: boolean): (() => Credentials | Promise<Credentials>) | undefined {
+  if (auth === undefined) return undefined;
+  if (!isObject(auth)) throw invalid("auth must be { username, password } or { token }");
+  const { username, password, mechanism = "SCRAM-SHA-256", token } = auth;
+  if (token !== undefined) {
+    if (username !== undefined || password !== undefined) throw invalid("auth takes either username and password, or token");
+    if (!hasTls) throw invalid("auth.token needs the tls option: without it, the token would be sent in the clear");
+    return tokenSource(token);
+  }
+  if (!isText(username)) throw invalid("auth needs a username and a password, or a token");
+  if (!isText(password)) throw invalid("auth.password must be a non-empty string");
+  if (!passwordMechanisms.includes(mechanism)) throw invalid(`auth.mechanism must be one of ${passwordMechanisms.join(", ")}`);
+  if (mechanism === "PLAIN" && !hasTls) {
+    throw invalid("the PLAIN mechanism needs the tls option: without it, the password would be sent in the clear");
+  }
+  return () => ({ mechanism, username, password });
+}
+
+function tokenSource(token: TokenAuth["token"]): () => Promise<Credentials> {
+  if (typeof token !== "function" && !isToken(token)) throw invalid("auth.token must be a JWT, or a function that returns one");
+  return async () => {
+    const text = typeof token === "function" ? await token() : token;
+    if (!isToken(text)) throw invalid("it did not return a JWT as a string");
+    return { mechanism: "OAUTHBEARER", token: text.trim() };
+  };
+}
+
+function pemOf(options: TlsOptions, name: "ca" | "cert" | "key"): string | undefined {
+  const given = options[name];
+  if (given === undefined) return undefined;
+  const text = given instanceof Uint8Array ? new TextDecoder().decode(given) : given;
+  if (typeof text !== "string") throw invalid(`tls.${name} must be PEM text, as a string or bytes`);
+  if (!text.includes("-----BEGIN ")) throw invalid(`tls.${name} is not PEM text; pass the file's contents, not its path`);
+  const label = name === "key" ? "PRIVATE KEY" : "CERTIFICATE";
+  if (!text.includes(`${label}-----`)) throw invalid(`tls.${name} holds no ${label.toLowerCase()}`);
+  if (name === "key" && /BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(text)) throw invalid("tls.key is encrypted; decrypt it first");
+  return text;
+}
+
+/** Surrounding whitespace is allowed, as in a token read from a file. */
+function isToken(value: unknown): value is string {
+  return typeof value === "string" && /^[!-~]+$/.test(value.trim());
+}
+
+function isText(value: unknown): value is string {
+  return typeof value === "string" && value !== "";
+}
+
+function isObject(value: unknown): boolean {
+  return typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
+}
+
+function invalid(message: string): ClusterError {
+  return new ClusterError("INVALID_CONFIG", message);
+}

@@ -1,0 +1,41 @@
+// The errors of a connection that a broker does not admit. Retrying does not help until something is
+// reconfigured, and the requests that fail with them were not executed.
+
+import { ClusterError, type ErrorCode } from "@varve/model";
+
+/** One end rejected the other's certificate, or only one end uses TLS. The message names the cause. */
+export class TlsError extends ClusterError {
+  override readonly name = "TlsError";
+
+  constructor(message: string) {
+    super("SASL_AUTHENTICATION_FAILED", message);
+  }
+
+  override get help(): string {
+    return "The TLS handshake failed. Check that both ends use TLS, that each trusts the other's CA, and the certificates' dates and host names.";
+  }
+}
+
+/** The user already has as many connections to a broker as its `connections` quota allows. */
+export class ConnectionQuotaError extends ClusterError {
+  override readonly name = "ConnectionQuotaError";
+
+  constructor(message: string) {
+    super("THROTTLING_QUOTA_EXCEEDED", message);
+  }
+
+  override get retriable(): boolean {
+    return false;
+  }
+
+  override get help(): string {
+    return "The user has reached its connection quota. Close another client, or raise the quota with `varve quota set`.";
+  }
+}
+
+const loginCodes: ReadonlySet<ErrorCode> = new Set(["SASL_AUTHENTICATION_FAILED", "UNSUPPORTED_SASL_MECHANISM", "ILLEGAL_SASL_STATE"]);
+
+/** Whether TLS, the login or the connection quota failed. */
+export function isAccessError(error: unknown): error is ClusterError {
+  return error instanceof ConnectionQuotaError || (error instanceof ClusterError && loginCodes.has(error.code));
+}
