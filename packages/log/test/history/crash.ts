@@ -296,6 +296,8 @@ function drawDeath(random: Random): PlannedDeath {
   // An incarnation's first operations are its recovery.
   if (random.chance(0.3)) return { effect: random.integer(1, 40), ...common };
   if (random.chance(0.3)) return { effect: random.integer(1, 250), ...common };
+  // Only a power loss during a commit's fsync can leave a hole with whole frames after it.
+  if (random.chance(0.25)) return { of: "disk.sync journal/", effect: random.integer(1, 25), moment: "torn", death: "power" };
   const [of, count] = random.pick(momentous);
   return { of, effect: random.integer(1, count), ...common };
 }

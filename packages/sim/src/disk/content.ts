@@ -125,13 +125,14 @@ export class FileContent {
     for (const change of this.#take(sequence)) apply(this.#durable, change);
   }
 
-  /** An interrupted fsync: a random subset of the changes up to `sequence` becomes durable. */
-  syncPartly(sequence: number, random: Random): void {
+  /** An interrupted fsync: a random subset of the changes up to `sequence` becomes durable, and some sectors of the others. */
+  syncPartly(sequence: number, random: Random, countFault: CountFault): void {
     const covered = this.#take(sequence);
     const rest = covered.filter((change) => {
-      if (!random.chance(0.5)) return true;
-      apply(this.#durable, change);
-      return false;
+      const isWhole = random.chance(0.5);
+      if (isWhole) apply(this.#durable, change);
+      else if (change.kind === "write") tear(this.#durable, change, random, countFault);
+      return !isWhole;
     });
     this.#pending.unshift(...rest);
   }

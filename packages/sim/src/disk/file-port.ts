@@ -105,7 +105,7 @@ export class FilePort implements DiskFile {
         }
         this.#content.sync(upTo);
       },
-      tear: (random) => this.#content.syncPartly(upTo, random),
+      tear: (random) => this.#content.syncPartly(upTo, random, (fault) => disk.count(fault)),
     });
   }
 
