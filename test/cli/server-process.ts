@@ -14,10 +14,13 @@ export const varve: string = program.args[0]!;
 /** Only guards against a hang. */
 const startMsMax = 60_000;
 
+/** Hides the developer's profiles. A test that saves profiles sets its own directory. */
+const noConfigDirectory = join(tmpdir(), `varve-no-config-${process.pid}`);
+
 /** The environment of `varve`, without what would configure a server or a client. */
 export function bareEnvironment(): Record<string, string> {
   const entries = Object.entries(process.env).filter(([name, text]) => text !== undefined && !name.startsWith("VARVE_"));
-  return { ...(Object.fromEntries(entries) as Record<string, string>), ...program.environment };
+  return { ...(Object.fromEntries(entries) as Record<string, string>), ...program.environment, XDG_CONFIG_HOME: noConfigDirectory };
 }
 
 export class ServerProcess {

@@ -2,7 +2,7 @@
 
 import { exitCodes as serverExitCodes } from "@varve/server";
 import { type Command, flagVariable } from "../src/definition/command.ts";
-import { defaultOf, usageOf } from "../src/definition/flags.ts";
+import { defaultOf, type Flag, usageOf } from "../src/definition/flags.ts";
 import { tree } from "../src/definition/tree.ts";
 import { exitCodes } from "../src/process/exit-codes.ts";
 
@@ -53,6 +53,37 @@ function code(text: string): string {
   return `\`${text.replaceAll("|", "\\|")}\``;
 }
 
+function flagTable(command: Command, isListed: (flag: Flag) => boolean): string {
+  const lines = ["| flag | default | variable | description |", "|---|---|---|---|"];
+  for (const [name, flag] of Object.entries(command.flags).filter(([, flag]) => isListed(flag))) {
+    const defaultValue = defaultOf(flag);
+    const shown = defaultValue === undefined || defaultValue === false || Array.isArray(defaultValue) ? "" : code(String(defaultValue));
+    lines.push(`| ${code(usageOf(name, flag))} | ${shown} | ${code(flagVariable(command, name))} | ${flag.about.replaceAll("|", "\\|")} |`);
+  }
+  return lines.join("\n");
+}
+
+function connecting(): string {
+  const flags = flagTable(tree.find(({ flags }) => flags.profile?.isConnection)!, (flag) => flag.isConnection === true);
+  return `## Connecting
+
+Every command that talks to a cluster takes \`--bootstrap\` and these flags. A flag overrides its variable, which overrides the profile.
+
+${flags}
+
+- Passwords and tokens are never arguments. \`--user\` without a password prompts on the terminal, also when standard input is a pipe.
+- A password or token file is UTF-8, or UTF-16 with a byte order mark. The mark and one trailing line ending are dropped; spaces count.
+- A user, token or client certificate given by a flag or variable replaces the profile's login.
+
+### Profiles
+
+\`varve profile add\` saves connection flags under a name, and \`varve profile use\` makes that profile the current one. Profiles are kept with mode
+0600 in \`VARVE_PROFILES_FILE\`, or else in \`varve/profiles.json\` under \`XDG_CONFIG_HOME\`, \`~/.config\` or, on Windows, \`APPDATA\`.
+
+If \`--bootstrap\` or \`VARVE_BOOTSTRAP\` names a broker that the current profile does not list, the profile is ignored, so its credentials
+do not reach another cluster. \`--profile\` applies it regardless; \`VARVE_PROFILE\` does so for \`VARVE_BOOTSTRAP\` only.`;
+}
+
 function section(command: Command): string {
   const { path, alias, about, arguments: args, flags, example } = command;
   const words = path.join(" ");
@@ -61,12 +92,8 @@ function section(command: Command): string {
   for (const { usage, about: what } of args) lines.push(`- \`${usage}\`: ${what}`);
   if (args.length > 0) lines.push("");
   const own = Object.entries(flags).filter(([, { setting }]) => setting === undefined);
-  lines.push("| flag | default | variable | description |", "|---|---|---|---|");
-  for (const [name, flag] of own) {
-    const defaultValue = defaultOf(flag);
-    const shown = defaultValue === undefined || defaultValue === false || Array.isArray(defaultValue) ? "" : code(String(defaultValue));
-    lines.push(`| ${code(usageOf(name, flag))} | ${shown} | ${code(flagVariable(command, name))} | ${flag.about.replaceAll("|", "\\|")} |`);
-  }
+  lines.push(flagTable(command, (flag) => flag.setting === undefined && !flag.isConnection));
+  if (own.some(([, flag]) => flag.isConnection)) lines.push("", "It also takes the [connection flags](#connecting).");
   if (own.length < Object.keys(flags).length) lines.push("", "Each [server setting](settings.md#server) is also a flag.");
   return lines.join("\n");
 }
@@ -85,5 +112,5 @@ export function serverExitTable(): string {
 
 export function referencePage(): string {
   const exits = `## Exit codes\n\n${exitTable()}\n\n\`varve server\` has [codes of its own](operations.md#exit-codes). [Errors](errors.md) maps error codes to exit codes.`;
-  return `${[intro, ...tree.map(section), exits].join("\n\n")}\n`;
+  return `${[intro, connecting(), ...tree.map(section), exits].join("\n\n")}\n`;
 }

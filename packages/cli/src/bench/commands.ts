@@ -1,10 +1,10 @@
 // The `varve bench` branch of the command tree.
 
 import { type Command, command } from "../definition/command.ts";
-import { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { sendFlags, workloadFlags } from "./flags.ts";
 
-const common = { ...formatFlags, ...bootstrapFlags, ...timeoutFlags, ...workloadFlags };
+const common = { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...workloadFlags };
 const shared = ["format", "bootstrap", "timeout"];
 
 export const benchCommands: readonly Command[] = [

@@ -1,6 +1,6 @@
 // Flags of `varve bench`.
 
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import type { FlagTable } from "../definition/flags.ts";
 
 export const workloadFlags = {
@@ -44,5 +44,5 @@ export const sendFlags = {
 } as const;
 sendFlags satisfies FlagTable;
 
-export type ReadFlags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof workloadFlags;
+export type ReadFlags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof workloadFlags;
 export type WriteFlags = ReadFlags & typeof sendFlags;

@@ -3,26 +3,47 @@
 import process from "node:process";
 import type { Varve } from "@varve/client";
 import { printable } from "../terminal/table.ts";
+import { withConnectionAdvice } from "./connection-advice.ts";
+import { type Credentials, loadCredentials } from "./credentials.ts";
+import { resolveTarget, type Target, type TargetContext } from "./target.ts";
 
-interface ConnectionContext {
-  readonly flags: { readonly bootstrap: string; readonly timeout: number; readonly format?: string; readonly quiet?: boolean };
-  readonly say: (line: string) => void;
-  readonly signal: AbortSignal;
+interface ConnectionContext extends TargetContext {
+  readonly flags: TargetContext["flags"] & { readonly timeout: number; readonly format?: string; readonly quiet?: boolean };
   /** Set by `produce` and `consume`, which report every outage as text unless --quiet is given. */
   readonly isStreaming?: boolean;
 }
 
-/** @throws {ClusterError} NETWORK_EXCEPTION if no broker responds within --timeout. */
-export async function withCluster<T>(
+/** By a command's flags, so that one with several connections prompts once. */
+const loaded = new WeakMap<object, { readonly target: Target; readonly credentials: Credentials }>();
+
+/**
+ * @throws {ClusterError} NETWORK_EXCEPTION if no broker responds within --timeout.
+ * @throws {CommandError} if the login or the TLS handshake fails.
+ */
+export async function withCluster<T>(context: ConnectionContext, work: (varve: Varve) => Promise<T>): Promise<T> {
+  if (!loaded.has(context.flags)) {
+    const target = resolveTarget(context);
+    loaded.set(context.flags, { target, credentials: await loadCredentials(target, context.signal) });
+  }
+  const { target, credentials } = loaded.get(context.flags)!;
+  try {
+    return await withConnection(context, target, credentials, work);
+  } catch (error) {
+    throw withConnectionAdvice(error, target, credentials);
+  }
+}
+
+async function withConnection<T>(
   { flags, say, signal, isStreaming }: ConnectionContext,
+  { bootstrap }: Target,
+  credentials: Credentials,
   work: (varve: Varve) => Promise<T>,
 ): Promise<T> {
   const { connect } = await import("@varve/client");
   // With --format json, scripts parse the standard error of other commands as JSON.
   const mayWarn = isStreaming || flags.format !== "json" || process.stderr.isTTY === true;
   const warn = () =>
-    mayWarn &&
-    say(`varve: no response from ${flags.bootstrap} yet; still trying. Is a broker running there? A Kafka port does not work here.`);
+    mayWarn && say(`varve: no response from ${bootstrap} yet; still trying. Is a broker running there? A Kafka port does not work here.`);
   const slow = setTimeout(warn, slowConnectMs);
   let isConnected = false;
   const onUnreachable = (address: string) => {
@@ -30,7 +51,7 @@ export async function withCluster<T>(
       say(`varve: cannot reach ${printable(address)}; retrying. Is that broker down, or its advertised.listener wrong?`);
   };
   const requestTimeoutMs = Math.min(flags.timeout, requestMsMax);
-  const varve = await connect(flags.bootstrap, { requestTimeoutMs, signal, onUnreachable }).finally(() => clearTimeout(slow));
+  const varve = await connect(bootstrap, { ...credentials, requestTimeoutMs, signal, onUnreachable }).finally(() => clearTimeout(slow));
   isConnected = true;
   try {
     return await work(varve);

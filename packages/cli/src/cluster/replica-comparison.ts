@@ -2,6 +2,7 @@
 // may legitimately differ.
 
 import { type Admin, ClusterError, type Offset, type RangeChecksum } from "@varve/client";
+import { exitOf } from "../process/exit-codes.ts";
 import type { TopicPartitionDescription } from "./list-partitions.ts";
 
 export type ReplicaVerdict =
@@ -83,7 +84,7 @@ async function checksumOrVerdict(
     const response = await fetchChecksum();
     return response.nextOffset > from || from === below ? response : missing(from);
   } catch (error) {
-    if (!(error instanceof ClusterError)) throw error;
+    if (!(error instanceof ClusterError) || exitOf(error.code) === "denied") throw error;
     if (error.code === "CORRUPT_MESSAGE") return { kind: "differs", from, below, why: error.message };
     return { kind: "incomplete", why: error.message };
   }

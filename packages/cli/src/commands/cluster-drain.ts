@@ -5,11 +5,11 @@ import { withCluster } from "../cluster/connection.ts";
 import { listPartitions } from "../cluster/list-partitions.ts";
 import { pollUntil } from "../cluster/polling.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { bootstrapFlags, drainFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, drainFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { parseNodeId } from "../parsing/ids.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 
-type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof drainFlags;
+type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof drainFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;

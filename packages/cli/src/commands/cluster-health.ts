@@ -4,10 +4,10 @@ import { withCluster } from "../cluster/connection.ts";
 import { problemLines, problemsOf } from "../cluster/health.ts";
 import { pollUntil } from "../cluster/polling.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, healthFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, healthFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 
-type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof healthFlags;
+type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof healthFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, output, signal } = invocation;

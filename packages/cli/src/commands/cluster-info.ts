@@ -4,9 +4,9 @@ import { featureLevels } from "@varve/model";
 import { withCluster } from "../cluster/connection.ts";
 import { problemsOf } from "../cluster/health.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 
-export async function run(invocation: Invocation<typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags>): Promise<number> {
+export async function run(invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>): Promise<number> {
   const { flags, output, signal } = invocation;
   const [health, topics] = await withCluster(invocation, ({ admin }) =>
     Promise.all([admin.describeHealth({ signal }), admin.listTopics({ signal })]),

@@ -3,10 +3,10 @@
 import { withCluster } from "../cluster/connection.ts";
 import { listPartitions } from "../cluster/list-partitions.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { table } from "../terminal/table.ts";
 
-export async function run(invocation: Invocation<typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags>): Promise<number> {
+export async function run(invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>): Promise<number> {
   const { flags, output, signal } = invocation;
   const [{ brokers, controllers, controllerId }, partitions] = await withCluster(invocation, (varve) =>
     Promise.all([varve.admin.describeHealth({ signal }), listPartitions(varve, undefined, signal)]),

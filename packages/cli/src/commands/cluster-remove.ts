@@ -4,12 +4,12 @@ import { ClusterError } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import { removeNodeAdvice } from "../cluster/membership-advice.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { parseNodeId } from "../parsing/ids.ts";
 import { exitOf } from "../process/exit-codes.ts";
 import { CommandError } from "../process/failure.ts";
 
-export async function run(invocation: Invocation<typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags>): Promise<number> {
+export async function run(invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const nodeId = parseNodeId(args[0]!);
   await withCluster(invocation, async ({ admin }) => {

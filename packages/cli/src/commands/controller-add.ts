@@ -5,11 +5,11 @@ import { withCluster } from "../cluster/connection.ts";
 import { addControllerAdvice, missingControllers } from "../cluster/membership-advice.ts";
 import { pollUntil } from "../cluster/polling.ts";
 import { type Invocation, UsageError } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { exitCodes, exitOf } from "../process/exit-codes.ts";
 import { CommandError } from "../process/failure.ts";
 
-export async function run(invocation: Invocation<typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags>): Promise<number> {
+export async function run(invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
   const { nodeId, address } = parseVoter(args[0]!);
   const isVoter = ({ controllers }: ClusterHealth) => controllers.some(({ id }) => id === nodeId);

@@ -5,7 +5,8 @@ import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { ChangeFlags } from "../group/flags.ts";
 import { activeGroupError } from "../group/run-seek.ts";
-import { exitCodes, exitOf } from "../process/exit-codes.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { exitOfItems } from "../process/failure.ts";
 import { counted, printable } from "../terminal/table.ts";
 
 interface Result {
@@ -25,7 +26,7 @@ export async function run(invocation: Invocation<ChangeFlags>): Promise<number> 
   else for (const result of results) output.print(printable(lineOf(result, flags.topic)));
   await output.flush();
   const errors = results.flatMap(({ error }) => error ?? []);
-  if (errors.length > 0) return exitCodes[errors.length < results.length ? "partial" : exitOf(errors[0]!.code)].code;
+  if (errors.length > 0) return exitOfItems(errors, results.length, say);
   if (flags.yes || flags["dry-run"]) return exitCodes.ok.code;
   say("varve: nothing was deleted; add --yes to delete");
   return exitCodes.conditionNotMet.code;

@@ -1,19 +1,20 @@
 // `varve partition elect`: runs a preferred or an unclean leader election.
 
-import { ClusterError, type TopicPartition } from "@varve/client";
+import { ClusterError, type Failure, type TopicPartition } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import { inChunks, partitionsPerCall } from "../cluster/in-chunks.ts";
 import { listPartitions } from "../cluster/list-partitions.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, partitionElectFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, partitionElectFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { parsePartition } from "../parsing/ids.ts";
-import { exitCodes, exitOf } from "../process/exit-codes.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { exitOfItems } from "../process/failure.ts";
 
-type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof partitionElectFlags;
+type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof partitionElectFlags;
 
 interface Result extends TopicPartition {
   readonly leader: number | null;
-  readonly error?: { readonly code: string; readonly message: string };
+  readonly error?: Failure;
 }
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
@@ -55,7 +56,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   }
   const failed = results.flatMap(({ error }) => error ?? []);
   if (failed.length === 0) return exitCodes.ok.code;
-  return failed.length < results.length ? exitCodes.partial.code : exitCodes[exitOf(failed[0]!.code as Parameters<typeof exitOf>[0])].code;
+  return exitOfItems(failed, results.length, say);
 }
 
 function lineOf({ topic, partition, leader, error }: Result, isDone: boolean): string {

@@ -3,10 +3,10 @@
 import { withCluster } from "../cluster/connection.ts";
 import { listPartitions } from "../cluster/list-partitions.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, partitionListFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, partitionListFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { table } from "../terminal/table.ts";
 
-type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof partitionListFlags;
+type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof partitionListFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;

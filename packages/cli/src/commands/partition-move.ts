@@ -8,12 +8,12 @@ import { inChunks, partitionsPerCall } from "../cluster/in-chunks.ts";
 import { listPartitions } from "../cluster/list-partitions.ts";
 import { pollUntil } from "../cluster/polling.ts";
 import { type Invocation, UsageError } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, partitionMoveFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, partitionMoveFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { parseNodeIds, parsePartition } from "../parsing/ids.ts";
-import { exitCodes } from "../process/exit-codes.ts";
-import { CommandError } from "../process/failure.ts";
+import { exitCodes, exitOf } from "../process/exit-codes.ts";
+import { CommandError, exitOfItems } from "../process/failure.ts";
 
-type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof partitionMoveFlags;
+type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof partitionMoveFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags } = invocation;
@@ -59,16 +59,16 @@ async function evacuate(invocation: Invocation<Flags>, nodeId: number): Promise<
   const { moves, failures, left } = await withCluster(invocation, async (varve) => {
     const moves = await planMoves(varve, nodeId, to, signal);
     const outcomes = await inChunks(moves, partitionsPerCall, (chunk) => varve.admin.reassignPartitions(chunk, { signal }));
-    const failures = outcomes.flatMap((outcome) =>
-      outcome.kind === "failed" ? [`${outcome.failure.message} (${outcome.failure.code})`] : [],
-    );
+    const failures = outcomes.flatMap((outcome) => (outcome.kind === "failed" ? [outcome.failure] : []));
     const poll = async () => (await listPartitions(varve, undefined, signal)).filter(({ replicas }) => replicas.includes(nodeId)).length;
     const isDone = (count: number) => !flags.wait || count <= failures.length;
     return { moves, failures, left: await pollUntil(poll, isDone, { timeoutMs: flags.timeout, signal }) };
   });
-  if (flags.format === "json") output.json({ nodeId, replicas: left, failures });
+  const messages = failures.map(({ code, message }) => `${message} (${code})`);
+  if (flags.format === "json") output.json({ nodeId, replicas: left, failures: messages });
   else output.print(left === 0 ? `node ${nodeId} holds no replicas` : `node ${nodeId} still holds ${left} replicas`);
-  for (const failure of failures) say(`varve: ${failure}`);
+  for (const message of messages) say(`varve: ${message}`);
+  if (failures.some(({ code }) => exitOf(code) === "denied")) return exitOfItems(failures, moves.length, say);
   if (failures.length > 0) return failures.length < moves.length ? exitCodes.partial.code : exitCodes.failed.code;
   if (left === 0) return exitCodes.ok.code;
   say("varve: the reassignments are still running; `varve cluster nodes` shows how many replicas it still has");

@@ -4,11 +4,11 @@ import { withCluster } from "../cluster/connection.ts";
 import { listPartitions } from "../cluster/list-partitions.ts";
 import { type Comparison, compareReplicas } from "../cluster/replica-comparison.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { exitCodes } from "../process/exit-codes.ts";
 import { sized } from "../terminal/table.ts";
 
-type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags;
+type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, say, signal } = invocation;

@@ -5,9 +5,9 @@ import process from "node:process";
 import { addAbortSignal } from "node:stream";
 import { withCluster } from "../cluster/connection.ts";
 import { type Invocation, UsageError } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, produceFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, produceFlags } from "../definition/flag-tables.ts";
 import { exitCodes } from "../process/exit-codes.ts";
-import { rejectDirectory } from "../process/failure.ts";
+import { adviseOnDenials, rejectDirectory } from "../process/failure.ts";
 import type { Headers } from "../produce/input-record.ts";
 import type { Outcome } from "../produce/outcome.ts";
 import { readerFor } from "../produce/reader.ts";
@@ -18,7 +18,7 @@ import { Warnings } from "../produce/warnings.ts";
 import { Progress } from "../terminal/progress.ts";
 import { printable } from "../terminal/table.ts";
 
-type Flags = typeof formatFlags & typeof bootstrapFlags & typeof produceFlags;
+type Flags = typeof formatFlags & typeof connectionFlags & typeof produceFlags;
 
 /** Larger chunks hold more memory until they are collected, and are no faster. */
 const chunkBytes = 262_144;
@@ -70,6 +70,7 @@ function reportStop({ records, failed, unknown, problem }: Outcome, resume: stri
   const steps = `${cause === undefined ? "" : "fix the cause and "}repeat the command`;
   if (resume !== "1") say(`       To continue, ${steps} on the whole input with --resume ${resume}`);
   if (cause === undefined) return exitCodes.interrupted.code;
+  if (cause.code !== undefined) adviseOnDenials([cause.code], say);
   return records > 0 ? exitCodes.partial.code : cause.exitCode;
 }
 

@@ -2,10 +2,10 @@
 
 import { withCluster } from "../cluster/connection.ts";
 import { type Invocation, UsageError } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags, topicAlterFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags, topicAlterFlags } from "../definition/flag-tables.ts";
 import { parseTopicSettings } from "../parsing/topic-settings.ts";
 
-type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof topicAlterFlags;
+type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof topicAlterFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, signal } = invocation;

@@ -3,10 +3,10 @@
 import { ClusterError } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags, topicCreateFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags, topicCreateFlags } from "../definition/flag-tables.ts";
 import { parseTopicSettings } from "../parsing/topic-settings.ts";
 
-type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof topicCreateFlags;
+type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof topicCreateFlags;
 
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { args, flags, output, signal } = invocation;

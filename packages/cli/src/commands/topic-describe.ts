@@ -3,10 +3,10 @@
 import type { PartitionDescription, PartitionOffset } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { grouped, table } from "../terminal/table.ts";
 
-export async function run(invocation: Invocation<typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags>): Promise<number> {
+export async function run(invocation: Invocation<typeof formatFlags & typeof connectionFlags & typeof timeoutFlags>): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const name = args[0]!;
   const topic = await withCluster(invocation, async ({ admin }) => {

@@ -3,10 +3,11 @@
 import type { Outcome, TopicDescription } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
-import type { bootstrapFlags, formatFlags, timeoutFlags, topicRemoveFlags } from "../definition/flag-tables.ts";
-import { exitCodes, exitOf } from "../process/exit-codes.ts";
+import type { connectionFlags, formatFlags, timeoutFlags, topicRemoveFlags } from "../definition/flag-tables.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { exitOfItems } from "../process/failure.ts";
 
-type Flags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags & typeof topicRemoveFlags;
+type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof topicRemoveFlags;
 
 interface Result {
   readonly name: string;
@@ -28,8 +29,9 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   });
   if (flags.format === "json") output.json(results);
   else for (const result of results) output.print(lineOf(result));
+  await output.flush();
   const failed = outcomes.flatMap((outcome) => (outcome.kind === "failed" ? [outcome.failure] : []));
-  if (failed.length > 0) return failed.length < outcomes.length ? exitCodes.partial.code : exitCodes[exitOf(failed[0]!.code)].code;
+  if (failed.length > 0) return exitOfItems(failed, outcomes.length, say);
   if (shouldDelete || flags["dry-run"]) return exitCodes.ok.code;
   say("varve: nothing was deleted; add --yes to delete");
   return exitCodes.conditionNotMet.code;

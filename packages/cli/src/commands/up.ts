@@ -2,7 +2,7 @@
 
 import process from "node:process";
 import type { Invocation } from "../definition/command.ts";
-import { bootstrapFlags, dataDirFlags, type formatFlags, type upFlags } from "../definition/flag-tables.ts";
+import { connectionFlags, dataDirFlags, type formatFlags, type upFlags } from "../definition/flag-tables.ts";
 import { startInBackground, withLogSizeLimit } from "../local-cluster/background.ts";
 import { parseKafkaPort } from "../local-cluster/kafka-ports.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
@@ -25,7 +25,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const dataDirFlag = folder === dataDirFlags["data-dir"].default ? "" : ` --data-dir ${folder}`;
   const printReport = (report: Parameters<typeof reportText>[0], footer: string) => {
     if (flags.format === "json") output.json(report);
-    else output.print(reportText(report, bootstrapFlags.bootstrap.default, footer));
+    else output.print(reportText(report, connectionFlags.bootstrap.default, footer));
     return output.flush();
   };
   if (flags.detach) {

@@ -15,6 +15,8 @@ export interface Argument {
 export interface Invocation<F extends FlagTable> {
   readonly args: readonly string[];
   readonly flags: FlagValues<F>;
+  /** Where each flag was set; flags with their default are absent. */
+  readonly sources: ReadonlyMap<string, "flag" | "environment">;
   /** Standard output, for data. */
   readonly output: Output;
   /** Writes a line to standard error. */
@@ -63,8 +65,8 @@ export function command<F extends FlagTable>({ load, path, arguments: args = [],
 }
 
 /** The name of the environment variable that sets a command's flag. */
-export function flagVariable({ path, shared }: Command, name: string): string {
-  return shared.includes(name) ? variableOf(name) : variableOf(...path, name);
+export function flagVariable({ path, shared, flags }: Command, name: string): string {
+  return shared.includes(name) || flags[name]?.isConnection ? variableOf(name) : variableOf(...path, name);
 }
 
 /** An invalid command line. */

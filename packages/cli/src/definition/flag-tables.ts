@@ -9,7 +9,7 @@ export const formatFlags = {
 formatFlags satisfies FlagTable;
 
 /** Every command that talks to a cluster has these, and a `timeout` of its own. */
-export const bootstrapFlags = {
+export const connectionFlags = {
   bootstrap: {
     kind: "text",
     short: "b",
@@ -18,8 +18,41 @@ export const bootstrapFlags = {
     default: "127.0.0.1:7070",
     about: "Brokers to connect to; one is enough",
   },
+  profile: { kind: "text", value: "name", isConnection: true, about: "A saved profile to use instead of the current one" },
+  tls: { kind: "switch", isConnection: true, about: "Use TLS; implied by every --tls-* flag" },
+  "tls-ca": {
+    kind: "text",
+    value: "file",
+    isPath: true,
+    isConnection: true,
+    about: "PEM file of the CAs to trust instead of the public ones",
+  },
+  "tls-cert": { kind: "text", value: "file", isPath: true, isConnection: true, about: "PEM client certificate to log in with" },
+  "tls-key": { kind: "text", value: "file", isPath: true, isConnection: true, about: "PEM private key of --tls-cert" },
+  "tls-server-name": { kind: "text", value: "name", isConnection: true, about: "The name to expect in the brokers' certificates" },
+  user: { kind: "text", value: "name", isConnection: true, about: "The user to log in as" },
+  "password-file": {
+    kind: "text",
+    value: "file",
+    isPath: true,
+    isConnection: true,
+    about: "The user's password; without it, VARVE_PASSWORD or a prompt",
+  },
+  mechanism: {
+    kind: "choice",
+    choices: ["SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"],
+    isConnection: true,
+    about: "How the password is checked; SCRAM-SHA-256 if omitted",
+  },
+  "token-file": {
+    kind: "text",
+    value: "file",
+    isPath: true,
+    isConnection: true,
+    about: "A JWT, read again at each login; without it, VARVE_TOKEN",
+  },
 } as const;
-bootstrapFlags satisfies FlagTable;
+connectionFlags satisfies FlagTable;
 
 /** For admin commands. */
 export const timeoutFlags = {

@@ -15,6 +15,8 @@ export type Flag = {
   readonly isPath?: boolean;
   /** The value is a comma-separated list, and repeating the flag extends it. */
   readonly isList?: boolean;
+  /** Listed apart in the help. Its variable has no command prefix, and is ignored if empty. */
+  readonly isConnection?: boolean;
 } & (
   | { readonly kind: "switch" }
   /** `many` collects repeated flags into a list. `value` is the placeholder in the help. */

@@ -1,13 +1,15 @@
 // The definitions of all commands. An implementation is loaded only when its command runs.
 
 import { benchCommands } from "../bench/commands.ts";
+import { certCommands } from "../certificates/commands.ts";
 import { groupCommands } from "../group/commands.ts";
+import { profileCommands } from "../profiles/commands.ts";
 import { replayCommands } from "../replay/commands.ts";
 import { type Command, command } from "./command.ts";
 import * as tables from "./flag-tables.ts";
 import { serverSettingFlags } from "./server-flags.ts";
 
-const { formatFlags, bootstrapFlags, timeoutFlags } = tables;
+const { formatFlags, connectionFlags, timeoutFlags } = tables;
 /** Flags that mean the same in every command. */
 const shared = ["format", "bootstrap", "timeout"];
 const topic = { usage: "<topic>", about: "The topic name" };
@@ -49,7 +51,7 @@ export const tree: readonly Command[] = [
   command({
     path: "cluster info",
     about: "Show the cluster's id, active controller and size",
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags },
     shared,
     example: "cluster info",
     load: () => import("../commands/cluster-info.ts"),
@@ -57,7 +59,7 @@ export const tree: readonly Command[] = [
   command({
     path: "cluster health",
     about: "Check the cluster's health and suggest fixes",
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags, ...tables.healthFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.healthFlags },
     shared,
     example: "cluster health --wait --timeout 1m",
     load: () => import("../commands/cluster-health.ts"),
@@ -65,7 +67,7 @@ export const tree: readonly Command[] = [
   command({
     path: "cluster nodes",
     about: "List the nodes with their leader and replica counts",
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags },
     shared,
     example: "cluster nodes",
     load: () => import("../commands/cluster-nodes.ts"),
@@ -74,7 +76,7 @@ export const tree: readonly Command[] = [
     path: "cluster drain",
     about: "Move leadership off a broker before stopping it",
     arguments: [{ usage: "<node>", about: "The node id" }],
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags, ...tables.drainFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.drainFlags },
     shared,
     example: "cluster drain 2 --timeout 1m",
     load: () => import("../commands/cluster-drain.ts"),
@@ -83,7 +85,7 @@ export const tree: readonly Command[] = [
     path: "cluster remove",
     about: "Remove a stopped node that has no replicas from the cluster and the controller quorum",
     arguments: [{ usage: "<node>", about: "The node id" }],
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags },
     shared,
     example: "cluster remove 4",
     load: () => import("../commands/cluster-remove.ts"),
@@ -92,7 +94,7 @@ export const tree: readonly Command[] = [
     path: "controller add",
     about: "Add a running node to the controller quorum",
     arguments: [{ usage: "<node@host:port>", about: "The node id and its advertised cluster listener" }],
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags },
     shared,
     example: "controller add 4@10.0.0.4:7071",
     load: () => import("../commands/controller-add.ts"),
@@ -109,7 +111,7 @@ export const tree: readonly Command[] = [
     path: "topic create",
     about: "Create a topic",
     arguments: [topic],
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags, ...tables.topicCreateFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.topicCreateFlags },
     shared,
     example: "topic create orders --partitions 3 -c retention.ms=7d",
     load: () => import("../commands/topic-create.ts"),
@@ -118,7 +120,7 @@ export const tree: readonly Command[] = [
     path: "topic list",
     alias: "ls",
     about: "List the topics",
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags },
     shared,
     example: "topic ls --format json",
     load: () => import("../commands/topic-list.ts"),
@@ -128,7 +130,7 @@ export const tree: readonly Command[] = [
     alias: "desc",
     about: "Show a topic's partitions, offsets and settings",
     arguments: [topic],
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags },
     shared,
     example: "topic desc orders",
     load: () => import("../commands/topic-describe.ts"),
@@ -137,7 +139,7 @@ export const tree: readonly Command[] = [
     path: "topic alter",
     about: "Set or unset individual topic settings",
     arguments: [topic],
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags, ...tables.topicAlterFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.topicAlterFlags },
     shared,
     example: "topic alter orders --set retention.ms=1d --unset segment.ms",
     load: () => import("../commands/topic-alter.ts"),
@@ -147,7 +149,7 @@ export const tree: readonly Command[] = [
     alias: "rm",
     about: "Delete topics and all their records",
     arguments: [{ usage: "<topic...>", about: "The topic names" }],
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags, ...tables.topicRemoveFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.topicRemoveFlags },
     shared,
     example: "topic rm orders --yes",
     load: () => import("../commands/topic-remove.ts"),
@@ -157,7 +159,7 @@ export const tree: readonly Command[] = [
     alias: "ls",
     about: "List partitions with their leaders and in-sync replicas",
     arguments: [{ usage: "[topic]", about: "The topic name; all topics if omitted" }],
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags, ...tables.partitionListFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.partitionListFlags },
     shared,
     example: "partition ls --unhealthy",
     load: () => import("../commands/partition-list.ts"),
@@ -169,7 +171,7 @@ export const tree: readonly Command[] = [
       { usage: "[topic]", about: "The topic name; not with --from" },
       { usage: "[partition]", about: "The partition number; not with --from" },
     ],
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags, ...tables.partitionMoveFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.partitionMoveFlags },
     shared,
     example: "partition move orders 0 --to 2,3,4 --wait --timeout 10m",
     load: () => import("../commands/partition-move.ts"),
@@ -181,7 +183,7 @@ export const tree: readonly Command[] = [
       { usage: "[topic]", about: "The topic name; all topics if omitted" },
       { usage: "[partition]", about: "The partition number; all partitions if omitted" },
     ],
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags, ...tables.partitionElectFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...tables.partitionElectFlags },
     shared,
     example: "partition elect orders",
     load: () => import("../commands/partition-elect.ts"),
@@ -190,7 +192,7 @@ export const tree: readonly Command[] = [
     path: "partition verify",
     about: "Check that all replicas hold the same committed records",
     arguments: [{ usage: "[topic]", about: "The topic name; all topics if omitted" }],
-    flags: { ...formatFlags, ...bootstrapFlags, ...timeoutFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...timeoutFlags },
     shared,
     example: "partition verify orders --timeout 1m",
     load: () => import("../commands/partition-verify.ts"),
@@ -199,7 +201,7 @@ export const tree: readonly Command[] = [
     path: "produce",
     about: "Store lines, JSON or CSV as records, from a file or a pipe",
     arguments: [topic, { usage: "[file]", isPath: true, about: "The input, plain or gzip; standard input if omitted or -" }],
-    flags: { ...formatFlags, ...bootstrapFlags, ...tables.produceFlags },
+    flags: { ...formatFlags, ...connectionFlags, ...tables.produceFlags },
     shared,
     example: "produce orders orders.csv --input csv --key-column customer",
     load: () => import("../commands/produce.ts"),
@@ -208,7 +210,7 @@ export const tree: readonly Command[] = [
     path: "consume",
     about: "Write records to standard output",
     arguments: [topic],
-    flags: { ...bootstrapFlags, ...tables.consumeFlags },
+    flags: { ...connectionFlags, ...tables.consumeFlags },
     shared,
     example: "consume orders --from -2h --follow --format json",
     load: () => import("../commands/consume.ts"),
@@ -216,6 +218,8 @@ export const tree: readonly Command[] = [
   ...groupCommands,
   ...replayCommands,
   ...benchCommands,
+  ...certCommands,
+  ...profileCommands,
   command({
     path: "log dump",
     about: "Show the record batches in Varve or Kafka segment files, without a server",
@@ -262,5 +266,7 @@ export const groups: Readonly<Record<string, string>> = {
   partition: "List partitions, move and compare their replicas, and elect their leaders",
   replay: "Replay a range of a topic, and compare topics",
   bench: "Measure the throughput and latency of a cluster",
+  cert: "Create and inspect TLS certificates",
+  profile: "Save the connection settings of clusters",
   log: "Inspect segment files",
 };

@@ -1,10 +1,10 @@
 // The `varve group` commands.
 
 import { type Command, command } from "../definition/command.ts";
-import { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { changeFlags, type GroupFlags, lagFlags, seekFlags, topicFlags } from "./flags.ts";
 
-const flags: GroupFlags = { ...formatFlags, ...bootstrapFlags, ...timeoutFlags };
+const flags: GroupFlags = { ...formatFlags, ...connectionFlags, ...timeoutFlags };
 const shared = Object.keys(flags);
 const group = { usage: "<group>", about: "The group id" };
 

@@ -1,8 +1,8 @@
 // Flags of the `varve group` commands.
 
-import type { bootstrapFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 
-export type GroupFlags = typeof formatFlags & typeof bootstrapFlags & typeof timeoutFlags;
+export type GroupFlags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags;
 
 export const topicFlags = {
   topic: { kind: "text", short: "t", value: "name", many: true, about: "Only the offsets of this topic; may be repeated" },

@@ -7,7 +7,7 @@ export const exitCodes = {
   failed: { code: 1, about: "The operation failed, or verification found corruption." },
   usage: { code: 2, about: "Invalid arguments, flags or environment variables; all problems are printed." },
   notFound: { code: 3, about: "The topic, group, node, file or other resource does not exist." },
-  denied: { code: 4, about: "Authentication failed, or permission was denied." },
+  denied: { code: 4, about: "The login or the TLS handshake failed, or permission was denied." },
   unreachable: { code: 5, about: "No broker is reachable, or the request timed out." },
   partial: { code: 6, about: "Partial success; the output says what failed." },
   conditionNotMet: {
@@ -28,6 +28,13 @@ const exitOfCode: Partial<Record<ErrorCode, Exit>> = {
   NETWORK_EXCEPTION: "unreachable",
   REQUEST_TIMED_OUT: "unreachable",
   BROKER_NOT_AVAILABLE: "unreachable",
+  RESOURCE_NOT_FOUND: "notFound",
+  SASL_AUTHENTICATION_FAILED: "denied",
+  UNSUPPORTED_SASL_MECHANISM: "denied",
+  TOPIC_AUTHORIZATION_FAILED: "denied",
+  GROUP_AUTHORIZATION_FAILED: "denied",
+  CLUSTER_AUTHORIZATION_FAILED: "denied",
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: "denied",
   INVALID_CONFIG: "usage",
   INVALID_GROUP_ID: "usage",
 };

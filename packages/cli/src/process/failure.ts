@@ -1,7 +1,7 @@
 // Turns errors into an exit code, a message and advice, as text or JSON.
 
 import { stat } from "node:fs/promises";
-import { ClusterError, errorTable } from "@varve/model";
+import { ClusterError, type ErrorCode, errorTable } from "@varve/model";
 import { UsageError } from "../definition/command.ts";
 import { type Exit, exitCodes, exitOf } from "./exit-codes.ts";
 
@@ -78,6 +78,18 @@ export function failureOf(error: unknown, command: string): Failure | undefined 
     message: `${String((error as { path?: unknown }).path)}: ${problem}`,
     help: undefined,
   };
+}
+
+/** Says what to do about the denials among the errors of single items. */
+export function adviseOnDenials(codes: readonly ErrorCode[], say: (line: string) => void): void {
+  for (const code of new Set(codes)) if (exitOf(code) === "denied") say(`varve: ${errorTable[code].about}`);
+}
+
+/** The exit code of a command in which some of `total` items failed. Also advises on denials. */
+export function exitOfItems(failures: readonly { readonly code: ErrorCode }[], total: number, say: (line: string) => void): number {
+  const codes = failures.map(({ code }) => code);
+  adviseOnDenials(codes, say);
+  return exitCodes[codes.length < total ? "partial" : exitOf(codes[0]!)].code;
 }
 
 export function failureText({ code, message, help }: Failure): string {

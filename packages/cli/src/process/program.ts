@@ -1,9 +1,9 @@
 // Parses the command line with commander and runs the chosen command. Flags override environment
 // variables, which override defaults.
 
-import { type Command as CommanderCommand, CommanderError, Command as Program } from "commander";
+import { type Command as CommanderCommand, CommanderError, Option, Command as Program } from "commander";
 import { type Command, flagVariable, type Invocation, UsageError } from "../definition/command.ts";
-import { defaultOf, type Flag, type FlagTable, parseFlag, type RawValue, usageOf } from "../definition/flags.ts";
+import { defaultOf, type Flag, type FlagTable, parseFlag, type RawValue, usageOf, variableOf } from "../definition/flags.ts";
 import { groups, tree } from "../definition/tree.ts";
 import { type PathContext, parsePath } from "../parsing/paths.ts";
 import type { Output } from "../terminal/output.ts";
@@ -52,7 +52,7 @@ function build(commands: readonly Command[], { sayRaw, output }: ProcessContext,
   const settings = {
     writeOut: (text: string) => output.print(text.trimEnd()),
     writeErr: sayRaw,
-    outputError: (text: string, write: (text: string) => void) => write(text.replace(/^error: /, "varve: ")),
+    outputError: (text: string, write: (text: string) => void) => write(withoutValues(text).replace(/^error: /, "varve: ")),
   };
   program
     .description("Run, use and administer Varve, a distributed append-only log.")
@@ -73,6 +73,13 @@ function build(commands: readonly Command[], { sayRaw, output }: ProcessContext,
   return program;
 }
 
+/** A mistyped flag's value, or a surplus argument of `user add`, may be a password. */
+function withoutValues(message: string): string {
+  return message
+    .replace(/^(error: unknown option '--[\w-]*(?:pas|tok|secret)[\w-]*)=.*'/, "$1'")
+    .replace(/^(error: too many arguments for '(?:add|passwd)'.*? got \d+): .*\./s, "$1.");
+}
+
 function addGroup(program: Program, name: string, parents: Map<string, Program>): Program {
   const parent = program.command(name).description(groups[name]!).helpCommand(false);
   const first = tree.find(({ path }) => path[0] === name)!;
@@ -91,9 +98,11 @@ function addCommand(parent: Program, name: string, command: Command, action: Act
     const showsDefault =
       defaultValue !== undefined && defaultValue !== false && !(Array.isArray(defaultValue) && defaultValue.length === 0);
     const about = `${flag.about} (${showsDefault ? `default ${String(defaultValue)}, ` : ""}env ${flagVariable(command, flagName)})`;
-    if (flag.kind === "switch") added.option(usageOf(flagName, flag), about);
-    else added.option(usageOf(flagName, flag), about, (text: string, all: string[] = []) => [...all, text]);
+    const option = new Option(usageOf(flagName, flag), about);
+    if (flag.kind !== "switch") option.argParser((text: string, all: string[] = []) => [...all, text]);
+    added.addOption(flag.isConnection ? option.helpGroup("Connection options:") : option);
   }
+  for (const name of secretNames(command)) added.addOption(new Option(`--${name} [secret]`).hideHelp());
   added
     .addHelpText("after", `\nExample:\n  varve ${command.example}`)
     .showHelpAfterError(`       \`varve ${words} --help\` shows the usage.`)
@@ -107,6 +116,19 @@ function addCommand(parent: Program, name: string, command: Command, action: Act
     });
 }
 
+/** The secrets that the command reads from a file: `password` for --password-file. */
+function secretNames({ flags }: Command): readonly string[] {
+  return ["password", "token", "new-password"].filter((name) => `${name}-file` in flags);
+}
+
+/** @throws {UsageError} */
+function rejectSecrets(command: Command, raw: Readonly<Record<string, unknown>>): void {
+  const name = secretNames(command).find((secret) => raw[camelCase(secret)] !== undefined);
+  if (name === undefined) return;
+  const variable = name === "new-password" ? "" : ` or set ${variableOf(name)}`;
+  throw new UsageError([`there is no --${name}, because other processes can read a command line; use --${name}-file${variable}`]);
+}
+
 async function invoke(
   command: Command,
   args: readonly string[],
@@ -118,12 +140,14 @@ async function invoke(
   const say = (line: string) => sayRaw(`${line}\n`);
   let isJson = [raw.format].flat().at(-1) === "json";
   try {
-    const flags = readFlags(command, raw, { environment, say });
+    rejectSecrets(command, raw);
+    const { flags, sources } = readFlags(command, raw, { environment, say });
     isJson = flags.format === "json";
     const runCommand = await command.load();
     return await runCommand({
       args: args.map((text, at) => (command.arguments[at]?.isPath ? parsePath("the path", text, { environment, say }) : text)),
       flags: flags as Invocation<FlagTable>["flags"],
+      sources,
       output,
       say,
       environment: environmentOf(command, environment),
@@ -140,9 +164,14 @@ async function invoke(
   }
 }
 
+interface ParsedFlags extends Pick<Invocation<FlagTable>, "sources"> {
+  readonly flags: Readonly<Record<string, unknown>>;
+}
+
 /** @throws {UsageError} with every problem. */
-function readFlags(command: Command, raw: Readonly<Record<string, unknown>>, context: PathContext): Record<string, unknown> {
+function readFlags(command: Command, raw: Readonly<Record<string, unknown>>, context: PathContext): ParsedFlags {
   const values: Record<string, unknown> = {};
+  const sources = new Map<string, "flag" | "environment">();
   const problems: string[] = [];
   for (const [name, flag] of Object.entries(command.flags)) {
     const fromArguments = mergeRepeats(name, flag, raw[camelCase(name)] as RawValue | undefined, context.say);
@@ -152,17 +181,18 @@ function readFlags(command: Command, raw: Readonly<Record<string, unknown>>, con
     }
     const variable = flagVariable(command, name);
     const text = fromArguments ?? context.environment.get(variable);
-    if (text === undefined) {
+    if (text === undefined || (flag.isConnection && fromArguments === undefined && text === "")) {
       values[name] = defaultOf(flag);
       continue;
     }
+    sources.set(name, fromArguments === undefined ? "environment" : "flag");
     const source = fromArguments === undefined ? variable : `--${name}`;
     const parsed = parseFlag(source, flag, flag.isPath ? parsePath(source, String(text), context) : text);
     if ("problem" in parsed) problems.push(parsed.problem);
     else values[name] = parsed.value;
   }
   if (problems.length > 0) throw new UsageError(problems);
-  return values;
+  return { flags: values, sources };
 }
 
 /** A flag with a single value takes the last one, so that a command line can override an alias. */

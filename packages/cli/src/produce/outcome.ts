@@ -1,12 +1,13 @@
 // Counts what became of the records of one `produce`, and keeps the earliest failure.
 
 import { ClusterError, DeliveryError, type Receipt } from "@varve/client";
+import type { ErrorCode } from "@varve/model";
 import { exitCodes, exitOf } from "../process/exit-codes.ts";
 import type { InputError } from "./input-record.ts";
 
 export interface Problem {
   readonly line: number;
-  readonly code: string | undefined;
+  readonly code: ErrorCode | undefined;
   readonly message: string;
   readonly isOutcomeKnown: boolean;
   readonly exitCode: number;

@@ -1,6 +1,6 @@
 // Flag tables of the replay commands.
 
-import type { bootstrapFlags, formatFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags } from "../definition/flag-tables.ts";
 
 export const selectionFlags = {
   from: { kind: "text", value: "position", default: "start", about: "Start of the range: start, @offset, a time, -2h or group:NAME" },
@@ -53,5 +53,5 @@ export const diffFlags = {
   timestamps: { kind: "switch", about: "Compare timestamps too" },
 } as const;
 
-export type SelectionFlags = typeof formatFlags & typeof bootstrapFlags & typeof selectionFlags;
+export type SelectionFlags = typeof formatFlags & typeof connectionFlags & typeof selectionFlags;
 export type PlanFlags = SelectionFlags & typeof checkpointFlags & typeof deliveryFlags;
