@@ -1,5 +1,6 @@
 // The definitions of all commands. An implementation is loaded only when its command runs.
 
+import { accessCommands } from "../access/commands.ts";
 import { benchCommands } from "../bench/commands.ts";
 import { certCommands } from "../certificates/commands.ts";
 import { groupCommands } from "../group/commands.ts";
@@ -219,6 +220,7 @@ export const tree: readonly Command[] = [
   ...replayCommands,
   ...benchCommands,
   ...certCommands,
+  ...accessCommands,
   ...profileCommands,
   command({
     path: "log dump",
@@ -267,6 +269,9 @@ export const groups: Readonly<Record<string, string>> = {
   replay: "Replay a range of a topic, and compare topics",
   bench: "Measure the throughput and latency of a cluster",
   cert: "Create and inspect TLS certificates",
+  user: "Create and delete users, and change their passwords",
+  acl: "Grant, deny and test permissions",
+  quota: "Limit the throughput and connections of users",
   profile: "Save the connection settings of clusters",
   log: "Inspect segment files",
 };

@@ -1,0 +1,34 @@
+// `varve acl rm`: deletes ACLs. Without --yes it prints those that match and exits with 7.
+
+import { type Acl, describeAcl } from "@varve/model";
+import { filtersOf } from "../access/acl-arguments.ts";
+import { distinctAcls, findAcls } from "../access/acl-listing.ts";
+import type { FilterFlags, removeFlags } from "../access/flags.ts";
+import { withCluster } from "../cluster/connection.ts";
+import { type Invocation, UsageError } from "../definition/command.ts";
+import { exitCodes } from "../process/exit-codes.ts";
+import { CommandError } from "../process/failure.ts";
+import { printable } from "../terminal/table.ts";
+
+export async function run(invocation: Invocation<FilterFlags & typeof removeFlags>): Promise<number> {
+  const { flags, output, say, signal } = invocation;
+  const filters = filtersOf(invocation, "literal");
+  if (filters.some(({ principal, resourceType, host }) => (principal ?? resourceType ?? host) === undefined))
+    throw new UsageError(["give a user, a resource or --host"]);
+  const deleted = flags.yes && !flags["dry-run"];
+  const acls = await withCluster(invocation, async ({ admin }) => {
+    if (!deleted) return findAcls(admin, filters, signal);
+    const removed: (readonly Acl[])[] = [];
+    for (const filter of filters) removed.push(await admin.security.deleteAcls(filter, { signal }));
+    return distinctAcls(removed.flat());
+  });
+  if (acls.length === 0) {
+    throw new CommandError("notFound", "no ACL matches", { help: "`varve acl ls` lists them. A prefix is matched by --topic-prefix or --group-prefix." });
+  }
+  if (flags.format === "json") output.json({ acls, deleted });
+  else for (const acl of acls) output.print(printable(`${deleted ? "deleted" : "would delete"}: ${describeAcl(acl)}`));
+  if (deleted || flags["dry-run"]) return exitCodes.ok.code;
+  await output.flush();
+  say("varve: nothing was deleted; add --yes to delete");
+  return exitCodes.conditionNotMet.code;
+}

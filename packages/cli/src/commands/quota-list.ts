@@ -1,0 +1,15 @@
+// `varve quota ls`: lists the quotas of users and the default.
+
+import type { AdminFlags } from "../access/flags.ts";
+import { quotaTable } from "../access/quotas.ts";
+import { withCluster } from "../cluster/connection.ts";
+import type { Invocation } from "../definition/command.ts";
+
+export async function run(invocation: Invocation<AdminFlags>): Promise<number> {
+  const { flags, output, say, signal } = invocation;
+  const quotas = await withCluster(invocation, ({ admin }) => admin.security.listQuotas({ signal }));
+  if (flags.format === "json") output.json(quotas);
+  else if (quotas.length === 0) say("there are no quotas; `varve quota set` adds one");
+  else output.print(quotaTable(quotas));
+  return 0;
+}
