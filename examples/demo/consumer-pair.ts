@@ -23,7 +23,7 @@ export interface Member {
 
 export interface ConsumerPairOptions {
   readonly program: Program;
-  readonly bootstrap: string;
+  readonly connectionFlags: readonly string[];
   readonly varve: Varve;
   readonly topic: string;
   /** Where this run's records start, by partition. Earlier records are not counted. */
@@ -80,8 +80,8 @@ export class ConsumerPair {
   }
 
   #spawn(): Member {
-    const { program, bootstrap, topic } = this.#options;
-    const args = ["consume", topic, "--group", groupId, "--follow", "--quiet", "--format", "json", "--bootstrap", bootstrap];
+    const { program, connectionFlags, topic } = this.#options;
+    const args = ["consume", topic, "--group", groupId, "--follow", "--quiet", "--format", "json", ...connectionFlags];
     const env = Object.fromEntries(
       Object.entries({ ...program.environment, ...process.env }).filter(([name]) => !name.startsWith("VARVE_")),
     );

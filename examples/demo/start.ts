@@ -7,7 +7,18 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
-import { exitCodes, failureOf, failureText, grouped, LocalCluster, NodeLines, sized } from "../../packages/cli/src/index.ts";
+import {
+  adminFlags,
+  exitCodes,
+  failureOf,
+  failureText,
+  grouped,
+  LocalCluster,
+  NodeLines,
+  reachingFlags,
+  shellWord,
+  sized,
+} from "../../packages/cli/src/index.ts";
 import { ClusterError, connect, type PartitionOffset, type Producer, type Varve } from "../../packages/client/src/index.ts";
 import { diffTopics, runReplay } from "../../packages/replay/src/index.ts";
 import { programOf } from "../../scripts/program.mjs";
@@ -208,12 +219,13 @@ async function showReplay(varve: Varve, sinceMs: number, signal: AbortSignal): P
 
 /** @returns whether every check passed. */
 async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<boolean> {
-  const { bootstrap } = cluster;
+  const { bootstrap, security } = cluster;
   const sinceMs = Date.now();
-  const varve = await connect(bootstrap, { signal });
+  const varve = await connect(bootstrap, { ...(await cluster.credentials(signal)), signal });
   const starts = await prepareTopic(varve);
   const program = { file: process.execPath, ...programOf(root, "varve") };
-  const consumers = new ConsumerPair({ program, bootstrap, varve, topic, starts, signal });
+  const connectionFlags = ["--bootstrap", bootstrap, ...(security === undefined ? [] : adminFlags(security))];
+  const consumers = new ConsumerPair({ program, connectionFlags, varve, topic, starts, signal });
   try {
     await consumers.untilSharing();
     report("group", `${groupId}, with consumers A and B, one process each`);
@@ -232,15 +244,15 @@ async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<
   return isEqual;
 }
 
-function printNextSteps({ bootstrap, kafkaBootstrap, supervisor }: LocalCluster): void {
-  const [first] = bootstrap.split(",");
-  const to = first === "127.0.0.1:7070" ? "" : ` --bootstrap ${first}`;
+function printNextSteps({ bootstrap, kafkaBootstrap, supervisor, security }: LocalCluster): void {
+  const to = reachingFlags({ bootstrap, security }, new Map(Object.entries(process.env as Record<string, string>)));
+  const kcat = security === undefined ? `kcat -b ${kafkaBootstrap?.split(",")[0]}` : `kcat -F ${shellWord(security.kcatConfigFile)}`;
   say("\n  In a second terminal:");
   say(`    npm run -s varve -- topic desc ${topic}${to}`);
   say(`    npm run -s varve -- consume ${topic} --count 3 --format json${to}`);
   say(`    npm run -s varve -- group why ${groupId}${to}`);
   say(`    npm run -s varve -- topic create notes${to} && echo hello | npm run -s varve -- produce notes${to}`);
-  if (kafkaBootstrap !== undefined) say(`    kcat -b ${kafkaBootstrap.split(",")[0]} -C -t ${topic} -c 3    # or any Kafka client`);
+  if (kafkaBootstrap !== undefined) say(`    ${kcat} -C -t ${topic} -c 3    # or any Kafka client`);
   say(`    kill -9 ${supervisor.pidOf(supervisor.nodeIds[0]!)}    # kill a node and watch it restart`);
   say("\n  Press Ctrl-C to stop.");
 }

@@ -66,7 +66,17 @@ describe.each(each)("varve %s", (words, command) => {
 
   test("needs --yes if destructive", () => {
     expect(Object.hasOwn(command.flags, "yes")).toBe(
-      ["reset", "topic remove", "group seek", "group import", "group remove", "partition elect", "replay run", "user remove", "acl remove"].includes(words),
+      [
+        "reset",
+        "topic remove",
+        "group seek",
+        "group import",
+        "group remove",
+        "partition elect",
+        "replay run",
+        "user remove",
+        "acl remove",
+      ].includes(words),
     );
   });
 });

@@ -76,7 +76,10 @@ export function patternsOf(flags: FlagValues<typeof resourceFlags> & Partial<Fla
  * @param literal how --topic and --group select: by name, or every ACL that applies to the name.
  * @throws {UsageError}
  */
-export function filtersOf({ args: [user, operations], flags }: Invocation<FilterFlags>, literal: "literal" | "match"): readonly AclFilter[] {
+export function filtersOf(
+  { args: [user, operations], flags }: Invocation<FilterFlags>,
+  literal: "literal" | "match",
+): readonly AclFilter[] {
   const common = {
     principal: user === undefined ? undefined : parsePrincipal(user),
     host: flags.host === undefined ? undefined : parseHost(flags.host),

@@ -39,7 +39,8 @@ function aclsOf(permission: Acl["permission"], { args, flags }: Invocation<RuleF
   const patterns = patternsOf(flags);
   if (patterns.length === 0) throw new UsageError(["give --topic, --topic-prefix, --group, --group-prefix or --cluster"]);
   const has = (type: Acl["resourceType"]) => patterns.some(({ resourceType }) => resourceType === type);
-  if ((flags.producer || flags.consumer) && !has("topic")) throw new UsageError(["--producer and --consumer need --topic or --topic-prefix"]);
+  if ((flags.producer || flags.consumer) && !has("topic"))
+    throw new UsageError(["--producer and --consumer need --topic or --topic-prefix"]);
   const hosts = flags.host.length === 0 ? ["*"] : flags.host.map(parseHost);
 
   const acls = patterns.flatMap((pattern) => {
@@ -70,5 +71,7 @@ function nameWarningOf({ resourceType: type, resourceName: name }: Pattern): str
     const prefix = JSON.stringify(name.slice(0, name.indexOf("*")));
     return `the * in ${quoted} is not a wildcard${name.startsWith("*") ? "" : `; did you mean --${type}-prefix ${prefix}?`}`;
   }
-  return type === "topic" && /[^\w.-]/.test(name) ? `no topic can match ${quoted}; a name has letters, digits, ".", "_" and "-"` : undefined;
+  return type === "topic" && /[^\w.-]/.test(name)
+    ? `no topic can match ${quoted}; a name has letters, digits, ".", "_" and "-"`
+    : undefined;
 }

@@ -29,7 +29,7 @@ function loginAdvice({ user, tlsCert }: Target, { auth }: Credentials): string {
     if (tlsCert !== undefined) return "The broker's tls.client.ca.file must hold the CA that signed --tls-cert.";
     return "Log in with --user, --token-file, --tls-cert or --profile.";
   }
-  if (!("password" in auth)) return "Check that the token has not expired, and has the issuer and audience that the broker expects.";
+  if (auth.password === undefined) return "Check that the token has not expired, and has the issuer and audience that the broker expects.";
   const hasSpace = /^\s|\s$|\n/.test(auth.password);
   return `Check the password of ${user}.${hasSpace ? " The one given has surrounding spaces or several lines, which count." : ""}`;
 }

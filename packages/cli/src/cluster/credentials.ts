@@ -1,18 +1,14 @@
 // Loads the certificates, password or token of a connection into the SDK's options.
 
 import { statSync } from "node:fs";
+import type { ConnectOptions } from "@varve/client";
 import { UsageError } from "../definition/command.ts";
 import { readPemFile, readSecretFile } from "../files/read-secret.ts";
 import { promptPasswords } from "../terminal/password-prompt.ts";
 import { printable } from "../terminal/table.ts";
 import type { Settings } from "./target.ts";
 
-export interface Credentials {
-  readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string; readonly serverName?: string };
-  readonly auth?:
-    | { readonly username: string; readonly password: string; readonly mechanism?: NonNullable<Settings["mechanism"]> }
-    | { readonly token: string | (() => Promise<string>) };
-}
+export type Credentials = Pick<ConnectOptions, "tls" | "auth">;
 
 /** Prompts for a password that is not given. */
 export async function loadCredentials(settings: Settings, signal: AbortSignal): Promise<Credentials> {

@@ -23,7 +23,9 @@ export async function run(invocation: Invocation<FilterFlags & typeof removeFlag
     return distinctAcls(removed.flat());
   });
   if (acls.length === 0) {
-    throw new CommandError("notFound", "no ACL matches", { help: "`varve acl ls` lists them. A prefix is matched by --topic-prefix or --group-prefix." });
+    throw new CommandError("notFound", "no ACL matches", {
+      help: "`varve acl ls` lists them. A prefix is matched by --topic-prefix or --group-prefix.",
+    });
   }
   if (flags.format === "json") output.json({ acls, deleted });
   else for (const acl of acls) output.print(printable(`${deleted ? "deleted" : "would delete"}: ${describeAcl(acl)}`));

@@ -38,7 +38,9 @@ export async function run(invocation: Invocation<AdminFlags & typeof resourceFla
   else {
     for (const result of results) {
       const why = result.reason === "acl" ? `by the ACL: ${describeAcl(result.acl)}` : reasons[result.reason];
-      output.print(printable(`${result.allowed ? "allowed" : "denied"}: ${user} ${result.operation} on ${describeResource(result.resource)}; ${why}`));
+      output.print(
+        printable(`${result.allowed ? "allowed" : "denied"}: ${user} ${result.operation} on ${describeResource(result.resource)}; ${why}`),
+      );
     }
     await output.flush();
     if (accessControl === "permissive") say("varve: access.control is permissive, so denials are logged but not yet enforced");

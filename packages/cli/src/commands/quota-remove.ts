@@ -16,7 +16,10 @@ export async function run(invocation: Invocation<AdminFlags & typeof quotaRemove
   const removed = await withCluster(invocation, async ({ admin: { security } }) => {
     const values = (await security.listQuotas({ signal })).find((quota) => quota.user === user)?.values ?? {};
     const names = (given.length > 0 ? given : quotaFlagNames).filter((name) => values[quotaKeyByFlag[name]] !== undefined);
-    if (names.length === 0) throw new CommandError("notFound", `${owner} has no ${given.join(" or ") || "limits"}`, { help: "`varve quota ls` lists the quotas." });
+    if (names.length === 0)
+      throw new CommandError("notFound", `${owner} has no ${given.join(" or ") || "limits"}`, {
+        help: "`varve quota ls` lists the quotas.",
+      });
     await security.setQuota(user, Object.fromEntries(names.map((name) => [quotaKeyByFlag[name], null])), { signal });
     return names;
   });

@@ -7,6 +7,8 @@ import type { Invocation } from "../definition/command.ts";
 import type { dataDirFlags, formatFlags, resetFlags } from "../definition/flag-tables.ts";
 import { logFile } from "../local-cluster/background.ts";
 import { nodeFolder } from "../local-cluster/layout.ts";
+import { removeLocalProfile } from "../local-cluster/local-profile.ts";
+import { securityFilesOf } from "../local-cluster/security-files.ts";
 import { readLayout, removeLayout } from "../local-cluster/state-files.ts";
 import { takeDown } from "../local-cluster/take-down.ts";
 import { exitCodes } from "../process/exit-codes.ts";
@@ -14,7 +16,7 @@ import { isConfirmed } from "../terminal/confirmation.ts";
 
 type Flags = typeof formatFlags & typeof dataDirFlags & typeof resetFlags;
 
-export async function run({ flags, output, say, signal }: Invocation<Flags>): Promise<number> {
+export async function run({ flags, output, say, environment, signal }: Invocation<Flags>): Promise<number> {
   const folder = flags["data-dir"];
   const existing = readLayout(folder);
   const shouldDelete =
@@ -30,6 +32,10 @@ export async function run({ flags, output, say, signal }: Invocation<Flags>): Pr
   const { clusterId, nodes } = layout;
   // Delete the layout last, so that an interrupted reset can be repeated.
   for (const { nodeId } of nodes) rmSync(nodeFolder(folder, nodeId), { recursive: true, force: true });
+  if (layout.isSecure) {
+    rmSync(securityFilesOf(folder).directory, { recursive: true, force: true });
+    await removeLocalProfile(folder, environment).catch(({ message }: Error) => say(`varve: warning: no profile was removed: ${message}`));
+  }
   rmSync(join(folder, logFile), { force: true });
   removeLayout(folder);
   await lock.release();

@@ -2,14 +2,16 @@
 
 import process from "node:process";
 import type { Invocation } from "../definition/command.ts";
-import { connectionFlags, dataDirFlags, type formatFlags, type upFlags } from "../definition/flag-tables.ts";
+import { dataDirFlags, type formatFlags, type upFlags } from "../definition/flag-tables.ts";
 import { startInBackground, withLogSizeLimit } from "../local-cluster/background.ts";
 import { parseKafkaPort } from "../local-cluster/kafka-ports.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
+import { isPasswordStale } from "../local-cluster/local-security.ts";
 import { NodeLines } from "../local-cluster/node-lines.ts";
-import { reportOf, reportText } from "../local-cluster/report.ts";
+import { type ClusterReport, reachingFlags, reportOf, reportText } from "../local-cluster/report.ts";
 import { Startup } from "../local-cluster/startup.ts";
 import { CommandError } from "../process/failure.ts";
+import { shellWord } from "../terminal/shell-word.ts";
 
 type Flags = typeof formatFlags & typeof dataDirFlags & typeof upFlags;
 
@@ -23,9 +25,14 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const folder = flags["data-dir"];
   const kafkaPort = parseKafkaPort(flags["kafka-port"]);
   const dataDirFlag = folder === dataDirFlags["data-dir"].default ? "" : ` --data-dir ${folder}`;
-  const printReport = (report: Parameters<typeof reportText>[0], footer: string) => {
+  // Unlike the invocation's environment, this has the variables that the printed commands will read.
+  const environment = new Map(Object.entries(process.env as Record<string, string>));
+  const printReport = (report: ClusterReport, footer: string) => {
     if (flags.format === "json") output.json(report);
-    else output.print(reportText(report, connectionFlags.bootstrap.default, footer));
+    else {
+      for (const warning of report.security?.warnings ?? []) say(`varve: warning: ${warning}`);
+      output.print(reportText(report, environment, footer));
+    }
     return output.flush();
   };
   if (flags.detach) {
@@ -45,6 +52,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     areRolesApart: flags["roles-apart"],
     port: flags.port,
     kafkaPort,
+    isSecure: flags.secure,
     program: {
       file: process.execPath,
       args: [...process.execArgv, process.argv[1]!],
@@ -65,7 +73,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     supervisor.start();
     await startup.wait(cluster, signal);
     await printReport(
-      reportOf(folder, layout, supervisor),
+      await checkedReport(cluster, environment, signal),
       `Ctrl-C stops it, and \`varve up${dataDirFlag}\` restarts it with the same data.`,
     );
     await supervisor.until((states) => states.every(({ kind }) => kind === "down"), signal);
@@ -78,4 +86,16 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   if (!signal.aborted) throw new CommandError("failed", "every node is down; see their output above, then run `varve up` again");
   say("varve: stopped; everything is synced");
   return 0;
+}
+
+/** Warns if the printed settings with the admin's password would not work. */
+async function checkedReport(cluster: LocalCluster, environment: ReadonlyMap<string, string>, signal: AbortSignal): Promise<ClusterReport> {
+  const { folder, layout, supervisor, security, bootstrap } = cluster;
+  const report = reportOf(folder, layout, supervisor);
+  if (security === undefined) return report;
+  if (!(await isPasswordStale(security, bootstrap, signal))) return { ...report, security };
+  const { user, passwordFile, warnings } = security;
+  const fix = `varve user passwd ${user} --new-password-file ${shellWord(passwordFile)}${reachingFlags(cluster, environment)}`;
+  const warning = `the cluster rejects the password in ${passwordFile}; to restore it, run \`${fix}\``;
+  return { ...report, security: { ...security, warnings: [...warnings, warning] } };
 }

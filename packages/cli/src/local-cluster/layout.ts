@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import type { NodeId } from "@varve/model";
+import { securitySettings } from "./security-files.ts";
 
 export interface LocalNode {
   readonly nodeId: NodeId;
@@ -14,6 +15,8 @@ export interface LocalLayout {
   readonly clusterId: string;
   /** The choice from which the Kafka ports were assigned; absent until one is made. */
   readonly kafkaPort?: number | "off" | undefined;
+  /** Set by `varve up --secure`, and never cleared. */
+  readonly isSecure?: true;
   readonly nodes: readonly LocalNode[];
 }
 
@@ -58,7 +61,7 @@ export function nodeFolder(directory: string, nodeId: NodeId): string {
 /** The `varve` arguments that start this node. */
 export function serverArguments(
   directory: string,
-  { clusterId, nodes }: LocalLayout,
+  { clusterId, nodes, isSecure }: LocalLayout,
   { nodeId, roles, ports }: LocalNode,
 ): readonly string[] {
   const settings: Record<string, string> = {
@@ -66,6 +69,7 @@ export function serverArguments(
     "cluster-id": clusterId,
     "data-dir": nodeFolder(directory, nodeId),
     "http-listener": addressOf(ports.http),
+    ...(isSecure && securitySettings(directory, nodeId)),
   };
   if (ports.client !== undefined) settings.listener = addressOf(ports.client);
   if (ports.kafka !== undefined) settings["kafka-listener"] = addressOf(ports.kafka);

@@ -4,6 +4,7 @@
 import { mkdirSync } from "node:fs";
 import type { NodeId } from "@varve/model";
 import type { DiskLock } from "@varve/runtime";
+import type { Credentials } from "../cluster/credentials.ts";
 import { CommandError } from "../process/failure.ts";
 import type { Program } from "../supervisor/node-process.ts";
 import type { NodeEvent } from "../supervisor/supervised-node.ts";
@@ -13,6 +14,7 @@ import { claimDirectory, stopOrphans } from "./directory-lock.ts";
 import { freePort, isFree } from "./free-ports.ts";
 import { type KafkaPortChoice, withKafkaPorts } from "./kafka-ports.ts";
 import { bootstrapOf, kafkaBootstrapOf, type LocalLayout, type LocalNode, rolesOf, serverArguments } from "./layout.ts";
+import { adminCredentials, type LocalSecurity, openSecurity } from "./local-security.ts";
 import {
   markNewCluster,
   readLayout,
@@ -34,7 +36,9 @@ export interface LocalClusterOptions {
   readonly port: number;
   /** If omitted, a new cluster serves no Kafka clients and an existing one stays as it is. */
   readonly kafkaPort?: KafkaPortChoice | undefined;
-  /** How to run `varve`. */
+  /** Secures a new or existing cluster. One that was secured stays so without it. */
+  readonly isSecure?: boolean;
+  /** How to run `varve`. Its environment also locates the profiles file. */
   readonly program: Program;
   /** Makes nodes write readable log lines instead of JSON. */
   readonly isPretty: boolean;
@@ -50,11 +54,19 @@ export class LocalCluster {
   readonly folder: string;
   readonly layout: LocalLayout;
   readonly supervisor: Supervisor;
+  /** Undefined for a cluster without TLS and logins. */
+  readonly security: LocalSecurity | undefined;
   readonly #lock: DiskLock;
 
-  private constructor({ folder, program, isPretty, tell }: LocalClusterOptions, layout: LocalLayout, lock: DiskLock) {
+  private constructor(
+    { folder, program, isPretty, tell }: LocalClusterOptions,
+    layout: LocalLayout,
+    lock: DiskLock,
+    security?: LocalSecurity,
+  ) {
     this.folder = folder;
     this.layout = layout;
+    this.security = security;
     this.#lock = lock;
     const extra = isPretty ? ["--pretty"] : [];
     const nodes = layout.nodes.map((node) => ({ nodeId: node.nodeId, args: [...serverArguments(folder, layout, node), ...extra] }));
@@ -82,10 +94,12 @@ export class LocalCluster {
       const existing = readLayout(folder);
       if (existing !== undefined) await stopOrphans(folder, existing, say);
       const base = existing === undefined ? await newLayout(options) : await reuseLayout(existing, options);
-      const layout = kafkaPort === undefined ? base : await withKafkaPorts(base, kafkaPort);
+      const ported = kafkaPort === undefined ? base : await withKafkaPorts(base, kafkaPort);
+      const layout: LocalLayout = options.isSecure ? { ...ported, isSecure: true } : ported;
       writeLayout(folder, layout);
       if (existing === undefined) markNewCluster(folder);
-      return new LocalCluster(options, layout, lock);
+      const security = layout.isSecure && (await openSecurity(folder, layout, new Map(Object.entries(options.program.environment))));
+      return new LocalCluster(options, layout, lock, security);
     } catch (error) {
       await lock.release();
       throw error;
@@ -100,6 +114,11 @@ export class LocalCluster {
   /** `bootstrap.servers` for Kafka clients; undefined if the cluster does not serve them. */
   get kafkaBootstrap(): string | undefined {
     return kafkaBootstrapOf(this.layout);
+  }
+
+  /** The options with which `connect` logs in as the admin; empty unless the cluster is secure. */
+  async credentials(signal: AbortSignal): Promise<Credentials> {
+    return this.security === undefined ? {} : adminCredentials(this.security, signal);
   }
 
   /** Gracefully stops the brokers, then the controller-only nodes, and releases the lock. */

@@ -45,7 +45,7 @@ export class NodeLines {
         const { ports, roles } = this.#layout.nodes.find((node) => node.nodeId === nodeId)!;
         const where = ports.client === undefined ? "controls" : `serves ${addressOf(ports.client)}`;
         const kafka = ports.kafka === undefined ? "" : ` · Kafka ${addressOf(ports.kafka)}`;
-        return `${where}${kafka} · ${roles.join(" and ")} · http://${addressOf(ports.http)} · process ${event.pid}`;
+        return `${where}${kafka} · ${roles.join(" and ")} · ${this.#layout.isSecure ? "https" : "http"}://${addressOf(ports.http)} · process ${event.pid}`;
       }
       case "ended": {
         const { end, next, pid } = event;

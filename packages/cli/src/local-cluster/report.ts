@@ -1,8 +1,13 @@
 // The report that `varve up` prints once the cluster is up: addresses and commands to try.
 
 import type { NodeId } from "@varve/model";
+import { connectionFlags } from "../definition/flag-tables.ts";
 import type { Supervisor } from "../supervisor/supervisor.ts";
+import { shellWord } from "../terminal/shell-word.ts";
 import { addressOf, bootstrapOf, kafkaBootstrapOf, type LocalLayout } from "./layout.ts";
+import { hasDefaultProfile } from "./local-profile.ts";
+import type { LocalSecurity } from "./local-security.ts";
+import { adminFlags } from "./security-files.ts";
 
 export interface NodeReport {
   readonly nodeId: NodeId;
@@ -23,6 +28,8 @@ export interface ClusterReport {
   /** Null with `--kafka-port off`. */
   readonly kafkaBootstrap: string | null;
   readonly nodes: readonly NodeReport[];
+  /** Only for a secure cluster. Holds paths, but no secrets. */
+  readonly security?: LocalSecurity;
 }
 
 export function reportOf(folder: string, layout: LocalLayout, supervisor: Supervisor): ClusterReport {
@@ -37,10 +44,24 @@ export function reportOf(folder: string, layout: LocalLayout, supervisor: Superv
   return { clusterId: layout.clusterId, folder, bootstrap: bootstrapOf(layout), kafkaBootstrap: kafkaBootstrapOf(layout) ?? null, nodes };
 }
 
-export function reportText({ folder, bootstrap, kafkaBootstrap, nodes }: ClusterReport, defaultBootstrap: string, footer: string): string {
+/** The flags, each after a space, with which a printed command reaches the cluster. */
+export function reachingFlags(
+  { bootstrap, security }: { readonly bootstrap: string; readonly security?: LocalSecurity | undefined },
+  environment: ReadonlyMap<string, string>,
+): string {
+  const address = ` --bootstrap ${bootstrap.split(",")[0]}`;
+  if (security === undefined) {
+    const isDefault = bootstrap.split(",").includes(connectionFlags.bootstrap.default) && !hasDefaultProfile(environment);
+    return isDefault ? "" : address;
+  }
+  if (security.profile === null) return `${address} ${adminFlags(security).map(shellWord).join(" ")}`;
+  return ` --profile ${security.profile}${environment.has("VARVE_BOOTSTRAP") ? address : ""}`;
+}
+
+export function reportText(report: ClusterReport, environment: ReadonlyMap<string, string>, footer: string): string {
+  const { folder, bootstrap, kafkaBootstrap, nodes, security } = report;
   const up = nodes.filter(({ pid }) => pid !== null);
-  const isDefault = bootstrap.split(",").includes(defaultBootstrap);
-  const to = isDefault ? "" : ` --bootstrap ${bootstrap.split(",")[0]}`;
+  const to = reachingFlags(report, environment);
   const lines = [
     `\n${up.length === nodes.length ? up.length : `${up.length} of ${nodes.length}`} ${nodes.length === 1 ? "node is" : "nodes are"} up at ${bootstrap}, data in ${folder}`,
     kafkaBootstrap === null ? "" : `Kafka clients connect to ${kafkaBootstrap}\n`,
@@ -51,5 +72,30 @@ export function reportText({ folder, bootstrap, kafkaBootstrap, nodes }: Cluster
   const victim = up.findLast(({ address }) => address !== null);
   if (nodes.length > 1 && victim !== undefined)
     lines.push(`  kill -9 ${victim.pid}    # node ${victim.nodeId}: its partitions fail over, and it restarts`);
+  if (security !== undefined) lines.push(...securityLines(report, security, to));
   return [...lines, `\n${footer}`].join("\n");
+}
+
+function securityLines({ bootstrap, kafkaBootstrap }: ClusterReport, security: LocalSecurity, to: string): readonly string[] {
+  const { user, caFile, passwordFile, kcatConfigFile, javaPropertiesFile, profile } = security;
+  const read = (path: string) => `readFileSync(${JSON.stringify(path)}, "utf8")`;
+  const kafka = [
+    "\nkcat and Kafka's Java tools:",
+    `  kcat -F ${shellWord(kcatConfigFile)} -L`,
+    `  kafka-topics.sh --bootstrap-server ${kafkaBootstrap?.split(",")[0]} --command-config ${shellWord(javaPropertiesFile)} --list`,
+  ];
+  return [
+    `\nTLS, logins and ACLs are on. The super user is ${user}, with the password in ${passwordFile}`,
+    ...(profile === null ? [] : [`\`varve profile use ${profile}\` makes --profile unnecessary.`]),
+    `  varve user add alice --generate${to}`,
+    `  varve acl allow alice read,write --topic orders${to}`,
+    "\nThe SDK:",
+    '  import { readFileSync } from "node:fs";',
+    '  import { connect } from "@varve/client";',
+    `  const varve = await connect("${bootstrap}", {`,
+    `    tls: { ca: ${read(caFile)} },`,
+    `    auth: { username: "${user}", password: ${read(passwordFile)} },`,
+    "  });",
+    ...(kafkaBootstrap === null ? [] : kafka),
+  ];
 }

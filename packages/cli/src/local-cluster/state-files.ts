@@ -11,8 +11,8 @@ const layoutFile = "cluster.json";
 const processesFile = "processes.json";
 /** Exists from the creation of a cluster until one of its nodes has served. */
 const newClusterFile = "new-cluster";
-/** The format version of `cluster.json`. */
-const version = 1;
+/** The format version of `cluster.json`. A release without security rejects 2, and so cannot start it unprotected. */
+const versionOf = ({ isSecure }: LocalLayout) => (isSecure ? 2 : 1);
 
 export interface Processes {
   readonly supervisor: number;
@@ -28,8 +28,8 @@ export function readLayout(directory: string): LocalLayout | undefined {
   const text = readIfExists(path);
   if (text === undefined) return undefined;
   const layout = tryParseJson(text) as (LocalLayout & { readonly version?: unknown }) | undefined;
-  if (layout?.version === version && typeof layout.clusterId === "string" && Array.isArray(layout.nodes))
-    return { clusterId: layout.clusterId, kafkaPort: layout.kafkaPort, nodes: layout.nodes };
+  if (layout && layout.version === versionOf(layout) && typeof layout.clusterId === "string" && Array.isArray(layout.nodes))
+    return { clusterId: layout.clusterId, kafkaPort: layout.kafkaPort, ...(layout.isSecure && { isSecure: true }), nodes: layout.nodes };
   throw new CommandError(
     "failed",
     `${path} is corrupt or from another version of varve. The nodes' data is untouched: restore the file, or run the version that wrote it`,
@@ -39,7 +39,7 @@ export function readLayout(directory: string): LocalLayout | undefined {
 /** Writes durably: nodes reject a different cluster id, so the id must survive a power failure. */
 export function writeLayout(directory: string, layout: LocalLayout): void {
   const path = join(directory, layoutFile);
-  writeFileSync(`${path}.new`, `${JSON.stringify({ version, ...layout }, undefined, 2)}\n`, { flush: true });
+  writeFileSync(`${path}.new`, `${JSON.stringify({ version: versionOf(layout), ...layout }, undefined, 2)}\n`, { flush: true });
   renameSync(`${path}.new`, path);
   // Windows rejects fsync on a directory with EPERM.
   if (process.platform === "win32") return;
