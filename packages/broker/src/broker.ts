@@ -72,7 +72,7 @@ export interface BrokerOptions {
   readonly settings: ServerConfig;
   /** Absent on a single node, where the whole log is committed. */
   readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
-  /** Called with each committed image, before it is applied. */
+  /** Called with each committed image, in order, before it is applied. */
   readonly onImage?: (image: MetadataImage) => void;
 }
 
@@ -259,9 +259,12 @@ export function createBroker(
     async start(advertised, startSignal) {
       const signal = AbortSignal.any([startSignal, lifetime.signal]);
       let isKnown = false;
+      let latestIndex = 0;
       follow((image, index) => {
         if (quorum?.accepts(image) === false) return;
-        options.onImage?.(image);
+        // A lagging controller sends older images, which would bring back removed users and ACLs.
+        if (index >= latestIndex) options.onImage?.(image);
+        latestIndex = Math.max(latestIndex, index);
         controllers.follow(image, index);
         membership.setFeatureLevel(image.featureLevel);
         // Skip images from before this incarnation registered.

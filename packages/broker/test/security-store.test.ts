@@ -1,8 +1,10 @@
 // The broker's listings of users, ACLs and quotas, and its read barrier.
 
+import type { MetadataImage } from "@varve/metadata";
 import { type Acl, type AclFilter, ClusterError } from "@varve/model";
 import { expect, test } from "vitest";
-import { machine, signal, topicId, withBroker } from "./broker-rig.ts";
+import type { MetadataListener } from "../src/cluster.ts";
+import { machine, type Rig, signal, topicId, withBroker } from "./broker-rig.ts";
 import { FakeController } from "./fake-controller.ts";
 
 const key = new Uint8Array(32);
@@ -74,3 +76,22 @@ test("a filter with an unknown value is rejected", () =>
     const filter = { operation: "any" } as unknown as AclFilter;
     await expect(broker.security.listAcls(filter, signal)).rejects.toMatchObject({ code: "INVALID_REQUEST" });
   }));
+
+test("an older image from a lagging controller does not reach access control", () => {
+  const controller = level3();
+  let deliver: MetadataListener = () => {};
+  const metadata = (listener: MetadataListener) => {
+    deliver = listener;
+    return controller.follow(listener);
+  };
+  const aclCounts: number[] = [];
+  const onImage = ({ acls }: MetadataImage) => aclCounts.push(acls.size);
+  const script = async ({ commit }: Rig) => {
+    await commit({ kind: "acl", acl });
+    const { image, index } = controller;
+    await commit({ kind: "remove-acl", acl });
+    deliver(image, index);
+    expect(aclCounts.slice(-2)).toEqual([1, 0]);
+  };
+  return withBroker(machine(), controller, script, { cluster: { ...controller.cluster, metadata }, broker: { onImage } });
+});
