@@ -123,7 +123,10 @@ export interface ListenOptions {
   readonly tls?: ServerTls | undefined;
   /** Called once per connection, before its first stream. */
   readonly onConnection?: ((connection: IncomingConnection) => ConnectionOwner) | undefined;
-  /** Limits the input buffered for a connection until its owner reports it authenticated. The simulator ignores it. */
+  /**
+   * Limits the message bytes held for a connection until its owner reports it authenticated. Headers
+   * get half as much again. HTTP/2's initial window makes 64 KiB the only exact value. The simulator ignores it.
+   */
   readonly unauthenticatedBytesMax?: number | undefined;
 }
 

@@ -31,9 +31,11 @@ export interface ServerTls {
   material(): TlsMaterial;
   /** A certificate that is presented must be valid, even if it is optional. */
   readonly clientCertificate: "none" | "optional" | "required";
+  /** Returns why a trusted client certificate may not connect, or undefined. */
+  readonly checkIdentity?: ((certificate: PeerCertificate) => string | undefined) | undefined;
   /** Also serves connections that do not start with a TLS handshake. */
   readonly allowPlaintext: boolean;
-  /** Reports a connection that was rejected before it reached the listener's owner. */
+  /** Reports a connection that was rejected before it reached the listener's owner. Not rate-limited. */
   rejected(remoteAddress: string, cause: string): void;
 }
 

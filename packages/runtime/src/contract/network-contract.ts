@@ -1,6 +1,7 @@
 // Contract tests for the message network port: message exchange, backpressure and connection loss.
 
 import { describe } from "vitest";
+import { connectionsContract } from "./network-connections.ts";
 import { exchangeContract } from "./network-exchange.ts";
 import type { NetworkStage } from "./network-harness.ts";
 import { lossContract } from "./network-loss.ts";
@@ -15,5 +16,6 @@ export function networkContract(name: string, run: Rig<NetworkStage>): void {
     exchangeContract(run);
     pressureContract(run);
     lossContract(run);
+    connectionsContract(run);
   });
 }

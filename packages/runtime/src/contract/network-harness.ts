@@ -157,10 +157,10 @@ export class NetworkHarness {
     return connection;
   }
 
-  open(connection: MessageConnection, method: string = methods.call): ClientEnd {
+  open(connection: MessageConnection, method: string = methods.call, authorization?: string): ClientEnd {
     const end: ClientEnd = new StreamRecorder<OutgoingStream>();
     this.#ends.push(end);
-    return end.attach(() => connection.open(method, end));
+    return end.attach(() => connection.open(method, end, authorization));
   }
 
   /** Opens a stream and waits until the server accepts it. */

@@ -14,4 +14,7 @@ export { type NodeMetrics, nodeMetrics } from "./metrics.ts";
 export { type NodePortsOptions, nodePorts } from "./ports.ts";
 export { nodeStores } from "./store.ts";
 export { nodeTcp } from "./tcp.ts";
+export { type TlsAcceptor, type TlsAcceptorOptions, tlsAcceptor } from "./tls/acceptor.ts";
+export { startTls, TlsHandshakeError } from "./tls/client.ts";
+export { tcpSocketOf } from "./tls/context.ts";
 export { emitWarning } from "./warning.ts";

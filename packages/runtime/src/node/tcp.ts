@@ -1,23 +1,27 @@
-// The TCP port over node:net.
+// The TCP port over node:net, with optional TLS on listeners.
 
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { formatAddress, splitAddress } from "../address.ts";
 import type { TcpEvents, TcpNetwork, TcpSocket } from "../tcp.ts";
-import { plaintextConnection } from "../tls.ts";
+import { type ConnectionSecurity, plaintextConnection } from "../tls.ts";
+import { tlsAcceptor } from "./tls/acceptor.ts";
+import { tcpSocketOf } from "./tls/context.ts";
 
 /** Absorbs a reconnect storm. The kernel caps it at net.core.somaxconn. */
 const backlog = 65_535;
 const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 };
 
 export const nodeTcp: TcpNetwork = {
-  async listen(address, accept) {
-    const server = createServer(socketOptions, (raw) => {
+  async listen(address, accept, tls) {
+    const serve = (raw: Socket, security = plaintextConnection): void => {
       // The peer reset the connection while it was in the backlog.
       if (raw.remoteAddress === undefined) return void raw.destroy();
-      const socket = new NodeSocket(raw);
+      const socket = new NodeSocket(raw, security);
       socket.start(accept(socket));
-    });
+    };
+    const acceptor = tls && tlsAcceptor(tls, {}, serve);
+    const server = createServer(socketOptions, (raw) => (acceptor === undefined ? serve(raw) : acceptor.handle(raw)));
     // A failed accept, such as EMFILE, loses only that connection.
     server.on("error", ignoreError);
     try {
@@ -26,14 +30,18 @@ export const nodeTcp: TcpNetwork = {
       throw new Error(`cannot listen on ${address}: ${(cause as Error).message}`, { cause });
     }
     const { port } = server.address() as AddressInfo;
-    return { address: formatAddress(splitAddress(address).host, port), close: () => void server.close() };
+    const close = (): void => {
+      server.close();
+      acceptor?.close();
+    };
+    return { address: formatAddress(splitAddress(address).host, port), close };
   },
 
   async connect(address, events, signal) {
     signal.throwIfAborted();
     const raw = connect({ ...splitAddress(address), ...socketOptions });
     const socket = await once(raw, "connect", { signal }).then(
-      () => new NodeSocket(raw),
+      () => new NodeSocket(raw, plaintextConnection),
       (cause: NodeJS.ErrnoException) => {
         raw.on("error", ignoreError).destroy();
         signal.throwIfAborted();
@@ -48,10 +56,11 @@ export const nodeTcp: TcpNetwork = {
 class NodeSocket implements TcpSocket {
   readonly localAddress: string;
   readonly remoteAddress: string;
-  readonly security = plaintextConnection;
+  readonly security: ConnectionSecurity;
   readonly #raw: Socket;
 
-  constructor(raw: Socket) {
+  constructor(raw: Socket, security: ConnectionSecurity) {
+    this.security = security;
     this.#raw = raw;
     this.localAddress = formatAddress(raw.localAddress, raw.localPort);
     this.remoteAddress = formatAddress(raw.remoteAddress, raw.remotePort);
@@ -100,8 +109,8 @@ class NodeSocket implements TcpSocket {
 
   reset(): void {
     // Node cannot reset a socket that is already shutting down.
-    if (this.#raw.writable) this.#raw.resetAndDestroy();
-    else this.destroy();
+    if (this.#raw.writable) tcpSocketOf(this.#raw).resetAndDestroy();
+    this.destroy();
   }
 }
 
