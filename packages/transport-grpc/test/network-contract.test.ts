@@ -1,25 +1,42 @@
-// The network's contract suite, run over the loopback with both gRPC clients.
+// The network's contract suite, run over the loopback with both gRPC clients, with and without TLS.
 
+import type { MessageNetwork } from "@varve/runtime";
 import { networkContract } from "@varve/runtime/contract";
 import { nodeClock } from "@varve/runtime/node";
 import { http2Network } from "../src/node/http2/network.ts";
 import { grpcNetwork } from "../src/node/network.ts";
+import { clientTls, issue, server, serverTls } from "./certificates.ts";
 import { Relay } from "./tcp-relay.ts";
 
 /** Short, for a test waits for it; and longer than a reader pauses in any other. */
 const flushStallMsMax = 1_000;
 
-for (const [name, client] of [
-  ["grpc-js", grpcNetwork],
-  ["node:http2", http2Network],
+const tls = serverTls(await issue(server));
+
+/** Adds TLS, and the limits before login on connections that count as logged in at once. */
+function secured(network: MessageNetwork): MessageNetwork {
+  const login = { unauthenticatedBytesMax: 65_536, onConnection: () => ({ isAuthenticated: true, closed() {} }) };
+  return {
+    listen: (options, accept) => network.listen({ ...login, ...options, tls }, accept),
+    connect: (address, options) => network.connect(address, { ...options, tls: clientTls() }),
+  };
+}
+
+const plain = (network: MessageNetwork): MessageNetwork => network;
+
+for (const [name, client, wrap] of [
+  ["grpc-js", grpcNetwork, plain],
+  ["node:http2", http2Network, plain],
+  ["grpc-js over TLS", grpcNetwork, secured],
+  ["node:http2 over TLS", http2Network, secured],
 ] as const)
   networkContract(name, async (script) => {
     const relay = new Relay();
     try {
       await script(
         {
-          server: grpcNetwork({ flushStallMsMax }),
-          client: client(),
+          server: wrap(grpcNetwork({ flushStallMsMax })),
+          client: wrap(client()),
           listenAddress: "127.0.0.1:0",
           route: (address) => relay.route(address),
           cut: () => relay.cut(),

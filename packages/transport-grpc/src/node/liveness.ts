@@ -2,6 +2,7 @@
 // keepalive pings queue behind the data on a slow link.
 
 import type { Socket } from "node:net";
+import { tcpSocketOf } from "@varve/runtime/node";
 
 /** Silence is counted in checks, not in time, so that a stall of this process blames no peer. */
 const quietChecksMax = 20;
@@ -23,8 +24,10 @@ export interface Watched {
 export function watchLiveness(watched: Watched, silenceMsMax: number): void {
   let [read, queued, quietChecks, checks] = [0, 0, 0, 0];
   const timer = setInterval(() => {
-    const socket = watched.socket();
-    if (socket === undefined) return clearInterval(timer);
+    const watchedSocket = watched.socket();
+    if (watchedSocket === undefined) return clearInterval(timer);
+    // A TLS socket's counters move only by whole records and whole writes.
+    const socket = tcpSocketOf(watchedSocket);
     // Node's HTTP/2 reads nothing while a write is blocked. The write advances only if the peer acks.
     const queuedNow = (socket as SocketInternals)._handle?.writeQueueSize ?? 0;
     if (socket.bytesRead !== read || (queued > 0 && queuedNow !== queued)) quietChecks = 0;

@@ -24,6 +24,13 @@ export const downloadWindowBytes = 4_194_304;
 /** A connection's window for all its streams together, as a multiple of one stream's. */
 export const streamsPerConnectionWindow = 4;
 
+/** Concurrent streams on a connection that has not logged in. Clients queue further ones. */
+export const unauthenticatedStreamsMax = 100;
+/** The size that a compressed message may reach before its connection has logged in. */
+export const unauthenticatedInflatedBytesMax = 512;
+/** How long a connection that failed TLS stays open so that its first calls learn why. */
+export const explainMsMax = 1_000;
+
 /** Unsent bytes per stream at which `write` returns false. It is writable again at half of this. */
 export const unsentBytesMax = 2_097_152;
 

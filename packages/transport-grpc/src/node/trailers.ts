@@ -4,27 +4,36 @@ import type { IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http2";
 import { type StatusName, type StreamStatus, statusNumbers } from "@varve/runtime";
 import { statusMessageCharactersMax } from "./settings.ts";
 
-export const errorTrailer = "varve-error";
+const errorTrailer = "varve-error";
+const tlsFailureTrailer = "varve-tls-failure";
 
 const names = Object.keys(statusNumbers) as readonly StatusName[];
 
-export function statusName(code: number): StatusName {
-  return names[code] ?? "UNKNOWN";
-}
-
-export function toTrailers({ status, message, error }: StreamStatus): OutgoingHttpHeaders {
+export function toTrailers({ status, message, error, isTlsFailure }: StreamStatus): OutgoingHttpHeaders {
   // encodeURI throws on half a surrogate pair.
   const text = encodeURI(message.slice(0, statusMessageCharactersMax).toWellFormed());
-  const trailers = { "grpc-status": statusNumbers[status], "grpc-message": text };
-  return error === undefined ? trailers : { ...trailers, [errorTrailer]: error };
+  const trailers: OutgoingHttpHeaders = { "grpc-status": statusNumbers[status], "grpc-message": text };
+  if (error !== undefined) trailers[errorTrailer] = error;
+  if (isTlsFailure) trailers[tlsFailureTrailer] = "1";
+  return trailers;
 }
 
 /** @returns undefined if the headers hold no status. */
 export function fromTrailers(trailers: IncomingHttpHeaders): StreamStatus | undefined {
-  const { "grpc-status": code, "grpc-message": text = "", [errorTrailer]: error } = trailers;
+  const { "grpc-status": code, "grpc-message": text = "" } = trailers;
   if (code === undefined) return undefined;
-  const status = { status: statusName(Number(code)), message: decoded(String(text)) };
-  return typeof error === "string" ? { ...status, error } : status;
+  return toStatus(Number(code), decoded(String(text)), (name) => trailers[name]);
+}
+
+export function toStatus(code: number, message: string, trailer: (name: string) => unknown): StreamStatus {
+  const status = { status: names[code] ?? "UNKNOWN", message };
+  const error = trailer(errorTrailer);
+  if (typeof error !== "string") return status;
+  return trailer(tlsFailureTrailer) === undefined ? { ...status, error } : { ...status, error, isTlsFailure: true };
+}
+
+export function tlsFailure(message: string): StreamStatus {
+  return { status: "UNAUTHENTICATED", error: "SASL_AUTHENTICATION_FAILED", isTlsFailure: true, message };
 }
 
 function decoded(text: string): string {

@@ -2,10 +2,12 @@
 
 import { isIP, type Socket } from "node:net";
 import { type ChannelCredentials, Client, credentials as channelCredentials, connectivityState, Metadata } from "@grpc/grpc-js";
-import type { ConnectOptions, MessageConnection, OutgoingStream, StreamEvents } from "@varve/runtime";
+import type { ClientTls, ConnectOptions, MessageConnection, OutgoingStream, StreamEvents } from "@varve/runtime";
+import { TlsHandshakeError } from "@varve/runtime/node";
 import { failedStream } from "../failed-stream.ts";
 import { watchLiveness } from "../liveness.ts";
 import { silenceMsMaxDefault } from "../settings.ts";
+import { secureSocket } from "../tls-dial.ts";
 import { channelOptions } from "./channel-options.ts";
 import { toBuffer, toBytes } from "./codec.ts";
 import { GrpcOutgoingStream } from "./outgoing-stream.ts";
@@ -20,20 +22,22 @@ function target(address: string): string {
   return host.startsWith("[") ? `ipv6:${address}` : `dns:${address}`;
 }
 
-/** Plaintext credentials that report each new socket: grpc-js shows a channel's sockets nowhere else. */
-function observingCredentials(onSocket: (socket: Socket) => void): ChannelCredentials {
-  const plain = channelCredentials.createInsecure();
-  const createConnector = plain._createSecureConnector.bind(plain);
-  plain._createSecureConnector = (...args) => {
+/**
+ * Credentials that pass each new TCP socket through `prepare`. grpc-js shows a channel's sockets
+ * nowhere else, and its own TLS can neither name a failure nor fall back to plaintext.
+ */
+function customCredentials(prepare: (raw: Socket) => Promise<Socket>): ChannelCredentials {
+  const credentials = channelCredentials.createInsecure();
+  const createConnector = credentials._createSecureConnector.bind(credentials);
+  credentials._createSecureConnector = (...args) => {
     const connector = createConnector(...args);
-    const connect = connector.connect.bind(connector);
-    connector.connect = (socket) => {
-      onSocket(socket);
-      return connect(socket);
+    connector.connect = async (raw) => {
+      const socket = await prepare(raw);
+      return { socket, secure: "encrypted" in socket };
     };
     return connector;
   };
-  return plain;
+  return credentials;
 }
 
 export class GrpcConnection implements MessageConnection {
@@ -44,13 +48,16 @@ export class GrpcConnection implements MessageConnection {
   #socket: Socket | undefined;
   #isConnecting = false;
   readonly #open = new Set<GrpcOutgoingStream>();
-  #isClosed = false;
+  readonly #closing = new AbortController();
+  #lastTlsFailure: string | undefined;
   #whenEmpty: (() => void) | undefined;
 
   constructor(address: string, options: ConnectOptions, receiveWindowBytes: number, connectMsMax: number) {
     this.address = address;
     this.#connectMsMax = connectMsMax;
-    const credentials = observingCredentials((socket) => {
+    const { tls } = options;
+    const credentials = customCredentials(async (raw) => {
+      const socket = tls === undefined ? raw : await this.#secure(raw, tls);
       this.#socket = socket;
       const watched = {
         socket: () => (socket.destroyed ? undefined : socket),
@@ -58,6 +65,7 @@ export class GrpcConnection implements MessageConnection {
         drop: () => socket.destroy(),
       };
       watchLiveness(watched, options.silenceMsMax ?? silenceMsMaxDefault);
+      return socket;
     });
     this.#newClient = () => new Client(target(address), credentials, channelOptions(options, receiveWindowBytes));
     this.#client = this.#newClient();
@@ -68,13 +76,16 @@ export class GrpcConnection implements MessageConnection {
   }
 
   open(method: string, events: StreamEvents, authorization?: string): OutgoingStream {
-    if (this.#isClosed) return failedStream(`the connection to ${this.address} is closed`, events);
+    if (this.#closing.signal.aborted) return failedStream(`the connection to ${this.address} is closed`, events);
     const metadata = new Metadata();
     if (authorization !== undefined) metadata.set("authorization", authorization);
     const call = this.#client.makeBidiStreamRequest(method, toBuffer, toBytes, metadata);
-    const stream = new GrpcOutgoingStream(call, events, (closed) => {
-      this.#open.delete(closed);
-      if (this.#open.size === 0) this.#whenEmpty?.();
+    const stream = new GrpcOutgoingStream(call, events, {
+      lastTlsFailure: () => this.#lastTlsFailure,
+      onClosed: (closed) => {
+        this.#open.delete(closed);
+        if (this.#open.size === 0) this.#whenEmpty?.();
+      },
     });
     this.#open.add(stream);
     this.#watchConnecting();
@@ -82,11 +93,20 @@ export class GrpcConnection implements MessageConnection {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
     const empty = this.#open.size === 0 ? undefined : new Promise<void>((resolve) => (this.#whenEmpty = resolve));
     for (const stream of this.#open) stream.cancel();
+    this.#closing.abort();
     await empty;
     this.#client.close();
+  }
+
+  async #secure(raw: Socket, tls: ClientTls): Promise<Socket> {
+    try {
+      return await secureSocket(raw, { address: this.address, tls, connectMsMax: this.#connectMsMax, closing: this.#closing.signal });
+    } catch (error) {
+      if (error instanceof TlsHandshakeError) this.#lastTlsFailure = error.message;
+      throw error;
+    }
   }
 
   /**
@@ -107,7 +127,7 @@ export class GrpcConnection implements MessageConnection {
         return;
       }
       this.#isConnecting = false;
-      if (isSettled || this.#isClosed) return;
+      if (isSettled || this.#closing.signal.aborted) return;
       this.#client = this.#newClient();
       client.close();
     };

@@ -3,22 +3,29 @@
 import type { ClientDuplexStream, StatusObject } from "@grpc/grpc-js";
 import type { OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import { byteLengthOf } from "../outgoing-message.ts";
-import { errorTrailer, statusName } from "../trailers.ts";
+import { tlsFailure, toStatus } from "../trailers.ts";
 import { UnsentBytes } from "../unsent-bytes.ts";
+
+export interface GrpcOutgoingStreamOptions {
+  /** The cause of the connection's latest TLS failure, if any. */
+  lastTlsFailure(): string | undefined;
+  /** Called just before the `closed` event. */
+  onClosed(stream: GrpcOutgoingStream): void;
+}
 
 export class GrpcOutgoingStream implements OutgoingStream {
   readonly #call: ClientDuplexStream<OutgoingMessage, Uint8Array>;
   readonly #events: StreamEvents;
-  readonly #onClosed: (stream: GrpcOutgoingStream) => void;
+  readonly #options: GrpcOutgoingStreamOptions;
   readonly #unsent = new UnsentBytes(() => this.#notifyWritable());
   #state: "open" | "half-closed" | "cancelled" | "closed" = "open";
   /** The final status, while messages that came before it are still to be delivered. */
   #status: StreamStatus | undefined;
 
-  constructor(call: ClientDuplexStream<OutgoingMessage, Uint8Array>, events: StreamEvents, onClosed: (stream: GrpcOutgoingStream) => void) {
+  constructor(call: ClientDuplexStream<OutgoingMessage, Uint8Array>, events: StreamEvents, options: GrpcOutgoingStreamOptions) {
     this.#call = call;
     this.#events = events;
-    this.#onClosed = onClosed;
+    this.#options = options;
     call.on("data", (message: Uint8Array) => this.#receive(message));
     call.on("end", () => this.#end());
     call.on("status", (status) => this.#finish(status));
@@ -67,7 +74,7 @@ export class GrpcOutgoingStream implements OutgoingStream {
   }
 
   #finish(grpcStatus: StatusObject): void {
-    const status = fromGrpcStatus(grpcStatus);
+    const status = this.#toStatus(grpcStatus);
     // "end" fires only after all messages are read, but a paused owner must still learn of a
     // failure.
     const waits = this.#state !== "cancelled" && (status.status === "OK" || !this.#call.isPaused());
@@ -75,16 +82,17 @@ export class GrpcOutgoingStream implements OutgoingStream {
     else this.#close(status);
   }
 
+  #toStatus({ code, details, metadata }: StatusObject): StreamStatus {
+    const status = toStatus(code, details, (name) => metadata.get(name)[0]);
+    const cause = this.#options.lastTlsFailure();
+    // grpc-js reports every failure to connect as UNAVAILABLE, and quotes the error.
+    return status.status === "UNAVAILABLE" && cause !== undefined && details.includes(cause) ? tlsFailure(cause) : status;
+  }
+
   #close(status: StreamStatus): void {
     if (this.#state === "closed") return;
     this.#state = "closed";
-    this.#onClosed(this);
+    this.#options.onClosed(this);
     this.#events.closed(status);
   }
-}
-
-function fromGrpcStatus({ code, details, metadata }: StatusObject): StreamStatus {
-  const [error] = metadata.get(errorTrailer);
-  const status = { status: statusName(code), message: details };
-  return typeof error === "string" ? { ...status, error } : status;
 }

@@ -3,12 +3,16 @@
 
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
-import type { ConnectOptions, MessageConnection, OutgoingStream, StreamEvents } from "@varve/runtime";
+import type { ClientTls, ConnectOptions, MessageConnection, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import { splitAddress } from "@varve/runtime";
+import { TlsHandshakeError } from "@varve/runtime/node";
 import { failedStream } from "../failed-stream.ts";
 import { watchLiveness } from "../liveness.ts";
 import { downloadWindowBytes, lingerMsMax, sessionMegabytesMax, silenceMsMaxDefault, streamsPerConnectionWindow } from "../settings.ts";
+import { secureSocket } from "../tls-dial.ts";
+import { tlsFailure } from "../trailers.ts";
 import { Http2OutgoingStream } from "./outgoing-stream.ts";
+import { WaitingStream } from "./waiting-stream.ts";
 
 /** One TCP connection. After a GOAWAY it lives on until its streams have ended. */
 interface Link {
@@ -27,7 +31,9 @@ export class Http2Connection implements MessageConnection {
   readonly #connectMsMax: number;
   readonly #links = new Set<Link>();
   #current: Link | undefined;
-  #isClosed = false;
+  /** The streams that wait for a TLS handshake, while one is running. */
+  #waiting: WaitingStream[] | undefined;
+  readonly #closing = new AbortController();
 
   constructor(address: string, options: ConnectOptions, connectMsMax: number) {
     this.address = address;
@@ -40,9 +46,13 @@ export class Http2Connection implements MessageConnection {
   }
 
   open(method: string, events: StreamEvents, authorization?: string): OutgoingStream {
-    if (this.#isClosed) return failedStream(`the connection to ${this.address} is closed`, events);
+    if (this.#closing.signal.aborted) return failedStream(`the connection to ${this.address} is closed`, events);
     try {
-      if (this.#current === undefined || !isUsable(this.#current)) this.#current = this.#dial();
+      if (this.#current === undefined || !isUsable(this.#current)) {
+        const { tls } = this.#options;
+        if (tls !== undefined) return this.#openAfterHandshake(tls, method, events, authorization);
+        this.#current = this.#startSession(this.#dial());
+      }
       return this.#openOn(this.#current, method, events, authorization);
     } catch (error) {
       // Node throws on a malformed address.
@@ -51,7 +61,8 @@ export class Http2Connection implements MessageConnection {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.#closing.abort();
+    for (const stream of this.#waiting ?? []) stream.cancel();
     for (const { socket, session, streams } of this.#links) {
       for (const stream of streams) stream.cancel();
       if (socket.connecting) socket.destroy();
@@ -79,10 +90,44 @@ export class Http2Connection implements MessageConnection {
     return stream;
   }
 
-  #dial(): Link {
+  #openAfterHandshake(tls: ClientTls, method: string, events: StreamEvents, authorization: string | undefined): OutgoingStream {
+    if (this.#waiting === undefined) {
+      const raw = this.#dial();
+      this.#waiting = [];
+      void this.#handshake(raw, tls, this.#waiting);
+    }
+    const stream = new WaitingStream(events, () => this.open(method, events, authorization));
+    this.#waiting.push(stream);
+    return stream;
+  }
+
+  async #handshake(raw: Socket, tls: ClientTls, waiting: readonly WaitingStream[]): Promise<void> {
+    try {
+      const socket = await secureSocket(raw, {
+        address: this.address,
+        tls,
+        connectMsMax: this.#connectMsMax,
+        closing: this.#closing.signal,
+      });
+      if (this.#closing.signal.aborted) return void socket.destroy();
+      this.#current = this.#startSession(socket.unref());
+    } catch (error) {
+      const status: StreamStatus =
+        error instanceof TlsHandshakeError ? tlsFailure(error.message) : { status: "UNAVAILABLE", message: describeLoss(error as Error) };
+      for (const stream of waiting) stream.fail(status);
+    } finally {
+      this.#waiting = undefined;
+    }
+    for (const stream of waiting) stream.start();
+  }
+
+  #dial(): Socket {
+    return connectTcp({ ...splitAddress(this.address), noDelay: true, autoSelectFamilyAttemptTimeout: addressAttemptMs });
+  }
+
+  #startSession(socket: Socket): Link {
     const connectMsMax = this.#connectMsMax;
-    const socket = connectTcp({ ...splitAddress(this.address), noDelay: true, autoSelectFamilyAttemptTimeout: addressAttemptMs });
-    const session = connectHttp2("http://localhost", {
+    const session = connectHttp2("encrypted" in socket ? "https://localhost" : "http://localhost", {
       createConnection: () => socket,
       maxSessionMemory: sessionMegabytesMax,
       settings: { initialWindowSize: downloadWindowBytes, enablePush: false },

@@ -1,6 +1,6 @@
 // The server's end of an HTTP/2 connection: its streams, receive window and timeouts.
 
-import { type IncomingHttpHeaders, performServerHandshake, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
+import { constants, type IncomingHttpHeaders, performServerHandshake, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
 import {
   type ConnectionOwner,
@@ -14,8 +14,16 @@ import {
   type StreamStatus,
 } from "@varve/runtime";
 import { watchLiveness } from "../liveness.ts";
-import { idleConnectionMs, lingerMsMax, sessionMegabytesMax, silenceMsMaxDefault, streamsPerConnectionWindow } from "../settings.ts";
+import {
+  idleConnectionMs,
+  lingerMsMax,
+  sessionMegabytesMax,
+  silenceMsMaxDefault,
+  streamsPerConnectionWindow,
+  unauthenticatedStreamsMax,
+} from "../settings.ts";
 import { Http2IncomingStream } from "./incoming-stream.ts";
+import { initialWindowBytes, LoginWindow } from "./login-window.ts";
 
 export type Accept = (stream: IncomingStream) => StreamEvents | StreamStatus;
 
@@ -42,7 +50,9 @@ export class Http2IncomingConnection implements IncomingConnection {
   readonly #streams = new Set<Http2IncomingStream>();
   readonly #idleTimer: NodeJS.Timeout;
   readonly #owner: ConnectionOwner | undefined;
-  #isWidened = false;
+  /** Set until the owner reports a login, if the listener limits unauthenticated input. */
+  #loginWindow: LoginWindow | undefined;
+  #hasBulkStream = false;
   #isClosed = false;
 
   constructor(socket: Socket, security: ConnectionSecurity, options: IncomingConnectionOptions) {
@@ -51,11 +61,15 @@ export class Http2IncomingConnection implements IncomingConnection {
     this.certificate = security.certificate;
     this.#socket = socket;
     this.#options = options;
+    const { unauthenticatedBytesMax, streamsPerConnectionMax } = options;
+    const streamsMax = unauthenticatedBytesMax === undefined ? Number.POSITIVE_INFINITY : unauthenticatedStreamsMax;
     const session = performServerHandshake(socket, {
       maxSessionMemory: sessionMegabytesMax,
-      settings: { maxConcurrentStreams: options.streamsPerConnectionMax },
+      settings: { maxConcurrentStreams: Math.min(streamsPerConnectionMax, streamsMax) },
     });
     this.#session = session;
+    const heldBytes = (): number => [...this.#streams].reduce((bytes, stream) => bytes + stream.unauthenticatedBytes, 0);
+    if (unauthenticatedBytesMax !== undefined) this.#loginWindow = new LoginWindow(session, unauthenticatedBytesMax, heldBytes);
     this.#idleTimer = setTimeout(() => this.#streams.size === 0 && this.drain(), idleConnectionMs).unref();
     // The socket's "close" follows every error.
     session.on("error", ignoreError);
@@ -97,24 +111,59 @@ export class Http2IncomingConnection implements IncomingConnection {
     if (headers[":method"] !== "POST" || headers["content-type"]?.startsWith("application/grpc") !== true) {
       return http2Stream.respond({ ":status": 415 }, { endStream: true });
     }
+    this.#checkLogin();
+    if (this.#loginWindow !== undefined) {
+      const release = this.#loginWindow.holdHeaders(headers);
+      if (release === undefined) return http2Stream.resume().close(constants.NGHTTP2_REFUSED_STREAM);
+      http2Stream.on("close", release);
+    }
     const { messageBytesMax, flushStallMsMax, bulkMethods, accept } = this.#options;
-    const stream = new Http2IncomingStream(http2Stream, headers, { connection: this, messageBytesMax, flushStallMsMax });
+    const unauthenticatedBytesMax = this.#loginWindow && this.#checkLogin;
+    const stream = new Http2IncomingStream(http2Stream, headers, {
+      connection: this,
+      messageBytesMax,
+      unauthenticatedBytesMax,
+      flushStallMsMax,
+    });
     this.#streams.add(stream);
     http2Stream.on("close", () => {
       this.#streams.delete(stream);
       if (this.#streams.size === 0 && !this.#socket.destroyed) this.#idleTimer.refresh();
     });
-    if (!this.#isWidened && bulkMethods.includes(stream.method)) this.#widen();
+    if (!this.#hasBulkStream && bulkMethods.includes(stream.method)) {
+      this.#hasBulkStream = true;
+      if (this.#loginWindow === undefined) this.#widen();
+    }
     const result = this.#isClosed ? disconnected : accept(stream);
     if (isStatus(result)) stream.finish(result);
     else stream.start(result);
+    this.#checkLogin();
   }
+
+  /**
+   * Lifts the limits on unauthenticated input once the owner reports a login. Streams call it on any activity.
+   * @returns the limit on a message if they still apply.
+   */
+  readonly #checkLogin = (): number | undefined => {
+    const window = this.#loginWindow;
+    if (window === undefined) return undefined;
+    const { unauthenticatedBytesMax = 0, streamsPerConnectionMax } = this.#options;
+    if (this.#owner?.isAuthenticated !== true || this.#session.destroyed) {
+      window.renew();
+      return Math.min(unauthenticatedBytesMax, initialWindowBytes);
+    }
+    this.#loginWindow = undefined;
+    window.open();
+    this.#session.settings({ maxConcurrentStreams: streamsPerConnectionMax });
+    if (this.#hasBulkStream) this.#widen();
+    return undefined;
+  };
 
   /** HTTP/2's default window limits uploads to 64 KiB per round trip. */
   #widen(): void {
     const { receiveWindowBytes, onWidened } = this.#options;
-    this.#isWidened = true;
-    this.#session.setLocalWindowSize(receiveWindowBytes * streamsPerConnectionWindow);
+    const grantedBytes = this.#session.state.effectiveLocalWindowSize ?? 0;
+    this.#session.setLocalWindowSize(Math.max(grantedBytes, receiveWindowBytes * streamsPerConnectionWindow));
     // The setting also applies to streams that are already open (RFC 9113, 6.9.2).
     this.#session.settings({ initialWindowSize: receiveWindowBytes }, (error) => {
       if (!error) onWidened();

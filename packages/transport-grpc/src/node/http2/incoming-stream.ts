@@ -9,6 +9,8 @@ import { MessageWriter } from "./message-writer.ts";
 export interface IncomingStreamOptions {
   readonly connection: IncomingConnection;
   readonly messageBytesMax: number;
+  /** See `MessageReader`. Each call also lets the connection notice a login. */
+  readonly unauthenticatedBytesMax: (() => number | undefined) | undefined;
   /** How long the peer may read nothing after `finish` before a reset. */
   readonly flushStallMsMax: number;
 }
@@ -29,29 +31,29 @@ export class Http2IncomingStream implements IncomingStream {
   readonly #reader: MessageReader;
   readonly #writer: MessageWriter;
   readonly #flushStallMsMax: number;
+  readonly #checkLogin: (() => unknown) | undefined;
   #events: StreamEvents | undefined;
   /** The caller's deadline while the stream is open, then the stall check. */
   #timer: NodeJS.Timeout | undefined;
   /** Set once the stream is finishing or closed. */
   #status: StreamStatus | undefined;
 
-  constructor(
-    stream: ServerHttp2Stream,
-    headers: IncomingHttpHeaders,
-    { connection, messageBytesMax, flushStallMsMax }: IncomingStreamOptions,
-  ) {
+  constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, options: IncomingStreamOptions) {
+    const { connection, messageBytesMax, unauthenticatedBytesMax, flushStallMsMax } = options;
     this.method = headers[":path"] ?? "";
     this.peer = connection.address;
     this.connection = connection;
     this.authorization = headers.authorization;
     this.#stream = stream;
     this.#flushStallMsMax = flushStallMsMax;
+    this.#checkLogin = unauthenticatedBytesMax;
     this.#writer = new MessageWriter(stream, () => {
       if (this.#isOpen) this.#events?.room();
     });
     this.#reader = new MessageReader(stream, {
       messageBytesMax,
       reserveFactor,
+      unauthenticatedBytesMax,
       encoding: headers["grpc-encoding"]?.toString(),
       message: (bytes) => this.#events?.message(bytes),
       // A reset or a lost connection also ends the input, and closes the stream in the same turn.
@@ -70,6 +72,11 @@ export class Http2IncomingStream implements IncomingStream {
     this.#timer = setTimeout(() => this.finish({ status: "DEADLINE_EXCEEDED", message: "the caller's deadline has passed" }), timeoutMs);
   }
 
+  /** The input that the stream or its owner may still hold from before the login. */
+  get unauthenticatedBytes(): number {
+    return this.#isOpen ? this.#reader.unauthenticatedBytes : 0;
+  }
+
   /** Must be called, or the stream finished, before the constructor's caller returns. */
   start(events: StreamEvents): void {
     this.#events = events;
@@ -77,6 +84,7 @@ export class Http2IncomingStream implements IncomingStream {
 
   write(message: OutgoingMessage): boolean {
     if (!this.#isOpen) return true;
+    this.#checkLogin?.();
     if (!this.#stream.headersSent) this.#stream.respond(responseHeaders, { waitForTrailers: true });
     return this.#writer.write(message);
   }
@@ -86,11 +94,13 @@ export class Http2IncomingStream implements IncomingStream {
   }
 
   resume(): void {
+    this.#checkLogin?.();
     this.#reader.resume();
   }
 
   finish(status: StreamStatus): void {
     if (!this.#isOpen) return;
+    this.#checkLogin?.();
     const stream = this.#stream;
     this.#status = status;
     this.#reader.stop();

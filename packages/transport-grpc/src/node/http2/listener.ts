@@ -4,8 +4,19 @@
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { type AddressInfo, createServer, isIP, type Server, type Socket } from "node:net";
-import { type ListenOptions, type MessageListener, plaintextConnection, type StreamStatus, splitAddress } from "@varve/runtime";
+import {
+  type ConnectionSecurity,
+  type ListenOptions,
+  type MessageListener,
+  plaintextConnection,
+  type StreamStatus,
+  splitAddress,
+} from "@varve/runtime";
+import { type TlsAcceptor, tlsAcceptor } from "@varve/runtime/node";
+import { explainMsMax } from "../settings.ts";
+import { tlsFailure } from "../trailers.ts";
 import { type Accept, Http2IncomingConnection, type IncomingConnectionOptions, type ListenerSettings } from "./incoming-connection.ts";
+import { initialWindowBytes } from "./login-window.ts";
 
 const closing: StreamStatus = { status: "UNAVAILABLE", message: "the listener is closing" };
 
@@ -13,6 +24,7 @@ export class Http2Listener implements MessageListener {
   readonly #options: IncomingConnectionOptions;
   readonly #servers: Server[] = [];
   readonly #connections = new Map<Socket, Http2IncomingConnection>();
+  readonly #acceptor: TlsAcceptor | undefined;
   #port = 0;
   #closed: Promise<void> | undefined;
 
@@ -23,6 +35,9 @@ export class Http2Listener implements MessageListener {
       return this.#closed === undefined ? accept(stream) : closing;
     };
     this.#options = { ...options, ...settings, accept: admit };
+    const explain = (socket: Socket, cause: string): void => this.#explain(socket, cause);
+    this.#acceptor =
+      options.tls && tlsAcceptor(options.tls, { alpn: ["h2"], explain }, (socket, security) => this.#serve(socket, security));
   }
 
   /**
@@ -51,6 +66,7 @@ export class Http2Listener implements MessageListener {
 
   async #close(graceMs: number): Promise<void> {
     for (const server of this.#servers) server.close();
+    this.#acceptor?.close();
     const closed = [...this.#connections.keys()].map((socket) => new Promise((resolve) => socket.once("close", resolve)));
     for (const connection of this.#connections.values()) connection.drain();
     const timer = setTimeout(() => {
@@ -83,10 +99,29 @@ export class Http2Listener implements MessageListener {
   }
 
   #onConnection(socket: Socket): void {
+    if (this.#acceptor === undefined) this.#serve(socket, plaintextConnection);
+    else this.#acceptor.handle(socket);
+  }
+
+  #serve(socket: Socket, security: ConnectionSecurity): void {
     // The peer reset the connection while it was in the backlog.
     if (socket.remoteAddress === undefined) return void socket.destroy();
-    this.#connections.set(socket, new Http2IncomingConnection(socket, plaintextConnection, this.#options));
+    this.#connections.set(socket, new Http2IncomingConnection(socket, security, this.#options));
     socket.on("close", () => this.#connections.delete(socket));
+  }
+
+  /**
+   * Fails a rejected connection's calls with the cause. A plaintext client cannot read a TLS alert,
+   * and Node sends none for a certificate. The listener's owner never sees the connection.
+   */
+  #explain(socket: Socket, cause: string): void {
+    const connection = new Http2IncomingConnection(socket, plaintextConnection, {
+      ...this.#options,
+      onConnection: undefined,
+      unauthenticatedBytesMax: initialWindowBytes,
+      accept: () => tlsFailure(cause),
+    });
+    setTimeout(() => connection.close(), explainMsMax).unref();
   }
 }
 

@@ -3,6 +3,8 @@
 import { Buffer } from "node:buffer";
 import type { Http2Stream } from "node:http2";
 import type { StreamStatus } from "@varve/runtime";
+import { unauthenticatedInflatedBytesMax } from "../settings.ts";
+import { initialWindowBytes } from "./login-window.ts";
 import { prefixBytes } from "./message-writer.ts";
 
 export interface MessageReaderOptions {
@@ -12,6 +14,11 @@ export interface MessageReaderOptions {
    * prefix alone reserves nothing.
    */
   readonly reserveFactor: number;
+  /**
+   * The limit on a message while the connection has not logged in, then undefined. Under it,
+   * `LoginWindow` bounds the input, and the reader holds nothing but a copy of what has arrived.
+   */
+  readonly unauthenticatedBytesMax?: (() => number | undefined) | undefined;
   /** The peer's `grpc-encoding`. */
   readonly encoding?: string | undefined;
   /** The receiver owns the bytes. */
@@ -25,10 +32,14 @@ export interface MessageReaderOptions {
 const empty: Uint8Array = new Uint8Array(0);
 
 export class MessageReader {
+  /** The input so far, counted only before login. */
+  unauthenticatedBytes = 0;
   readonly #stream: Http2Stream;
   readonly #options: MessageReaderOptions;
-  /** Unparsed input, from `#at`. The stream is paused while there is any. */
+  /** Unparsed input, from `#at`. After login, the stream is paused while there is any. */
   #chunk: Uint8Array = empty;
+  /** The buffer that `#chunk` is a prefix of, if it is a copy. */
+  #copy: Uint8Array = empty;
   #at = 0;
   #prefixBytesRead = 0;
   #flags = 0;
@@ -43,11 +54,7 @@ export class MessageReader {
   constructor(stream: Http2Stream, options: MessageReaderOptions) {
     this.#stream = stream;
     this.#options = options;
-    stream.on("data", (chunk: Uint8Array) => {
-      this.#chunk = chunk;
-      this.#at = 0;
-      this.#parse();
-    });
+    stream.on("data", (chunk: Uint8Array) => this.#receive(chunk));
     stream.on("end", () => {
       this.#hasInputEnded = true;
       this.#parse();
@@ -61,7 +68,8 @@ export class MessageReader {
   pause(): void {
     if (this.#isStopped) return;
     this.#isPaused = true;
-    this.#stream.pause();
+    // A paused stream queues Node's chunks, each of which pins a whole socket read however small it is.
+    if (this.#loginLimit === undefined) this.#stream.pause();
   }
 
   resume(): void {
@@ -73,13 +81,45 @@ export class MessageReader {
   /** Discards further input, so that it does not occupy the connection's flow control window. */
   stop(): void {
     this.#isStopped = true;
-    this.#chunk = empty;
+    this.#dropInput();
     this.#message = empty;
     this.#stream.resume();
   }
 
   get #canParse(): boolean {
     return !this.#isPaused && !this.#isInflating && !this.#isStopped;
+  }
+
+  get #loginLimit(): number | undefined {
+    return this.#options.unauthenticatedBytesMax?.();
+  }
+
+  #receive(chunk: Uint8Array): void {
+    // Also for discarded input, whose credit the connection then renews.
+    const hasLoggedIn = this.#loginLimit === undefined;
+    if (this.#isStopped) return;
+    if (!hasLoggedIn) this.unauthenticatedBytes += chunk.length;
+    if (hasLoggedIn && this.#chunk.length === 0) this.#chunk = chunk;
+    else this.#append(chunk);
+    if (hasLoggedIn && this.#isPaused) this.#stream.pause();
+    this.#parse();
+  }
+
+  #append(chunk: Uint8Array): void {
+    const { length } = this.#chunk;
+    const total = length + chunk.length;
+    if (total > this.#copy.length) {
+      this.#copy = new Uint8Array(Math.max(total, Math.min(2 * length, initialWindowBytes)));
+      this.#copy.set(this.#chunk);
+    }
+    this.#copy.set(chunk, length);
+    this.#chunk = this.#copy.subarray(0, total);
+  }
+
+  #dropInput(): void {
+    this.#chunk = empty;
+    this.#copy = empty;
+    this.#at = 0;
   }
 
   #continue(): void {
@@ -90,10 +130,11 @@ export class MessageReader {
   #parse(): void {
     while (this.#canParse && this.#at < this.#chunk.length) {
       if (this.#prefixBytesRead < prefixBytes && !this.#readPrefix()) break;
+      if (this.#loginLimit !== undefined && this.#chunk.length - this.#at < this.#length) break;
       this.#readBody();
       if (this.#filled === this.#length) this.#complete();
     }
-    if (this.#isStopped || this.#at >= this.#chunk.length) this.#chunk = empty;
+    if (this.#isStopped || this.#at >= this.#chunk.length) this.#dropInput();
     if (!this.#hasInputEnded || !this.#canParse) return;
     this.#isStopped = true;
     this.#options.ended(this.#prefixBytesRead > 0);
@@ -107,9 +148,11 @@ export class MessageReader {
       if (this.#prefixBytesRead === 0) this.#flags = byte;
       else this.#length = this.#length * 256 + byte;
     }
-    const { messageBytesMax } = this.#options;
-    if (this.#length <= messageBytesMax) return true;
-    this.#fail({ status: "RESOURCE_EXHAUSTED", message: `a message of ${this.#length} bytes exceeds the limit of ${messageBytesMax}` });
+    const loginLimit = this.#loginLimit;
+    const bytesMax = Math.min(this.#options.messageBytesMax, (loginLimit ?? Number.POSITIVE_INFINITY) - prefixBytes);
+    if (this.#length <= bytesMax) return true;
+    const message = `a message of ${this.#length} bytes exceeds the limit of ${bytesMax}${loginLimit === undefined ? "" : " before login"}`;
+    this.#fail({ status: "RESOURCE_EXHAUSTED", message });
     return false;
   }
 
@@ -119,7 +162,9 @@ export class MessageReader {
     if (count === 0) return;
     const filled = this.#filled + count;
     if (filled > this.#message.length) {
-      const grown = plainView(Buffer.allocUnsafe(Math.min(this.#length, filled * this.#options.reserveFactor)));
+      const size = Math.min(this.#length, filled * this.#options.reserveFactor);
+      // A small Buffer pins a block of Node's pool.
+      const grown = this.#loginLimit === undefined ? plainView(Buffer.allocUnsafe(size)) : new Uint8Array(size);
       if (this.#filled > 0) grown.set(this.#message.subarray(0, this.#filled));
       this.#message = grown;
     }
@@ -145,14 +190,12 @@ export class MessageReader {
       const status = encoding === "identity" ? "INTERNAL" : "UNIMPLEMENTED";
       return this.#fail({ status, message: `a message is compressed, but grpc-encoding is ${encoding}; use gzip or deflate` });
     }
+    if (this.#loginLimit !== undefined) return this.#inflateBeforeLogin(message);
     this.#isInflating = true;
     this.#stream.pause();
     const deliver = (error: NodeJS.ErrnoException | null, inflated: Uint8Array): void => {
       if (this.#isStopped) return;
-      if (error?.code === "ERR_BUFFER_TOO_LARGE") {
-        return this.#fail({ status: "RESOURCE_EXHAUSTED", message: `a message decompresses to more than ${messageBytesMax} bytes` });
-      }
-      if (error !== null) return this.#fail({ status: "INTERNAL", message: `cannot decompress a message: ${error.message}` });
+      if (error !== null) return this.#fail(inflateFailure(error, messageBytesMax));
       this.#isInflating = false;
       this.#options.message(plainView(inflated));
       this.#continue();
@@ -160,10 +203,28 @@ export class MessageReader {
     void import("node:zlib").then(({ unzip }) => unzip(message, { maxOutputLength: messageBytesMax }, deliver));
   }
 
+  /** Synchronous, so that a connection cannot queue zlib jobs and their buffers. */
+  #inflateBeforeLogin(message: Uint8Array): void {
+    let inflated: Uint8Array;
+    try {
+      inflated = process.getBuiltinModule("node:zlib").unzipSync(message, { maxOutputLength: unauthenticatedInflatedBytesMax });
+    } catch (error) {
+      return this.#fail(inflateFailure(error as Error, unauthenticatedInflatedBytesMax));
+    }
+    this.unauthenticatedBytes += inflated.length;
+    this.#options.message(new Uint8Array(inflated));
+  }
+
   #fail(status: StreamStatus): void {
     this.stop();
     this.#options.failed(status);
   }
+}
+
+function inflateFailure(error: NodeJS.ErrnoException, bytesMax: number): StreamStatus {
+  return error.code === "ERR_BUFFER_TOO_LARGE"
+    ? { status: "RESOURCE_EXHAUSTED", message: `a message decompresses to more than ${bytesMax} bytes` }
+    : { status: "INTERNAL", message: `cannot decompress a message: ${error.message}` };
 }
 
 /** Receivers get a plain Uint8Array, because `Buffer.slice` does not copy. */

@@ -14,7 +14,7 @@ export interface OutgoingStreamOptions {
   onClosed(stream: Http2OutgoingStream): void;
 }
 
-const cancelledStatus: StreamStatus = { status: "CANCELLED", message: "the call was cancelled" };
+export const cancelledStatus: StreamStatus = { status: "CANCELLED", message: "the call was cancelled" };
 /** Other resets map to INTERNAL. Source: grpc/doc/PROTOCOL-HTTP2.md. */
 const resetStatuses: Readonly<Record<number, StatusName>> = {
   [constants.NGHTTP2_REFUSED_STREAM]: "UNAVAILABLE",

@@ -1,0 +1,90 @@
+// Bounds the input that a connection can make the server hold before it has logged in.
+//
+// Message bytes are bounded by HTTP/2 flow control. Every connection starts with a window of 65,535
+// bytes, which Node normally renews as soon as data arrives. Here it is renewed only for streams that
+// have finished, so a client with a large request waits, and nghttp2 disconnects one that sends more.
+// Headers are outside flow control, so they have a budget of their own.
+
+import type { IncomingHttpHeaders, ServerHttp2Session } from "node:http2";
+
+/** Source: RFC 9113, 6.9.2. */
+export const initialWindowBytes = 65_535;
+/** Keeps the sum of all grants within a window's 31 bits. */
+const grantedBytesMax = 2 ** 30;
+/** The headers that Node or the stream keeps, except `authorization`. */
+const keptHeaders = [":path", ":authority", ":scheme", "host", "grpc-encoding"] as const;
+
+export class LoginWindow {
+  readonly #session: ServerHttp2Session;
+  readonly #bytesMax: number;
+  readonly #heldBytes: () => number;
+  #renewal: NodeJS.Immediate | undefined;
+  #grantedBytes = initialWindowBytes;
+  #headerBytes = 0;
+  /** The distinct `authorization` values of open streams. A client repeats one, which is stored once. */
+  readonly #authorizations = new Map<string, { readonly value: string; streams: number }>();
+
+  /** @param heldBytes the input of the streams that are still open. */
+  constructor(session: ServerHttp2Session, bytesMax: number, heldBytes: () => number) {
+    this.#heldBytes = heldBytes;
+    this.#session = session;
+    this.#bytesMax = bytesMax;
+    // With a size of zero, nghttp2 sends no window updates. Credit that the peer already has remains.
+    session.setLocalWindowSize(0);
+  }
+
+  /**
+   * Charges a new stream's headers, and replaces its `authorization` with the stored copy.
+   * @returns a function to call when the stream has closed, or undefined if the headers do not fit.
+   */
+  holdHeaders(headers: IncomingHttpHeaders): (() => void) | undefined {
+    const { authorization = "" } = headers;
+    const shared = this.#authorizations.get(authorization) ?? { value: authorization, streams: 0 };
+    const ownBytes = keptHeaders.reduce((bytes, name) => bytes + (headers[name]?.length ?? 0), 0);
+    const bytes = ownBytes + (shared.streams === 0 ? authorization.length : 0);
+    if (this.#headerBytes + bytes > this.#bytesMax / 2) return undefined;
+    this.#headerBytes += bytes;
+    shared.streams += 1;
+    this.#authorizations.set(shared.value, shared);
+    if (authorization !== "") headers.authorization = shared.value;
+    return this.#releaser(shared, ownBytes);
+  }
+
+  /**
+   * Returns the credit of finished streams, so that a rejected request cannot starve the next login.
+   * It runs once, at the end of the turn.
+   */
+  renew(): void {
+    this.#renewal ??= setImmediate(() => {
+      this.#renewal = undefined;
+      if (this.#session.destroyed) return;
+      const freeBytes = Math.min(this.#bytesMax, initialWindowBytes) - this.#heldBytes() - (this.#session.state.localWindowSize ?? 0);
+      if (freeBytes < initialWindowBytes / 4 || this.#grantedBytes > grantedBytesMax) return;
+      this.#grant(freeBytes);
+      this.#session.setLocalWindowSize(0);
+    });
+  }
+
+  /** Resumes normal flow control. */
+  open(): void {
+    clearImmediate(this.#renewal);
+    this.#grant(initialWindowBytes);
+  }
+
+  #grant(bytes: number): void {
+    // nghttp2 announces only the part of a size that exceeds the earlier reductions.
+    this.#grantedBytes += bytes;
+    this.#session.setLocalWindowSize(this.#grantedBytes);
+  }
+
+  /** A method of its own, so that the closure does not retain the headers. */
+  #releaser(shared: { readonly value: string; streams: number }, ownBytes: number): () => void {
+    return () => {
+      this.#headerBytes -= ownBytes;
+      shared.streams -= 1;
+      if (shared.streams > 0) return;
+      this.#headerBytes -= shared.value.length;
+      this.#authorizations.delete(shared.value);
+    };
+  }
+}
