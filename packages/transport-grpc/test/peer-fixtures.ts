@@ -123,8 +123,8 @@ export interface PeersStage extends NetworkStage {
   readonly serverClock: Clock;
 }
 
-const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, with: () => silent };
-const uncounted: Metrics = { counter: () => ({ add() {} }), gauge() {}, histogram: () => ({ observe() {} }) };
+export const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, with: () => silent };
+export const uncounted: Metrics = { counter: () => ({ add() {} }), gauge() {}, histogram: () => ({ observe() {} }) };
 
 /** The node that listens is 2, the one that calls is 1. */
 export class PeersPlay {

@@ -1,14 +1,13 @@
 // Server side of a stream between nodes. The API sees it only after a valid handshake.
 
 import type { PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
-import { ClusterError } from "@varve/model";
-import { callerMessage } from "@varve/proto";
-import type { IncomingStream, StreamEvents, StreamStatus, Timer } from "@varve/runtime";
+import { ClusterError, type ErrorCode } from "@varve/model";
+import { callerMessage, type contract } from "@varve/proto";
+import type { IncomingConnection, IncomingStream, StreamEvents, StreamStatus, Timer } from "@varve/runtime";
 import { handshakeMsMax } from "../limits.ts";
 import type { CallContext } from "../serve-unary.ts";
 import { drainingMessage } from "../served-stream.ts";
 import { failedStatus, fromStatus, okStatus, toClusterError } from "../status.ts";
-import { verifyHello } from "./handshake.ts";
 import type { StreamKind } from "./stream-kinds.ts";
 
 /**
@@ -18,8 +17,14 @@ import type { StreamKind } from "./stream-kinds.ts";
 export type AcceptPeerStream<Up, Down> = (from: PeerIdentity, stream: PeerStream<Down>) => PeerStreamEvents<Up>;
 
 export interface AcceptedStreamContext extends CallContext {
-  readonly identity: PeerIdentity;
+  /**
+   * @returns the caller's identity.
+   * @throws {ClusterError} for a `Hello` that is invalid or does not match the connection's certificate.
+   */
+  identify(hello: contract.Hello | null, connection: IncomingConnection): PeerIdentity;
 }
+
+const identityErrors: readonly ErrorCode[] = ["INCONSISTENT_CLUSTER_ID", "BROKER_NOT_AVAILABLE", "CLUSTER_AUTHORIZATION_FAILED"];
 
 export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents {
   readonly #stream: IncomingStream;
@@ -117,7 +122,7 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
     this.#handshakeDeadline.cancel();
     let from: PeerIdentity;
     try {
-      from = verifyHello(callerMessage.decode(bytes).hello, this.#context.identity);
+      from = this.#context.identify(callerMessage.decode(bytes).hello, this.#stream.connection);
     } catch (error) {
       this.#reject(toClusterError(error));
       return;
@@ -132,8 +137,7 @@ export class AcceptedStream<Up, Down> implements PeerStream<Down>, StreamEvents 
   }
 
   #reject(error: ClusterError): void {
-    const isIdentityMismatch = error.code === "INCONSISTENT_CLUSTER_ID" || error.code === "BROKER_NOT_AVAILABLE";
-    this.#context.metrics.rejections.add(1, { reason: isIdentityMismatch ? "stranger" : "malformed" });
+    this.#context.metrics.rejections.add(1, { reason: identityErrors.includes(error.code) ? "stranger" : "malformed" });
     this.close(error);
   }
 

@@ -15,16 +15,19 @@ import type {
 } from "@varve/api";
 import { ClusterError, type NodeId } from "@varve/model";
 import { callerMessage } from "@varve/proto";
-import type { ClientTls, Clock, ConnectOptions, MessageConnection, MessageNetwork } from "@varve/runtime";
+import type { ClientTls, Clock, ConnectOptions, Logger, MessageConnection, MessageNetwork } from "@varve/runtime";
 import { peerMessageBytesMax, peerSilenceMsMax } from "../limits.ts";
 import { helloTo } from "./handshake.ts";
 import { OpenedStream } from "./opened-stream.ts";
 import { peerCalls } from "./peer-calls.ts";
+import { diallerTls, retryingTlsFailures, TlsFailureLog } from "./peer-tls.ts";
 import { type StreamKind, type StreamKinds, streamKinds } from "./stream-kinds.ts";
 
 export interface ConnectPeersOptions {
   readonly network: MessageNetwork;
   readonly clock: Clock;
+  /** Gets the TLS failures. */
+  readonly logger?: Logger | undefined;
   /** This node's identity. */
   readonly identity: PeerIdentity;
   /** A peer must have the certificate of the node being dialled, whatever its host name. */
@@ -59,18 +62,20 @@ class ConnectedPeers implements Peers {
   readonly #kinds: StreamKinds = streamKinds();
   readonly #shared = new Map<string, SharedConnections>();
   readonly #peers = new Set<Peer>();
+  readonly #failures: TlsFailureLog;
   #isClosed = false;
 
   constructor(options: ConnectPeersOptions) {
     this.#options = options;
+    this.#failures = new TlsFailureLog(options.logger, options.clock);
   }
 
   readonly connect: ConnectPeer = (address, nodeId) => {
-    const { network, clock, identity } = this.#options;
+    const { clock, identity } = this.#options;
     const key = `${nodeId}@${address}`;
     const shared = this.#shared.get(key) ?? {
-      control: network.connect(address, connectOptions),
-      data: network.connect(address, { ...connectOptions, isData: true }),
+      control: this.#connect(address, nodeId, connectOptions),
+      data: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
       users: 0,
     };
     this.#shared.set(key, shared);
@@ -90,6 +95,14 @@ class ConnectedPeers implements Peers {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([...this.#peers].map((peer) => peer.close()));
+  }
+
+  #connect(address: string, nodeId: NodeId, options: ConnectOptions): MessageConnection {
+    const { network, identity, tls } = this.#options;
+    // Without `tls` too, since the peer may require it.
+    return retryingTlsFailures(network.connect(address, { ...options, tls: tls && diallerTls(tls, nodeId, identity.clusterId) }), (cause) =>
+      this.#failures.warn("cannot authenticate with a node; retrying", nodeId, address, cause),
+    );
   }
 }
 

@@ -2,9 +2,11 @@
 // its streams have no idle timeout.
 
 import type { PeerApi, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
-import { callerMessage, quorumMethod, snapshotMethod } from "@varve/proto";
+import { ClusterError, type NodeId } from "@varve/model";
+import { callerMessage, type contract, quorumMethod, snapshotMethod } from "@varve/proto";
 import type {
   Clock,
+  IncomingConnection,
   IncomingStream,
   Logger,
   MessageListener,
@@ -21,9 +23,10 @@ import { drainingMessage } from "../served-stream.ts";
 import { failedStatus } from "../status.ts";
 import { transportMetrics } from "../transport-metrics.ts";
 import { AcceptedStream, type AcceptedStreamContext, type AcceptPeerStream } from "./accepted-stream.ts";
-import { controllerOperations } from "./controller-operations.ts";
+import { alterInSync, confirmRemoval, controllerOperations, heartbeat, registerBroker, reportDamage } from "./controller-operations.ts";
 import { verifyHello } from "./handshake.ts";
 import { describeNode, logBounds, logPositions } from "./node-operations.ts";
+import { checkCaller, listenerTls, TlsFailureLog } from "./peer-tls.ts";
 import { type StreamKind, streamKinds } from "./stream-kinds.ts";
 
 export interface ServePeersOptions {
@@ -74,6 +77,14 @@ interface Served extends StreamEvents {
 
 type Serve = (stream: IncomingStream) => Served;
 
+/** The calls in which a broker speaks for itself. Their requests have a `brokerId`. */
+const ownCalls: ReadonlySet<string> = new Set(
+  [registerBroker, heartbeat, alterInSync, reportDamage, confirmRemoval].map(({ path }) => path),
+);
+
+/** Lets the calls in flight on such a connection get their own errors. */
+const wrongCertificateLingerMs = 100;
+
 class PeerServer implements PeerListener {
   readonly #options: ServePeersOptions;
   readonly #limits: PeerLimits;
@@ -82,19 +93,21 @@ class PeerServer implements PeerListener {
   readonly #handlers: ReadonlyMap<string, Serve>;
   readonly #open = new Set<Served>();
   readonly #streamsOfPeer = new Map<string, number>();
+  readonly #failures: TlsFailureLog;
   #listener: MessageListener | undefined;
   #closed: Promise<void> | undefined;
   readonly #watchers = new Set<PeerStream<never>>();
   #isPresent = true;
 
   constructor(options: ServePeersOptions) {
-    const { api, clock, identity } = options;
+    const { api, clock } = options;
+    this.#failures = new TlsFailureLog(options.logger, clock);
     this.#options = options;
     this.#limits = { ...defaultPeerLimits, ...options.limits };
     const gauges = { streams: () => this.#open.size, connections: () => this.#streamsOfPeer.size };
     this.#context = {
       clock,
-      identity,
+      identify: (hello, connection) => this.#identify(hello, connection),
       callBytesMax: controllerRequestBytesMax,
       metrics: transportMetrics(options.metrics, "varve_cluster", gauges),
     };
@@ -117,11 +130,18 @@ class PeerServer implements PeerListener {
   }
 
   async listen(): Promise<void> {
-    const { address, identity, logger, network } = this.#options;
+    const { address, identity, logger, network, tls } = this.#options;
     const { streamsPerConnectionMax } = this.#limits;
     const methods = [...this.#handlers.keys()];
     this.#listener = await network.listen(
-      { address, messageBytesMax: peerMessageBytesMax, streamsPerConnectionMax, methods, bulkMethods: [quorumMethod, snapshotMethod] },
+      {
+        address,
+        messageBytesMax: peerMessageBytesMax,
+        streamsPerConnectionMax,
+        methods,
+        bulkMethods: [quorumMethod, snapshotMethod],
+        tls: tls && listenerTls(tls, identity.clusterId),
+      },
       (stream) => this.#accept(stream),
     );
     logger.info("cluster listener started", { address: this.#listener.address, node: identity.nodeId });
@@ -159,6 +179,16 @@ class PeerServer implements PeerListener {
     return served;
   }
 
+  #identify(hello: contract.Hello | null, connection: IncomingConnection): PeerIdentity {
+    const from = verifyHello(hello, this.#options.identity);
+    const error = checkCaller(connection, from);
+    if (error === undefined) return from;
+    this.#failures.warn("rejected a node with the wrong certificate", from.nodeId, connection.address, error.message);
+    // The caller can present a corrected certificate only on a new connection.
+    this.#options.clock.setTimer(wrongCertificateLingerMs, () => connection.close());
+    throw error;
+  }
+
   #watch(stream: PeerStream<never>): PeerStreamEvents<never> {
     // A late watcher, such as a newly elected controller, must also learn of the shutdown.
     if (this.#isPresent) this.#watchers.add(stream);
@@ -179,15 +209,22 @@ class PeerServer implements PeerListener {
   }
 
   #unary<Api, Request, Result>(operation: Operation<Api, Request, Result>, api: Api): readonly [string, Serve] {
-    const { identity } = this.#options;
-    const handler: UnaryHandler = async (bytes, signal) => {
-      const { hello, content } = callerMessage.decode(bytes);
-      verifyHello(hello, identity);
-      const request = operation.decodeRequest(content);
-      return operation.encodeResult(await operation.call(api, request, signal));
-    };
+    const isOwnCall = ownCalls.has(operation.path);
+    const handler =
+      (connection: IncomingConnection): UnaryHandler =>
+      async (bytes, signal) => {
+        const { hello, content } = callerMessage.decode(bytes);
+        const from = this.#identify(hello, connection);
+        const request = operation.decodeRequest(content);
+        if (isOwnCall && connection.isTls) requireOwnId(from, request as { readonly brokerId: NodeId });
+        return operation.encodeResult(await operation.call(api, request, signal));
+      };
     const serve: Serve = (stream) =>
-      new UnaryCall(stream, this.#context, (ended) => this.#ended(ended, stream.peer), "controller", handler);
+      new UnaryCall(stream, this.#context, (ended) => this.#ended(ended, stream.peer), "controller", handler(stream.connection));
     return [operation.path, serve];
   }
+}
+
+function requireOwnId({ nodeId }: PeerIdentity, { brokerId }: { readonly brokerId: NodeId }): void {
+  if (brokerId !== nodeId) throw new ClusterError("CLUSTER_AUTHORIZATION_FAILED", `node ${nodeId} may not act as broker ${brokerId}`);
 }
