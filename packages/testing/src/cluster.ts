@@ -163,7 +163,7 @@ class ClusterInProcess implements TestCluster {
     const varve = await this.run(
       connect(
         this.#nodes.map((_, at) => insideAddress(at + 1)),
-        { ...{ auth: this.#options.superUser }, ...options, ports: { ...ports, hashing: blockingHashing } },
+        { auth: this.#options.superUser, ...options, ports: { ...ports, hashing: blockingHashing } },
       ),
     );
     this.#clients.add(varve);

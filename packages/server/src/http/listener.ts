@@ -1,7 +1,8 @@
 // Health and metrics over HTTP, for probes and Prometheus: four GET routes, and nothing else.
 
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { type ErrorCode, hostOf } from "@varve/model";
+import type { ServerTls } from "@varve/runtime";
 import type { HttpListener, Observed } from "../observed.ts";
 import { HttpAccess } from "./access.ts";
 
@@ -33,6 +34,7 @@ export async function serveHttp(address: string, observed: Observed): Promise<Ht
   );
   server.maxConnections = connectionsMax;
   server.on("clientError", (_error, socket) => socket.destroy());
+  const handshakes = observed.tls && (await serveOverTls(server, observed.tls, access));
   const port = Number(address.slice(address.lastIndexOf(":") + 1));
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
@@ -45,9 +47,22 @@ export async function serveHttp(address: string, observed: Observed): Promise<Ht
     close: () =>
       new Promise((resolve) => {
         server.close(() => resolve());
+        handshakes?.close();
         server.closeAllConnections();
       }),
   };
+}
+
+/** Puts the handshake before the server's own connection handler. An `https.Server` could not also serve plaintext. */
+async function serveOverTls(server: Server, tls: ServerTls, access: HttpAccess): Promise<{ close(): void }> {
+  const { tlsAcceptor } = await import("@varve/runtime/node");
+  const handlers = server.listeners("connection");
+  const acceptor = tlsAcceptor(tls, { alpn: ["http/1.1"] }, (socket, security) => {
+    access.secured(socket, security);
+    for (const handler of handlers) handler.call(server, socket);
+  });
+  server.removeAllListeners("connection").on("connection", (raw) => acceptor.handle(raw));
+  return acceptor;
 }
 
 async function respond(request: IncomingMessage, response: ServerResponse, observed: Observed, access: HttpAccess): Promise<void> {
