@@ -111,7 +111,7 @@ async function start(
     voters.length === 0
       ? undefined
       : components.add(
-          connectPeers({ network: await ports.loadNetwork(), clock, identity, tls: ports.security?.tls?.cluster }),
+          connectPeers({ network: await ports.loadNetwork(), clock, logger, identity, tls: ports.security?.tls?.cluster }),
           closeComponent,
         );
   let broker: Broker | undefined;

@@ -62,10 +62,12 @@ export class LoginWindow {
       if (freeBytes < initialWindowBytes / 4 || this.#grantedBytes > grantedBytesMax) return;
       this.#grant(freeBytes);
       this.#session.setLocalWindowSize(0);
+      // Node sends a window update only along with another frame.
+      this.#session.ping(() => {});
     });
   }
 
-  /** Resumes normal flow control. */
+  /** Resumes normal flow control, with the next frame that the caller sends. */
   open(): void {
     clearImmediate(this.#renewal);
     this.#grant(initialWindowBytes);

@@ -1,0 +1,173 @@
+// What a connection can make the listener hold before it has logged in.
+
+import { once } from "node:events";
+import { type ClientHttp2Stream, connect as connectHttp2, constants } from "node:http2";
+import { connect as connectTcp } from "node:net";
+import { gzipSync } from "node:zlib";
+import { type IncomingStream, type StreamStatus, splitAddress } from "@varve/runtime";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { grpcNetwork } from "../src/node/network.ts";
+
+const methods = { login: "/test.Test/Login", bulk: "/test.Test/Bulk" };
+const messageBytesMax = 8_388_608;
+
+/** Like the gRPC server, it pauses streams other than Login until `logIn`. */
+async function listen() {
+  const owner = { isAuthenticated: false, closed: vi.fn() };
+  const paused: IncomingStream[] = [];
+  const lengths: number[] = [];
+  const network = grpcNetwork();
+  const options = { address: "127.0.0.1:0", messageBytesMax, streamsPerConnectionMax: 1_000, unauthenticatedBytesMax: 65_536 };
+  const listener = await network.listen(
+    { ...options, methods: Object.values(methods), bulkMethods: [methods.bulk], onConnection: () => owner },
+    (stream) => {
+      if (!owner.isAuthenticated && stream.method !== methods.login) {
+        stream.pause();
+        paused.push(stream);
+      }
+      return {
+        message: (bytes) => lengths.push(bytes.length),
+        room() {},
+        ended: () => stream.finish({ status: "OK", message: "" }),
+        closed() {},
+      };
+    },
+  );
+  onTestFinished(() => listener.close(0));
+  const logIn = (): void => {
+    owner.isAuthenticated = true;
+    for (const stream of paused) stream.resume();
+  };
+  return { address: listener.address, network, owner, paused, lengths, logIn };
+}
+
+describe.each([
+  ["grpc-js", false],
+  ["node:http2", true],
+])("%s", (_, isData) => {
+  function caller(address: string) {
+    const connection = grpcNetwork().connect(address, { messageBytesMax, isData });
+    onTestFinished(() => connection.close());
+    return (method: string, bytes: number) =>
+      new Promise<string>((resolve) => {
+        const closed = ({ status }: StreamStatus) => resolve(status);
+        const stream = connection.open(method, { message() {}, room() {}, ended() {}, closed }, `Bearer ${"t".repeat(2_000)}`);
+        stream.write(new Uint8Array(bytes));
+        stream.end();
+      });
+  }
+
+  test("a large request waits for the login, then gets the bulk window", async () => {
+    const server = await listen();
+    const call = caller(server.address)(methods.bulk, 4_000_000);
+    await vi.waitFor(() => expect(server.paused).toHaveLength(1));
+    expect(server.network.widenedConnections).toBe(0);
+    server.logIn();
+    expect([await call, server.lengths, server.network.widenedConnections]).toEqual(["OK", [4_000_000], 1]);
+  });
+
+  test("300 small requests wait for the login, 100 of them on the server", async () => {
+    const server = await listen();
+    const call = caller(server.address);
+    const calls = Array.from({ length: 300 }, () => call(methods.bulk, 1_000));
+    await vi.waitFor(() => expect(server.paused).toHaveLength(100), 5_000);
+    server.logIn();
+    expect(new Set(await Promise.all(calls))).toEqual(new Set(["OK"]));
+    expect(server.lengths).toEqual(Array(300).fill(1_000));
+  });
+
+  test("rejected requests do not use up the window of a later login", async () => {
+    const server = await listen();
+    const call = caller(server.address);
+    for (let round = 0; round < 3; round++) {
+      const rejected = call(methods.bulk, 1_000_000);
+      await vi.waitFor(() => expect(server.paused).toHaveLength(1));
+      server.paused.pop()!.finish({ status: "UNAUTHENTICATED", message: "" });
+      expect(await rejected).toBe("UNAUTHENTICATED");
+      expect(await call(methods.login, 30_000)).toBe("OK");
+    }
+  });
+});
+
+describe("a raw client", () => {
+  function session(address: string) {
+    const client = connectHttp2(`http://${address}`).on("error", () => {});
+    onTestFinished(() => client.destroy());
+    const open = (path: string, headers = {}): ClientHttp2Stream =>
+      client.request({ ":method": "POST", ":path": path, "content-type": "application/grpc", ...headers }).on("error", () => {});
+    /** Lets window updates arrive and be used. */
+    const settle = async (): Promise<void> => {
+      for (let round = 0; round < 5; round++) await new Promise((resolve) => client.ping(resolve));
+    };
+    return { client, open, settle };
+  }
+
+  function prefix(length: number, flags = 0): Buffer {
+    const bytes = Buffer.from([flags, 0, 0, 0, 0]);
+    bytes.writeUInt32BE(length, 1);
+    return bytes;
+  }
+
+  test.each(Object.values(methods))("gets 64 KiB of credit for all its %s streams together", async (method) => {
+    const server = await listen();
+    const { client, open, settle } = session(server.address);
+    await once(client, "remoteSettings");
+    for (let count = 0; count < 50; count++) {
+      open(method).write(Buffer.concat([prefix(60_000), Buffer.alloc(50_000)]));
+      await settle();
+    }
+    expect(client.state.remoteWindowSize).toBe(0);
+    // Frame headers and pings are the rest.
+    expect(client.socket.bytesWritten).toBeLessThan(65_536 + 8_192);
+  });
+
+  test("is disconnected if it ignores flow control", async () => {
+    const server = await listen();
+    const frame = (type: number, flags: number, stream: number, payload: Buffer): Buffer =>
+      Buffer.concat([Buffer.from([0, payload.length >> 8, payload.length & 255, type, flags, 0, 0, 0, stream]), payload]);
+    const fields = { ":method": "POST", ":scheme": "http", ":authority": "a", ":path": methods.bulk, "content-type": "application/grpc" };
+    const headers = Object.entries(fields).map(([name, value]) => [
+      0,
+      name.length,
+      ...Buffer.from(name),
+      value.length,
+      ...Buffer.from(value),
+    ]);
+    const socket = connectTcp(splitAddress(server.address)).on("error", () => {});
+    onTestFinished(() => void socket.destroy());
+    socket.resume().write(Buffer.concat([Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), frame(4, 0, 0, Buffer.alloc(0))]));
+    for (const stream of [1, 3, 5, 7, 9]) {
+      socket.write(Buffer.concat([frame(1, 4, stream, Buffer.from(headers.flat())), frame(0, 0, stream, Buffer.alloc(16_000))]));
+    }
+    await vi.waitFor(() => expect(server.owner.closed).toHaveBeenCalledOnce(), 5_000);
+  });
+
+  test.each([
+    ["declares a long message", prefix(65_536), {}],
+    [
+      "sends a message that inflates",
+      Buffer.concat([prefix(gzipSync("a".repeat(9_999)).length, 1), gzipSync("a".repeat(9_999))]),
+      { "grpc-encoding": "gzip" },
+    ],
+  ])("is rejected if it %s", async (_, bytes, headers) => {
+    const stream = session((await listen()).address).open(methods.login, headers);
+    stream.write(bytes);
+    expect((await once(stream, "response"))[0]).toMatchObject({ "grpc-status": "8" });
+  });
+
+  test("may compress a small message", async () => {
+    const server = await listen();
+    const message = gzipSync("a".repeat(300));
+    const stream = session(server.address).open(methods.login, { "grpc-encoding": "gzip" });
+    await once(stream.end(Buffer.concat([prefix(message.length, 1), message])), "response");
+    expect(server.lengths).toEqual([300]);
+  });
+
+  test("has streams refused once their headers fill 32 KiB", async () => {
+    const server = await listen();
+    const { open } = session(server.address);
+    const streams = ["a", "b", "c", "d"].map((letter) => open(methods.bulk, { authorization: letter.repeat(10_000) }));
+    await new Promise((resolve) => streams[3]!.on("close", resolve));
+    expect([streams[3]!.rstCode, server.paused.length]).toEqual([constants.NGHTTP2_REFUSED_STREAM, 3]);
+  });
+});
