@@ -12,7 +12,10 @@ const noConfig: Pick<TopicView, "config" | "configTexts"> = { config: defaults(t
 export function guardInspection(api: InspectionApi, caller: Caller, topics: TopicAccess): InspectionApi {
   function restrict(topic: TopicView | undefined): TopicView | undefined {
     if (topic === undefined || caller.allows("describe-configs", { type: "topic", name: topic.name })) return topic;
-    return topics.isVisible(topic.name) ? { ...topic, ...noConfig } : undefined;
+    if (!topics.isVisible(topic.name)) return undefined;
+    // Kafka's DeleteRecords rejects compacted topics, so a caller who may delete needs the real policy.
+    const { config } = caller.allows("delete", { type: "topic", name: topic.name }) ? topic : noConfig;
+    return { ...topic, ...noConfig, config: { ...noConfig.config, "cleanup.policy": config["cleanup.policy"] } };
   }
 
   return {
