@@ -1,41 +1,25 @@
 // One client connection. Requests run one at a time unless a handler allows pipelining, and responses
 // leave in request order. Every limit applies backpressure by not reading from the socket.
 
-import { ClusterError, InvariantError } from "@varve/model";
-import type { Logger, MemoryPool, MemoryShare, TcpEvents, TcpSocket } from "@varve/runtime";
+import { ClusterError, failureOf, InvariantError } from "@varve/model";
+import type { MemoryShare, TcpEvents, TcpSocket } from "@varve/runtime";
+import { type ClientServices, type Session, unauthenticatedBytesMax } from "@varve/security";
+import type { ConnectionHost } from "./connection-host.ts";
 import { apiName, dispatch } from "./dispatch.ts";
 import type { RequestContext } from "./handler.ts";
-import {
-  connectionUnsentBytesMax,
-  type KafkaLimits,
-  requestsInFlightMax,
-  stallMsMax,
-  transferBytesPerMsMin,
-  unpooledRequestBytesMax,
-} from "./limits.ts";
-import type { CloseReason, KafkaMetrics } from "./metrics.ts";
+import { connectionUnsentBytesMax, requestsInFlightMax, stallMsMax, transferBytesPerMsMin, unpooledRequestBytesMax } from "./limits.ts";
+import { ConnectionLogin } from "./login.ts";
+import type { CloseReason } from "./metrics.ts";
 import { requestSizeProblem } from "./request-size.ts";
+import { ConnectionThrottle } from "./throttle.ts";
 import { FrameBuffer } from "./wire/frame-buffer.ts";
-import { type RequestHeader, readRequestHeader } from "./wire/frames.ts";
+import { encodeRawMessage, type RequestHeader, readRequestHeader } from "./wire/frames.ts";
 import { ProtocolError } from "./wire/protocol-error.ts";
 import { Reader } from "./wire/reader.ts";
 import { byteLengthOf } from "./wire/writer.ts";
 
-/** What the connections of a listener share. */
-export interface ConnectionHost {
-  readonly services: Omit<RequestContext, "version" | "clientId" | "session" | "signal" | "allowPipelining">;
-  readonly limits: KafkaLimits;
-  readonly pool: MemoryPool;
-  readonly logger: Logger;
-  readonly metrics: KafkaMetrics;
-  addUnsentBytes(change: number): void;
-  /** Calls `advance` again shortly. */
-  retryLater(connection: Connection): void;
-  /** The socket is closed and no request is left. May be called again. */
-  remove(connection: Connection): void;
-}
-
 interface Exchange {
+  readonly requestBytes: number;
   readonly pooledBytes: number;
   isPipelined: boolean;
   response: readonly Uint8Array[] | undefined;
@@ -46,7 +30,9 @@ const requestsPerTurnMax = 64;
 
 export class Connection implements TcpEvents {
   readonly #socket: TcpSocket;
-  readonly #host: ConnectionHost;
+  readonly #host: ConnectionHost<Connection>;
+  readonly #login: ConnectionLogin;
+  readonly #throttle: ConnectionThrottle;
   readonly #memory: MemoryShare;
   readonly #input = new FrameBuffer();
   readonly #closing = new AbortController();
@@ -65,11 +51,23 @@ export class Connection implements TcpEvents {
   #isDestroyed = false;
   #isFlushQueued = false;
 
-  constructor(socket: TcpSocket, host: ConnectionHost) {
+  constructor(socket: TcpSocket, host: ConnectionHost<Connection>) {
     this.#socket = socket;
     this.#host = host;
     this.#memory = host.pool.join();
     this.#lastProgressMs = this.#nowMs;
+    const { clock } = host.services;
+    const fail = (cause: string) => this.#fail("login", cause);
+    const gate = host.gatekeeper.accept({ ...socket.security, protocol: "kafka", address: socket.remoteAddress }, (cause) => {
+      fail(cause);
+      if (!this.#login.isAuthenticated) this.destroy();
+    });
+    this.#login = new ConnectionLogin(gate, clock, { fail, admit: () => host.admit(this) });
+    this.#throttle = new ConnectionThrottle(clock, () => {
+      if (this.#unsentBytes === 0) this.#lastProgressMs = this.#nowMs;
+      this.advance();
+    });
+    if (gate.isAuthenticated) host.admit(this);
   }
 
   data(chunk: Uint8Array): void {
@@ -82,6 +80,9 @@ export class Connection implements TcpEvents {
     }
     this.#input.push(chunk);
     this.advance();
+    if (!this.#login.isAuthenticated && this.#input.heldBytes + (this.#inFlight[0]?.requestBytes ?? 0) > unauthenticatedBytesMax) {
+      this.#fail("protocol", `the client sent more than ${unauthenticatedBytesMax} bytes ahead of its login`);
+    }
   }
 
   /** Requests already received still run: an acks=0 producer closes right after its last write. */
@@ -124,7 +125,7 @@ export class Connection implements TcpEvents {
       if (this.#nowMs > this.#receiving.deadlineMs) this.#fail("stalled", "the rest of a request did not arrive");
     } else if (this.#inFlight.length === 0 && this.#pendingWrites === 0) {
       this.#memory.rest();
-      if (quietMs <= this.#host.limits.idleMsMax) return;
+      if (quietMs <= this.#host.limits.idleMsMax || this.#throttle.isMuted) return;
       this.#host.metrics.closedConnections.add(1, { reason: "idle" });
       this.destroy();
     }
@@ -135,7 +136,7 @@ export class Connection implements TcpEvents {
     while (this.#canStart) {
       const frame = this.#nextFrame();
       if (frame === undefined) break;
-      const exchange = { pooledBytes: this.#receiving!.pooledBytes, isPipelined: false, response: undefined };
+      const exchange = { requestBytes: frame.length, pooledBytes: this.#receiving!.pooledBytes, isPipelined: false, response: undefined };
       this.#receiving = undefined;
       this.#inFlight.push(exchange);
       this.#countStart();
@@ -161,6 +162,7 @@ export class Connection implements TcpEvents {
   get #canStart(): boolean {
     if (!this.#isReading || this.#inFlight.at(-1)?.isPipelined === false || this.#startedThisTurn === requestsPerTurnMax) return false;
     if (this.#receiving !== undefined) return true;
+    if (this.#throttle.isMuted) return false;
     const hasMemory = this.#memory.heldBytes < this.#memory.windowBytes && this.#unsentBytes <= connectionUnsentBytesMax;
     return hasMemory && this.#inFlight.length < requestsInFlightMax;
   }
@@ -177,37 +179,65 @@ export class Connection implements TcpEvents {
   #nextFrame(): Uint8Array | undefined {
     const size = this.#input.size();
     if (size === undefined) return undefined;
-    if (this.#receiving === undefined) this.#admit(size);
+    if (this.#receiving === undefined) this.#reserve(size);
     return this.#receiving && this.#input.frame();
   }
 
   /** Reserves memory for a whole request, so partly received ones cannot block each other. */
-  #admit(size: number): void {
-    const problem = requestSizeProblem(size);
+  #reserve(size: number): void {
+    const problem = requestSizeProblem(size, this.#login);
     if (problem !== undefined) return this.#fail("protocol", problem);
-    const isFree = size <= unpooledRequestBytesMax && this.#inFlight.length === 0;
+    const isFree = !this.#login.isAuthenticated || (size <= unpooledRequestBytesMax && this.#inFlight.length === 0);
+    if (!isFree && !this.#mayTakeMemory()) return;
     const pooledBytes = isFree ? 0 : Math.min(size, this.#host.pool.limits.poolBytesMax);
     if (isFree || this.#memory.take(pooledBytes)) this.#receiving = { pooledBytes, deadlineMs: this.#nowMs + stallMsMax };
     else this.#host.retryLater(this);
   }
 
+  /** A request that needs the pool is nearly always a Produce, which must wait for its quota without memory. */
+  #mayTakeMemory(): boolean {
+    try {
+      return this.#throttle.inheritDebt(this.#login.session().produceQuota) === 0;
+    } catch (error) {
+      this.#fail("login", failureOf(error).message);
+      return false;
+    }
+  }
+
+  #contextOf(session: Session<ClientServices>, { version, clientId }: RequestHeader, exchange: Exchange): RequestContext {
+    const { services, permissions, produceQuota, fetchQuota } = session;
+    return {
+      ...this.#host.services,
+      api: services.api,
+      groups: services.groups,
+      security: services.security,
+      permissions,
+      produceQuota,
+      fetchQuota,
+      version,
+      clientId: clientId ?? "",
+      requestBytes: exchange.requestBytes,
+      connection: this.#socket,
+      throttle: this.#throttle,
+      signal: this.#closing.signal,
+      allowPipelining: () => {
+        exchange.isPipelined = true;
+      },
+    };
+  }
+
   async #serve(frame: Uint8Array, exchange: Exchange): Promise<void> {
     let header: RequestHeader | undefined;
     try {
-      const reader = new Reader(frame);
-      header = readRequestHeader(reader);
-      this.#clientId = header.clientId ?? "";
-      this.#host.metrics.requests.add(1, { api: apiName(header.apiKey) });
-      exchange.response = await dispatch(header, reader, {
-        ...this.#host.services,
-        version: header.version,
-        clientId: this.#clientId,
-        session: this.#socket,
-        signal: this.#closing.signal,
-        allowPipelining: () => {
-          exchange.isPipelined = true;
-        },
-      });
+      if (this.#login.expectsRawMessage) {
+        exchange.response = encodeRawMessage((await this.#login.authenticate(frame)).response);
+      } else {
+        const reader = new Reader(frame);
+        header = readRequestHeader(reader);
+        this.#clientId = header.clientId ?? "";
+        this.#host.metrics.requests.add(1, { api: apiName(header.apiKey) });
+        exchange.response = await dispatch(header, reader, this.#login, (session) => this.#contextOf(session, header!, exchange));
+      }
     } catch (error) {
       if (error instanceof InvariantError || !(error instanceof Error)) throw error;
       const isExpected = error instanceof ProtocolError || error instanceof ClusterError;
@@ -251,14 +281,13 @@ export class Connection implements TcpEvents {
   /** Logs the cause and closes. Earlier requests still get their responses. */
   #fail(reason: CloseReason, cause: string, header?: RequestHeader): void {
     if (!this.#isReading) return;
-    const { logger, metrics } = this.#host;
+    const { closeLog, metrics } = this.#host;
     metrics.closedConnections.add(1, { reason });
-    logger.warn("closing Kafka connection", {
-      client: this.#socket.remoteAddress,
-      clientId: this.#clientId?.slice(0, 100),
-      api: header && `${apiName(header.apiKey)} v${header.version}`,
-      cause,
-    });
+    const api = header && `${apiName(header.apiKey)} v${header.version}`;
+    closeLog.write(
+      { client: this.#socket.remoteAddress, clientId: this.#clientId?.slice(0, 100), api, cause },
+      this.#login.isAuthenticated,
+    );
     this.drain();
   }
 
@@ -268,6 +297,8 @@ export class Connection implements TcpEvents {
 
   #stopReading(): void {
     this.#isReading = false;
+    this.#input.discard();
+    this.#throttle.close();
     this.#memory.give(this.#receiving?.pooledBytes ?? 0);
     this.#receiving = undefined;
   }
@@ -275,6 +306,7 @@ export class Connection implements TcpEvents {
   #dispose(): void {
     this.#stopReading();
     this.#memory.rest();
+    this.#login.close();
     this.#host.remove(this);
   }
 }

@@ -1,31 +1,41 @@
 // The contract between a connection and the handlers of the Kafka APIs.
 
-import type { BrokerApi, CoordinatorApi } from "@varve/api";
 import type { Compression } from "@varve/model";
-import type { Clock, Entropy } from "@varve/runtime";
+import type { Clock, Entropy, Hashing } from "@varve/runtime";
+import type { ClientServices, Session } from "@varve/security";
+import type { ConnectionLogin } from "./login.ts";
+import type { ConnectionThrottle } from "./throttle.ts";
 import type { ApiSchema, Request, Response, VersionRange } from "./wire/schema.ts";
 
 /** What all requests of one connection share. Handlers may key a WeakMap on it. */
-export interface Session {
+export interface ConnectionAddresses {
   readonly localAddress: string;
   readonly remoteAddress: string;
 }
 
-export interface RequestContext {
-  readonly version: number;
-  readonly clientId: string;
-  readonly session: Session;
-  /** One per connection. Aborts with a `ClusterError` when the connection closes or the broker stops. */
-  readonly signal: AbortSignal;
-  /** Broker addresses in the results of these two belong to the listener that took the request. */
-  readonly api: BrokerApi;
-  readonly groups: CoordinatorApi;
+/** What all requests of one listener share. */
+export interface ListenerServices {
   readonly autoCreateTopics: boolean;
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly compression: Compression;
+  readonly hashing: Hashing;
   /** The unsent responses of all connections, as a fraction of their limit. */
   sendPressure(): number;
+}
+
+/** The client services check the session's permissions, and report this listener's broker addresses. */
+export interface RequestContext
+  extends ListenerServices,
+    ClientServices,
+    Pick<Session<unknown>, "permissions" | "produceQuota" | "fetchQuota"> {
+  readonly version: number;
+  readonly clientId: string;
+  readonly requestBytes: number;
+  readonly connection: ConnectionAddresses;
+  readonly throttle: Pick<ConnectionThrottle, "inheritDebt" | "charge" | "unmuted">;
+  /** One per connection. Aborts with a `ClusterError` when the connection closes or the broker stops. */
+  readonly signal: AbortSignal;
   /** Lets the connection start its next request before this one has its response. */
   allowPipelining(): void;
 }
@@ -39,4 +49,10 @@ export interface Handler<Api extends ApiSchema = ApiSchema> {
    * @returns undefined to send no response.
    */
   handle(request: Request<Api>, context: RequestContext): Promise<Response<Api> | undefined>;
+}
+
+/** Serves an API that a client may use before it has logged in. It has no access to the broker. */
+export interface LoginHandler<Api extends ApiSchema = ApiSchema> extends Omit<Handler<Api>, "handle"> {
+  readonly needsSession: false;
+  handle(request: Request<Api>, context: { readonly version: number; readonly login: ConnectionLogin }): Promise<Response<Api>>;
 }

@@ -14,6 +14,10 @@ export const connectionUnsentBytesMax = 65_536;
 export const stallMsMax = 60_000;
 /** Large transfers get extra time, as on a link of 200 kbit/s. */
 export const transferBytesPerMsMin = 25;
+/** Log lines about closed connections that had not logged in. Further ones are only counted. */
+export const unauthenticatedLogLinesPerMinute = 20;
+/** The throttle time in a response. The connection stays muted for as long as the quota requires. */
+export const throttleMsMax = 300_000;
 
 /** A Produce request with a longer timeout gets this one. */
 export const produceTimeoutMsMax = 300_000;
@@ -32,6 +36,8 @@ export const adminTimeoutMsMax = 120_000;
 export const changedTopicsMax = 10_000;
 /** Distinct resources, and nonexistent partitions, in one admin request. More close the connection. */
 export const adminNamesMax = 20_000;
+/** Filters in one DeleteAcls request. With more, all fail with POLICY_VIOLATION. */
+export const aclFiltersMax = 1_000;
 /** Settings of one topic in one request. */
 export const configEntriesMax = 100;
 /** Replicas in the manual assignment of one topic, and of one partition. */
@@ -41,12 +47,12 @@ export const partitionReplicasMax = 1_000;
 export const createdConfigsMax = 1_000;
 /** Partitions in one DescribeTopicPartitions response. Source: Kafka's max.request.partition.size.limit. */
 export const describedPartitionsMax = 2_000;
-/** Characters of error messages in one admin response. Further errors have only a code. */
+/** Characters of error messages in one admin or Produce response. Further errors have only a code. */
 export const errorTextLengthMax = 65_536;
 
 /** Limits that come from broker settings. */
 export interface KafkaLimits {
-  /** Further connections are closed at once. */
+  /** Further connections are closed at once. Those that have yet to log in do not count. */
   readonly connectionsMax: number;
   /** A connection with nothing in flight is closed after this long without a request. */
   readonly idleMsMax: number;

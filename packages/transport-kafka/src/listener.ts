@@ -1,24 +1,25 @@
 // Accepts Kafka clients, and owns what their connections share: limits, timers and shutdown.
 
-import type { BrokerApi, CoordinatorApi } from "@varve/api";
-import type { MemoryPool, Ports, ServerTls, TcpEvents, TcpListener, TcpNetwork, TcpSocket, Timer } from "@varve/runtime";
+import type { Hashing, MemoryPool, Ports, ServerTls, TcpEvents, TcpListener, TcpNetwork, TcpSocket, Timer } from "@varve/runtime";
 import type { ClientServices, Gatekeeper } from "@varve/security";
-import { Connection, type ConnectionHost } from "./connection.ts";
+import { CloseLog } from "./close-log.ts";
+import { Connection } from "./connection.ts";
+import type { ConnectionHost } from "./connection-host.ts";
 import { defaultKafkaLimits, type KafkaLimits } from "./limits.ts";
 import { kafkaMetrics } from "./metrics.ts";
 
-/** One address to listen on, with APIs that report the brokers' addresses in the same network. */
+/** One address to listen on. */
 export interface KafkaEndpoint {
   /** `host:port`; port 0 picks a free one. */
   readonly address: string;
-  readonly api: BrokerApi;
-  readonly groups: CoordinatorApi;
-  readonly gatekeeper?: Gatekeeper<ClientServices>;
+  /** Its services report the brokers' addresses in the same network. */
+  readonly gatekeeper: Gatekeeper<ClientServices>;
   readonly tls?: ServerTls | undefined;
 }
 
 export interface KafkaListenerOptions extends Pick<Ports, "clock" | "entropy" | "compression" | "logger" | "metrics"> {
   readonly tcp: TcpNetwork;
+  readonly hashing: Hashing;
   readonly endpoints: readonly KafkaEndpoint[];
   /** Memory for requests in flight, shared with the other transports. */
   readonly pool: MemoryPool;
@@ -53,9 +54,11 @@ export async function serveKafka(options: KafkaListenerOptions): Promise<KafkaLi
 
 class KafkaServer implements KafkaListener {
   readonly #options: KafkaListenerOptions;
-  readonly #shared: Omit<ConnectionHost, "services">;
+  readonly #shared: Omit<ConnectionHost<Connection>, "gatekeeper">;
   readonly #listeners: TcpListener[] = [];
   readonly #connections = new Set<Connection>();
+  /** The connections that count against the limit. The gatekeeper bounds the others. */
+  readonly #admitted = new Set<Connection>();
   /** In order of arrival. */
   readonly #waitingForMemory = new Set<Connection>();
   #unsentBytes = 0;
@@ -66,11 +69,19 @@ class KafkaServer implements KafkaListener {
 
   constructor(options: KafkaListenerOptions) {
     this.#options = options;
+    const { clock, entropy, compression, hashing, autoCreateTopics } = options;
+    const sendPressure = () => this.#unsentBytes / this.#shared.limits.unsentBytesMax;
     this.#shared = {
+      services: { clock, entropy, compression, hashing, autoCreateTopics, sendPressure },
       limits: { ...defaultKafkaLimits, ...options.limits },
       pool: options.pool,
       logger: options.logger,
+      closeLog: new CloseLog(options.logger, clock),
       metrics: kafkaMetrics(options.metrics, () => this.#connections.size),
+      admit: (connection) => {
+        if (!this.#isFull) this.#admitted.add(connection);
+        return this.#admitted.has(connection);
+      },
       addUnsentBytes: (change) => {
         this.#unsentBytes += change;
         if (change > 0 && this.#unsentBytes > 2 * this.#shared.limits.unsentBytesMax) this.#dropSlowReaders();
@@ -78,6 +89,7 @@ class KafkaServer implements KafkaListener {
       retryLater: (connection) => this.#retryLater(connection),
       remove: (connection) => {
         this.#connections.delete(connection);
+        this.#admitted.delete(connection);
         if (this.#connections.size === 0) this.#onEmpty?.();
       },
     };
@@ -87,11 +99,10 @@ class KafkaServer implements KafkaListener {
     return this.#listeners.map(({ address }) => address);
   }
 
-  async listen({ address, api, groups }: KafkaEndpoint): Promise<void> {
-    const { tcp, logger, clock, entropy, compression, autoCreateTopics } = this.#options;
-    const sendPressure = () => this.#unsentBytes / this.#shared.limits.unsentBytesMax;
-    const host = { ...this.#shared, services: { api, groups, clock, entropy, compression, autoCreateTopics, sendPressure } };
-    const listener = await tcp.listen(address, (socket) => this.#accept(socket, host));
+  async listen({ address, gatekeeper, tls }: KafkaEndpoint): Promise<void> {
+    const { tcp, logger } = this.#options;
+    const host = { ...this.#shared, gatekeeper };
+    const listener = await tcp.listen(address, (socket) => this.#accept(socket, host), tls);
     this.#listeners.push(listener);
     logger.info("Kafka listener started", { address: listener.address });
   }
@@ -115,10 +126,13 @@ class KafkaServer implements KafkaListener {
     for (const connection of this.#connections) connection.destroy();
   }
 
-  #accept(socket: TcpSocket, host: ConnectionHost): TcpEvents {
-    const isFull = this.#connections.size >= host.limits.connectionsMax;
-    if (isFull) host.metrics.closedConnections.add(1, { reason: "limit" });
-    if (isFull || !this.#options.isServing()) {
+  get #isFull(): boolean {
+    return this.#admitted.size >= this.#shared.limits.connectionsMax;
+  }
+
+  #accept(socket: TcpSocket, host: ConnectionHost<Connection>): TcpEvents {
+    if (this.#isFull) host.metrics.closedConnections.add(1, { reason: "limit" });
+    if (this.#isFull || !this.#options.isServing()) {
       // After a normal close, kafkajs retries this broker instead of trying another.
       socket.reset();
       return ignoreEvents;

@@ -2,7 +2,7 @@
 
 import type { Counter, Metrics } from "@varve/runtime";
 
-export type CloseReason = "protocol" | "error" | "idle" | "stalled" | "limit";
+export type CloseReason = "protocol" | "error" | "idle" | "stalled" | "limit" | "login";
 
 export interface KafkaMetrics {
   readonly requests: Counter<"api">;

@@ -25,6 +25,7 @@ function fromJson(type, json, int64) {
   if (json === null) return null;
   if (Array.isArray(json)) return json.map((element) => fromJson(type, element, int64));
   if (type === "int64") return int64(json);
+  if (type === "float64") return Number(json);
   if (type === "bytes") return bytesOf(json, "base64");
   if (type === "records") return [bytesOf(json, "base64")];
   if (typeof type === "string") return json;

@@ -1,8 +1,9 @@
 // A listener over scripted sockets and fake timers, in front of a broker whose calls the test settles.
 
 import { BatchBuilder } from "@varve/record";
-import { MemoryPool } from "@varve/runtime";
+import { MemoryPool, plaintextConnection } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
+import { openGatekeeper } from "@varve/security";
 import { onTestFinished, vi } from "vitest";
 import { decodeResponse, encodeRequest, FrameBuffer, serveKafka } from "../src/index.ts";
 
@@ -55,7 +56,7 @@ export async function startRig(options = {}) {
     logger: { info() {}, warn: (_, fields) => logged.push(fields) },
     metrics: { gauge() {}, counter: () => ({ add() {} }) },
     compression: nodeCompression,
-    endpoints: [{ address: "broker:9092", api }],
+    endpoints: [{ address: "broker:9092", gatekeeper: openGatekeeper({ api }) }],
     pool,
     isServing: () => true,
     ...options,
@@ -66,6 +67,7 @@ export async function startRig(options = {}) {
 
 class ScriptedSocket {
   remoteAddress = "client:1";
+  security = plaintextConnection;
   isPaused = false;
   isClosed = false;
   readsResponses = true;

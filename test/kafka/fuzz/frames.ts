@@ -1,7 +1,7 @@
 // Generates requests that name real topics, groups and members, so that they get past the codec,
 // and then damages their bytes.
 
-import { codecs } from "@varve/model";
+import { codecs, quotaKeys, saslMechanisms } from "@varve/model";
 import { BatchBuilder, stampChecksum } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import type { Random } from "@varve/sim";
@@ -27,6 +27,7 @@ const oddStrings = [
   "1",
 ];
 const oddIntegers = [-1, -2, -3, 4, 8, 127, 0x7fff, 2 ** 31 - 1, -(2 ** 31), 2 ** 53, 2 ** 62, -(2 ** 63)];
+const saslMessages = ["n,,n=admin,r=nonce", "n,a=admin,n=ad=2Cmin,r=n,x=y", "c=biws,r=nonce,p=AAAA", "\0admin\0password"];
 const served = [...handlers.values()];
 
 export function mutatedFrame(random: Random, known: Known) {
@@ -60,6 +61,8 @@ function randomValue(random: Random, known: Known, type, path: string) {
   if (type === "boolean") return random.chance(0.5);
   if (type === "string") return random.pick(isOdd ? oddStrings : likelyStrings(path, known));
   if (type === "uuid") return isOdd ? undefined : random.pick(known.topicIds);
+  if (path === ".authBytes") return Buffer.from(random.pick(saslMessages));
+  if (path.endsWith("saltedPassword") && !isOdd) return new Uint8Array(random.pick([32, 64]));
   if (type === "bytes") return Uint8Array.from({ length: random.below(16) }, () => random.pick([0, 0, 0, 1, 0xff]));
   if (type === "records") return [randomBatch(random)];
   if (typeof type === "string") return random.pick(isOdd ? oddIntegers : likelyIntegers(path));
@@ -77,12 +80,19 @@ function likelyStrings(path: string, known: Known): readonly string[] {
   if (/protocol|assignor/i.test(path)) return ["range"];
   if (path.endsWith("configs.name")) return ["cleanup.policy", "retention.ms", "segment.bytes", "max.message.bytes"];
   if (path.endsWith("configs.value")) return ["compact", "delete", "-1", "100000", "9223372036854775807"];
+  if (path === ".mechanism") return saslMechanisms;
+  if (/principal/.test(path)) return ["User:guest"];
+  if (/host/.test(path)) return ["*", "127.0.0.1"];
+  if (path.endsWith("entityType")) return ["user", "user", "client-id"];
+  if (path.endsWith("ops.key")) return quotaKeys;
   return topics;
 }
 
 function likelyIntegers(path: string): readonly number[] {
   if (/timeoutMs$|maxBytes$/i.test(path)) return [1000, 6000];
-  if (path.endsWith("resourceType")) return [2, 2, 4];
+  if (path.endsWith("resourceType")) return [2, 2, 3, 4];
+  if (/patternType|permissionType|TypeFilter|\.operation$/i.test(path)) return [1, 2, 3, 3, 4];
+  if (path.endsWith("iterations")) return [4096];
   return [-1, 0, 0, 0, 1, 1, 2];
 }
 

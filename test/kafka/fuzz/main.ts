@@ -10,12 +10,12 @@ import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { connect } from "@varve/client";
-import { defaults, serverConfigTable } from "@varve/model";
-import { nodeCompression, nodeMetrics, nodePorts } from "@varve/runtime/node";
+import { defaults, saslMechanisms, serverConfigTable } from "@varve/model";
+import { nodeCompression, nodeHashing, nodeMetrics, nodePorts } from "@varve/runtime/node";
 import { startServer } from "@varve/server";
 import { Random } from "@varve/sim";
 import { loadGrpcNetwork } from "@varve/transport-grpc";
-import { decodeResponse, handlers, serveKafka } from "@varve/transport-kafka";
+import { decodeResponse, encodeRequest, handlers, schemas, serveKafka } from "@varve/transport-kafka";
 import { countOf, parseFlags } from "../../flags.ts";
 import { mutatedFrame, topics } from "./frames.ts";
 
@@ -27,6 +27,10 @@ const random = new Random(countOf("seed", values.seed));
 const retainedBytesMax = 128 << 20;
 /** A client gives up on a long poll or an incomplete frame after this long. */
 const patienceMs = 150;
+
+const admin = { username: "admin", password: "admin-secret" };
+/** The names in the clients' certificates. The guest has the ACLs that earlier frames have created. */
+const certified = [...Array(7).fill(admin.username), "guest", "guest", undefined];
 
 const errors = new Set<string>();
 const logger = {
@@ -44,12 +48,23 @@ const tcp = {
   },
 };
 
-/** A flipped bit can validly ask for thousands of partitions. Those requests are only validated. */
-function withSmallTopics({ api, ...endpoint }) {
+/** A flipped bit can validly ask for thousands of partitions, or a quota of one byte. Those requests are only validated. */
+function harmless({ api, groups, security }) {
   const createTopics = (wanted, validateOnly, signal) =>
     api.createTopics(wanted, validateOnly || wanted.some(({ partitionCount }) => partitionCount > 8), signal);
   const createPartitions = (name, count, validateOnly, ...rest) => api.createPartitions(name, count, validateOnly || count > 8, ...rest);
-  return { ...endpoint, api: { ...api, createTopics, createPartitions } };
+  const alterQuotas = (changes, _, signal) => security.alterQuotas(changes, true, signal);
+  return { api: { ...api, createTopics, createPartitions }, groups, security: { ...security, alterQuotas } };
+}
+
+function withHarmlessServices({ gatekeeper, ...endpoint }) {
+  function accept(connection, drop) {
+    const gate = gatekeeper.accept(connection, drop);
+    const implicitSession = gate.implicitSession.bind(gate);
+    gate.implicitSession = () => ({ ...implicitSession(), services: harmless(implicitSession().services) });
+    return gate;
+  }
+  return { ...endpoint, gatekeeper: { accept } };
 }
 
 const directory = await mkdtemp(join(tmpdir(), "varve-fuzz-"));
@@ -62,14 +77,17 @@ const server = await startServer(
     "kafka.listener": ["127.0.0.1:1"],
     "http.listener": "",
     "auto.create.topics.enable": true,
+    "access.control": "enforce",
+    "super.users": [admin.username],
     "tail.bytes": 1 << 20,
     "offsets.topic.num.partitions": 2,
   },
   {
     ...nodePorts({ dataFolder: directory, compression: nodeCompression, logger, metrics }),
     tcp,
+    security: { hashing: nodeHashing, superUserPassword: admin.password },
     loadNetwork: loadGrpcNetwork,
-    kafkaTransport: { serveKafka: (options) => serveKafka({ ...options, endpoints: options.endpoints.map(withSmallTopics) }) },
+    kafkaTransport: { serveKafka: (options) => serveKafka({ ...options, endpoints: options.endpoints.map(withHarmlessServices) }) },
   },
   { fatal: (reason, error) => logger.error(reason, { error }) },
   new AbortController().signal,
@@ -78,17 +96,28 @@ const accept = await listening.promise;
 const known = { topicIds: [], memberIds: [] };
 const responded = new Map<string, number>();
 
+function handshake(): Uint8Array {
+  const header = { version: 1, correlationId: 0, clientId: "fuzzer" };
+  return Buffer.concat(encodeRequest(schemas.SaslHandshake, header, { mechanism: random.pick(saslMechanisms) }));
+}
+
 /** @returns the response frame, if there is one. */
 async function exchange(frame: Uint8Array): Promise<Uint8Array | undefined> {
   const { promise, resolve } = Promise.withResolvers<Uint8Array | undefined>();
   const close = () => resolve(undefined);
+  const isLogin = frame[5] === schemas.SaslAuthenticate.key && random.chance(0.9);
+  let isAwaitingHandshake = isLogin;
   const write = (chunks, done) => {
     queueMicrotask(done);
-    resolve(Buffer.concat(chunks).subarray(4));
+    if (isAwaitingHandshake) queueMicrotask(() => events.data(frame));
+    else resolve(Buffer.concat(chunks).subarray(4));
+    isAwaitingHandshake = false;
   };
+  const commonName = random.pick(certified);
   const events = accept({
     localAddress: "127.0.0.1:1",
     remoteAddress: "127.0.0.1:2",
+    security: { isTls: true, certificate: commonName && { commonName, uris: [], expiresMs: Number.MAX_SAFE_INTEGER } },
     write,
     pause() {},
     resume() {},
@@ -97,7 +126,7 @@ async function exchange(frame: Uint8Array): Promise<Uint8Array | undefined> {
     reset: close,
   });
   const timer = setTimeout(close, patienceMs);
-  events.data(frame);
+  events.data(isLogin ? handshake() : frame);
   const response = await promise;
   clearTimeout(timer);
   events.closed();
@@ -128,7 +157,7 @@ function liveBytes(): number {
 }
 
 try {
-  await using varve = await connect(server.address);
+  await using varve = await connect(server.address, { auth: admin });
   for (const name of topics) known.topicIds.push((await varve.admin.createTopic({ name, partitions: 3 })).topicId);
   const bytesBefore = liveBytes();
   const loopDelay = monitorEventLoopDelay();

@@ -1,6 +1,6 @@
 // The APIs that the listener serves, by API key.
 
-import type { Handler } from "../handler.ts";
+import type { Handler, LoginHandler } from "../handler.ts";
 import { adminHandlers } from "./admin/index.ts";
 import { apiVersions } from "./cluster/api-versions.ts";
 import { metadata } from "./cluster/metadata.ts";
@@ -10,8 +10,12 @@ import { listOffsets } from "./data/list-offsets.ts";
 import { offsetForLeaderEpoch } from "./data/offset-for-leader-epoch.ts";
 import { produce } from "./data/produce.ts";
 import { groupHandlers } from "./groups/index.ts";
+import { securityHandlers } from "./security/index.ts";
+import { saslAuthenticate, saslHandshake } from "./security/sasl.ts";
 
-const served: readonly Handler[] = [
+const served: readonly (Handler | LoginHandler)[] = [
+  saslHandshake,
+  saslAuthenticate,
   metadata,
   produce,
   fetch,
@@ -20,8 +24,9 @@ const served: readonly Handler[] = [
   initProducerId,
   ...groupHandlers,
   ...adminHandlers,
+  ...securityHandlers,
 ];
 
-export const handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>(
+export const handlers: ReadonlyMap<number, Handler | LoginHandler> = new Map<number, Handler | LoginHandler>(
   [apiVersions(served), ...served].map((handler) => [handler.schema.key, handler]),
 );

@@ -24,6 +24,9 @@ export function optionalEpoch(epoch: number): number | undefined {
 }
 
 /** Kafka clients cannot dial a wildcard host, so it becomes the one this client connected to. */
-export function endpointOf(address: string, { session }: RequestContext): { readonly host: string; readonly port: number } {
-  return { host: hostOf(replaceWildcard(address, session.localAddress)) ?? "", port: Number(address.slice(address.lastIndexOf(":") + 1)) };
+export function endpointOf(address: string, { connection }: RequestContext): { readonly host: string; readonly port: number } {
+  return {
+    host: hostOf(replaceWildcard(address, connection.localAddress)) ?? "",
+    port: Number(address.slice(address.lastIndexOf(":") + 1)),
+  };
 }

@@ -1,16 +1,22 @@
 // The message layouts of Kafka 4.2 for the APIs that Varve serves.
 
+export * from "./alter-client-quotas.ts";
 export * from "./alter-configs.ts";
 export * from "./alter-partition-reassignments.ts";
 export * from "./alter-replica-log-dirs.ts";
+export * from "./alter-user-scram-credentials.ts";
 export * from "./api-versions.ts";
 export * from "./consumer-group-describe.ts";
 export * from "./consumer-group-heartbeat.ts";
+export * from "./create-acls.ts";
 export * from "./create-partitions.ts";
 export * from "./create-topics.ts";
+export * from "./delete-acls.ts";
 export * from "./delete-groups.ts";
 export * from "./delete-records.ts";
 export * from "./delete-topics.ts";
+export * from "./describe-acls.ts";
+export * from "./describe-client-quotas.ts";
 export * from "./describe-cluster.ts";
 export * from "./describe-configs.ts";
 export * from "./describe-groups.ts";
@@ -18,6 +24,7 @@ export * from "./describe-log-dirs.ts";
 export * from "./describe-producers.ts";
 export * from "./describe-quorum.ts";
 export * from "./describe-topic-partitions.ts";
+export * from "./describe-user-scram-credentials.ts";
 export * from "./elect-leaders.ts";
 export * from "./fetch.ts";
 export * from "./find-coordinator.ts";
@@ -36,4 +43,6 @@ export * from "./offset-delete.ts";
 export * from "./offset-fetch.ts";
 export * from "./offset-for-leader-epoch.ts";
 export * from "./produce.ts";
+export * from "./sasl-authenticate.ts";
+export * from "./sasl-handshake.ts";
 export * from "./sync-group.ts";

@@ -38,6 +38,16 @@ export function primitiveCodec(type: keyof Primitives, encoding: Encoding): Code
       return { zero: 0, read: (reader) => reader.int32(), write: (writer, value: number) => writer.int32(value) };
     case "int64":
       return { zero: 0, read: (reader) => reader.int64(), write: (writer, value: number) => writer.int64(value) };
+    case "float64":
+      return {
+        zero: 0,
+        read: (reader) => new DataView(new Uint8Array(reader.view(8)).buffer).getFloat64(0),
+        write(writer, value: number) {
+          const bytes = new Uint8Array(8);
+          new DataView(bytes.buffer).setFloat64(0, value);
+          writer.raw(bytes);
+        },
+      };
     case "uuid":
       return {
         zero: zeroUuid,

@@ -15,6 +15,17 @@ export class FrameBuffer {
     return this.#chunks.length > 0;
   }
 
+  /** Includes the whole of a frame that is being assembled. */
+  get heldBytes(): number {
+    return this.#chunks.reduce((bytes, chunk) => bytes + chunk.length, this.#partial?.length ?? 0);
+  }
+
+  /** Frees the received bytes. The stream cannot be read afterwards. */
+  discard(): void {
+    this.#chunks.length = 0;
+    this.#partial = undefined;
+  }
+
   push(chunk: Uint8Array): void {
     this.#chunks.push(chunk);
   }

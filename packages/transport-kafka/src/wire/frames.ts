@@ -68,6 +68,11 @@ export function decodeResponse<Api extends ApiSchema>(
   return { correlationId, response: messageCodec(api, "response", version).read(reader) as Decoded<Api["response"]> };
 }
 
+/** A SASL message without a header, as exchanged after SaslHandshake v0. */
+export function encodeRawMessage(message: Uint8Array): readonly Uint8Array[] {
+  return frame((writer) => writer.raw(message));
+}
+
 /** A client must be able to read an ApiVersions response before it knows the broker's versions. */
 function hasFlexibleResponseHeader(api: ApiSchema, version: number): boolean {
   return api.key !== ApiVersions.key && isFlexible(api, version);

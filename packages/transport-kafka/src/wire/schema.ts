@@ -10,6 +10,7 @@ export interface Primitives {
   int32: number;
   /** Rounded outside the safe integer range; handlers check before they store one. */
   int64: number;
+  float64: number;
   string: string;
   uuid: TopicId;
   /** A copy, so keeping it does not pin the frame. */

@@ -3,6 +3,7 @@
 
 import type { Handler } from "../../handler.ts";
 import { AlterReplicaLogDirs } from "../../schemas/index.ts";
+import { clusterDenial, topicDenial } from "../permissions.ts";
 import { eachPartition } from "./shared/each-partition.ts";
 import { errorFields, failed, ok } from "./shared/errors.ts";
 
@@ -16,7 +17,9 @@ export const alterReplicaLogDirs: Handler<typeof AlterReplicaLogDirs> = {
     const requested = dirs.flatMap(({ path, topics }) =>
       topics.map(({ name, partitions }) => ({ name, partitions: partitions.map((partitionIndex) => ({ partitionIndex, path })) })),
     );
+    const denial = clusterDenial(context, "alter");
     const results = await eachPartition(context, requested, {
+      denialOf: (name) => denial ?? topicDenial(context, "describe", { name }),
       toEntry: ({ id }, { path }) => (path === api.settings["data.dir"] ? ok(id) : unknownDirectory),
       call: async (ids) => ids.map((id) => (api.replicaBytes(id) === undefined ? noReplica : ok(undefined))),
     });

@@ -3,6 +3,7 @@
 import type { PartitionTarget } from "@varve/api";
 import type { Handler } from "../../handler.ts";
 import { CreatePartitions } from "../../schemas/index.ts";
+import { earlyDenial } from "../permissions.ts";
 import { toAssignments } from "./shared/assignments.ts";
 import { singly } from "./shared/batches.ts";
 import { changeTopics } from "./shared/change-topics.ts";
@@ -19,6 +20,7 @@ export const createPartitions: Handler<typeof CreatePartitions> = {
     const results = await changeTopics(context, topics, {
       timeoutMs,
       keyOf: ({ name }) => name,
+      denialOf: ({ name }) => earlyDenial(context, "alter", { type: "topic", name }),
       toEntry: ({ name, count, assignments }) => ({
         name: boundedName(name),
         target: assignments?.length ? { partitionCount: count, assignments: toAssignments(assignments) } : count,

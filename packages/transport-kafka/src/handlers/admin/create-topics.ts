@@ -1,11 +1,12 @@
 // CreateTopics, with automatic or manual replica placement.
 
 import type { NewTopic } from "@varve/api";
-import { ClusterError, validateTopicName } from "@varve/model";
+import { ClusterError, clusterResource, validateTopicName } from "@varve/model";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { createdConfigsMax } from "../../limits.ts";
 import { CreateTopics } from "../../schemas/index.ts";
 import type { Request } from "../../wire/schema.ts";
+import { earlyDenial } from "../permissions.ts";
 import { errorNumber } from "../values.ts";
 import { checkSettingCount, parseSettings } from "./config/parse.ts";
 import { topicEntries } from "./config/topic-entries.ts";
@@ -18,9 +19,12 @@ type RequestedTopic = Request<typeof CreateTopics>["topics"][number];
 export const createTopics: Handler<typeof CreateTopics> = {
   schema: CreateTopics,
   async handle({ topics, timeoutMs, validateOnly }, context) {
+    const { permissions } = context;
+    const mayCreateAny = permissions.allows("create", clusterResource);
     const results = await changeTopics(context, topics, {
       timeoutMs,
       keyOf: ({ name }) => name,
+      denialOf: ({ name }) => (mayCreateAny ? undefined : earlyDenial(context, "create", { type: "topic", name })),
       toEntry: (topic) => toNewTopic(topic, context),
       bytesOf,
       call: (entries, signal) => context.api.createTopics(entries, validateOnly, signal),
@@ -30,6 +34,9 @@ export const createTopics: Handler<typeof CreateTopics> = {
       topics: await mapSliced(context.clock, results, ({ item: { name, configs }, error, value }) => {
         if (value === undefined) return { name, ...error };
         const { topicId, partitionCount, replicationFactor } = value;
+        if (!permissions.allows("describe-configs", { type: "topic", name })) {
+          return { name, topicId, ...error, topicConfigErrorCode: errorNumber("TOPIC_AUTHORIZATION_FAILED") };
+        }
         const created = { name, topicId, numPartitions: partitionCount, replicationFactor, ...error };
         if (++createdCount > createdConfigsMax) return { ...created, topicConfigErrorCode: errorNumber("POLICY_VIOLATION") };
         return { ...created, configs: topicEntries(parseSettings(configs)) };

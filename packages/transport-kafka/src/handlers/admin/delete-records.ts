@@ -5,6 +5,7 @@ import { toOffset } from "@varve/model";
 import type { Handler } from "../../handler.ts";
 import { DeleteRecords } from "../../schemas/index.ts";
 import { partitionError } from "../data/partition-errors.ts";
+import { earlyDenial } from "../permissions.ts";
 import { eachPartition, type FoundPartition } from "./shared/each-partition.ts";
 import { failed, ok } from "./shared/errors.ts";
 import { withTimeout } from "./shared/timeout.ts";
@@ -16,6 +17,7 @@ export const deleteRecords: Handler<typeof DeleteRecords> = {
   async handle({ topics, timeoutMs }, context) {
     const results = await withTimeout(context, timeoutMs, (timed) =>
       eachPartition(timed, topics, {
+        denialOf: (name) => earlyDenial(context, "delete", { type: "topic", name }),
         toEntry: (found, { offset }) => toEntry(found, offset),
         call: (entries, signal) => context.api.deleteRecords(entries, signal),
       }),

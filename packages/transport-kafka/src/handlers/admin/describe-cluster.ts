@@ -1,14 +1,14 @@
 // DescribeCluster: the cluster id and the brokers.
 
+import { clusterResource } from "@varve/model";
 import type { Handler } from "../../handler.ts";
 import { DescribeCluster } from "../../schemas/index.ts";
 import { advertisedController } from "../cluster/topic-metadata.ts";
+import { authorizedOperations } from "../permissions.ts";
 import { endpointOf } from "../values.ts";
 import { errorFields, failed } from "./shared/errors.ts";
 
 const endpointTypes = { broker: 1, controller: 2 } as const;
-/** One bit per ACL operation: CREATE (5), and ALTER (7) to IDEMPOTENT_WRITE (12). */
-const allClusterOperations = 0b1_1111_1010_0000;
 
 export const describeCluster: Handler<typeof DescribeCluster> = {
   schema: DescribeCluster,
@@ -29,7 +29,7 @@ export const describeCluster: Handler<typeof DescribeCluster> = {
         rack: rack || null,
         isFenced,
       })),
-      clusterAuthorizedOperations: includeClusterAuthorizedOperations ? allClusterOperations : undefined,
+      clusterAuthorizedOperations: includeClusterAuthorizedOperations ? authorizedOperations(context, clusterResource) : undefined,
     };
   },
 };

@@ -1,7 +1,9 @@
 // DescribeLogDirs: this broker's data directory and the sizes of its replicas.
 
+import { clusterResource } from "@varve/model";
 import type { Handler } from "../../handler.ts";
 import { DescribeLogDirs } from "../../schemas/index.ts";
+import { earlyDenial } from "../permissions.ts";
 import { attempt, errorNumber } from "../values.ts";
 import { distinctPartitions, partitionsWhere, topicItems } from "./shared/each-partition.ts";
 import { mapSliced } from "./shared/items.ts";
@@ -10,6 +12,9 @@ export const describeLogDirs: Handler<typeof DescribeLogDirs> = {
   schema: DescribeLogDirs,
   async handle(request, context) {
     const { api, clock } = context;
+    const denial = earlyDenial(context, "describe", clusterResource);
+    // Before version 3, clients infer the denial from the empty list.
+    if (denial !== undefined) return { errorCode: errorNumber(denial.code) };
     const { "data.dir": logDir, "node.id": nodeId } = api.settings;
     const space = await attempt(() => api.diskSpace());
     if (space.kind === "failed") return { results: [{ logDir, errorCode: errorNumber(space.failure.code) }] };

@@ -3,6 +3,7 @@
 import type { PartitionId } from "@varve/model";
 import type { Handler } from "../../handler.ts";
 import { DescribeProducers } from "../../schemas/index.ts";
+import { earlyDenial } from "../permissions.ts";
 import { singly } from "./shared/batches.ts";
 import { eachPartition, topicItems } from "./shared/each-partition.ts";
 import { itemErrors, ok } from "./shared/errors.ts";
@@ -12,6 +13,7 @@ export const describeProducers: Handler<typeof DescribeProducers> = {
   async handle({ topics }, context) {
     const requested = topics.map(({ name, partitionIndexes }) => topicItems(name, partitionIndexes));
     const results = await eachPartition(context, requested, {
+      denialOf: (name) => earlyDenial(context, "read", { type: "topic", name }),
       toEntry: ({ id }) => ok(id),
       ...singly(async (id: PartitionId) =>
         context.api.activeProducers(id).map(({ lastTimestampMs, ...producer }) => ({ ...producer, lastTimestamp: lastTimestampMs })),

@@ -2,10 +2,12 @@
 // Kafka's end offset.
 
 import type { QuorumReplica } from "@varve/api";
+import { clusterResource } from "@varve/model";
 import type { Handler } from "../../handler.ts";
 import { DescribeQuorum } from "../../schemas/index.ts";
+import { earlyDenial } from "../permissions.ts";
 import { attempt, endpointOf } from "../values.ts";
-import { errorFields, failed, noError } from "./shared/errors.ts";
+import { denied, errorFields, failed, noError } from "./shared/errors.ts";
 
 const metadataTopic = "__cluster_metadata";
 const unknownLog = failed("UNKNOWN_TOPIC_OR_PARTITION", `the only quorum is ${metadataTopic}-0`);
@@ -13,6 +15,8 @@ const unknownLog = failed("UNKNOWN_TOPIC_OR_PARTITION", `the only quorum is ${me
 export const describeQuorum: Handler<typeof DescribeQuorum> = {
   schema: DescribeQuorum,
   async handle({ topics }, context) {
+    const denial = earlyDenial(context, "describe", clusterResource);
+    if (denial !== undefined) return errorFields(denied(denial));
     const [topic] = topics;
     if (topics.length !== 1 || topic?.partitions.length !== 1)
       return errorFields(failed("INVALID_REQUEST", "the request must name exactly one partition"));

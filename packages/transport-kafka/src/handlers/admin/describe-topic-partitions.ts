@@ -8,18 +8,17 @@ import { describedPartitionsMax } from "../../limits.ts";
 import { DescribeTopicPartitions } from "../../schemas/index.ts";
 import type { Response } from "../../wire/schema.ts";
 import { partitionMetadata } from "../cluster/topic-metadata.ts";
+import { authorizedOperations, topicDenial } from "../permissions.ts";
 import { errorNumber } from "../values.ts";
 import { missingTopic } from "./shared/errors.ts";
 import { groupBy } from "./shared/items.ts";
 
 type DescribedTopic = NonNullable<Response<typeof DescribeTopicPartitions>["topics"]>[number];
 
-/** One bit per ACL operation: READ (3) to DESCRIBE (8), DESCRIBE_CONFIGS (10) and ALTER_CONFIGS (11). */
-const allTopicOperations = 0b1101_1111_1000;
-
 export const describeTopicPartitions: Handler<typeof DescribeTopicPartitions> = {
   schema: DescribeTopicPartitions,
-  async handle({ topics: requested, cursor, responsePartitionLimit }, { api, clock, signal }) {
+  async handle({ topics: requested, cursor, responsePartitionLimit }, context) {
+    const { api, clock, signal } = context;
     const wantsAll = requested.length === 0;
     const names = groupBy(wantsAll ? api.viewTopics() : requested, ({ name }) => name).map(([{ name }]) => name);
     if (cursor !== null && (cursor.partitionIndex < 0 || !(wantsAll || names.includes(cursor.topicName)))) {
@@ -32,15 +31,19 @@ export const describeTopicPartitions: Handler<typeof DescribeTopicPartitions> = 
     for (const name of names.filter((name) => cursor === null || name >= cursor.topicName).sort()) {
       if (slicer.shouldYield) await slicer.yieldNow();
       if (remaining === 0) return { topics, nextCursor: { topicName: name, partitionIndex: 0 } };
+      const denial = wantsAll ? undefined : topicDenial(context, "describe", { name });
       const topic = api.viewTopic(name);
-      if (topic === undefined) {
-        if (!wantsAll) topics.push({ name, errorCode: errorNumber(missingTopic(name).failure.code) });
+      if (topic === undefined || denial !== undefined) {
+        if (!wantsAll) topics.push({ name, errorCode: errorNumber((denial ?? missingTopic(name).failure).code) });
         continue;
       }
       const { size } = topic.partitions;
       const start = name === cursor?.topicName ? Math.min(cursor.partitionIndex, size) : 0;
       const end = Math.min(size, start + remaining);
-      topics.push(describeRange(topic, start, end, reachable));
+      topics.push({
+        ...describeRange(topic, start, end, reachable),
+        topicAuthorizedOperations: authorizedOperations(context, { type: "topic", name }),
+      });
       if (end < size) return { topics, nextCursor: { topicName: name, partitionIndex: end } };
       remaining -= end - start;
     }
@@ -58,7 +61,6 @@ function describeRange(
     name,
     topicId,
     isInternal: name === offsetsTopicName,
-    topicAuthorizedOperations: allTopicOperations,
     partitions: Array.from({ length: end - start }, (_, at) => {
       const state = partitions.get(start + at)!;
       return {

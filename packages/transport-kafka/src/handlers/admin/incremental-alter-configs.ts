@@ -4,6 +4,7 @@ import type { TopicView } from "@varve/api";
 import { ClusterError, printValue, type TopicConfigKey } from "@varve/model";
 import type { Handler } from "../../handler.ts";
 import { IncrementalAlterConfigs } from "../../schemas/index.ts";
+import { topicDenial } from "../permissions.ts";
 import { alterResources } from "./config/alter-resources.ts";
 import { parseSettings, type Setting, topicProperties } from "./config/parse.ts";
 
@@ -19,7 +20,12 @@ export const incrementalAlterConfigs: Handler<typeof IncrementalAlterConfigs> = 
     alterResources(context, request, {
       isDeletion,
       async toEdit(settings, topicName, signal) {
-        if (settings.some(isListEdit)) await context.api.syncMetadata(signal);
+        if (settings.some(isListEdit)) {
+          await context.api.syncMetadata(signal);
+          // Without this permission the view shows defaults, and the edit would overwrite the stored list.
+          const denial = topicDenial(context, "describe-configs", { name: topicName });
+          if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
+        }
         const topic = context.api.viewTopic(topicName);
         const written = settings.filter((setting) => !isDeletion(setting));
         return {

@@ -2,6 +2,7 @@
 
 import type { Handler } from "../../handler.ts";
 import { ListConfigResources } from "../../schemas/index.ts";
+import { clusterDenial } from "../permissions.ts";
 import { errorNumber } from "../values.ts";
 import { resourceTypes } from "./config/resources.ts";
 
@@ -9,7 +10,10 @@ const knownTypes: readonly number[] = Object.values(resourceTypes);
 
 export const listConfigResources: Handler<typeof ListConfigResources> = {
   schema: ListConfigResources,
-  async handle(request, { api, version }) {
+  async handle(request, context) {
+    const { api, version } = context;
+    const denial = clusterDenial(context, "describe-configs");
+    if (denial !== undefined) return { errorCode: errorNumber(denial.code) };
     // Version 0 lists client metrics subscriptions.
     if (version === 0) return {};
     const wanted = request.resourceTypes.length === 0 ? knownTypes : request.resourceTypes;

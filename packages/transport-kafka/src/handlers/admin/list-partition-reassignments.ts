@@ -3,9 +3,10 @@
 import type { PartitionView } from "@varve/api";
 import type { Handler } from "../../handler.ts";
 import { ListPartitionReassignments } from "../../schemas/index.ts";
+import { clusterDenial, topicDenial } from "../permissions.ts";
 import { attempt } from "../values.ts";
 import { distinctPartitions, partitionsWhere, topicItems } from "./shared/each-partition.ts";
-import { errorFields, noError } from "./shared/errors.ts";
+import { denied, errorFields, noError } from "./shared/errors.ts";
 import { mapSliced } from "./shared/items.ts";
 import { withTimeout } from "./shared/timeout.ts";
 
@@ -13,11 +14,18 @@ export const listPartitionReassignments: Handler<typeof ListPartitionReassignmen
   schema: ListPartitionReassignments,
   async handle(request, context) {
     const { api, clock } = context;
+    const denial = clusterDenial(context, "describe");
+    if (denial !== undefined) return errorFields(denied(denial));
     // With stale metadata, a reassignment that has just started would look complete.
     const synced = await attempt(() => withTimeout(context, request.timeoutMs, ({ signal }) => api.syncMetadata(signal)));
     if (synced.kind === "failed") return errorFields(synced);
     const named = request.topics?.map(({ name, partitionIndexes }) => topicItems(name, partitionIndexes));
     const wanted = await (named ? distinctPartitions(context, named) : partitionsWhere(context, isReassigning));
+    // Leaving out a hidden topic would make its reassignment look complete too.
+    for (const { name } of named ? wanted : []) {
+      const hidden = topicDenial(context, "describe", { name });
+      if (hidden !== undefined) return errorFields(denied(hidden));
+    }
     const topics = await mapSliced(clock, wanted, ({ name, partitions }) => {
       const topic = api.viewTopic(name);
       return {

@@ -1,13 +1,13 @@
 // ApiVersions: advertises exactly the APIs that have a handler.
 
-import type { Handler } from "../../handler.ts";
+import type { Handler, LoginHandler } from "../../handler.ts";
 import { ApiVersions } from "../../schemas/index.ts";
 import type { Response } from "../../wire/schema.ts";
 import { errorNumber } from "../values.ts";
 
-export function apiVersions(others: readonly Handler[]): Handler<typeof ApiVersions> {
+export function apiVersions(others: readonly Omit<Handler, "handle">[]): LoginHandler<typeof ApiVersions> {
   const apiKeys = [{ schema: ApiVersions }, ...others].map(advertise).sort((a, b) => a.apiKey - b.apiKey);
-  return { schema: ApiVersions, handle: async () => ({ apiKeys }) };
+  return { schema: ApiVersions, needsSession: false, handle: async () => ({ apiKeys }) };
 }
 
 /** Sent as version 0 to a client whose request is too new, so that it can retry (KIP-511). */

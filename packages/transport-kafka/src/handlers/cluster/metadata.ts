@@ -1,11 +1,12 @@
 // Metadata: brokers, partition leaders, and automatic topic creation.
 
-import type { TopicReference } from "@varve/api";
-import { type ErrorCode, errorTable, offsetsTopicName, topicNameProblem } from "@varve/model";
+import type { Outcome, TopicDescription, TopicReference } from "@varve/api";
+import { clusterResource, type ErrorCode, errorTable, offsetsTopicName, topicNameProblem } from "@varve/model";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { autoCreatedTopicsMax } from "../../limits.ts";
 import { Metadata } from "../../schemas/index.ts";
 import { type Request, zeroUuid } from "../../wire/schema.ts";
+import { authorizedOperations, topicDenial } from "../permissions.ts";
 import { attempt, endpointOf, errorNumber } from "../values.ts";
 import { advertisedController, allTopicNames, partitionMetadata } from "./topic-metadata.ts";
 
@@ -25,25 +26,38 @@ export const metadata: Handler<typeof Metadata> = {
       clusterId: cluster.clusterId,
       controllerId: advertisedController(cluster),
       brokers: cluster.brokers.map(({ id, address, rack }) => ({ nodeId: id, ...endpointOf(address, context), rack: rack || null })),
-      topics: outcomes.map((outcome, at) => {
+      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations ? authorizedOperations(context, clusterResource) : undefined,
+      topics: outcomes.map((described, at) => {
+        const outcome = hideOffsetsTopic(described, context);
         if (outcome.kind === "ok") {
           const { name, topicId, partitions } = outcome.value;
           return {
             name,
             topicId,
             isInternal: name === offsetsTopicName,
+            topicAuthorizedOperations: request.includeTopicAuthorizedOperations
+              ? authorizedOperations(context, { type: "topic", name })
+              : undefined,
             partitions: partitions.map((partition) => partitionMetadata(partition, reachable)),
           };
         }
         const reference = references[at]!;
         if ("topicId" in reference) return { ...reference, name: null, errorCode: errorNumber(outcome.failure.code) };
         const { name } = reference;
-        const code = topicNameProblem(name) === undefined ? (creationErrors?.get(name) ?? outcome.failure.code) : "INVALID_TOPIC_EXCEPTION";
+        const isInvalid = outcome.failure.code !== "TOPIC_AUTHORIZATION_FAILED" && topicNameProblem(name) !== undefined;
+        const code = isInvalid ? "INVALID_TOPIC_EXCEPTION" : (creationErrors?.get(name) ?? outcome.failure.code);
         return { name, errorCode: errorNumber(code) };
       }),
     };
   },
 };
+
+/** The service shows this topic to every user, for the SDK. Kafka clients use FindCoordinator instead. */
+function hideOffsetsTopic(outcome: Outcome<TopicDescription>, context: RequestContext): Outcome<TopicDescription> {
+  const failure =
+    outcome.kind === "ok" && outcome.value.name === offsetsTopicName && topicDenial(context, "describe", { name: offsetsTopicName });
+  return failure ? { kind: "failed", failure } : outcome;
+}
 
 /** Without duplicates, so a small request cannot multiply the size of its response. */
 async function requestedTopics({ topics }: Request<typeof Metadata>, context: RequestContext): Promise<readonly TopicReference[]> {
@@ -60,11 +74,14 @@ async function requestedTopics({ topics }: Request<typeof Metadata>, context: Re
 /** @returns the error to report for each topic, should it still be missing. */
 async function createMissing(
   references: readonly TopicReference[],
-  { api, clock, signal }: RequestContext,
+  { api, permissions, clock, signal }: RequestContext,
 ): Promise<ReadonlyMap<string, ErrorCode>> {
   const names = references
     .flatMap((reference) => ("name" in reference && api.findTopic(reference) === undefined ? [reference.name] : []))
-    .filter((name) => name !== offsetsTopicName && topicNameProblem(name) === undefined);
+    .filter(
+      (name) =>
+        name !== offsetsTopicName && topicNameProblem(name) === undefined && permissions.allows("describe", { type: "topic", name }),
+    );
   const errors = new Map<string, ErrorCode>(names.map((name) => [name, "LEADER_NOT_AVAILABLE"]));
   if (names.length === 0) return errors;
   const topics = names

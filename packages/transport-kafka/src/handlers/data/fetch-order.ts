@@ -3,18 +3,18 @@
 
 import type { FetchEntry, FetchResult } from "@varve/api";
 import { partitionKey } from "@varve/model";
-import type { Session } from "../../handler.ts";
+import type { ConnectionAddresses } from "../../handler.ts";
 
 /** Ranks by partition key. The partition that has waited longest has rank 0. */
-const skippedBySession = new WeakMap<Session, ReadonlyMap<string, number>>();
+const skippedByConnection = new WeakMap<ConnectionAddresses, ReadonlyMap<string, number>>();
 
 /** @returns the results in the order of `entries`. */
 export async function readFairly(
-  session: Session,
+  connection: ConnectionAddresses,
   entries: readonly FetchEntry[],
   read: (entries: readonly FetchEntry[]) => Promise<readonly FetchResult[]>,
 ): Promise<readonly FetchResult[]> {
-  const ranks = skippedBySession.get(session);
+  const ranks = skippedByConnection.get(connection);
   const order = entries
     .map((entry, index) => ({ entry, index, rank: ranks?.get(partitionKey(entry.id)) ?? ranks?.size ?? 0 }))
     .sort((a, b) => a.rank - b.rank);
@@ -27,7 +27,7 @@ export async function readFairly(
     if (result.kind === "batches" && result.byteLength === 0 && entry.from < result.highWatermark)
       skipped.set(partitionKey(entry.id), skipped.size);
   }
-  if (skipped.size === 0) skippedBySession.delete(session);
-  else skippedBySession.set(session, skipped);
+  if (skipped.size === 0) skippedByConnection.delete(connection);
+  else skippedByConnection.set(connection, skipped);
   return results;
 }

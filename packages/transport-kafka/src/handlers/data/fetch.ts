@@ -7,6 +7,7 @@ import type { Handler, RequestContext } from "../../handler.ts";
 import { fetchBytesMax, fetchBytesUnderPressureMax, fetchWaitMsMax } from "../../limits.ts";
 import { Fetch } from "../../schemas/index.ts";
 import type { Request } from "../../wire/schema.ts";
+import { byteLengthOf } from "../../wire/writer.ts";
 import { errorNumber, optionalEpoch } from "../values.ts";
 import { confirmLeader } from "./confirm-leader.ts";
 import { dropEmptyBatches } from "./empty-batches.ts";
@@ -20,12 +21,16 @@ const endMoved: Failure = { code: "OFFSET_NOT_AVAILABLE", message: "the log reac
 export const fetch: Handler<typeof Fetch> = {
   schema: Fetch,
   async handle(request, context) {
-    const { api, version } = context;
+    const { version, throttle, fetchQuota } = context;
     if (request.sessionId !== 0 && request.sessionEpoch > 0) return { errorCode: errorNumber("FETCH_SESSION_ID_NOT_FOUND") };
-    const call = new PartitionCall<FetchEntry>(api);
+    const inheritedMs = throttle.inheritDebt(fetchQuota);
+    // Clients accept a response without topics if it has a throttle time (KIP-219).
+    if (inheritedMs > 0) return { throttleTimeMs: inheritedMs };
+    const call = new PartitionCall<FetchEntry>(context, "read");
     for (const { topic, topicId, partitions } of request.topics) {
+      const reference = version >= 13 ? { topicId } : { name: topic };
       for (const { partition, fetchOffset, partitionMaxBytes, currentLeaderEpoch } of partitions) {
-        call.add(version >= 13 ? { topicId } : { name: topic }, partition, (id) => {
+        call.add(reference, partition, (id) => {
           if (fetchOffset < 0 || !Number.isSafeInteger(fetchOffset)) return invalidOffset;
           return {
             id,
@@ -38,28 +43,29 @@ export const fetch: Handler<typeof Fetch> = {
     }
     const bounded = call.hasRejections ? { ...request, maxWaitMs: 0 } : request;
     const nextResult = await call.run(async (entries) => {
-      const results = await readFairly(context.session, entries, (ordered) => read(bounded, ordered, context));
+      const results = await readFairly(context.connection, entries, (ordered) => read(bounded, ordered, context));
       return confirmOutOfRange(entries, results, context);
     });
-    return {
-      responses: request.topics.map(({ topic, topicId, partitions }) => ({
-        topic,
-        topicId,
-        partitions: partitions.map(({ partition: partitionIndex }) => {
-          const result = nextResult();
-          if (result.kind === "failed") return { partitionIndex, errorCode: fetchError(result.failure.code, version), highWatermark: -1 };
-          const { highWatermark, logStart, chunks } = result;
-          // Without transactions, everything below the high watermark is stable.
-          return {
-            partitionIndex,
-            highWatermark,
-            lastStableOffset: highWatermark,
-            logStartOffset: logStart,
-            records: dropEmptyBatches(chunks),
-          };
-        }),
-      })),
-    };
+    let fetchedBytes = 0;
+    const responses = request.topics.map(({ topic, topicId, partitions }) => ({
+      topic,
+      topicId,
+      partitions: partitions.map(({ partition: partitionIndex }) => {
+        const result = nextResult();
+        if (result.kind === "failed") return { partitionIndex, errorCode: fetchError(result.failure.code, version), highWatermark: -1 };
+        const { highWatermark, logStart, chunks } = result;
+        fetchedBytes += byteLengthOf(chunks);
+        // Without transactions, everything below the high watermark is stable.
+        return {
+          partitionIndex,
+          highWatermark,
+          lastStableOffset: highWatermark,
+          logStartOffset: logStart,
+          records: dropEmptyBatches(chunks),
+        };
+      }),
+    }));
+    return { throttleTimeMs: throttle.charge(fetchQuota, fetchedBytes), responses };
   },
 };
 
@@ -70,11 +76,12 @@ export const fetch: Handler<typeof Fetch> = {
 async function read(
   request: Request<typeof Fetch>,
   requested: readonly FetchEntry[],
-  { api, signal, sendPressure }: RequestContext,
+  { api, signal, sendPressure, fetchQuota }: RequestContext,
 ): Promise<readonly FetchResult[]> {
   const bounds = {
     minBytes: request.minBytes,
-    maxBytes: Math.min(Math.max(1, request.maxBytes), fetchBytesMax),
+    // More than a second's worth would mute the connection for long.
+    maxBytes: Math.min(Math.max(1, request.maxBytes), fetchBytesMax, fetchQuota.bytesPerSecond),
     bytesMaxNow: () => (sendPressure() > 1 ? fetchBytesUnderPressureMax : fetchBytesMax),
   };
   let entries = requested;

@@ -11,7 +11,9 @@ export const initProducerId: Handler<typeof InitProducerId> = {
   async handle({ transactionalId }, { api, signal }) {
     if (transactionalId) return { errorCode: errorNumber("UNSUPPORTED_VERSION"), producerEpoch: -1 };
     const identity = await attempt(() => api.initProducerId(signal));
-    // This is the one error of this API that every client retries.
-    return identity.kind === "ok" ? identity.value : { errorCode: errorNumber("COORDINATOR_LOAD_IN_PROGRESS"), producerEpoch: -1 };
+    if (identity.kind === "ok") return identity.value;
+    const { code } = identity.failure;
+    // COORDINATOR_LOAD_IN_PROGRESS is the one error of this API that every client retries.
+    return { errorCode: errorNumber(code === "CLUSTER_AUTHORIZATION_FAILED" ? code : "COORDINATOR_LOAD_IN_PROGRESS"), producerEpoch: -1 };
   },
 };

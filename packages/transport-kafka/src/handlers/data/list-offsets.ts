@@ -21,12 +21,14 @@ export const listOffsets: Handler<typeof ListOffsets> = {
   schema: ListOffsets,
   // Later versions only add lookups in tiered storage.
   versions: { min: 1, max: 8 },
-  async handle(request, { api, version, signal }) {
-    const call = new PartitionCall<OffsetLookup>(api);
+  async handle(request, context) {
+    const { api, version, signal } = context;
+    const call = new PartitionCall<OffsetLookup>(context, "describe");
     for (const { name, partitions } of request.topics) {
+      const topic = { name };
       for (const { partitionIndex, timestamp, currentLeaderEpoch } of partitions) {
         const position = timestamp < 0 ? specialPositions.get(timestamp) : { kind: "timestamp" as const, timestampMs: timestamp };
-        call.add({ name }, partitionIndex, (id) =>
+        call.add(topic, partitionIndex, (id) =>
           position === undefined ? unknownPosition : { id, position, leaderEpoch: optionalEpoch(currentLeaderEpoch) },
         );
       }

@@ -1,10 +1,12 @@
 // Holds a write briefly while its partition is being created. A client can learn of a new topic before
 // the leader has its log, and a rejection would lose acks=0 records and reorder non-idempotent ones.
 
+import type { TopicReference } from "@varve/api";
 import { sleep } from "@varve/runtime";
-import type { RequestContext, Session } from "../../handler.ts";
+import type { ConnectionAddresses, RequestContext } from "../../handler.ts";
 import type { Produce } from "../../schemas/index.ts";
 import type { Request } from "../../wire/schema.ts";
+import { topicDenial } from "../permissions.ts";
 
 type Topics = Request<typeof Produce>["topicData"];
 
@@ -12,30 +14,39 @@ const waitMsMax = 1_000;
 const pollMs = 10;
 /** After waiting in vain, as for a deleted topic, a connection does not wait again for this long. */
 const backoffMs = 30_000;
-const nextWaitMs = new WeakMap<Session, number>();
+const nextWaitMs = new WeakMap<ConnectionAddresses, number>();
 
 /** @returns undefined if there is nothing to wait for, so that the usual path stays synchronous. */
 export function awaitNewPartitions(topics: Topics, context: RequestContext): Promise<void> | undefined {
-  const pending = topics.filter((topic) => isPending(topic, context));
-  if (pending.length === 0 || context.clock.monotonicMs() < (nextWaitMs.get(context.session) ?? 0)) return undefined;
+  const pending = topics.filter(
+    (topic) => isPending(topic, context) && topicDenial(context, "write", referenceOf(topic, context)) === undefined,
+  );
+  if (pending.length === 0 || context.clock.monotonicMs() < (nextWaitMs.get(context.connection) ?? 0)) return undefined;
   return poll(pending, context);
 }
 
 /** Ignores the signal: an acks=0 producer may have closed the connection already. */
 async function poll(topics: Topics, context: RequestContext): Promise<void> {
-  const { clock, session } = context;
+  const { clock, connection } = context;
   const deadlineMs = clock.monotonicMs() + waitMsMax;
   for (const topic of topics) {
     while (isPending(topic, context)) {
-      if (clock.monotonicMs() >= deadlineMs) return void nextWaitMs.set(session, deadlineMs + backoffMs);
+      if (clock.monotonicMs() >= deadlineMs) return void nextWaitMs.set(connection, deadlineMs + backoffMs);
       await sleep(clock, pollMs);
     }
   }
 }
 
-function isPending({ name, topicId, partitionData }: Topics[number], { api, version }: RequestContext): boolean {
-  const topic = api.findTopic(version >= 13 ? { topicId } : { name });
+function referenceOf({ name, topicId }: Topics[number], { version }: RequestContext): TopicReference {
+  return version >= 13 ? { topicId } : { name };
+}
+
+function isPending(requested: Topics[number], context: RequestContext): boolean {
+  const { api } = context;
+  const topic = api.findTopic(referenceOf(requested, context));
   if (topic === undefined) return true;
   const isLeader = (partition: number) => api.viewTopic(topic.name)?.partitions.get(partition)?.leader === api.settings["node.id"];
-  return partitionData.some(({ index }) => api.replicaBytes({ topicId: topic.topicId, partition: index }) === undefined && isLeader(index));
+  return requested.partitionData.some(
+    ({ index }) => api.replicaBytes({ topicId: topic.topicId, partition: index }) === undefined && isLeader(index),
+  );
 }

@@ -12,10 +12,11 @@ export const offsetForLeaderEpoch: Handler<typeof OffsetForLeaderEpoch> = {
   schema: OffsetForLeaderEpoch,
   async handle(request, context) {
     const { api } = context;
-    const call = new PartitionCall<EpochLookup>(api);
+    const call = new PartitionCall<EpochLookup>(context, "describe");
     for (const { topic, partitions } of request.topics) {
+      const reference = { name: topic };
       for (const { partition, leaderEpoch, currentLeaderEpoch } of partitions) {
-        call.add({ name: topic }, partition, (id) => ({ id, epoch: leaderEpoch, leaderEpoch: optionalEpoch(currentLeaderEpoch) }));
+        call.add(reference, partition, (id) => ({ id, epoch: leaderEpoch, leaderEpoch: optionalEpoch(currentLeaderEpoch) }));
       }
     }
     const nextResult = await call.run(async (entries) => {

@@ -1,7 +1,9 @@
 // Kafka requests nest partitions in topics; Varve's calls take a flat list of partition ids.
 
-import type { BrokerApi, TopicReference } from "@varve/api";
-import { type Failure, failureOf, type PartitionId, partitionKey } from "@varve/model";
+import type { TopicReference } from "@varve/api";
+import { type AclOperation, type Failure, failureOf, type PartitionId, partitionKey } from "@varve/model";
+import type { RequestContext } from "../../handler.ts";
+import { topicDenial } from "../permissions.ts";
 
 interface Failed {
   readonly kind: "failed";
@@ -13,30 +15,36 @@ const repeated: Failure = { code: "INVALID_REQUEST", message: "the request names
 
 /** Collects the entries of one call, and hands out its results in the order of `add`. */
 export class PartitionCall<Entry extends { readonly id: PartitionId }> {
-  readonly #api: BrokerApi;
+  readonly #context: RequestContext;
+  readonly #operation: AclOperation;
   readonly #entries: Entry[] = [];
   readonly #seen = new Set<string>();
   /** Per added partition: its index in `#entries`, or why it is left out. */
   readonly #slots: (number | Failure)[] = [];
+  #lastChecked: { readonly topic: TopicReference; readonly denial: Failure | undefined } | undefined;
 
-  constructor(api: BrokerApi) {
-    this.#api = api;
+  /** @param operation the permission that the call needs on each topic. */
+  constructor(context: RequestContext, operation: AclOperation) {
+    this.#context = context;
+    this.#operation = operation;
   }
 
   add(topic: TopicReference, partition: number, toEntry: (id: PartitionId) => Entry | Failure): void {
-    const topicId = "name" in topic ? this.#api.findTopic(topic)?.topicId : topic.topicId;
-    if (topicId === undefined) return this.reject(unknownName);
+    const topicId = "name" in topic ? this.#context.api.findTopic(topic)?.topicId : topic.topicId;
+    if (topicId === undefined) return this.reject(topic, unknownName);
     const id = { topicId, partition };
     const key = partitionKey(id);
-    if (this.#seen.has(key)) return this.reject(repeated);
+    if (this.#seen.has(key)) return this.reject(topic, repeated);
     this.#seen.add(key);
     const entry = toEntry(id);
-    this.#slots.push("id" in entry ? this.#entries.push(entry) - 1 : entry);
+    if ("id" in entry) this.#slots.push(this.#entries.push(entry) - 1);
+    else this.reject(topic, entry);
   }
 
-  /** Adds a partition that fails without being part of the call. */
-  reject(failure: Failure): void {
-    this.#slots.push(failure);
+  /** Adds a partition that fails without being part of the call. A denial replaces the failure. */
+  reject(topic: TopicReference, failure: Failure): void {
+    if (this.#lastChecked?.topic !== topic) this.#lastChecked = { topic, denial: topicDenial(this.#context, this.#operation, topic) };
+    this.#slots.push(this.#lastChecked.denial ?? failure);
   }
 
   get hasRejections(): boolean {

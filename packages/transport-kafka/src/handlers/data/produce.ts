@@ -4,10 +4,11 @@
 import type { Acks, ProduceEntry, ProduceResult } from "@varve/api";
 import { type ErrorCode, errorTable, type Failure, type PartitionId, topicNameLengthMax } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
-import type { Handler, RequestContext, Session } from "../../handler.ts";
-import { produceTimeoutMsMax } from "../../limits.ts";
+import type { ConnectionAddresses, Handler, RequestContext } from "../../handler.ts";
+import { errorTextLengthMax, produceTimeoutMsMax } from "../../limits.ts";
 import { Produce } from "../../schemas/index.ts";
 import { ProtocolError } from "../../wire/protocol-error.ts";
+import { earlyDenial } from "../permissions.ts";
 import { FirstBatchGuard, isFirstBatch } from "./first-batch-guard.ts";
 import { fillMaxTimestamp, lacksMaxTimestamp } from "./max-timestamp.ts";
 import { awaitNewPartitions } from "./new-partitions.ts";
@@ -22,23 +23,27 @@ const acksByNumber: ReadonlyMap<number, Acks> = new Map([
 const invalidAcks: Failure = { code: "INVALID_REQUIRED_ACKS", message: "acks must be -1, 0 or 1" };
 const unknownPartition: Failure = { code: "UNKNOWN_TOPIC_OR_PARTITION", message: "the partition does not exist" };
 const noBatch = new Uint8Array(0);
-const guards = new WeakMap<Session, FirstBatchGuard>();
+const guards = new WeakMap<ConnectionAddresses, FirstBatchGuard>();
 
 export const produce: Handler<typeof Produce> = {
   schema: Produce,
   // Older librdkafka compresses only if version 0 is advertised (KAFKA-18659). 0 to 2 are rejected.
   versions: { min: 0, max: Produce.versions.max },
   async handle(request, context) {
-    const { api, version, session, signal, clock, allowPipelining } = context;
+    const { api, version, connection, signal, clock, throttle, produceQuota, allowPipelining } = context;
+    if (throttle.inheritDebt(produceQuota) > 0) await throttle.unmuted();
+    // Charging before the append keeps pipelined requests from starting.
+    const throttleTimeMs = throttle.charge(produceQuota, context.requestBytes);
     const creating = awaitNewPartitions(request.topicData, context);
     if (creating !== undefined) await creating;
     const acks = acksByNumber.get(request.acks);
-    if (!guards.has(session)) guards.set(session, new FirstBatchGuard());
-    const guard = guards.get(session)!;
-    const call = new PartitionCall<ProduceEntry>(api);
+    if (!guards.has(connection)) guards.set(connection, new FirstBatchGuard());
+    const guard = guards.get(connection)!;
+    const call = new PartitionCall<ProduceEntry>(context, "write");
     let hasFirstBatch = false;
     let slicer: TimeSlicer | undefined;
     for (const { name, topicId, partitionData } of request.topicData) {
+      const topic = version >= 13 ? { topicId } : { name };
       for (const { index, records } of partitionData) {
         const batch = records?.[0] ?? noBatch;
         if (lacksMaxTimestamp(batch)) {
@@ -48,8 +53,8 @@ export const produce: Handler<typeof Produce> = {
         }
         hasFirstBatch ||= isFirstBatch(batch);
         const failure = acks === undefined ? invalidAcks : guard.check(`${name || topicId}-${index}`, batch);
-        if (failure !== undefined) call.reject(failure);
-        else call.add(version >= 13 ? { topicId } : { name }, index, (id) => entryOf(id, batch, context));
+        if (failure !== undefined) call.reject(topic, failure);
+        else call.add(topic, index, (id) => entryOf(id, batch, context));
       }
     }
     // As in Kafka, the timeout bounds only the wait for replicas.
@@ -58,6 +63,7 @@ export const produce: Handler<typeof Produce> = {
     if (!hasFirstBatch) allowPipelining();
     const nextResult = await appending;
 
+    let errorTextLength = 0;
     const responses = request.topicData.map(({ name, topicId, partitionData }) => ({
       name,
       topicId,
@@ -71,19 +77,21 @@ export const produce: Handler<typeof Produce> = {
         const { code, message } = result.failure;
         // Closing is the only way to make an acks=0 producer refresh its metadata.
         if (acks === "none") throw new ProtocolError(`a write with acks=0 failed with ${code}: ${message}`);
-        return { index, errorCode: produceError(code, version), errorMessage: message, baseOffset: -1 };
+        errorTextLength += message.length;
+        const errorMessage = errorTextLength <= errorTextLengthMax ? message : null;
+        return { index, errorCode: produceError(code, version), errorMessage, baseOffset: -1 };
       }),
     }));
-    return acks === "none" ? undefined : { responses };
+    return acks === "none" ? undefined : { responses, throttleTimeMs };
   },
 };
 
-function entryOf(id: PartitionId, batch: Uint8Array, { api, compression }: RequestContext): ProduceEntry | Failure {
+function entryOf(id: PartitionId, batch: Uint8Array, context: RequestContext): ProduceEntry | Failure {
   const entry = { id, batch, leaderEpoch: undefined };
   if (!lacksMaxTimestamp(batch)) return entry;
-  const partitionCount = api.findTopic({ topicId: id.topicId })?.partitionCount ?? 0;
-  if (id.partition < 0 || id.partition >= partitionCount) return unknownPartition;
-  return fillMaxTimestamp(batch, compression) ?? entry;
+  const topic = context.api.findTopic({ topicId: id.topicId });
+  if (topic === undefined || id.partition < 0 || id.partition >= topic.partitionCount) return unknownPartition;
+  return earlyDenial(context, "write", { type: "topic", name: topic.name }) ?? fillMaxTimestamp(batch, context.compression) ?? entry;
 }
 
 function retriableFailure(result: ProduceResult): Failure | undefined {

@@ -4,10 +4,11 @@ import type { GroupDescription } from "@varve/api";
 import type { Handler } from "../../handler.ts";
 import { ConsumerGroupDescribe } from "../../schemas/index.ts";
 import type { Response } from "../../wire/schema.ts";
+import { authorizedOperations } from "../permissions.ts";
 import { attempt, errorNumber } from "../values.ts";
 import { eachGroup } from "./each-group.ts";
 import { errorOf } from "./errors.ts";
-import { consumerStateNames, groupOperations } from "./fields.ts";
+import { consumerStateNames } from "./fields.ts";
 
 type DescribedGroup = NonNullable<Response<typeof ConsumerGroupDescribe>["groups"]>[number];
 
@@ -19,7 +20,8 @@ export const consumerGroupDescribe: Handler<typeof ConsumerGroupDescribe> = {
     const groups = await eachGroup(groupIds, context, async (groupId) => {
       const outcome = await attempt(() => context.groups.describeGroup(groupId, context.signal));
       if (outcome.kind === "failed") return { groupId, ...errorOf(outcome) };
-      return { ...describe(outcome.value), authorizedOperations: includeAuthorizedOperations ? groupOperations : undefined };
+      const operations = includeAuthorizedOperations ? authorizedOperations(context, { type: "group", name: groupId }) : undefined;
+      return { ...describe(outcome.value), authorizedOperations: operations };
     });
     return { groups };
   },

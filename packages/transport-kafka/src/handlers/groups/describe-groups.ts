@@ -3,20 +3,20 @@
 
 import type { Handler } from "../../handler.ts";
 import { DescribeGroups } from "../../schemas/index.ts";
+import { authorizedOperations } from "../permissions.ts";
 import { attempt } from "../values.ts";
 import { eachGroup } from "./each-group.ts";
 import { errorOf, failedWith } from "./errors.ts";
-import { groupOperations } from "./fields.ts";
 
 export const describeGroups: Handler<typeof DescribeGroups> = {
   schema: DescribeGroups,
   async handle(request, context) {
-    const authorizedOperations = request.includeAuthorizedOperations ? groupOperations : undefined;
     const groups = await eachGroup(request.groups, context, async (groupId) => {
       const outcome = await attempt(() => context.groups.describeAsClassic(groupId, context.signal));
+      const operations = request.includeAuthorizedOperations ? authorizedOperations(context, { type: "group", name: groupId }) : undefined;
       if (failedWith(outcome, "GROUP_ID_NOT_FOUND")) {
         // An error only since version 6 (KIP-1043).
-        return { groupId, groupState: "Dead", ...(context.version >= 6 ? errorOf(outcome) : { authorizedOperations }) };
+        return { groupId, groupState: "Dead", ...(context.version >= 6 ? errorOf(outcome) : { authorizedOperations: operations }) };
       }
       if (outcome.kind === "failed") return { groupId, ...errorOf(outcome) };
       const { state, protocolType, protocolName, members } = outcome.value;
@@ -25,7 +25,7 @@ export const describeGroups: Handler<typeof DescribeGroups> = {
         groupState: state,
         protocolType,
         protocolData: protocolName,
-        authorizedOperations,
+        authorizedOperations: operations,
         members: members.map((member) => ({
           ...member,
           groupInstanceId: member.instanceId,

@@ -10,7 +10,6 @@ import { errorOf } from "./errors.ts";
 type Coordinator = NonNullable<Response<typeof FindCoordinator>["coordinators"]>[number];
 
 const keyTypes = { group: 0, transaction: 1, share: 2 };
-const transactionalIdAuthorizationFailed = 53;
 const noNode = { nodeId: -1, host: "", port: -1 };
 
 export const findCoordinator: Handler<typeof FindCoordinator> = {
@@ -31,7 +30,7 @@ async function locate(key: string, keyType: number, context: RequestContext): Pr
 function unsupported(keyType: number, version: number): Coordinator {
   if (keyType === keyTypes.transaction) {
     // librdkafka, which sends at most version 2, retries every error but an authorization failure.
-    const errorCode = version <= 2 ? transactionalIdAuthorizationFailed : errorNumber("UNSUPPORTED_VERSION");
+    const errorCode = errorNumber(version <= 2 ? "TRANSACTIONAL_ID_AUTHORIZATION_FAILED" : "UNSUPPORTED_VERSION");
     return { errorCode, errorMessage: "Varve does not support transactions; remove transactional.id" };
   }
   if (keyType === keyTypes.share)

@@ -1,9 +1,11 @@
 // OffsetCommit: stores a group's offsets. The retention time of versions 2 to 4 is ignored.
 
+import type { TopicId } from "@varve/model";
 import type { Handler } from "../../handler.ts";
 import { OffsetCommit } from "../../schemas/index.ts";
+import { topicDenial } from "../permissions.ts";
 import { attempt, errorNumber, optionalEpoch } from "../values.ts";
-import { errorCodeOf } from "./errors.ts";
+import { errorCodeOf, failedWith } from "./errors.ts";
 import { senderOf } from "./fields.ts";
 
 const replacements = { MESSAGE_TOO_LARGE: "INVALID_COMMIT_OFFSET_SIZE", POLICY_VIOLATION: "INVALID_COMMIT_OFFSET_SIZE" } as const;
@@ -11,7 +13,8 @@ const beforeVersion9 = { ...replacements, STALE_MEMBER_EPOCH: "ILLEGAL_GENERATIO
 
 export const offsetCommit: Handler<typeof OffsetCommit> = {
   schema: OffsetCommit,
-  async handle(request, { api, groups, version, signal, allowPipelining }) {
+  async handle(request, context) {
+    const { api, groups, version, signal, allowPipelining } = context;
     const names = request.topics.map(({ name, topicId }) => (version < 10 ? name : api.findTopic({ topicId })?.name));
     const offsets = request.topics.flatMap(({ partitions }, at) => {
       const topicName = names[at];
@@ -30,13 +33,17 @@ export const offsetCommit: Handler<typeof OffsetCommit> = {
     let next = 0;
     const nextErrorCode = () =>
       errorCodeOf(outcome.kind === "ok" ? outcome.value[next++]! : outcome, version < 9 ? beforeVersion9 : replacements);
-    const topics = request.topics.map((topic, at) => ({
-      ...topic,
-      partitions: topic.partitions.map(({ partitionIndex }) => ({
-        partitionIndex,
-        errorCode: names[at] === undefined ? errorNumber("UNKNOWN_TOPIC_ID") : nextErrorCode(),
-      })),
-    }));
+    const unresolvedError = (topicId: TopicId) =>
+      failedWith(outcome, "GROUP_AUTHORIZATION_FAILED")
+        ? errorCodeOf(outcome)
+        : errorNumber(topicDenial(context, "read", { topicId })?.code ?? "UNKNOWN_TOPIC_ID");
+    const topics = request.topics.map((topic, at) => {
+      const topicError = names[at] === undefined ? unresolvedError(topic.topicId) : undefined;
+      return {
+        ...topic,
+        partitions: topic.partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: topicError ?? nextErrorCode() })),
+      };
+    });
     return { topics };
   },
 };

@@ -1,9 +1,11 @@
-// OffsetFetch: reads committed offsets. Any client may, so the member fields of version 9 are not checked.
+// OffsetFetch: reads committed offsets. Clients outside the group may, so the member fields of version 9 are not checked.
 
-import type { NamedOffset } from "@varve/api";
+import type { NamedOffset, TopicReference } from "@varve/api";
+import type { Failure } from "@varve/model";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { OffsetFetch } from "../../schemas/index.ts";
 import type { Response } from "../../wire/schema.ts";
+import { topicDenial } from "../permissions.ts";
 import { attempt, errorNumber } from "../values.ts";
 import { eachGroup } from "./each-group.ts";
 import { errorCodeOf } from "./errors.ts";
@@ -24,9 +26,12 @@ export const offsetFetch: Handler<typeof OffsetFetch> = {
 
 /** @param wanted null for all offsets of the group. */
 async function fetchGroup(groupId: string, wanted: readonly WantedTopic[] | null, context: RequestContext): Promise<GroupResult> {
+  // The offsets of a hidden topic are left out, and a consumer that finds none resets its position.
+  // Permissions can change during the call, so they are checked before and after it.
+  const denials = wanted?.map((topic) => topicDenial(context, "describe", referenceOf(topic, context))) ?? [];
   const outcome = await attempt(() => context.groups.fetchNamedOffsets(groupId, context.signal));
   if (outcome.kind === "ok")
-    return { groupId, topics: wanted === null ? all(outcome.value, context) : select(outcome.value, wanted, context) };
+    return { groupId, topics: wanted === null ? all(outcome.value, context) : select(outcome.value, wanted, denials, context) };
   // Older Java consumers do not retry COORDINATOR_NOT_AVAILABLE here.
   const errorCode = errorCodeOf(outcome, { COORDINATOR_NOT_AVAILABLE: "NOT_COORDINATOR" });
   // Version 1 has errors only on partitions.
@@ -41,14 +46,21 @@ function all(offsets: readonly NamedOffset[], { api }: RequestContext): TopicRes
   }));
 }
 
-function select(offsets: readonly NamedOffset[], wanted: readonly WantedTopic[], { api, version }: RequestContext): TopicResult[] {
+function select(
+  offsets: readonly NamedOffset[],
+  wanted: readonly WantedTopic[],
+  denials: readonly (Failure | undefined)[],
+  context: RequestContext,
+): TopicResult[] {
   const committed = new Map(offsets.map((offset) => [`${offset.topicName}/${offset.partition}`, offset]));
   // Repeats are dropped, because each could add 4 KiB of metadata to the response.
   const served = new Set<string>();
-  return wanted.map((topic) => {
-    const name = version < 10 ? topic.name : api.findTopic({ topicId: topic.topicId! })?.name;
-    if (name === undefined) return withoutOffsets(topic, errorNumber("UNKNOWN_TOPIC_ID"));
-    if (api.findTopic({ name }) === undefined) return withoutOffsets(topic, 0);
+  return wanted.map((topic, at) => {
+    const reference = referenceOf(topic, context);
+    const name = context.api.findTopic(reference)?.name;
+    const denial = denials[at] ?? (name === undefined ? topicDenial(context, "describe", reference) : undefined);
+    if (denial !== undefined) return withoutOffsets(topic, errorNumber(denial.code));
+    if (name === undefined) return withoutOffsets(topic, "name" in reference ? 0 : errorNumber("UNKNOWN_TOPIC_ID"));
     const partitions = topic.partitionIndexes.flatMap((partition) => {
       const key = `${name}/${partition}`;
       if (served.has(key)) return [];
@@ -57,6 +69,10 @@ function select(offsets: readonly NamedOffset[], wanted: readonly WantedTopic[],
     });
     return { ...topic, partitions };
   });
+}
+
+function referenceOf({ name, topicId }: WantedTopic, { version }: RequestContext): TopicReference {
+  return version < 10 ? { name: name! } : { topicId: topicId! };
 }
 
 function withoutOffsets(topic: WantedTopic, errorCode: number): TopicResult {

@@ -4,12 +4,13 @@ import type { ConfigChange } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { RequestContext } from "../../../handler.ts";
 import { adminTimeoutMsMax } from "../../../limits.ts";
+import { earlyDenial } from "../../permissions.ts";
 import { singly } from "../shared/batches.ts";
 import { changeTopics } from "../shared/change-topics.ts";
 import type { ErrorFields } from "../shared/errors.ts";
 import { boundedName } from "../shared/topic-names.ts";
 import { checkSettingCount, type Setting } from "./parse.ts";
-import { type Resource, resourceKey, resourceTypes, unsupportedResource } from "./resources.ts";
+import { aclResourceOf, type Resource, resourceKey, resourceTypes, unsupportedResource } from "./resources.ts";
 
 type Edit = Pick<ConfigChange, "set" | "unset">;
 
@@ -40,6 +41,7 @@ export async function alterResources<Item extends Setting>(
   const results = await changeTopics(context, resources, {
     timeoutMs: adminTimeoutMsMax,
     keyOf: resourceKey,
+    denialOf: (resource) => earlyDenial(context, "alter-configs", aclResourceOf(resource)),
     toEntry: (resource) => resource,
     ...singly(alter),
   });

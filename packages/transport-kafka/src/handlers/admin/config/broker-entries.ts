@@ -1,7 +1,7 @@
 // Describes a broker's settings under Kafka's keys. All are read-only.
 
 import type { InspectionApi } from "@varve/api";
-import { type Property, printValue, type ServerConfigKey, serverConfigTable, topicConfigTable } from "@varve/model";
+import { type Property, printValue, type ServerConfig, type ServerConfigKey, serverConfigTable, topicConfigTable } from "@varve/model";
 import { describedPartitionsMax, fetchBytesMax, requestBytesMax } from "../../../limits.ts";
 import { type ConfigEntry, configSources, defaultEntry, overridden } from "./entries.ts";
 import { brokerSynonyms } from "./synonyms.ts";
@@ -58,9 +58,10 @@ const fixedValues: Readonly<Record<string, boolean | number>> = {
 export function brokerEntries(api: InspectionApi): readonly ConfigEntry[] {
   const { settings } = api;
   const advertised = api.registeredBrokers().flatMap(({ id, address }) => (id === settings["node.id"] ? [address] : []));
+  const protocol = securityProtocol(settings);
   const listeners = [
-    listenerEntry("listeners", "kafka.listener", settings["kafka.listener"]),
-    listenerEntry("advertised.listeners", "advertised.kafka.listener", advertised),
+    listenerEntry("listeners", "kafka.listener", protocol, settings["kafka.listener"]),
+    listenerEntry("advertised.listeners", "advertised.kafka.listener", protocol, advertised),
   ];
   const configured = Object.entries(serverKeys).map(([name, key]) => {
     const property = serverConfigTable[key];
@@ -77,8 +78,13 @@ export function brokerEntries(api: InspectionApi): readonly ConfigEntry[] {
   return [...listeners, ...configured, ...topicDefaults, ...fixed].map((entry) => ({ ...entry, readOnly: true }));
 }
 
-function listenerEntry(name: string, key: ServerConfigKey, addresses: readonly string[]): ConfigEntry {
-  const urls = addresses.map((address) => `PLAINTEXT://${address}`);
+function securityProtocol(settings: ServerConfig): string {
+  const transport = settings["tls.cert.file"] === "" ? "PLAINTEXT" : "SSL";
+  return settings["access.control"] === "off" ? transport : `SASL_${transport}`;
+}
+
+function listenerEntry(name: string, key: ServerConfigKey, protocol: string, addresses: readonly string[]): ConfigEntry {
+  const urls = addresses.map((address) => `${protocol}://${address}`);
   return overridden(defaultEntry(name, serverConfigTable[key], undefined), urls, configSources.staticBroker);
 }
 

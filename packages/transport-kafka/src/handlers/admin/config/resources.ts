@@ -1,5 +1,6 @@
 // The resources that config requests address.
 
+import { type AclResource, clusterResource } from "@varve/model";
 import { type Failed, failed } from "../shared/errors.ts";
 
 export const resourceTypes = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const;
@@ -10,6 +11,12 @@ export interface Resource {
 }
 
 export const unsupportedResource: Failed = failed("INVALID_REQUEST", "only topics and brokers have settings");
+
+/** The resource whose ACLs govern the settings. */
+export function aclResourceOf({ resourceType, resourceName: name }: Resource): AclResource {
+  if (resourceType === resourceTypes.topic) return { type: "topic", name };
+  return resourceType === resourceTypes.group ? { type: "group", name } : clusterResource;
+}
 
 export function resourceKey({ resourceType, resourceName }: Resource): string {
   return `${resourceType} ${resourceName}`;

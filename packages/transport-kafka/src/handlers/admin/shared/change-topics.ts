@@ -1,17 +1,19 @@
 // The common flow of requests that change several topics.
 
 import type { Outcome } from "@varve/api";
-import { failureOf } from "@varve/model";
+import { type Failure, failureOf } from "@varve/model";
 import type { RequestContext } from "../../../handler.ts";
 import { changedTopicsMax } from "../../../limits.ts";
 import { type BatchCall, callInBatches } from "./batches.ts";
-import { type ErrorFields, failed, itemErrors, ok } from "./errors.ts";
+import { denied, type ErrorFields, failed, itemErrors, ok } from "./errors.ts";
 import { groupBy, mapSliced } from "./items.ts";
 import { withTimeout } from "./timeout.ts";
 
 export interface TopicChange<Item, Entry, Value> extends BatchCall<Entry, Value> {
   readonly timeoutMs: number;
   keyOf(item: Item): string;
+  /** Reported in place of any validation error. */
+  denialOf?(item: Item): Failure | undefined;
   /** Validates an item. A `ClusterError` fails only that item. */
   toEntry(item: Item): Entry;
 }
@@ -35,6 +37,8 @@ export async function changeTopics<Item, Entry, Value>(
   const entries = await mapSliced(context.clock, groups, (group): Outcome<Entry> => {
     if (groups.length > changedTopicsMax) return tooMany;
     if (group.length > 1) return repeated;
+    const denial = change.denialOf?.(group[0]);
+    if (denial !== undefined) return denied(denial);
     try {
       return ok(change.toEntry(group[0]));
     } catch (error) {

@@ -1,10 +1,10 @@
 // The common flow of requests that name partitions, nested in topics.
 
 import type { Outcome, PartitionView, TopicView } from "@varve/api";
-import type { PartitionId } from "@varve/model";
+import type { Failure, PartitionId } from "@varve/model";
 import type { RequestContext } from "../../../handler.ts";
 import { type BatchCall, callInBatches } from "./batches.ts";
-import { failed, unknownTopic } from "./errors.ts";
+import { denied, failed, unknownTopic } from "./errors.ts";
 import { checkNameCount, groupBy, mapSliced } from "./items.ts";
 
 interface Indexed {
@@ -23,6 +23,8 @@ export interface FoundPartition {
 }
 
 export interface PartitionOperation<Item, Entry, Value> extends BatchCall<Entry, Value> {
+  /** Reported for all partitions of the topic, whether or not it exists. */
+  denialOf(topicName: string): Failure | undefined;
   /** Validates an item whose partition exists. */
   toEntry(found: FoundPartition, item: Item): Outcome<Entry>;
 }
@@ -68,10 +70,12 @@ export async function eachPartition<Item extends Indexed, Entry, Value>(
   const topics = await distinctPartitions(context, requested);
   let unknownCount = 0;
   const entries = await mapSliced(clock, topics, ({ name, partitions }) => {
+    const denial = operation.denialOf(name);
     const topic = api.viewTopic(name);
     return partitions.map((item) => {
       const state = topic?.partitions.get(item.partitionIndex);
       if (state === undefined) checkNameCount(++unknownCount, "partitions that do not exist");
+      if (denial !== undefined) return denied(denial);
       if (topic === undefined) return unknownTopic;
       if (state === undefined) return unknownPartition;
       return operation.toEntry({ id: { topicId: topic.topicId, partition: item.partitionIndex }, topic, state }, item);

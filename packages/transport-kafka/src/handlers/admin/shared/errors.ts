@@ -1,7 +1,7 @@
 // The error fields of admin responses.
 
 import type { Outcome } from "@varve/api";
-import { type ErrorCode, topicNameProblem } from "@varve/model";
+import { type ErrorCode, type Failure, topicNameProblem } from "@varve/model";
 import { errorTextLengthMax } from "../../../limits.ts";
 import { errorNumber } from "../../values.ts";
 
@@ -26,6 +26,10 @@ export const unknownTopic: Failed = failed("UNKNOWN_TOPIC_OR_PARTITION", "the to
 
 export function failed(code: ErrorCode, message: string): Failed {
   return { kind: "failed", failure: { code, message } };
+}
+
+export function denied(failure: Failure): Failed {
+  return { kind: "failed", failure };
 }
 
 export function ok<T>(value: T): Outcome<T> {

@@ -1,0 +1,26 @@
+// The contract between a listener and its connections.
+
+import type { Logger, MemoryPool } from "@varve/runtime";
+import type { ClientServices, Gatekeeper } from "@varve/security";
+import type { CloseLog } from "./close-log.ts";
+import type { ListenerServices } from "./handler.ts";
+import type { KafkaLimits } from "./limits.ts";
+import type { KafkaMetrics } from "./metrics.ts";
+
+/** What the connections of a listener share. */
+export interface ConnectionHost<Connection> {
+  readonly gatekeeper: Gatekeeper<ClientServices>;
+  readonly services: ListenerServices;
+  readonly limits: KafkaLimits;
+  readonly pool: MemoryPool;
+  readonly logger: Logger;
+  readonly closeLog: CloseLog;
+  readonly metrics: KafkaMetrics;
+  /** Counts an authenticated connection, once. @returns false if `connectionsMax` is reached. */
+  admit(connection: Connection): boolean;
+  addUnsentBytes(change: number): void;
+  /** Calls `advance` again shortly. */
+  retryLater(connection: Connection): void;
+  /** The socket is closed and no request is left. May be called again. */
+  remove(connection: Connection): void;
+}

@@ -1,0 +1,30 @@
+// Wire layout of DescribeAcls.
+
+export const DescribeAcls = {
+  name: "DescribeAcls",
+  key: 29,
+  versions: { min: 1, max: 3 },
+  flexibleSince: 2,
+  request: {
+    resourceTypeFilter: "int8",
+    resourceNameFilter: { type: "string", nullable: true },
+    patternTypeFilter: { type: "int8", default: 3 },
+    principalFilter: { type: "string", nullable: true },
+    hostFilter: { type: "string", nullable: true },
+    operation: "int8",
+    permissionType: "int8",
+  },
+  response: {
+    throttleTimeMs: "int32",
+    errorCode: "int16",
+    errorMessage: { type: "string", nullable: true },
+    resources: {
+      arrayOf: {
+        resourceType: "int8",
+        resourceName: "string",
+        patternType: { type: "int8", default: 3 },
+        acls: { arrayOf: { principal: "string", host: "string", operation: "int8", permissionType: "int8" } },
+      },
+    },
+  },
+} as const;
