@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { environmentName } from "@varve/server";
 import { bareEnvironment, varve } from "../cli/server-process.ts";
 import { audience, issuer, Pki } from "./pki.ts";
 
@@ -71,10 +72,10 @@ export class SecureCluster {
   async startNode(nodeId: number, overrides: Settings = {}): Promise<void> {
     const node = this.nodes[nodeId - 1]!;
     const settings = Object.entries({ ...this.#defaults(node), ...this.#settings, ...overrides });
-    const flags = settings.map(([key, value]) => `--${key.replaceAll(".", "-")}=${value}`);
-    const child = spawn(process.execPath, [varve, "server", "--format=json", ...flags], {
+    const variables = Object.fromEntries(settings.map(([key, value]) => [environmentName(key), value]));
+    const child = spawn(process.execPath, [varve, "server", "--format=json"], {
       stdio: ["ignore", "pipe", "pipe"],
-      env: bareEnvironment(),
+      env: { ...bareEnvironment(), ...variables },
     });
     node.child = child;
     child.stderr.on("data", (text: Buffer) => {

@@ -3,7 +3,7 @@
 import { type Property, printValue, serverConfigTable } from "@varve/model";
 import type { Flag } from "./flags.ts";
 
-const placeholders = { text: "text", list: "a,b", bytes: "size", ms: "duration", count: "n", ratio: "n" } as const;
+const placeholders = { boolean: "true|false", text: "text", list: "a,b", bytes: "size", ms: "duration", count: "n", ratio: "n" } as const;
 
 /** Keyed by flag name, such as `node-id`. */
 export const serverSettingFlags: Readonly<Record<string, Flag & { readonly setting: string }>> = Object.fromEntries(
@@ -12,7 +12,8 @@ export const serverSettingFlags: Readonly<Record<string, Flag & { readonly setti
 
 function flagOf(property: Property): Flag {
   const about = property.about.replace(/\.$/, "");
-  if (property.type === "boolean") return { kind: "switch", about };
+  // A switch could not turn off a setting that is on by default.
+  if (property.type === "boolean" && !property.default) return { kind: "switch", about };
   const value = property.type === "choice" ? property.choices.join("|") : placeholders[property.type];
   const defaultValue = printValue(property.default);
   return { kind: "text", value, about, ...(defaultValue === "" ? {} : { default: defaultValue }) };
