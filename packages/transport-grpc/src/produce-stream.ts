@@ -56,14 +56,17 @@ export class ProduceStream implements ServedStream {
 
   message(bytes: Uint8Array): void {
     if (this.#state !== "open") return;
-    if (this.#creditBytes <= 0) {
+    // A client that awaits each response need not count credit, even while it is withheld.
+    const lacksCredit = this.#creditBytes <= 0;
+    if (lacksCredit && !this.#throttle.isWaiting(this.#onQuota)) {
       this.#reject("credit", "THROTTLING_QUOTA_EXCEEDED", `a message of ${bytes.length} bytes was sent without credit`);
       return;
     }
     this.#creditBytes -= bytes.length;
     this.#receivedBytes += bytes.length;
     // A new stream's initial credit must not take it past the streams that are waiting.
-    const mustWait = this.#throttled.length > 0 || this.#throttle.isOverdrawn || (!this.#hasResponded && this.#throttle.hasWaiters);
+    const isBehindOthers = this.#throttled.length > 0 || (!this.#hasResponded && this.#throttle.hasWaiters);
+    const mustWait = lacksCredit || isBehindOthers || this.#throttle.isOverdrawn;
     if (!mustWait) return this.#process(bytes);
     this.#throttled.push(bytes);
     this.#throttle.wait(this.#onQuota);
