@@ -8,6 +8,7 @@ import { type ConsumerPlan, draw, drawConsumer, drawProducers, type ProducerPlan
 import { type FaultKind, serverFaultKinds } from "./faults/kinds.ts";
 import type { GroupsPlan } from "./groups/plan.ts";
 import type { KafkaPlan } from "./kafka/plan.ts";
+import type { SecurityPlan } from "./security/plan.ts";
 
 export interface ServerPlan {
   /** Also the host name. */
@@ -65,6 +66,8 @@ export interface Configuration {
   readonly groups?: GroupsPlan;
   /** Kafka seeds only. */
   readonly kafka?: KafkaPlan;
+  /** Secure seeds only. */
+  readonly security?: SecurityPlan;
   readonly adminPauseMs: number;
   readonly faults: FaultPlan;
   /** Whether to verify fsync before ack. It is slow, so only some seeds do. */

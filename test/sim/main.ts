@@ -12,7 +12,8 @@ import { runSeeds } from "./workers.ts";
 
 /** One seed in this many runs twice, to check determinism. */
 const seedsPerRepeat = 100;
-const usage = "npm run sim -- [--seeds N] [--cluster [--kafka]] [--first-seed N] [--jobs N] [--trace], or --bugs [part of a name …]";
+const usage =
+  "npm run sim -- [--seeds N] [--cluster [--kafka | --secure]] [--first-seed N] [--jobs N] [--trace], or --bugs [part of a name …]";
 const traceDirectory = "node_modules/.cache/varve-sim";
 
 async function main(): Promise<number> {
@@ -24,6 +25,7 @@ async function main(): Promise<number> {
       jobs: { type: "string", default: String(availableParallelism()) },
       cluster: { type: "boolean", default: false },
       kafka: { type: "boolean", default: false },
+      secure: { type: "boolean", default: false },
       trace: { type: "boolean", default: false },
       bugs: { type: "boolean", default: false },
     },
@@ -32,7 +34,11 @@ async function main(): Promise<number> {
   const count = countOf("seeds", values.seeds);
   const first = countOf("first-seed", values["first-seed"]);
   const seeds = Array.from({ length: count }, (_, at) => first + at);
-  const kind = values.kafka ? "kafka" : values.cluster ? "cluster" : "broker";
+  if (values.kafka && values.secure) {
+    process.stderr.write(`--kafka and --secure cannot be combined\nusage: ${usage}\n`);
+    return 2;
+  }
+  const kind = values.kafka ? "kafka" : values.secure ? "secure" : values.cluster ? "cluster" : "broker";
   if (values.trace) return trace(first, kind);
   const jobs = Math.max(1, countOf("jobs", values.jobs));
   const report = new Report(kind, performance.now(), (text) => process.stdout.write(text));

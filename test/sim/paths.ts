@@ -10,6 +10,7 @@ const faultKinds: Readonly<Record<SeedKind, readonly (FaultKind | GroupFaultKind
   broker: serverFaultKinds,
   cluster: allFaultKinds,
   kafka: allFaultKinds,
+  secure: allFaultKinds,
 };
 
 /** Counters of the simulated disks, network and clocks. */

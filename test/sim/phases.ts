@@ -58,6 +58,7 @@ export async function runPhases(sim: Simulation): Promise<void> {
   await sim.waitFor("the final read did not finish", () => finalReader.isDone);
   await sim.groups?.audit();
   await sim.kafka?.audit();
+  await sim.security?.audit();
   await shutDown(sim);
 }
 

@@ -87,7 +87,7 @@ export class Report {
   /** Prints immediately, so that a long batch shows failures early. */
   #fail(seed: number, lines: readonly string[]): void {
     this.#failures++;
-    const options = { broker: "", cluster: "--cluster ", kafka: "--cluster --kafka " }[this.#kind];
+    const options = { broker: "", cluster: "--cluster ", kafka: "--cluster --kafka ", secure: "--cluster --secure " }[this.#kind];
     const text = [`seed ${seed} FAILED; again: npm run sim -- ${options}--first-seed ${seed} --trace`, ...lines.map((line) => `  ${line}`)];
     this.#print(`${text.join("\n")}\n`);
   }

@@ -8,13 +8,19 @@ import { drawClusterConfiguration } from "./cluster-configuration.ts";
 import { type Configuration, drawConfiguration } from "./configuration.ts";
 import { drawKafkaConfiguration } from "./kafka/plan.ts";
 import { runPhases } from "./phases.ts";
+import { drawSecureConfiguration } from "./security/plan.ts";
 import { failedSendsAfterRecovery } from "./sends-after-recovery.ts";
 import { Simulation } from "./simulation.ts";
 
-/** A "kafka" seed is a cluster seed with Kafka clients. */
-export type SeedKind = "broker" | "cluster" | "kafka";
+/** A "kafka" seed is a cluster seed with Kafka clients, and a "secure" seed one with access control. */
+export type SeedKind = "broker" | "cluster" | "kafka" | "secure";
 
-const drawers = { broker: drawConfiguration, cluster: drawClusterConfiguration, kafka: drawKafkaConfiguration } as const;
+const drawers = {
+  broker: drawConfiguration,
+  cluster: drawClusterConfiguration,
+  kafka: drawKafkaConfiguration,
+  secure: drawSecureConfiguration,
+} as const;
 
 export interface SeedOutcome {
   readonly seed: number;

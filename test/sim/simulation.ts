@@ -23,6 +23,7 @@ import { whyUnhealthy } from "./health.ts";
 import { Invariants } from "./invariants/invariants.ts";
 import { KafkaWorkload } from "./kafka/workload.ts";
 import { LossTracker } from "./loss-tracker.ts";
+import { SecurityWorkload } from "./security/workload.ts";
 import { SupervisedServer } from "./supervised-server.ts";
 import { turn } from "./turn.ts";
 
@@ -48,6 +49,7 @@ export class Simulation implements Disposable {
   readonly clients: readonly SimClient[];
   readonly groups: GroupWorkload | undefined;
   readonly kafka: KafkaWorkload | undefined;
+  readonly security: SecurityWorkload | undefined;
   readonly violations: string[] = [];
   readonly #killableClients: readonly SimClient[];
   readonly #corruption: CorruptionInjector;
@@ -110,7 +112,8 @@ export class Simulation implements Disposable {
       ...configuration.consumers.map((plan, at) => client(`consumer-${at}`, consumerLoop(plan))),
       ...(this.kafka?.clients ?? []),
     ];
-    this.clients = [administrator, ...this.#killableClients, client("operator", uncleanElectionLoop)];
+    this.security = configuration.security && new SecurityWorkload(this, configuration.security);
+    this.clients = [administrator, ...this.#killableClients, client("operator", uncleanElectionLoop), ...(this.security?.clients ?? [])];
     this.groups = configuration.groups && new GroupWorkload(this, configuration.groups);
   }
 
@@ -248,6 +251,7 @@ export class Simulation implements Disposable {
       nextProcess: () => processes++,
       nextProducer: () => producers++,
       nextValue: () => values++,
+      mayConnect: () => this.security?.isSetUp ?? true,
       isOver: () => this.#isOver,
       beforeTopicChange: () => {
         const act = this.#atTopicChange;

@@ -8,6 +8,7 @@ import { serveKafka } from "@varve/transport-kafka";
 import type { History } from "../workload/history.ts";
 import type { SyncProof } from "../workload/sync-proof.ts";
 import type { LossTracker } from "./loss-tracker.ts";
+import { simulatedHashing, superUser } from "./security/plan.ts";
 
 type State =
   | { readonly kind: "down" }
@@ -68,6 +69,10 @@ export class SupervisedServer {
 
   get node(): SimNode {
     return this.#options.node;
+  }
+
+  get isBroker(): boolean {
+    return this.#options.config.roles.includes("broker");
   }
 
   get isController(): boolean {
@@ -181,9 +186,10 @@ export class SupervisedServer {
     };
     const watched: Ports =
       proof === undefined ? ports : { ...ports, disk: proof.disk(ports.disk, node.name), network: proof.network(ports.network) };
+    const security = config["access.control"] === "off" ? undefined : { hashing: simulatedHashing, superUserPassword: superUser.password };
     startServer(
       config,
-      { ...watched, tcp: ports.tcp, kafkaTransport: { serveKafka }, loadNetwork: async () => watched.network },
+      { ...watched, tcp: ports.tcp, security, kafkaTransport: { serveKafka }, loadNetwork: async () => watched.network },
       hooks,
       new AbortController().signal,
     ).then(

@@ -6,6 +6,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } f
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { SeedKind } from "../run-seed.ts";
 import { plantBug } from "./patch.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
@@ -26,9 +27,15 @@ const isControl = (name: string) => name.endsWith("no-op.patch");
 
 /** Patches with lower numbers run against a single broker. */
 const firstClusterPatch = 70;
-const seedKindOf = (name: string) => (Number.parseInt(name, 10) >= firstClusterPatch ? "cluster" : "broker");
+const firstSecurePatch = 120;
 
-/** Group and compaction bugs, numbered from 110, must be found by cluster seeds alone. */
+function seedKindOf(name: string): SeedKind {
+  const number = Number.parseInt(name, 10);
+  if (number >= firstSecurePatch) return "secure";
+  return number >= firstClusterPatch ? "cluster" : "broker";
+}
+
+/** Group, compaction and security bugs, numbered from 110, must be found by seeds alone. */
 const usesHistories = (name: string) => Number.parseInt(name, 10) < 110;
 
 /** Errors from a patch that uses a stale identifier. They do not count as detecting the bug. */

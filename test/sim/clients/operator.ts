@@ -3,8 +3,9 @@
 
 import { ClusterError, type NodeId, type PartitionId, partitionKey } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import { type GrpcCaller, grpcCaller } from "@varve/transport-grpc";
+import type { GrpcCaller } from "@varve/transport-grpc";
 import type { ClientContext, ClientLoop } from "./client.ts";
+import { dial } from "./dial.ts";
 import type { Topic } from "./topics.ts";
 
 const callTimeoutMs = 5_000;
@@ -61,9 +62,8 @@ export class Operator {
   }
 
   async #call(what: string, call: (caller: GrpcCaller, signal: AbortSignal) => Promise<unknown>): Promise<void> {
-    const { shared, ports, random } = this.#context;
-    const { network, clock } = ports;
-    const caller = grpcCaller({ network, clock, address: random.pick(shared.configuration.bootstrap), callTimeoutMs });
+    const { shared, random } = this.#context;
+    const caller = dial(this.#context, random.pick(shared.configuration.bootstrap), callTimeoutMs);
     let outcome = "ok";
     try {
       await call(caller, new AbortController().signal);

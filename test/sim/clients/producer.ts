@@ -7,6 +7,7 @@ import type { Key, OperationOf, Send } from "../../workload/history.ts";
 import { recordOf } from "../../workload/records.ts";
 import type { ProducerPlan } from "../client-plans.ts";
 import { paddingBytesMaxOf } from "../configuration.ts";
+import { simulatedHashing } from "../security/plan.ts";
 import type { ClientContext, ClientLoop } from "./client.ts";
 import { complete, invoke } from "./shared-state.ts";
 import type { Topic } from "./topics.ts";
@@ -32,9 +33,12 @@ export function producerLoop(plan: ProducerPlan): ClientLoop {
 }
 
 export async function connectWithRetry({ ports, shared }: ClientContext, requestTimeoutMs = 5_000): Promise<Varve> {
+  while (!shared.mayConnect()) await sleep(ports.clock, 100);
+  const { bootstrap, security } = shared.configuration;
+  const options = { ports: { ...ports, hashing: simulatedHashing }, auth: security?.login, requestTimeoutMs, unknownTopicMs: 2_000 };
   for (;;) {
     try {
-      return await connect(shared.configuration.bootstrap, { ports, requestTimeoutMs, unknownTopicMs: 2_000 });
+      return await connect(bootstrap, options);
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       shared.world.trace.count(`connect.${error.code}`);

@@ -32,6 +32,8 @@ export interface SharedState {
   nextValue(): number;
   /** Call before creating or deleting a topic; triggers any fault waiting for that moment. */
   beforeTopicChange(): void;
+  /** False until every broker knows the workload's user, if it has one. */
+  mayConnect(): boolean;
   /** True once clients must stop starting operations. */
   isOver(): boolean;
   /** Counts a completed operation. */

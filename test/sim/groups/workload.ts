@@ -4,8 +4,8 @@
 import type { Varve } from "@varve/client";
 import { ClusterError, offsetsTopicName, toOffset } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import { grpcCaller } from "@varve/transport-grpc";
 import { type ClientContext, SimClient } from "../clients/client.ts";
+import { dial } from "../clients/dial.ts";
 import { Operator } from "../clients/operator.ts";
 import { connectWithRetry } from "../clients/producer.ts";
 import { describeViolation } from "../invariants/table.ts";
@@ -132,17 +132,17 @@ export class GroupWorkload {
   }
 
   /** Acts as a request delayed across a rebalance. The SDK rarely sends one: it fences itself first. */
-  async #commitAsFormerOwner({ ports, random, shared }: ClientContext, groupId: string): Promise<void> {
+  async #commitAsFormerOwner(context: ClientContext, groupId: string): Promise<void> {
+    const { random, shared } = context;
     const { name, id } = random.pick(this.#partitions(groupTopics));
     const member = this.#checkers.get(groupId)!.formerOwnersOf(name).at(-1);
     if (member === undefined) return;
     const { signal } = new AbortController();
     await using callers = new AsyncDisposableStack();
-    const dial = (address: string) =>
-      callers.adopt(grpcCaller({ ...ports, address, callTimeoutMs: 2_000 }), (caller) => caller.close()).groups;
-    const { address } = await dial(random.pick(shared.configuration.bootstrap)).findCoordinator(groupId, signal);
+    const groupsAt = (address: string) => callers.adopt(dial(context, address, 2_000), (caller) => caller.close()).groups;
+    const { address } = await groupsAt(random.pick(shared.configuration.bootstrap)).findCoordinator(groupId, signal);
     const offsets = [{ id, offset: toOffset(0), leaderEpoch: undefined, metadata: "" }];
-    await dial(address).commitOffsets({ groupId, member, offsets }, signal);
+    await groupsAt(address).commitOffsets({ groupId, member, offsets }, signal);
   }
 
   #partitions(topicNames: readonly string[]) {

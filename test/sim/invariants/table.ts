@@ -22,6 +22,7 @@ const logHistories = "packages/log/test/history/driver.ts";
 const groups = "test/sim/groups/group-checker.ts";
 const groupWorkload = "test/sim/groups/workload.ts";
 const compaction = "test/sim/invariants/compaction.ts";
+const security = "test/sim/security/workload.ts";
 const transactions = "transactions";
 
 export const invariantTable = {
@@ -57,7 +58,11 @@ export const invariantTable = {
     checkedBy: [raft],
     provenBy: ["52-leader-counts-unsynced-entries", "64-truncated-entry-counts-as-durable"],
   },
-  I9: { statement: "Only committed metadata is applied, and images at the same index are equal.", checkedBy: [metadata], provenBy: [] },
+  I9: {
+    statement: "Only committed metadata is applied, and images at the same index are equal.",
+    checkedBy: [metadata],
+    provenBy: ["123-snapshot-omits-quotas"],
+  },
   I10: {
     statement: "The quorums of successive configurations intersect.",
     checkedBy: [raft],
@@ -136,6 +141,22 @@ export const invariantTable = {
     checkedBy: ["test/sim/kafka/generation-checker.ts"],
     provenBy: [],
   },
+  A1: {
+    statement: "Acked changes to users, ACLs and quotas survive every fault, and rejected ones never take effect.",
+    checkedBy: ["test/sim/security/changes.ts"],
+    provenBy: ["120-old-password-kept"],
+  },
+  A2: {
+    statement: "A client without a grant never reads or writes a record.",
+    checkedBy: [security],
+    provenBy: ["121-produce-not-authorized"],
+  },
+  A3: {
+    statement: "Once every live broker has applied the removal of a user or an ACL, the access never returns.",
+    checkedBy: [security],
+    provenBy: ["122-session-outlives-its-user"],
+  },
+  A4: { statement: "A user with a valid password and a grant is never denied.", checkedBy: [security], provenBy: [] },
   S1: {
     statement: "Acked records can be read after any crash.",
     checkedBy: [histories],
