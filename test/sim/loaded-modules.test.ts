@@ -22,6 +22,8 @@ const outside: readonly RegExp[] = [
   /^packages\/server\/src\/http\//,
   // The same server over Node's ports: which process it is, and how it ends.
   /^packages\/server\/src\/node\.ts$/,
+  // Certificates, key files and JWT verification.
+  /^packages\/(security|server)\/src\/node\//,
   // The contract as data, for programs that speak gRPC without our code.
   /^packages\/proto\/src\/descriptor\.gen\.ts$/,
 ];
