@@ -6,11 +6,20 @@ import { formatProperties, type Properties } from "../../../scripts/kafka/jvm.ts
 
 const guide = readFileSync(join(import.meta.dirname, "../../../docs/migrating-from-kafka.md"), "utf8");
 
-/** Writes the code block that starts with `# name`, followed by `overrides`, and returns the file's path. */
-export function writeGuideConfig(directory: string, name: string, overrides: Properties): string {
+/** The code block that starts with `# name`. */
+function guideBlock(name: string): string {
   const block = guide.split("```").find((text) => text.startsWith(`properties\n# ${name}\n`));
   if (block === undefined) throw new Error(`the migration guide has no ${name}`);
+  return block.slice(block.indexOf("#"));
+}
+
+export function guideProperties(name: string): Properties {
+  return Object.fromEntries(Array.from(guideBlock(name).matchAll(/^([^#=\n]+)=(.*)$/gm), ([, key, value]) => [key, value]));
+}
+
+/** Writes the code block, followed by `overrides`, and returns the file's path. */
+export function writeGuideConfig(directory: string, name: string, overrides: Properties): string {
   const path = join(directory, `${crypto.randomUUID()}-${name}`);
-  writeFileSync(path, block.slice(block.indexOf("#")) + formatProperties(overrides));
+  writeFileSync(path, guideBlock(name) + formatProperties(overrides));
   return path;
 }

@@ -7,12 +7,17 @@ import com.fasterxml.jackson.core.json.JsonWriteFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import java.io.*;
 import java.lang.reflect.InvocationTargetException;
+import java.nio.file.*;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
+import javax.security.auth.callback.Callback;
+import javax.security.auth.login.AppConfigurationEntry;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.security.auth.AuthenticateCallbackHandler;
+import org.apache.kafka.common.security.oauthbearer.*;
 import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.common.utils.Exit;
 
@@ -59,6 +64,7 @@ public class Driver {
       case "state" -> { return members.get(args.name()).state(); }
       case "read" -> { return read(args); }
       case "offset_for_time" -> { return offsetForTime(args); }
+      case "reauthentications" -> { return reauthentications(args); }
       case "tool" -> { return runTool(args); }
       default -> throw new IllegalArgumentException("unknown operation " + op);
     }
@@ -98,6 +104,31 @@ public class Driver {
       var partition = new TopicPartition(args.topic(), 0);
       return consumer.offsetsForTimes(Map.of(partition, args.timestamp())).get(partition).offset();
     }
+  }
+
+  static Object reauthentications(Args args) {
+    var metrics = producers.get(args.name()).metrics().values().stream();
+    return metrics.filter(metric -> metric.metricName().name().equals("successful-reauthentication-total")).findAny().get().metricValue();
+  }
+
+  /** Logs in with the JWT in the file that the JAAS option tokenFile names, and reads it again every two seconds. */
+  public static class TokenFile implements AuthenticateCallbackHandler {
+    record Token(String value, Set<String> scope, long lifetimeMs, String principalName, Long startTimeMs) implements OAuthBearerToken {}
+
+    Path path;
+
+    public void configure(Map<String, ?> config, String mechanism, List<AppConfigurationEntry> jaas) {
+      path = Path.of((String) jaas.get(0).getOptions().get("tokenFile"));
+    }
+
+    public void handle(Callback[] callbacks) throws IOException {
+      var now = System.currentTimeMillis();
+      for (var callback : callbacks) {
+        if (callback instanceof OAuthBearerTokenCallback wanted) wanted.token(new Token(Files.readString(path), Set.of(), now + 2500, "test", now));
+      }
+    }
+
+    public void close() {}
   }
 
   /** Polls on its own thread until it is closed. */
@@ -164,7 +195,8 @@ public class Driver {
 
   static Map<String, Object> withBootstrap(Map<String, String> config) {
     var merged = new HashMap<String, Object>(config);
-    merged.put("bootstrap.servers", bootstrap);
+    merged.putIfAbsent("bootstrap.servers", bootstrap);
+    if ("OAUTHBEARER".equals(config.get("sasl.mechanism"))) merged.put("sasl.login.callback.handler.class", TokenFile.class);
     return merged;
   }
 

@@ -2,6 +2,7 @@
 
 import json
 import sys
+import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -38,6 +39,13 @@ def to_record(message):
     }
 
 
+def client_config(config):
+    """Turns the test's own property test.token into an OAUTHBEARER callback."""
+    token = config.pop("test.token", None)
+    callback = {} if token is None else {"oauth_cb": lambda _: (token, time.time() + 3600)}
+    return BOOTSTRAP | config | callback
+
+
 def standalone_consumer():
     return closing(Consumer(BOOTSTRAP | {"group.id": "standalone", "enable.auto.commit": False, "check.crcs": True}))
 
@@ -62,7 +70,7 @@ class Member:
         self.loop = ThreadPoolExecutor().submit(self.run, topic, config)
 
     def run(self, topic, config):
-        with closing(Consumer(BOOTSTRAP | config)) as consumer:
+        with closing(Consumer(client_config(config))) as consumer:
             consumer.subscribe([topic])
             while not self.is_closing:
                 message = consumer.poll(0.05)
@@ -73,7 +81,15 @@ class Member:
 
 class Operations:
     def open_producer(self, name, config):
-        producers[name] = Producer(BOOTSTRAP | config)
+        producers[name] = Producer(client_config(config))
+
+    def first_error(self, config):
+        errors = []
+        producer = Producer(client_config(config) | {"error_cb": errors.append, "enable.sparse.connections": False})
+        deadline = time.monotonic() + TIMEOUT_S
+        while not errors and time.monotonic() < deadline:
+            producer.poll(0.05)
+        return errors[0].str()
 
     def send(self, name, topic, records):
         errors = []
