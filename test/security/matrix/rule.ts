@@ -1,0 +1,27 @@
+// One row of the authorization matrix: how to call an operation, and the permissions that it needs.
+
+import type { AclOperation, PartitionId, TopicId } from "@varve/model";
+
+/** Made for one operation: a topic with a record, and a group with an offset in it. */
+export interface Target {
+  readonly topic: string;
+  readonly topicId: TopicId;
+  readonly id: PartitionId;
+  readonly group: string;
+}
+
+/** On the topic and every name that starts with its name, the group, or the cluster. */
+export type Need = `${AclOperation} ${"topic" | "group" | "cluster"}`;
+
+export interface Rule<Client> {
+  /** "nothing" is open to anonymous clients, and "login" to every user. */
+  readonly needs: "nothing" | "login" | readonly Need[];
+  /** Permissions that would also do. */
+  readonly or?: readonly Need[];
+  /** The operation is a listing: without its needs it succeeds, but leaves this out. */
+  readonly lists?: "topic" | "group";
+  call(client: Client, target: Target): Promise<unknown>;
+}
+
+/** An operation with several forms has a rule for each. */
+export type Rules<Client> = Readonly<Record<string, Rule<Client> | readonly Rule<Client>[]>>;
