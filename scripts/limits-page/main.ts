@@ -2,6 +2,7 @@
 
 import * as controller from "../../packages/controller/src/limits.ts";
 import * as group from "../../packages/group/src/limits.ts";
+import * as security from "../../packages/security/src/limits.ts";
 import * as grpc from "../../packages/transport-grpc/src/limits.ts";
 import * as kafka from "../../packages/transport-kafka/src/limits.ts";
 import { brokerSections } from "./broker-limits.ts";
@@ -10,8 +11,9 @@ import { groupSections } from "./group-limits.ts";
 import { renderSection } from "./limit-table.ts";
 import { protocolSections } from "./protocol-limits.ts";
 import { sdkSections } from "./sdk-limits.ts";
+import { securitySections } from "./security-limits.ts";
 
-const sections = [...protocolSections, ...groupSections, ...clusterSections, ...brokerSections, ...sdkSections];
+const sections = [...protocolSections, ...securitySections, ...groupSections, ...clusterSections, ...brokerSections, ...sdkSections];
 
 const introduction = `# Limits
 
@@ -29,7 +31,7 @@ const indirectLimits = `## Indirect limits
 - I/O buffer sizes are constants next to the code that uses them.
 `;
 
-for (const module of [controller, group, grpc, kafka]) {
+for (const module of [controller, group, grpc, kafka, security]) {
   const documented = sections.flatMap(({ limits }) => limits.filter(({ source }) => source === module).map(({ name }) => name));
   const missing = Object.entries(module).flatMap(([name, value]) => (typeof value === "number" && !documented.includes(name) ? name : []));
   if (missing.length > 0) throw new Error(`add rows to scripts/limits-page for ${missing.join(", ")}`);
