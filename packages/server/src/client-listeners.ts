@@ -54,7 +54,7 @@ async function listenForKafka(config: ServerConfig, ports: ServerPorts, served: 
   const { serveKafka } = ports.kafkaTransport ?? (await import("@varve/transport-kafka"));
   return serveKafka({
     ...ports,
-    ...{ hashing: hashingOf(ports) },
+    hashing: hashingOf(ports),
     endpoints: config["kafka.listener"].map((address, at) => endpointOf(address, kafkaListenerName(at), ports, served)),
     pool,
     limits: { connectionsMax: config.connections, idleMsMax: config["connections.max.idle.ms"] },
@@ -66,5 +66,5 @@ async function listenForKafka(config: ServerConfig, ports: ServerPorts, served: 
 
 function endpointOf(address: string, listener: ListenerId, { security }: ServerPorts, { broker, access }: Served) {
   const services = { api: broker.api(listener), groups: broker.groupApi(listener), security: broker.security };
-  return { ...services, address, gatekeeper: access.gatekeeper(services), tls: security?.tls?.clients };
+  return { address, gatekeeper: access.gatekeeper(services), tls: security?.tls?.clients };
 }
