@@ -17,7 +17,7 @@ LABEL org.opencontainers.image.title="Varve" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /image /
 RUN mkdir /data && chown 1000:1000 /data
-# To expose metrics and health checks, set VARVE_HTTP_LISTENER and VARVE_INSECURE.
+# To expose metrics and health checks, set VARVE_HTTP_LISTENER.
 ENV VARVE_DATA_DIR=/data \
     VARVE_HTTP_LISTENER=127.0.0.1:9644 \
     UV_THREADPOOL_SIZE=8 \
@@ -27,7 +27,9 @@ VOLUME /data
 USER 1000:1000
 EXPOSE 7070 7071 9092 9644
 STOPSIGNAL SIGTERM
+# The probe stays on loopback and sends no secret. It skips verification, because the certificate
+# need not name 127.0.0.1.
 HEALTHCHECK --interval=5s --timeout=5s --start-period=60s --retries=3 \
-  CMD ["node", "-e", "fetch(`http://127.0.0.1:${process.env.VARVE_HTTP_LISTENER.split(':').at(-1)}/readyz`).then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]
+  CMD ["node", "-e", "require(process.env.VARVE_TLS_CERT_FILE ? 'https' : 'http').get({ host: '127.0.0.1', port: process.env.VARVE_HTTP_LISTENER.split(':').at(-1), path: '/readyz', rejectUnauthorized: false }, ({ statusCode }) => process.exit(statusCode === 200 ? 0 : 1)).on('error', () => process.exit(1))"]
 ENTRYPOINT ["varve"]
 CMD ["server"]

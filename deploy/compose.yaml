@@ -9,6 +9,7 @@
 #
 # Any one address is enough to bootstrap. If a port is taken on this machine, set VARVE_PORT_1 to _3
 # or VARVE_KAFKA_PORT_1 to _3. `down` keeps the data, `down --volumes` deletes it.
+# compose.secure.yaml adds TLS, logins and ACLs.
 version: "3.8"
 
 x-node: &node

@@ -1,4 +1,4 @@
-// Runs deploy/compose.yaml unmodified and injects faults into its containers.
+// Runs a compose file of deploy/ unmodified and injects faults into its containers.
 
 import { join } from "node:path";
 import { DockerComposeEnvironment, RandomPortGenerator, type StartedDockerComposeEnvironment, Wait } from "testcontainers";
@@ -25,14 +25,14 @@ export class ComposeCluster {
   }
 
   /** Resolves when every container is healthy. */
-  static async up(image: string): Promise<ComposeCluster> {
+  static async up(image: string, file = "compose.yaml"): Promise<ComposeCluster> {
     const generator = new RandomPortGenerator();
     const ports = await Promise.all(nodeIds.map(() => generator.generatePort()));
     const kafkaPorts = await Promise.all(nodeIds.map(() => generator.generatePort()));
     const project = `varve-test-${process.pid}`;
     const variables = Object.fromEntries(nodeIds.map((nodeId, at) => [`VARVE_PORT_${nodeId}`, String(ports[at])]));
     for (const [at, nodeId] of nodeIds.entries()) variables[`VARVE_KAFKA_PORT_${nodeId}`] = String(kafkaPorts[at]);
-    const described = new DockerComposeEnvironment(directory, "compose.yaml")
+    const described = new DockerComposeEnvironment(directory, file)
       .withProjectName(project)
       // Health is awaited below. A failure here would remove the containers and their logs.
       .withDefaultWaitStrategy(Wait.forLogMessage(/./))
@@ -59,6 +59,11 @@ export class ComposeCluster {
       nodeIds.map(async (nodeId) => `n${nodeId}:\n${await docker(["logs", "--tail", "40", this.#idOf(nodeId)])}`),
     );
     return all.join("\n");
+  }
+
+  /** Runs a command in a node's container, as the node's user. @returns its stdout. */
+  exec(nodeId: number, ...command: readonly string[]): Promise<string> {
+    return docker(["exec", this.#idOf(nodeId), ...command]);
   }
 
   /** SIGKILL, a pause, and a network disconnect that leaves connections hanging. */

@@ -1,14 +1,16 @@
 // Runs clients against deploy/compose.yaml while nodes are killed, paused and disconnected, then
-// checks the history. Run it alone with `npm test -- compose`.
+// checks the history. Also checks deploy/compose.secure.yaml. Run it alone with `npm test -- compose`.
 
 import { kafkaSend } from "../cli/kafka-client.ts";
 import { ComposeCluster } from "./compose-cluster.ts";
 import { buildImage } from "./compose-image.ts";
+import { checkSecureCluster } from "./compose-secure.ts";
 import { injectFaults } from "./leader-faults.ts";
 import { Load } from "./load.ts";
 
 const print = (line: string) => console.log(`compose: ${line}`);
 const anomaliesShown = 20;
+const secondsSince = (startedMs: number) => Math.round((performance.now() - startedMs) / 1000);
 
 async function main(): Promise<number> {
   // The Ryuk reaper would need an image pull. This test removes its own containers.
@@ -16,10 +18,12 @@ async function main(): Promise<number> {
   const startedMs = performance.now();
   const image = await buildImage();
   const builtMs = performance.now();
+  print(`image in ${secondsSince(startedMs)} s`);
+  await checkSecureCluster(image);
+  print(`secure cluster checked in ${secondsSince(builtMs)} s`);
+  const upMs = performance.now();
   const cluster = await ComposeCluster.up(image);
-  print(
-    `image in ${Math.round((builtMs - startedMs) / 1000)} s, three healthy nodes in ${Math.round((performance.now() - builtMs) / 1000)} s`,
-  );
+  print(`three healthy nodes in ${secondsSince(upMs)} s`);
   try {
     await kafkaSend(cluster.kafkaBootstrap, "auto-created", "from the host");
     const load = await Load.start({ bootstrap: cluster.bootstrap, replicationFactor: 3 });
