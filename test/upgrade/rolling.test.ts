@@ -5,13 +5,13 @@ import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { connect, type Varve } from "@varve/client";
 import { failureOf } from "@varve/model";
 import { expect, onTestFinished, test } from "vitest";
 import { kafkaBrokers, kafkaSend } from "../cli/kafka-client.ts";
 import { bareEnvironment, varve as currentCli } from "../cli/server-process.ts";
+import { readAll, startLoad } from "./load.ts";
 import { extractRelease, hasRelease, releaseCommit } from "./release.ts";
 import { freeAddresses, VersionedNode } from "./versioned-node.ts";
 
@@ -52,35 +52,6 @@ async function planCluster() {
   return { directory, release: await extractRelease(directory), node: (id: number) => nodes[id - 1]!, address, metrics };
 }
 
-/** Produces until `stop`, which resolves with the acknowledged values by position and rejects if any send failed. */
-function startLoad(varve: Varve) {
-  const acked = new Map<string, string>();
-  let isStopped = false;
-  const send = async (value: string) => {
-    const { partition, offset } = await varve.send("load", { key: value, value });
-    acked.set(`${partition}@${offset}`, value);
-  };
-  const running = (async () => {
-    for (let round = 0; !isStopped; round += 1)
-      await Promise.all([sleep(50), ...Array.from({ length: 20 }, (_, at) => send(`${round}.${at}`))]);
-    return acked;
-  })();
-  running.catch(() => {});
-  return {
-    stop() {
-      isStopped = true;
-      return running;
-    },
-  };
-}
-
-async function readAll(varve: Varve, topic: string): Promise<Map<string, string | null>> {
-  const found = new Map<string, string | null>();
-  for await (const record of varve.consume(topic, { from: "earliest", until: "end" }))
-    found.set(`${record.partition}@${record.offset}`, record.text());
-  return found;
-}
-
 test("a rolling upgrade loses no record and enables compaction, groups and Kafka at its end", { timeout: 400_000 }, async ({ skip }) => {
   skip(!hasRelease(), `commit ${releaseCommit} is not in this clone; run git fetch --unshallow`);
   const { directory, release, node, address, metrics } = await planCluster();
@@ -109,7 +80,7 @@ test("a rolling upgrade loses no record and enables compaction, groups and Kafka
   await old.admin.createTopic({ name: "table", partitions: 1, replicationFactor: 3, config: { "segment.bytes": 4096 } });
   const row = (at: number) => ({ key: at === 0 ? "once" : `k${at % 3}`, value: String(at).padEnd(1000) });
   for (let at = 0; at < 40; at += 1) await old.send("table", row(at));
-  const load = startLoad(old);
+  const load = startLoad(old, "load");
 
   await restart(4, currentCli);
   await expectGated(/node [123], the active controller, runs an older version/);
