@@ -96,6 +96,22 @@ test("a stream whose session ends after a response is reported as lost, not repl
     expect([producer.status, stage.api.produceCalls.length]).toEqual([{ status: "UNAVAILABLE", message: "the login has expired" }, 1]);
   }));
 
+test("an open stream has the next token ready when its JWT expires", () =>
+  onSecureStage(async (stage) => {
+    const { connect, counts } = clientOf(stage, () => ({
+      mechanism: "OAUTHBEARER",
+      token: `alice:${stage.server.ports.clock.wallMs() + 60_000}`,
+    }));
+    const first = new RecordedStream(connect(), produceMethod);
+    first.write(produceRequest(1));
+    await stage.world.runUntil(() => first.status !== undefined);
+    expect(counts.logins).toBe(2);
+    const second = new RecordedStream(connect(), produceMethod);
+    second.write(produceRequest(1));
+    await stage.world.runUntil(() => second.messages.length === 1);
+    expect(counts.logins).toBe(2);
+  }));
+
 test("a wrong password is not sent again for a second", () =>
   onSecureStage(async (stage) => {
     const { counts, whoAmI } = clientOf(stage, () => ({ ...alice, password: "wrong" }));

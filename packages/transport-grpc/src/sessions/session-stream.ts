@@ -30,6 +30,7 @@ export class SessionStream implements OutgoingStream {
   #rejectedTokens = 0;
   #quotaRetries = 0;
   #backoff: Timer | undefined;
+  #renewal: Timer | undefined;
   #isFull = false;
   #isPaused = false;
   #isHalfClosed = false;
@@ -96,9 +97,12 @@ export class SessionStream implements OutgoingStream {
       },
       closed: (status) => this.#closed(status, token),
     };
-    const stream = this.#host.connection.open(this.#method, events, token?.header);
+    const { clock, connection, tokens, waiting } = this.#host;
+    const stream = connection.open(this.#method, events, token?.header);
     this.#stream = stream;
-    this.#host.waiting.delete(this);
+    waiting.delete(this);
+    // An expiring JWT ends the stream. A group member then has only its disconnect timeout to reopen it.
+    if (token !== undefined) this.#renewal = clock.setTimer(Math.max(0, token.renewMs - clock.monotonicMs()), () => void tokens!.get(true));
     let hasCapacity = true;
     for (const message of this.#unanswered!) hasCapacity = stream.write(message) && hasCapacity;
     if (this.#isPaused) stream.pause();
@@ -114,6 +118,7 @@ export class SessionStream implements OutgoingStream {
 
   #closed(status: StreamStatus, token: HeldToken | undefined): void {
     this.#stream = undefined;
+    this.#renewal?.cancel();
     if (token === undefined || status.error !== "SASL_AUTHENTICATION_FAILED" || status.isTlsFailure) return this.#retryOrClose(status);
     token.isRevoked = true;
     this.#rejectedTokens += 1;
