@@ -138,6 +138,10 @@ test("a client at its connection quota is told so", async () => {
   expect(await failure(cluster.connect({ auth: { username: "alice", password } }))).toBeInstanceOf(ConnectionQuotaError);
   expect(await failure(alice.send("orders", { value: "x" }))).toMatchObject({ ...atQuota, outcome: "refused" });
   expect(await failure(texts(alice.consume("orders")))).toMatchObject(atQuota);
+  // Without acks, the record after a lost one reports the cause.
+  await run(alice.send("orders", { value: "lost" }, { acks: "none" }));
+  await cluster.pass(2_000);
+  expect(await failure(alice.send("orders", { value: "x" }, { acks: "none" }))).toMatchObject(atQuota);
   await run(root.admin.security.setQuota("alice", { connections: 2 }));
   expect(await run(alice.send("orders", { value: "x" }))).toMatchObject({ offset: 0 });
 });

@@ -43,6 +43,8 @@ interface Route {
   readonly stream: StreamRoute<ProduceCall>;
   /** Queues that may have a batch for this broker, least recently served first. */
   readonly queues: Set<BatchQueue>;
+  /** With acks "none": why the last stream was rejected, if no record has failed with it yet. */
+  denial?: ClusterError | undefined;
 }
 
 /** A request in flight, with one batch per queue. */
@@ -205,6 +207,7 @@ export class Sender {
       for (const queue of queues) this.wake(queue);
       queues.clear();
     }
+    if (route.denial !== undefined && queues.size > 0) this.#deny(route, route.denial);
     const call = queues.size === 0 ? undefined : stream.call(nowMs);
     if (call === undefined) {
       this.#postpone(route, nowMs);
@@ -244,8 +247,10 @@ export class Sender {
   }
 
   /** The broker does not admit this client, so all that waits for it fails. A later record tries again. */
-  #deny({ queues, stream }: Route, error: ClusterError): void {
+  #deny(route: Route, error: ClusterError): void {
+    const { queues, stream } = route;
     const denied = [...queues];
+    route.denial = this.#options.acks === "none" && denied.length === 0 ? error : undefined;
     queues.clear();
     for (const queue of denied) {
       if (this.#options.accumulator.destinationOf(queue)?.leader === stream.address) queue.deny(error);
