@@ -3012,7 +3012,7 @@ export interface NamedListenerInput {
    */
   protocol?: string | undefined;
   /**
-   * "plaintext".
+   * "plaintext" or "tls".
    */
   security?: string | undefined;
   /**
@@ -3031,7 +3031,7 @@ export interface NamedListener {
    */
   protocol: string;
   /**
-   * "plaintext".
+   * "plaintext" or "tls".
    */
   security: string;
   /**
