@@ -9,9 +9,11 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { cpuSeconds, ticksPerSecond } from "@varve/load";
 import type { PartitionId } from "@varve/model";
-import { nodeClock } from "@varve/runtime/node";
-import { type GrpcCaller, grpcCaller, loadGrpcNetwork } from "@varve/transport-grpc";
+import type { MessageNetwork } from "@varve/runtime";
+import { nodeClock, nodeEntropy, nodeHashing } from "@varve/runtime/node";
+import { type GrpcCaller, grpcCaller, loadGrpcNetwork, secureNetwork } from "@varve/transport-grpc";
 import { freshProgramOf, type Program } from "../scripts/program.mjs";
+import type { LoadLogin } from "./load/protocol.ts";
 
 export interface BrokerOptions {
   /** Parent of the new data directory; empty for the system's temporary directory. */
@@ -120,11 +122,18 @@ export async function settled(pid: number): Promise<void> {
 }
 
 /** Waits until the broker accepts connections. Close the result after use. */
-export async function callerWhenListening(address: string): Promise<GrpcCaller> {
+export async function callerWhenListening(address: string, login?: LoadLogin): Promise<GrpcCaller> {
   const [host, port] = address.split(":");
   const network = await loadGrpcNetwork();
   await retry(() => probe(host!, Number(port)));
-  return grpcCaller({ network, address, clock: nodeClock, isData: true });
+  return grpcCaller({ network: login === undefined ? network : loggedIn(network, login), address, clock: nodeClock, isData: true });
+}
+
+function loggedIn(network: MessageNetwork, { ca, username, password }: LoadLogin): MessageNetwork {
+  const material = { ca };
+  const credentials = { mechanism: "SCRAM-SHA-256", username, password } as const;
+  const login = { clock: nodeClock, entropy: nodeEntropy(), hashing: nodeHashing, credentials: () => credentials };
+  return secureNetwork(network, { clock: nodeClock, tls: { material: () => material }, login });
 }
 
 async function probe(host: string, port: number): Promise<void> {

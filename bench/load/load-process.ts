@@ -9,7 +9,7 @@ import { recordCountOf } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import type { GrpcCaller } from "@varve/transport-grpc";
 import { callerWhenListening, createTopic, settled } from "../broker-process.ts";
-import type { FetchJob, LoadJob, LoadResult, ProduceJob, SendJob } from "./protocol.ts";
+import { type FetchJob, type LoadJob, type LoadLogin, type LoadResult, loginVariable, type ProduceJob, type SendJob } from "./protocol.ts";
 
 const timeoutMs = 30_000;
 const valueBytes = 1_000;
@@ -138,10 +138,13 @@ async function loopDelayMs(httpAddress: string): Promise<number | undefined> {
 }
 
 async function run(job: LoadJob): Promise<LoadResult> {
-  const callers = await Promise.all(job.servers.map(({ address }) => callerWhenListening(address)));
+  const login = JSON.parse(process.env[loginVariable] ?? "null") as LoadLogin | null;
+  const callers = await Promise.all(job.servers.map(({ address }) => callerWhenListening(address, login ?? undefined)));
   const caller = callers[0]!;
   const figures =
     job.kind === "produce" ? await produce(callers, job) : job.kind === "fetch" ? await fetchLog(caller, job) : await send(caller, job);
+  // A secure broker serves its metrics only after a login.
+  if (login !== null) return figures;
   const delaysMs = await Promise.all(job.servers.map(({ httpAddress }) => loopDelayMs(httpAddress)));
   const known = delaysMs.filter((delayMs) => delayMs !== undefined);
   return { ...figures, ...(known.length === 0 ? {} : { loopDelayMs: Math.max(...known) }) };

@@ -10,6 +10,16 @@ export interface ServerEndpoint {
   readonly httpAddress: string;
 }
 
+/** Passed as JSON in the environment variable `loginVariable`, to keep the password out of argv. */
+export interface LoadLogin {
+  /** PEM text. */
+  readonly ca: string;
+  readonly username: string;
+  readonly password: string;
+}
+
+export const loginVariable = "BENCH_LOGIN";
+
 interface Common {
   /** The topic gets a replica on each server. */
   readonly servers: readonly ServerEndpoint[];

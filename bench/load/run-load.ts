@@ -7,13 +7,14 @@ import { memoryFlags } from "@varve/runtime/node";
 import { callerWhenListening, spawnBroker } from "../broker-process.ts";
 import { startCluster } from "../cluster-processes.ts";
 import { discardWarmDirectories, warmBrokerDirectory, warmClusterDirectory } from "../warm-directories.ts";
-import type { LoadJob, LoadResult, ServerEndpoint } from "./protocol.ts";
+import { type LoadJob, type LoadLogin, type LoadResult, loginVariable, type ServerEndpoint } from "./protocol.ts";
 
 /** A job without its servers. */
 export type Load = LoadJob extends infer Job ? (Job extends LoadJob ? Omit<Job, "servers"> : never) : never;
 
 /** The default of five minutes would never apply retention during a load. */
 const retentionCheckMs = "100";
+export const retentionFlags: readonly string[] = ["--log-retention-check-interval-ms", retentionCheckMs];
 /** Time allowed for starting the processes and filling a log. */
 const overheadMsMax = 60_000;
 
@@ -25,7 +26,7 @@ export async function runLoad(load: Load, directory: string): Promise<LoadResult
   const broker = await spawnBroker({
     directory,
     dataDirectory: await warmBrokerDirectory(directory),
-    flags: ["--log-retention-check-interval-ms", retentionCheckMs],
+    flags: retentionFlags,
   });
   try {
     const result = await runLoadOn([broker], load);
@@ -62,10 +63,11 @@ async function deleteTopic(address: string, name: string): Promise<void> {
 }
 
 /** @param servers one, or all brokers of a cluster. */
-export async function runLoadOn(servers: readonly ServerEndpoint[], load: Load): Promise<LoadResult> {
+export async function runLoadOn(servers: readonly ServerEndpoint[], load: Load, login?: LoadLogin): Promise<LoadResult> {
   const job: LoadJob = { ...load, servers: servers.map(({ address, pid, httpAddress }) => ({ address, pid, httpAddress })) };
   const program = [...memoryFlags, join(import.meta.dirname, "load-process.ts"), JSON.stringify(job)];
   const { stdout } = await promisify(execFile)(process.execPath, program, {
+    env: { ...process.env, [loginVariable]: JSON.stringify(login ?? null) },
     timeout: (load.seconds + load.warmupSeconds) * 1_000 + overheadMsMax,
   });
   return JSON.parse(stdout) as LoadResult;

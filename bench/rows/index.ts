@@ -13,11 +13,14 @@ import { produce16k, produce128k } from "./produce.ts";
 import { replay } from "./replay.ts";
 import { replicated, replicatedLatency } from "./replicated.ts";
 import { oneInFlight } from "./sdk.ts";
+import { secureAcls, secureProduce } from "./security.ts";
 import { sustained } from "./sustained.ts";
 
 export const rows: readonly Row[] = [
   produce16k,
   produce128k,
+  secureProduce,
+  secureAcls,
   partitions100,
   fetch1m,
   oneInFlight,
