@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { type ClientHttp2Stream, connect as connectHttp2, constants } from "node:http2";
 import { connect as connectTcp } from "node:net";
+import { setImmediate } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { type IncomingStream, type StreamStatus, splitAddress } from "@varve/runtime";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
@@ -13,7 +14,7 @@ const messageBytesMax = 8_388_608;
 
 /** Like the gRPC server, it pauses streams other than Login until `logIn`. */
 async function listen() {
-  const owner = { isAuthenticated: false, closed: vi.fn() };
+  const owner = { isAuthenticated: false, closed() {} };
   const paused: IncomingStream[] = [];
   const lengths: number[] = [];
   const network = grpcNetwork();
@@ -38,7 +39,7 @@ async function listen() {
     owner.isAuthenticated = true;
     for (const stream of paused) stream.resume();
   };
-  return { address: listener.address, network, owner, paused, lengths, logIn };
+  return { address: listener.address, network, paused, lengths, logIn };
 }
 
 describe.each([
@@ -92,7 +93,8 @@ describe.each([
 describe("a raw client", () => {
   function session(address: string) {
     const client = connectHttp2(`http://${address}`).on("error", () => {});
-    onTestFinished(() => client.destroy());
+    // Node 20 hangs if a session is destroyed from inside a stream's "close" event.
+    onTestFinished(() => setImmediate().then(() => client.destroy()));
     const open = (path: string, headers = {}): ClientHttp2Stream =>
       client.request({ ":method": "POST", ":path": path, "content-type": "application/grpc", ...headers }).on("error", () => {});
     /** Lets window updates arrive and be used. */
@@ -121,7 +123,7 @@ describe("a raw client", () => {
     expect(client.socket.bytesWritten).toBeLessThan(65_536 + 8_192);
   });
 
-  test("is disconnected if it ignores flow control", async () => {
+  test("gets GOAWAY if it ignores flow control", async () => {
     const server = await listen();
     const frame = (type: number, flags: number, stream: number, payload: Buffer): Buffer =>
       Buffer.concat([Buffer.from([0, payload.length >> 8, payload.length & 255, type, flags, 0, 0, 0, stream]), payload]);
@@ -135,11 +137,16 @@ describe("a raw client", () => {
     ]);
     const socket = connectTcp(splitAddress(server.address)).on("error", () => {});
     onTestFinished(() => void socket.destroy());
-    socket.resume().write(Buffer.concat([Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), frame(4, 0, 0, Buffer.alloc(0))]));
+    let received = "";
+    socket.on("data", (bytes: Buffer) => {
+      received += bytes.toString("hex");
+    });
+    socket.write(Buffer.concat([Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), frame(4, 0, 0, Buffer.alloc(0))]));
     for (const stream of [1, 3, 5, 7, 9]) {
       socket.write(Buffer.concat([frame(1, 4, stream, Buffer.from(headers.flat())), frame(0, 0, stream, Buffer.alloc(16_000))]));
     }
-    await vi.waitFor(() => expect(server.owner.closed).toHaveBeenCalledOnce(), 5_000);
+    const goAway = frame(7, 0, 0, Buffer.from([0, 0, 0, 9, 0, 0, 0, constants.NGHTTP2_FLOW_CONTROL_ERROR]));
+    await vi.waitFor(() => expect(received).toContain(goAway.toString("hex")), 5_000);
   });
 
   test.each([

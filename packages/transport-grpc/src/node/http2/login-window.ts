@@ -2,7 +2,7 @@
 //
 // Message bytes are bounded by HTTP/2 flow control. Every connection starts with a window of 65,535
 // bytes, which Node normally renews as soon as data arrives. Here it is renewed only for streams that
-// have finished, so a client with a large request waits, and nghttp2 disconnects one that sends more.
+// have finished, so a client with a large request waits, and nghttp2 stops reading one that sends more.
 // Headers are outside flow control, so they have a budget of their own.
 
 import type { IncomingHttpHeaders, ServerHttp2Session } from "node:http2";
