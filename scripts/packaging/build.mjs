@@ -12,12 +12,22 @@ const builtIns = join(import.meta.dirname, "built-ins.mjs");
 /** Libraries that ship only as ES modules, which Jest cannot require. They are compiled in. */
 export const inlinedLibraries = ["@marcbachmann/cel-js", "commander"];
 
+/** Modules that few commands use. Some import the server, YAML or the replay library. */
+const occasionalModules =
+  /\/cli\/src\/(?:(?:access|certificates|replay)\/(?!commands|flags)|index\.ts|local-cluster\/|supervisor\/|files\/write-|parsing\/settings-file)/;
+
 /** Each file costs half a millisecond at startup, so modules that load together share one. */
 const commandChunks = [
   { name: "shared", test: /\/packages\/(?:model|record|runtime|proto|api|client|transport-grpc\/src\/(?!node\/))\b/, priority: 3 },
   { name: "server", test: /\/packages\/(?:raft|metadata|log|partition|controller|broker|server)\//, priority: 2 },
-  { name: "command-line", test: /\/packages\/cli\/src\/(?!commands\/|main\.ts)/, priority: 1 },
-].map(({ test, ...chunk }) => ({ ...chunk, test: (id) => test.test(id.slice(root.length).replaceAll("\\", "/")) }));
+  { name: "command-line", test: /\/packages\/cli\/src\/(?!commands\/|main\.ts)/, except: occasionalModules, priority: 1 },
+].map(({ test, except, ...chunk }) => ({
+  ...chunk,
+  test(id) {
+    const path = id.slice(root.length).replaceAll("\\", "/");
+    return test.test(path) && !except?.test(path);
+  },
+}));
 
 /** An install from git has no workspace links. */
 const workspacePackages = {
