@@ -25,7 +25,11 @@ const chunks = [
   { name: "http2", test: /\/transport-grpc\/src\/node\/(?!grpc-js\/|network\.ts)/, priority: 4 },
   { name: "grpc", test: /\/(?:@grpc\/grpc-js|transport-grpc\/src\/node)\//, priority: 3 },
   { name: "server", test: /\/packages\/(?:metadata|log|partition|controller|broker|server)\//, priority: 2 },
-  { name: "command-line", test: (id: string) => /\/packages\/cli\/src\/(?!commands\/|main\.ts)/.test(id) && !occasionalModules.test(id), priority: 1 },
+  {
+    name: "command-line",
+    test: (id: string) => /\/packages\/cli\/src\/(?!commands\/|main\.ts)/.test(id) && !occasionalModules.test(id),
+    priority: 1,
+  },
 ];
 
 /** Points `import.meta` at the source file, so that relative reads and requires still resolve. */

@@ -1,8 +1,10 @@
 // Checks of an installed `varve` command, and the repository that the git route installs from.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import { kafkaSend } from "../cli/kafka-client.ts";
+import { audience, issuer, Pki } from "../security/pki.ts";
 import { type Project, root } from "./project.ts";
 
 /** Commits the working tree, with its uncommitted changes, to a new repository. @returns its URL. */
@@ -48,4 +50,26 @@ export async function checkCommand(project: Project, bin: string): Promise<void>
     project.run("node", "--require", "./old-node.cjs", command, "version"),
     /version\nvarve: needs Node 20\.19.* this is Node 18\.20\.0\n+$/,
   );
+}
+
+/** The X.509 and JWT libraries are ES modules that load on first use. */
+export async function checkSecurity(project: Project, bin: string): Promise<void> {
+  const command = project.path(bin);
+  using pki = await Pki.create();
+  const jwt = Object.entries({ JWKS_ENDPOINT_URL: pki.jwksUrl, EXPECTED_ISSUER: issuer, EXPECTED_AUDIENCE: audience });
+  const variables = jwt.map(([name, value]) => `VARVE_SASL_OAUTHBEARER_${name}=${value}`);
+  await project.run("env", ...variables, command, "up", "--secure", "--detach", "--nodes", "1", "--port", "0", "--data-dir", "secure");
+  try {
+    const whoami = (...args: string[]) => project.run(command, "user", "whoami", "--profile", "local", ...args);
+    assert.match(await whoami(), /^admin .* by certificate/);
+    assert.match(await whoami("--token-file", pki.write("token", await pki.token("alice"))), /^alice, .* by OAUTHBEARER/);
+  } finally {
+    await project.run(command, "reset", "--yes", "--data-dir", "secure");
+  }
+}
+
+/** Only the command may depend on the X.509 and JWT libraries. */
+export function checkLibraryDependencies(project: Project): void {
+  for (const name of ["client", "testing", "replay"])
+    assert.doesNotMatch(readFileSync(project.path(`node_modules/@varve/${name}/package.json`), "utf8"), /"jose"|x509|reflect-metadata/);
 }

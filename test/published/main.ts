@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { checkPackage, createPackageFromTarballData } from "@arethetypeswrong/core";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
-import { checkCommand, snapshotRepository, withCluster } from "./command.ts";
+import { checkCommand, checkLibraryDependencies, checkSecurity, snapshotRepository, withCluster } from "./command.ts";
 import { checkBundles, checkExamples, checkNodeApis } from "./libraries.ts";
 import { installNode, Project, root } from "./project.ts";
 
@@ -69,6 +69,9 @@ async function main(directory: string): Promise<void> {
       await checkCommand(target, args.includes("--global") ? "bin/varve" : localBin);
     });
   }
+
+  await step("certificates and JWTs, Node 20", () => checkSecurity(app, localBin));
+  await step("libraries need no X.509 or JWT library", async () => checkLibraryDependencies(app));
 
   cpSync(join(import.meta.dirname, "app"), app.directory, { recursive: true });
   const onNode24 = project("app", node24);

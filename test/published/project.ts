@@ -19,7 +19,7 @@ export class Project {
   constructor(directory: string, nodeDirectory?: string) {
     this.directory = directory;
     const inherited = Object.entries(process.env).filter(([name]) => !/^(?:VARVE_|GIT_|NODE_PATH|NODE_COMPILE_CACHE)/.test(name));
-    this.#environment = Object.fromEntries(inherited);
+    this.#environment = { ...Object.fromEntries(inherited), VARVE_PROFILES_FILE: join(directory, "profiles.json") };
     if (nodeDirectory !== undefined) this.#environment.PATH = `${nodeDirectory}${delimiter}${process.env.PATH}`;
     mkdirSync(directory, { recursive: true });
   }

@@ -46,10 +46,15 @@ interface Ended {
   readonly err: string;
 }
 
-export async function varve(...words: readonly string[]): Promise<Ended> {
+export function varve(...words: readonly string[]): Promise<Ended> {
+  return varveWith({ VARVE_BOOTSTRAP: server.address }, ...words);
+}
+
+/** Runs a command with only these variables. */
+export async function varveWith(environment: Readonly<Record<string, string>>, ...words: readonly string[]): Promise<Ended> {
   const stream = new PassThrough();
   const out = text(stream);
-  const ended = await varveInto(stream, words);
+  const ended = await varveInto(stream, words, { environment: new Map(Object.entries(environment)) });
   stream.end();
   return { ...ended, out: await out };
 }

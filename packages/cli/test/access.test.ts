@@ -1,0 +1,182 @@
+// Logins and the `user`, `acl` and `quota` commands, against a broker with TLS and ACLs.
+
+import { Buffer } from "node:buffer";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { loadCredentials } from "../src/cluster/credentials.ts";
+import { folder, startServer, varveWith } from "./in-process.ts";
+
+const path = (name: string) => join(folder, name);
+let secure: Awaited<ReturnType<typeof startServer>>;
+
+function write(name: string, content: string | Uint8Array): string {
+  writeFileSync(path(name), content);
+  return path(name);
+}
+
+/** Runs a command line that has no spaces within its words. */
+function as(login: Readonly<Record<string, string>>, line: string): ReturnType<typeof varveWith> {
+  return varveWith({ VARVE_BOOTSTRAP: secure.address, VARVE_TLS_CA: path("ca.crt"), ...login }, ...line.split(" "));
+}
+const byCertificate = (user: string) => ({ VARVE_TLS_CERT: path(`client-${user}.crt`), VARVE_TLS_KEY: path(`client-${user}.key`) });
+const admin = (line: string) => as(byCertificate("admin"), line);
+const adminJson = async (line: string) => JSON.parse((await admin(`${line} --format json`)).out);
+const failure = (code: number, text: string) => ({ code, err: expect.stringContaining(text) });
+
+beforeAll(async () => {
+  for (const words of ["init", "node 1 --host 127.0.0.1", "client admin", "client carol"])
+    await varveWith({}, "cert", ...words.split(" "), "--dir", folder);
+  secure = await startServer({
+    "data.dir": path("secure"),
+    "tls.cert.file": path("node-1.crt"),
+    "tls.key.file": path("node-1.key"),
+    "tls.client.ca.file": path("ca.crt"),
+    "access.control": "enforce",
+    "super.users": "admin",
+    "super.user.password.file": write("admin.password", "sécret"),
+    "offsets.topic.num.partitions": "1",
+  });
+  expect((await admin("topic create orders")).code).toBe(0);
+});
+
+afterAll(() => secure.stop());
+
+test.each([
+  ["plain", Buffer.from("sécret\n")],
+  ["Notepad", Buffer.from("\ufeffsécret\r\n")],
+  ["PowerShell", Buffer.from("\ufeffsécret\r\n", "utf16le")],
+])("a %s password file logs in", async (_, bytes) => {
+  const { out } = await as({}, `user whoami --user admin --password-file ${write("password", bytes)}`);
+  expect(out).toBe("admin (super user), logged in by SCRAM-SHA-256; access.control is enforce\n");
+});
+
+test.each([
+  ["sécret \r\n", 4, "surrounding spaces"],
+  ["sécret\n\n", 4, "several lines"],
+  ["\n", 2, "is empty"],
+  [Buffer.from("sécret", "latin1"), 2, "is not UTF-8"],
+])("the password file %j is rejected", async (content, code, text) => {
+  const result = await as({}, `topic ls --user admin --password-file ${write("password", content)}`);
+  expect(result).toMatchObject(failure(code, text));
+  expect(result.err).not.toContain("cret");
+});
+
+test.each([
+  ["topic ls", {}, 4, "Log in with --user"],
+  ["topic ls", { VARVE_TLS_CA: "" }, 4, "--tls-ca FILE"],
+  ["topic ls --tls", { VARVE_TLS_CA: "" }, 4, "private CA"],
+  ["topic ls --tls-server-name other", {}, 4, "--tls-server-name"],
+  ["topic ls --user admin", {}, 2, "no terminal"],
+  ["topic ls --user admin --password-file missing", {}, 3, "missing: no such file"],
+  ["topic ls --user admin", { VARVE_PASSWORD: "hunter2" }, 4, "Check the password of admin"],
+  ["topic ls --tls-cert a.crt", {}, 2, "both --tls-cert and --tls-key"],
+  ["topic ls --password hunter2", {}, 2, "--password-file or set VARVE_PASSWORD"],
+  ["produce orders --token=hunter2", {}, 2, "--token-file or set VARVE_TOKEN"],
+  ["topic ls --pasword=hunter2", {}, 2, "unknown option"],
+  ["user add bob hunter2", {}, 2, "too many arguments"],
+  ["user add bob", { VARVE_USER: "admin", VARVE_PASSWORD: "hunter2" }, 2, "--new-password-file"],
+])("varve %s with %j says what to do", async (line, login, code, text) => {
+  const result = await as(login, line);
+  expect(result).toMatchObject(failure(code, text));
+  expect(result.err).not.toContain("hunter2");
+});
+
+test("a token file is read again for each login", async () => {
+  const { auth } = await loadCredentials({ tokenFile: write("token", "first\n") }, new AbortController().signal);
+  write("token", "second\r\n");
+  expect(await (auth!.token as () => Promise<string>)()).toBe("second");
+});
+
+test("a user is created, gets a new password and is deleted", async () => {
+  const generated = (await admin("user add alice --generate")).out;
+  const whoami = (password: string) => as({ VARVE_USER: "alice", VARVE_PASSWORD: password }, "user whoami --mechanism SCRAM-SHA-512");
+  expect((await whoami(generated.trimEnd())).out).toContain("alice, logged in by SCRAM-SHA-512");
+  expect(await admin("user add alice --generate")).toMatchObject({ ...failure(1, "user passwd"), out: "" });
+  expect(await adminJson(`user passwd alice --new-password-file ${write("new", "changed\r\n")}`)).toEqual({ name: "alice", changed: true });
+  expect((await whoami("changed")).code).toBe(0);
+  expect((await admin("user rm alice")).code).toBe(7);
+  expect(await adminJson("user ls")).toMatchObject([{ name: "admin" }, { name: "alice" }]);
+  expect((await admin("user rm alice --yes")).code).toBe(0);
+  expect((await whoami("changed")).code).toBe(4);
+  expect((await admin("user passwd alice --generate")).code).toBe(3);
+});
+
+test("denials exit with 4 until an ACL allows the operation", async () => {
+  const carol = (line: string) => as(byCertificate("carol"), line);
+  const produce = `produce orders ${write("input", "one\n")}`;
+  expect(await carol(produce)).toMatchObject(failure(4, "varve acl allow"));
+  await admin(produce);
+  await admin("acl allow carol describe --topic orders");
+  for (const line of [produce, "consume orders", "topic rm orders --yes", "group rm g --yes", "partition verify orders", "acl ls"])
+    expect(await carol(line), line).toMatchObject(failure(4, "varve acl allow"));
+  await admin("acl allow carol --producer --consumer --topic orders --group-prefix carol-");
+  expect((await carol(produce)).code).toBe(0);
+  expect(await carol("consume orders --group carol-1")).toMatchObject({ code: 0, out: "one\none\n" });
+});
+
+test("a replay's checkpoint and output hold no password", async () => {
+  const line = `replay run orders --to-file ${path("replayed")} --state-dir ${path("state")} --yes --format json`;
+  const result = await as({ VARVE_USER: "admin", VARVE_PASSWORD: "sécret" }, line);
+  expect(result.code).toBe(0);
+  const files = readdirSync(path("state"), { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+  expect([result.out, result.err, ...files.map(({ parentPath, name }) => readFileSync(join(parentPath, name)))].join()).not.toContain(
+    "sécret",
+  );
+});
+
+test("acl test names the deciding rule, and acl rm deletes only exact matches", async () => {
+  await admin("acl allow dave Read,write --topic-prefix logs.");
+  await admin("acl deny User:dave write --topic logs.audit");
+  expect(await admin("acl test dave read,write --topic logs.audit")).toMatchObject({
+    code: 7,
+    out: expect.stringMatching(
+      /^allowed: .*allow User:dave read on topic prefix "logs."\ndenied: .*deny User:dave write on topic "logs.audit"\n$/,
+    ),
+  });
+  expect(await adminJson("acl test dave read --group g")).toMatchObject({ results: [{ allowed: false, reason: "default-deny" }] });
+  expect(await adminJson("acl ls --topic logs.audit")).toHaveLength(3);
+  expect(await admin("acl rm --topic logs.audit")).toMatchObject({
+    code: 7,
+    out: 'would delete: deny User:dave write on topic "logs.audit"\n',
+  });
+  expect(await adminJson("acl rm --topic logs.audit --yes")).toMatchObject({ deleted: true, acls: [{ permission: "deny" }] });
+  expect((await admin("acl test dave write --topic logs.audit")).code).toBe(0);
+  expect((await admin("acl rm --topic logs.audit --yes")).code).toBe(3);
+});
+
+test.each([
+  ["acl allow admin read --topic orders* --dry-run", 0, '--topic-prefix "orders"'],
+  ["acl allow admin read,write --topic t --group g --dry-run", 0, "write has no meaning for a group"],
+  ["acl allow admin --consumer --topic t --dry-run", 0, "also needs --group"],
+  ["acl allow amdin read --topic t --dry-run", 0, "no user amdin"],
+  ["acl allow admin write --cluster", 2, "write has no meaning for the cluster"],
+  ["acl allow admin raed --topic t", 2, '"raed" is not an operation'],
+  ["acl allow admin read --topic t --host 10.0.0.0/8", 2, "one IP address"],
+  ["acl rm --yes", 2, "give a user"],
+  ["quota set --produce-rate 1MB", 2, "a user or --default"],
+])("varve %s points out the mistake", async (line, code, text) => {
+  expect(await admin(line)).toMatchObject(failure(code, text));
+  expect(await adminJson("acl ls admin")).toEqual([]);
+});
+
+test("names from the cluster cannot drive the terminal", async () => {
+  const results = [await admin("acl allow e\u202eve read --group g\u202e"), await admin("acl ls"), await admin("acl rm e\u202eve --yes")];
+  for (const { out, err } of results) {
+    expect(out).toContain("e\\u202eve");
+    expect(out + err).not.toContain("\u202e");
+  }
+});
+
+test("quotas are set and removed one limit at a time", async () => {
+  await admin("quota set --default --connections 500");
+  await admin("quota set erin --produce-rate 10MB");
+  expect((await admin("quota set erin --consume-rate 1MiB")).out).toMatch(/erin +10\.0 MB\/s +1\.05 MB\/s +-/);
+  await admin("quota rm erin --consume-rate");
+  expect(await adminJson("quota ls")).toEqual([
+    { user: "*", values: { connections: 500 } },
+    { user: "erin", values: { producer_byte_rate: 10_000_000 } },
+  ]);
+  expect((await admin("quota rm erin")).code).toBe(0);
+  expect((await admin("quota rm erin")).code).toBe(3);
+});
