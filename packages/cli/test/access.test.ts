@@ -112,6 +112,7 @@ test("denials exit with 4 until an ACL allows the operation", async () => {
     expect(await carol(line), line).toMatchObject(failure(4, "varve acl allow"));
   await admin("acl allow carol --producer --consumer --topic orders --group-prefix carol-");
   expect((await carol(produce)).code).toBe(0);
+  expect(await carol("topic desc orders")).toMatchObject({ code: 0, out: expect.stringContaining("settings are hidden") });
   expect(await carol("consume orders --group carol-1")).toMatchObject({ code: 0, out: "one\none\n" });
 });
 
@@ -171,7 +172,7 @@ test("names from the cluster cannot drive the terminal", async () => {
 test("quotas are set and removed one limit at a time", async () => {
   await admin("quota set --default --connections 500");
   await admin("quota set erin --produce-rate 10MB");
-  expect((await admin("quota set erin --consume-rate 1MiB")).out).toMatch(/erin +10\.0 MB\/s +1\.05 MB\/s +-/);
+  expect((await admin("quota set erin --consume-rate 1MiB/s")).out).toMatch(/erin +10\.0 MB\/s +1\.05 MB\/s +-/);
   await admin("quota rm erin --consume-rate");
   expect(await adminJson("quota ls")).toEqual([
     { user: "*", values: { connections: 500 } },

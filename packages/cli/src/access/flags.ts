@@ -46,8 +46,22 @@ export type FilterFlags = AdminFlags & typeof resourceFlags & typeof prefixFlags
 
 export const quotaSetFlags = {
   default: { kind: "switch", about: "Instead of a user: every user who has no value of their own" },
-  "produce-rate": { kind: "bytes", value: "size", min: 1, max: 9_007_199_254_740_991, about: "Bytes written per second, as in 10MB" },
-  "consume-rate": { kind: "bytes", value: "size", min: 1, max: 9_007_199_254_740_991, about: "Bytes read per second, as in 10MB" },
+  "produce-rate": {
+    kind: "bytes",
+    value: "size",
+    isRate: true,
+    min: 1,
+    max: 9_007_199_254_740_991,
+    about: "Bytes written per second, as in 10MB",
+  },
+  "consume-rate": {
+    kind: "bytes",
+    value: "size",
+    isRate: true,
+    min: 1,
+    max: 9_007_199_254_740_991,
+    about: "Bytes read per second, as in 10MB",
+  },
   connections: { kind: "count", value: "n", min: 1, max: 9_007_199_254_740_991, about: "Open connections" },
 } as const;
 

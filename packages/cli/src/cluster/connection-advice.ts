@@ -12,16 +12,22 @@ export function withConnectionAdvice(error: unknown, target: Target, credentials
   const { code, name, message } = error;
   const advised = (help: string) => new CommandError(exitOf(code), message, { cause: error, help: `${help}${profileNote(target)}` });
   if (code === "NETWORK_EXCEPTION" && target.profile !== undefined) return advised("Is a broker running there?");
-  if (code === "UNSUPPORTED_SASL_MECHANISM") return advised("--mechanism selects another one. PLAIN and tokens need TLS.");
+  if (code === "UNSUPPORTED_SASL_MECHANISM") return advised(mechanismAdvice(target));
   if (code !== "SASL_AUTHENTICATION_FAILED") return error;
-  return advised(name === "TlsError" ? tlsAdvice(target) : loginAdvice(target, credentials));
+  return advised(name === "TlsError" ? tlsAdvice(target, message) : loginAdvice(target, credentials));
 }
 
-function tlsAdvice({ tls, tlsCa, tlsCert }: Target): string {
+function mechanismAdvice({ user }: Target): string {
+  if (user !== undefined) return "--mechanism selects another one. PLAIN needs TLS.";
+  return "A token needs TLS, and a broker with sasl.oauthbearer.jwks.endpoint.url.";
+}
+
+function tlsAdvice({ tls, tlsCa, tlsCert }: Target, message: string): string {
   if (!tls) return "Add --tls, or --tls-ca FILE for a private CA. A profile saves these: see `varve profile ls`.";
+  if (tlsCert !== undefined && message.includes("client's certificate"))
+    return "--tls-cert must be current, match --tls-key, and be signed by a CA in the broker's tls.client.ca.file.";
   if (tlsCa === undefined) return "For a private CA, add --tls-ca FILE. For a broker without TLS, drop --tls.";
-  const files = tlsCert === undefined ? "--tls-ca" : "--tls-ca, --tls-cert, --tls-key";
-  return `Check ${files} and the host name, which --tls-server-name overrides. \`varve cert status FILE\` describes a certificate.`;
+  return `Check --tls-ca and the host name, which --tls-server-name overrides. \`varve cert status FILE\` describes a certificate.`;
 }
 
 function loginAdvice({ user, tlsCert }: Target, { auth }: Credentials): string {

@@ -2,6 +2,7 @@
 
 import type { PartitionDescription, PartitionOffset } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
+import { visibleConfig } from "../cluster/topic-config.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 import { grouped, table } from "../terminal/table.ts";
@@ -12,7 +13,7 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof con
   const topic = await withCluster(invocation, async ({ admin }) => {
     const { topicId, partitions } = await admin.describeTopic(name, { signal });
     const [settings, starts, ends] = await Promise.all([
-      admin.describeConfigs(name, { signal }),
+      visibleConfig(admin, name, signal),
       admin.listOffsets(name, "earliest", { signal }),
       admin.listOffsets(name, "latest", { signal }),
     ]);
@@ -20,7 +21,8 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof con
       name,
       topicId,
       partitions: partitions.map((partition) => withOffsets(partition, starts, ends)),
-      settings: settings.map(({ key, value, isSet, defaultValue, about }) => ({ key, value, isSet, default: defaultValue, about })),
+      settings:
+        settings?.map(({ key, value, isSet, defaultValue, about }) => ({ key, value, isSet, default: defaultValue, about })) ?? null,
     };
   });
   if (flags.format === "json") {
@@ -33,6 +35,10 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof con
     return [partition, leader ?? "none", leaderEpoch, replicas.join(","), inSyncReplicas.join(","), start ?? "?", end ?? "?"];
   });
   output.print(table(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "START", "END"], rows));
+  if (topic.settings === null) {
+    output.print("\nThe settings are hidden; they need describe-configs on the topic.");
+    return 0;
+  }
   const settings = topic.settings.map(({ key, value, isSet, default: defaultValue }) => [
     key,
     value,

@@ -28,6 +28,8 @@ export type Flag = {
       readonly min: number;
       readonly max: number;
       readonly default?: number;
+      /** Accepts a trailing `/s`. */
+      readonly isRate?: boolean;
     }
 );
 
@@ -65,7 +67,7 @@ export function parseFlag(source: string, flag: Flag, raw: RawValue): { value: u
   if (flag.kind === "text" && flag.many === true) return { value: typeof raw === "object" ? raw : [String(raw)] };
   const text = String(raw);
   if (flag.kind === "text") return { value: text };
-  return parseValue(source, propertyOf(flag), text);
+  return parseValue(source, propertyOf(flag), flag.kind !== "choice" && flag.isRate ? text.replace(/\/s$/, "") : text);
 }
 
 function propertyOf(flag: Flag & { kind: "choice" | "count" | "ms" | "bytes" }): Property {

@@ -2,6 +2,8 @@
 
 import { Buffer } from "node:buffer";
 import { ClusterError, type Varve } from "@varve/client";
+import { printValue, topicConfigTable } from "@varve/model";
+import { visibleConfig } from "../cluster/topic-config.ts";
 import { counted } from "../terminal/table.ts";
 import type { Field, Headers, InputRecord } from "./input-record.ts";
 import type { Warnings } from "./warnings.ts";
@@ -23,7 +25,7 @@ export class TopicRules {
   /** @throws {ClusterError} UNKNOWN_TOPIC_OR_PARTITION. */
   static async load({ admin }: Varve, topic: string, signal: AbortSignal): Promise<TopicRules> {
     const { partitions } = await admin.describeTopic(topic, { signal });
-    const entries = await admin.describeConfigs(topic, { signal });
+    const entries = (await visibleConfig(admin, topic, signal)) ?? defaultEntries();
     return new TopicRules(partitions.length, new Map(entries.map(({ key, value }) => [key, value])));
   }
 
@@ -66,6 +68,13 @@ export class TopicRules {
     if (timestamp < endOf1970Ms) warnings.add("seconds", line);
     else if (Date.now() - timestamp > this.#retentionMs) warnings.add("expired", line);
   }
+}
+
+/** Stands in for settings that the user may not see. Retention is left out, or it would cause false warnings. */
+function defaultEntries(): readonly { readonly key: string; readonly value: string }[] {
+  return Object.entries(topicConfigTable).flatMap(([key, property]) =>
+    key === "retention.ms" ? [] : { key, value: printValue(property.default) },
+  );
 }
 
 function sizeOf(field: Field): number {
