@@ -33,7 +33,11 @@ export async function run(invocation: Invocation<IssueFlags & typeof nodeFlags>)
   };
   printWritten(invocation, written, { nodeId, hosts, clusterId: clusterId ?? null, settings }, [
     `Settings for node ${nodeId} at ${hosts.join(", ")}${clusterId === undefined ? "" : ` in cluster ${clusterId}`}:`,
-    ...Object.entries(settings).map(([key, path]) => `  ${key}: ${/[#:] | #/.test(path) ? JSON.stringify(path) : path}`),
+    ...Object.entries(settings).map(([key, path]) => `  ${key}: ${yamlValue(path)}`),
   ]);
   return 0;
+}
+
+function yamlValue(path: string): string {
+  return path.includes(": ") || path.includes(" #") ? JSON.stringify(path) : path;
 }
