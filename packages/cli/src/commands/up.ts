@@ -24,7 +24,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, output, say, signal } = invocation;
   const folder = flags["data-dir"];
   const kafkaPort = parseKafkaPort(flags["kafka-port"]);
-  const dataDirFlag = folder === dataDirFlags["data-dir"].default ? "" : ` --data-dir ${folder}`;
+  const dataDirFlag = folder === dataDirFlags["data-dir"].default ? "" : ` --data-dir ${shellWord(folder)}`;
   // Unlike the invocation's environment, this has the variables that the printed commands will read.
   const environment = new Map(Object.entries(process.env as Record<string, string>));
   const printReport = (report: ClusterReport, footer: string) => {
