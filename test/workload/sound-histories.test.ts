@@ -157,6 +157,13 @@ const sound: Record<string, HistoryBuilder> = {
     .poll(2, 1, "0:10")
     .rest()
     .readAll(1, "1:11 2:12", 1, 3),
+  "an older branch that wins after a second permitted loss": new HistoryBuilder()
+    .topic(1, { durability: "replicated" })
+    .send(1, 1, "0:10 1:11")
+    .fault("power-cut")
+    .send(2, 1, "0:20")
+    .fault("power-cut")
+    .readAll(1, "0:10 1:11"),
   "acks=all of a topic that was turned to replicated, lost in a power cut": withTopic()
     .step(0, { f: "alter-durability", value: [1], durability: "replicated" })
     .send(1, 1, "0:10")

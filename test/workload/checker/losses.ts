@@ -112,15 +112,24 @@ function checkHoles(prepared: Prepared, log: FinalLog, acked: readonly SentValue
   for (const gone of lost) {
     if (gone.offset === null) continue;
     const later = acked.find(
-      ({ offset, value, completed }) =>
-        offset !== null &&
-        offset > (gone.offset as number) &&
-        log.valueAt.get(offset) === value &&
-        !prepared.timeline.happened(gone.lossCondition, gone.invoked, completed),
+      (kept) =>
+        kept.offset !== null &&
+        kept.offset > (gone.offset as number) &&
+        log.valueAt.get(kept.offset) === kept.value &&
+        !mayBeOnOtherBranch(prepared, gone, kept),
     );
     if (later === undefined) continue;
     report("hole-below-acked", gone.key, `value ${gone.value} at ${gone.offset} is gone, value ${later.value} at ${later.offset} is there`);
   }
+}
+
+/**
+ * Whether a permitted loss of either value falls into the time of the two sends. `kept` may then be
+ * from a branch that lost its leader and won again later, as with acks=leader at a deposed leader.
+ */
+function mayBeOnOtherBranch({ timeline }: Prepared, gone: SentValue, kept: SentValue): boolean {
+  const [from, to] = [Math.min(gone.invoked, kept.invoked), Math.max(gone.completed, kept.completed)];
+  return timeline.happened(gone.lossCondition, from, to) || timeline.happened(kept.lossCondition, from, to);
 }
 
 function checkGaps(key: Key, log: FinalLog, report: Report): void {
