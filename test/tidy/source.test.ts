@@ -19,6 +19,10 @@ test("words in comments, strings, templates and regular expressions are not code
   expect(words(text)).toEqual(["const", "a", "const", "b", "now", "deep", "x", "x", "const", "c", "test", "a", "Infinity"]);
 });
 
+test("a regular expression may start a template substitution", () => {
+  expect(words("`${/[#:] | Date/.test(a)}`")).toEqual(["test", "a"]);
+});
+
 test("line numbers stay correct after a multi-line template", () => {
   const { tokens } = sourceOf("const a = `one\ntwo`;\n/* three\nfour */ b;\n");
   expect(tokens.find((token) => token.text === "b")?.line).toBe(4);

@@ -54,18 +54,20 @@ function tokensOf(text: string): readonly Token[] {
   const braces: boolean[] = [];
   let line = 1;
   let lineCountedTo = 0;
+  // Undefined at the start of an expression.
   let last: Token | undefined;
   for (let kind = scanner.scan(); kind !== SyntaxKind.EndOfFile; kind = scanner.scan()) {
     if ((kind === SyntaxKind.SlashToken || kind === SyntaxKind.SlashEqualsToken) && !endsValue(last)) kind = scanner.reScanSlashToken();
     if (kind === SyntaxKind.CloseBraceToken && braces.pop() === true) kind = scanner.reScanTemplateToken(false);
     if (kind === SyntaxKind.OpenBraceToken) braces.push(false);
-    if (kind === SyntaxKind.TemplateHead || kind === SyntaxKind.TemplateMiddle) braces.push(true);
+    const opensSubstitution = kind === SyntaxKind.TemplateHead || kind === SyntaxKind.TemplateMiddle;
+    if (opensSubstitution) braces.push(true);
     const code = scanner.getText();
     for (; lineCountedTo < scanner.getTokenStart(); lineCountedTo++) if (code.charCodeAt(lineCountedTo) === 10) line++;
     const token = tokenOf(kind, scanner.getTokenText(), scanner.getTokenValue(), line);
     if (token === undefined) continue;
     tokens.push(token);
-    if (token.kind !== "comment") last = token;
+    if (token.kind !== "comment") last = opensSubstitution ? undefined : token;
   }
   return tokens;
 }
