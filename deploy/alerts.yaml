@@ -19,14 +19,21 @@ groups:
           summary: No node of {{ $labels.job }} can be scraped
           description: No other alert can fire meanwhile. A starting controller does not respond until it has a quorum.
 
-      # Only controllers export varve_cluster_partitions. This misses controllers that run but cannot reach each other.
-      - alert: VarveControllerMajorityDown
-        expr: count by (job) (varve_cluster_partitions) <= max_over_time(count by (job) (varve_cluster_partitions)[1d:1m]) / 2
+      - alert: VarveNodeNotReady
+        expr: varve_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is not ready"
+          description: /readyz names the cause.
+
+      - alert: VarveNoActiveController
+        expr: max by (job) (up{job=~"varve.*"}) == 1 unless max by (job) (varve_controller_active) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: At least half of the controllers of {{ $labels.job }} are down
-          description: Leaders cannot fail over and metadata cannot change. Start the controllers.
+          summary: "{{ $labels.job }} has no active controller"
+          description: Leaders cannot fail over and metadata cannot change. Start the controllers, or reconnect them.
 
       - alert: VarvePartitionsOffline
         expr: max by (job) (varve_cluster_partitions_leaderless) > 0
@@ -35,6 +42,14 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.job }} have no leader"
           description: They can be neither read nor written. `varve cluster health` lists them.
+
+      - alert: VarvePartitionsBelowMinIsr
+        expr: max by (job) (varve_cluster_partitions_below_min_isr) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} reject acks=all writes"
+          description: Their ISR is smaller than min.insync.replicas. `varve cluster health` lists them.
 
       - alert: VarvePartitionsUnderReplicated
         expr: sum by (job) (varve_under_replicated_partitions) > 0
@@ -69,6 +84,14 @@ groups:
 
   - name: varve-storage
     rules:
+      - alert: VarveDiskFilling
+        expr: varve_disk_free_ratio < 0.15
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left"
+          description: Writes are rejected below disk.free.bytes. Shorten the retention, or make the disk larger.
+
       - alert: VarveWritesRejected
         expr: rate(varve_refused_batches_total{code="KAFKA_STORAGE_ERROR"}[5m]) > 0
         labels: { severity: critical }

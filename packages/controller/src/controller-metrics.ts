@@ -1,5 +1,6 @@
 // Controller and cluster metrics.
 
+import { effectiveMinInSync, type MetadataImage } from "@varve/metadata";
 import type { Metrics } from "@varve/runtime";
 import { leaderCount } from "./decide/leader-count.ts";
 import type { DecisionLoop } from "./decision-loop.ts";
@@ -27,5 +28,18 @@ export function controllerMetrics(metrics: Metrics, loop: DecisionLoop, state: S
   metrics.gauge({ name: "varve_cluster_partitions_leaderless", help: "Partitions without a leader." }, () =>
     leaderCount(state.committed, undefined),
   );
+  metrics.gauge({ name: "varve_cluster_partitions_below_min_isr", help: "Partitions whose ISR is too small for acks=all writes." }, () =>
+    countBelowMinInSync(state.committed),
+  );
+  metrics.gauge({ name: "varve_controller_active", help: "1 on the active controller." }, () => (loop.leader.kind === "leader" ? 1 : 0));
   return { batchCommitted: (durationMs) => commitSeconds.observe(durationMs / 1000) };
+}
+
+function countBelowMinInSync({ topics }: MetadataImage): number {
+  let count = 0;
+  for (const { config, partitions } of topics.values()) {
+    for (const state of partitions.values())
+      if (state.inSyncReplicas.length < effectiveMinInSync(config["min.insync.replicas"], state)) count += 1;
+  }
+  return count;
 }

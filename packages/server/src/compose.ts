@@ -16,6 +16,7 @@ import { type ClientListeners, listenForClients } from "./client-listeners.ts";
 import { votersOf } from "./config/voters.ts";
 import type { ExitReason } from "./exit-codes.ts";
 import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
+import { exportHealth } from "./health-metrics.ts";
 import type { HttpListener, Observed } from "./observed.ts";
 import { peerApi } from "./peer-api.ts";
 import { readinessChecks } from "./readiness.ts";
@@ -272,7 +273,7 @@ async function listenForPeers(
 
 async function serveHttp(
   config: ServerConfig,
-  { logger, security }: ServerPorts,
+  { disk, logger, metrics, security }: ServerPorts,
   hooks: ServerHooks,
   {
     logs,
@@ -283,15 +284,17 @@ async function serveHttp(
 ): Promise<HttpListener | undefined> {
   const address = config["http.listener"];
   if (address === "" || hooks.serveHttp === undefined) return undefined;
+  const readiness = () => [
+    ...readinessChecks({ isServing: health.isServing, logs, loopDelayMs: hooks.loopDelayMs?.() }),
+    ...(config.roles.includes("controller") ? [] : [{ name: "metadata", problem: broker?.orphaned?.message }]),
+  ];
+  exportHealth({ disk, metrics }, readiness);
   return hooks.serveHttp(address, {
     logger,
     tls: security?.tls?.clients,
     gatekeeper: access.bareGatekeeper(),
     exposeMetrics: hooks.exposeMetrics ?? (async () => ({ contentType: "text/plain", text: "" })),
-    readiness: () => [
-      ...readinessChecks({ isServing: health.isServing, logs, loopDelayMs: hooks.loopDelayMs?.() }),
-      ...(config.roles.includes("controller") ? [] : [{ name: "metadata", problem: broker?.orphaned?.message }]),
-    ],
+    readiness,
   });
 }
 
