@@ -42,9 +42,15 @@ export interface TcpNetwork {
   /**
    * @param address `host:port`; port 0 picks a free one.
    * @param accept with `tls`, called after the handshake.
+   * @param rejectPlaintext gets a connection that lacks required TLS, until the handshake deadline, to tell the client why.
    * @throws if the address cannot be bound.
    */
-  listen(address: string, accept: (socket: TcpSocket) => TcpEvents, tls?: ServerTls): Promise<TcpListener>;
+  listen(
+    address: string,
+    accept: (socket: TcpSocket) => TcpEvents,
+    tls?: ServerTls,
+    rejectPlaintext?: (socket: TcpSocket) => TcpEvents,
+  ): Promise<TcpListener>;
   /** No event precedes the result. The signal cancels only the attempt. */
   connect(address: string, events: TcpEvents, signal: AbortSignal): Promise<TcpSocket>;
 }

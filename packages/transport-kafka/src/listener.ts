@@ -7,6 +7,7 @@ import { Connection } from "./connection.ts";
 import type { ConnectionHost } from "./connection-host.ts";
 import { defaultKafkaLimits, type KafkaLimits } from "./limits.ts";
 import { kafkaMetrics } from "./metrics.ts";
+import { rejectPlaintext } from "./plaintext-rejection.ts";
 
 /** One address to listen on. */
 export interface KafkaEndpoint {
@@ -102,7 +103,7 @@ class KafkaServer implements KafkaListener {
   async listen({ address, gatekeeper, tls }: KafkaEndpoint): Promise<void> {
     const { tcp, logger } = this.#options;
     const host = { ...this.#shared, gatekeeper };
-    const listener = await tcp.listen(address, (socket) => this.#accept(socket, host), tls);
+    const listener = await tcp.listen(address, (socket) => this.#accept(socket, host), tls, rejectPlaintext);
     this.#listeners.push(listener);
     logger.info("Kafka listener started", { address: listener.address });
   }

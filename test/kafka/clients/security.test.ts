@@ -61,6 +61,7 @@ const badLogins = {
   "a foreign certificate": { address, mechanism: "certificate", certificate: { ...foreign, ...foreignFiles } },
   "a wrong host name": { ...scram, address: address.replace("127.0.0.1", "localhost") },
   plaintext: { address, mechanism: "plaintext" },
+  "SASL without TLS": { ...scram },
 } satisfies Record<string, Login>;
 
 const records = numbered(0, 1);
@@ -205,20 +206,25 @@ describe.skipIf(whyNoKafka() !== undefined)("Java", () => {
     errors: {
       "a wrong password": /SaslAuthenticationException: .*password/,
       "a bad token": /SaslAuthenticationException: the token is not valid/,
-      "an expired certificate": /SslAuthenticationException|TimeoutException/,
-      "a foreign certificate": /SslAuthenticationException|TimeoutException/,
+      "an expired certificate": /SslAuthenticationException/,
+      "a foreign certificate": /SslAuthenticationException/,
       "a wrong host name": /SslAuthenticationException/,
-      plaintext: /TimeoutException/,
+      plaintext: /UnsupportedVersionException/,
+      "SASL without TLS": /this listener requires TLS/,
     },
     roundTrip(login, topic, group) {
       const config = javaConfig(pki, login);
       return remoteRoundTrip(driver, topic, config, { ...config, ...memberConfig("java", group, "consumer") });
     },
     async connect(login) {
-      // Java takes a closed connection for an outage, and retries until this time has passed.
-      const patience = ["plaintext", "certificate"].includes(login.mechanism) ? { "max.block.ms": 2000 } : {};
       // After a login, this topic would fail with another error.
-      return send(await openProducer({ ...javaConfig(pki, login), ...patience }), "payroll");
+      return send(
+        await openProducer({
+          ...javaConfig(pki, login),
+          ...(login === badLogins["SASL without TLS"] && { "security.protocol": "SASL_PLAINTEXT" }),
+        }),
+        "payroll",
+      );
     },
   });
 

@@ -13,14 +13,20 @@ const backlog = 65_535;
 const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 };
 
 export const nodeTcp: TcpNetwork = {
-  async listen(address, accept, tls) {
+  async listen(address, accept, tls, rejectPlaintext) {
     const serve = (raw: Socket, security = plaintextConnection): void => {
       // The peer reset the connection while it was in the backlog.
       if (raw.remoteAddress === undefined) return void raw.destroy();
       const socket = new NodeSocket(raw, security);
       socket.start(accept(socket));
     };
-    const acceptor = tls && tlsAcceptor(tls, {}, serve);
+    const explain = (raw: Socket): void => {
+      if (tcpSocketOf(raw) !== raw) return sendAlert(raw);
+      if (rejectPlaintext === undefined) return void raw.destroy();
+      const socket = new NodeSocket(raw, plaintextConnection);
+      socket.start(rejectPlaintext(socket));
+    };
+    const acceptor = tls && tlsAcceptor(tls, { explain }, serve);
     const server = createServer(socketOptions, (raw) => (acceptor === undefined ? serve(raw) : acceptor.handle(raw)));
     // A failed accept, such as EMFILE, loses only that connection.
     server.on("error", ignoreError);
@@ -52,6 +58,17 @@ export const nodeTcp: TcpNetwork = {
     return socket;
   },
 };
+
+/** A fatal bad_certificate alert. Source: RFC 8446, 6. */
+const badCertificateAlert = Uint8Array.of(21, 3, 3, 0, 2, 2, 42);
+
+/**
+ * Node cannot send an alert after the handshake, so this one is unencrypted. Java then fails
+ * with an authentication error, whereas it retries after a plain close.
+ */
+function sendAlert(socket: Socket): void {
+  tcpSocketOf(socket).write(badCertificateAlert, () => socket.destroy());
+}
 
 class NodeSocket implements TcpSocket {
   readonly localAddress: string;
