@@ -73,8 +73,11 @@ export async function startNodeServer({ config, pretty }: NodeServerOptions, sig
     void loadNetwork()
       .then(() => isIPv6("::1"))
       .catch(() => {});
+  const stopped = new AbortController();
   const isSecured = config["tls.cert.file"] !== "" || config["access.control"] !== "off";
-  const security = isSecured ? await (await import("./node/security-ports.ts")).loadSecurityPorts(config, { logger, metrics }) : undefined;
+  const security = isSecured
+    ? await (await import("./node/security-ports.ts")).loadSecurityPorts(config, { logger, metrics }, stopped.signal)
+    : undefined;
   const ports = nodePorts({ dataFolder: config["data.dir"], compression: nodeCompression, logger, metrics, whileStoreOpens });
   const hooks = { fatal, serveHttp, exposeMetrics: () => metrics.expose(), loopDelayMs };
   const server = await startServer(config, { ...ports, loadNetwork, security }, hooks, signal);
@@ -82,5 +85,6 @@ export async function startNodeServer({ config, pretty }: NodeServerOptions, sig
   const { setFlagsFromString } = await import("node:v8");
   for (const flag of brokerMemoryFlags) setFlagsFromString(flag);
   startBufferCollector();
-  return server;
+  const { stop } = server;
+  return Object.assign(server, { stop: () => stop().finally(() => stopped.abort()) });
 }

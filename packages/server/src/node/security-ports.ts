@@ -19,16 +19,16 @@ interface Observers {
 const rejectionLogIntervalMs = 10_000;
 
 /**
- * The tls files are reloaded for as long as the process runs.
+ * @param stopped ends the reloading of the tls files.
  * @throws {ConfigError}
  */
-export async function loadSecurityPorts(config: ServerConfig, observers: Observers): Promise<SecurityPorts> {
+export async function loadSecurityPorts(config: ServerConfig, observers: Observers, stopped: AbortSignal): Promise<SecurityPorts> {
   return {
     hashing: nodeHashing,
     superUserPassword: await readPassword(config["super.user.password.file"]),
     verifyToken: await loadTokenVerifier(config, observers.logger),
     auditLogger: openAuditFile(config["audit.log.file"]),
-    tls: config["tls.cert.file"] === "" ? undefined : await loadTls(config, observers),
+    tls: config["tls.cert.file"] === "" ? undefined : await loadTls(config, observers, stopped),
   };
 }
 
@@ -62,9 +62,9 @@ function openAuditFile(path: string): Logger | undefined {
   }
 }
 
-async function loadTls(config: ServerConfig, { logger, metrics }: Observers): Promise<SecurityPorts["tls"]> {
+async function loadTls(config: ServerConfig, { logger, metrics }: Observers, stopped: AbortSignal): Promise<SecurityPorts["tls"]> {
   const files = await TlsFiles.open(config, { logger, metrics });
-  const poll = () => void setTimeout(() => files.poll().then(poll), tlsPollMs).unref();
+  const poll = () => void setTimeout(() => stopped.aborted || files.poll().then(poll), tlsPollMs).unref();
   poll();
   const rejections = metrics.counter({
     name: "varve_tls_rejected_connections_total",
