@@ -639,9 +639,6 @@ importers:
       '@varve/runtime':
         specifier: workspace:*
         version: link:../runtime
-      '@varve/security':
-        specifier: workspace:*
-        version: link:../security
       '@varve/server':
         specifier: workspace:*
         version: link:../server

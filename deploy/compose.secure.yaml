@@ -30,8 +30,7 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
-x-settings: &settings
-  # Shared by all nodes and unique per cluster: `varve cluster id` generates one.
+x-settings: &settings # Shared by all nodes and unique per cluster: `varve cluster id` generates one.
   VARVE_CLUSTER_ID: ${VARVE_CLUSTER_ID:-Vw3nR8cYQm6tK1pZs5HxEg}
   VARVE_CONTROLLER_QUORUM_VOTERS: 1@n1:7071,2@n2:7071,3@n3:7071
   VARVE_CLUSTER_LISTENER: 0.0.0.0:7071

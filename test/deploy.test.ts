@@ -5,9 +5,9 @@ import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { readSettingsFile } from "@varve/cli";
 import { exitCodes, loadServerConfig } from "@varve/server";
 import { expect, test } from "vitest";
-import { readSettingsFile } from "../packages/cli/src/parsing/settings-file.ts";
 import { admin, SecureCluster } from "./security/secure-cluster.ts";
 
 const pathOf = (name: string) => join(import.meta.dirname, "../deploy", name);

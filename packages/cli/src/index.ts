@@ -8,6 +8,7 @@ export { LocalCluster, type LocalClusterOptions } from "./local-cluster/local-cl
 export { NodeLines } from "./local-cluster/node-lines.ts";
 export { reachingFlags } from "./local-cluster/report.ts";
 export { adminFlags } from "./local-cluster/security-files.ts";
+export { readSettingsFile } from "./parsing/settings-file.ts";
 export { exitCodes } from "./process/exit-codes.ts";
 export { CommandError, failureOf, failureText } from "./process/failure.ts";
 export type { Program } from "./supervisor/node-process.ts";

@@ -42,6 +42,7 @@ export class Quotas {
     const limit = this.#limit(user, "connections");
     if (usage.connections >= limit && !isExempt) {
       this.#exceeded.add(1, { quota: "connections" });
+      // The SDK recognizes this rejection by the words "quota of N connections".
       throw new ClusterError(
         "THROTTLING_QUOTA_EXCEEDED",
         `${principalOf(user)} has reached its quota of ${limit} connections to this broker`,

@@ -1,7 +1,7 @@
 // One end of a simulated TCP connection: socket buffers, flow control, keepalive and resets.
 // Like a kernel, it keeps working while its process is paused. Retransmission is in pipe.ts.
 
-import { plaintextConnection, type TcpEvents, type TcpSocket } from "@varve/runtime";
+import { type ConnectionSecurity, plaintextConnection, type TcpEvents, type TcpSocket } from "@varve/runtime";
 import type { Death, Incarnation } from "../incarnation.ts";
 import type { Random } from "../random.ts";
 import { quiet, type ScheduledEvent } from "../scheduler.ts";
@@ -35,7 +35,7 @@ interface Endpoint {
 export class SimSocket implements TcpSocket {
   readonly localAddress: string;
   readonly remoteAddress: string;
-  readonly security = plaintextConnection;
+  readonly security: ConnectionSecurity = plaintextConnection;
   readonly isServer: boolean;
   readonly peer: SimSocket;
   readonly #links: Links;
