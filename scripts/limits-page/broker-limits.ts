@@ -13,6 +13,7 @@ import * as stallMonitor from "../../packages/broker/src/membership/stall-monito
 import * as metadataFollower from "../../packages/broker/src/metadata/metadata-follower.ts";
 import * as metadataReplay from "../../packages/broker/src/metadata/metadata-replay.ts";
 import * as readBarrier from "../../packages/broker/src/metadata/read-barrier.ts";
+import * as generationHistory from "../../packages/log/src/directory/generation-history.ts";
 import * as quarantine from "../../packages/log/src/directory/quarantine.ts";
 import * as journalStallDetector from "../../packages/log/src/journal/stall-detector.ts";
 import * as journaledLog from "../../packages/log/src/partition-log/journaled-log.ts";
@@ -65,6 +66,7 @@ export const brokerSections: readonly Section[] = [
       ),
       constant(corruptRanges, "corruptRangesMax", "Corrupt ranges tracked per log", "oldest evicted until read again"),
       constant(readHints, "readHintsMax", "Cached read positions per log", "index lookup"),
+      constant(generationHistory, "generationsMax", "Starts remembered, to recognize a restored data directory", "oldest forgotten"),
       constant(quarantine, "quarantinedMax", "Quarantine events whose files are kept", "oldest deleted"),
       constant(recovery, "recoveriesAtOnceMax", "Concurrent log recoveries", "queued"),
       constant(logCreator, "creationSyncsAtOnceMax", "Concurrent syncs of new logs at feature level 1", "queued"),

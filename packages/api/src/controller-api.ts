@@ -1,6 +1,6 @@
 // Requests from brokers to the active controller, made in process or through a transport.
 
-import type { FeatureLevelRange, NamedListener, NodeId, PartitionId, TopicId } from "@varve/model";
+import type { FeatureLevelRange, Generation, NamedListener, NodeId, PartitionId, TopicId } from "@varve/model";
 import type {
   ConfigChange,
   DeletedTopic,
@@ -36,6 +36,10 @@ export interface BrokerRegistration {
   readonly startedClean: boolean;
   /** Partitions whose logs have disappeared from the data directory. */
   readonly lostPartitions: readonly PartitionId[];
+  /** The directory's recent generations, oldest first, ending with this incarnation's. May have gaps. */
+  readonly generations?: readonly Generation[];
+  /** Set when repeating a registration that was rejected with STALE_BROKER_EPOCH. */
+  readonly confirmsStale?: boolean;
   /** Absent from a broker that predates feature levels. */
   readonly featureLevels?: FeatureLevelRange;
 }
@@ -50,6 +54,8 @@ export interface BrokerHeartbeat {
   readonly problem: string | undefined;
   /** Repeats those of the registration, which are not stored at feature level 1. */
   readonly listeners?: readonly NamedListener[];
+  /** Repeats the last of the registration's `generations`, for the same reason. */
+  readonly generation?: Generation;
 }
 
 export interface BrokerHeartbeatResult {
@@ -106,7 +112,7 @@ export interface ControllerApi extends SecurityChanges {
    * Bumps the broker epoch, and the leader epoch of every partition the broker leads. Idempotent.
    * @throws {ClusterError} INCONSISTENT_CLUSTER_ID; DUPLICATE_BROKER_REGISTRATION while another
    * incarnation is alive; UNSUPPORTED_VERSION if the broker cannot run at the cluster's feature
-   * level.
+   * level; STALE_BROKER_EPOCH if its data directory is an older copy, unless it `confirmsStale`.
    */
   registerBroker(registration: BrokerRegistration, signal: AbortSignal): Promise<{ readonly epoch: number }>;
   /** @throws {ClusterError} STALE_BROKER_EPOCH, BROKER_ID_NOT_REGISTERED: it has to register again. */

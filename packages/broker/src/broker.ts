@@ -271,9 +271,10 @@ export function createBroker(
         isKnown ||= image.brokers.get(nodeId)?.incarnation === incarnation;
         if (isKnown) metadata.commit(image, index);
       });
-      const { clusterId, directoryId } = logs.identity;
+      const { identity, generations } = logs;
+      const { clusterId, directoryId } = identity;
       const place = { ...advertised, rack, host };
-      const known = { directoryId, startedClean: !logs.mayLackUnsynced, lostPartitions: logs.lostLogs };
+      const known = { directoryId, startedClean: !logs.mayLackUnsynced, lostPartitions: logs.lostLogs, generations };
       await membership.join(
         { clusterId, brokerId: nodeId, incarnation, featureLevels: supportedFeatureLevels, ...place, ...known },
         signal,

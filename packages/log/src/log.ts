@@ -1,7 +1,7 @@
 // The storage interfaces: one partition's log, and the store of all logs on a broker. A log has two
 // ends: `logEnd` (in the page cache) and `durableEnd` (survives power loss).
 
-import type { CorruptionError, Failure, NodeId, Offset, PartitionId, TopicConfig } from "@varve/model";
+import type { CorruptionError, Failure, Generation, NodeId, Offset, PartitionId, TopicConfig } from "@varve/model";
 import type { JournalTuning } from "./journal/tuning.ts";
 
 export type AppendResult =
@@ -173,6 +173,8 @@ export interface LogStore {
   readonly mayLackUnsynced: boolean;
   /** Logs that have gone missing and are not reported yet. Always empty without `hasPeers`. */
   readonly lostLogs: readonly PartitionId[];
+  /** The directory's recent generations, oldest first, ending with this one. Empty without `hasPeers`. */
+  readonly generations: readonly Generation[];
   /** Clears `mayLackUnsynced` and `lostLogs` once the controller knows of them. */
   markLossReported(): void;
   /** Whether the log is known to have missing or corrupt records. */

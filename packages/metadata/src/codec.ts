@@ -97,9 +97,10 @@ function fromMessage(message: contract.MetadataRecord): MetadataRecord {
   if (message.broker != null) {
     const { brokerId, incarnation, epoch, addresses, clusterAddress, rack, host, directoryId, fenced, draining } = message.broker;
     const ids = { incarnation: uuidToText(incarnation), directoryId: uuidToText(directoryId) };
-    const { listeners } = message.broker;
+    const { listeners, generation } = message.broker;
     const location = { addresses, ...(listeners.length === 0 ? {} : { listeners }), clusterAddress, rack, host };
-    return { kind: "broker", brokerId, ...ids, epoch, ...location, isFenced: fenced, isDraining: draining };
+    const state = { ...(generation == null ? {} : { generation }), isFenced: fenced, isDraining: draining };
+    return { kind: "broker", brokerId, ...ids, epoch, ...location, ...state };
   }
   if (message.removeBroker != null) return { kind: "remove-broker", brokerId: message.removeBroker.brokerId };
   if (message.brokerEpochs != null) return { kind: "broker-epochs", lastBrokerEpoch: message.brokerEpochs.lastBrokerEpoch };

@@ -5,6 +5,7 @@ import {
   type Acl,
   defaults,
   featureLevels,
+  type Generation,
   type ListenerId,
   type NamedListener,
   type NodeId,
@@ -33,6 +34,8 @@ export interface BrokerImage {
   readonly host: string;
   /** See `BrokerRecord.directoryId`. */
   readonly directoryId: string;
+  /** See `BrokerRecord.generation`. */
+  readonly generation?: Generation;
   /** A fenced broker leads no partition and is in no ISR. */
   readonly isFenced: boolean;
   /** Leaderships move off a draining broker, as in Kafka's controlled shutdown. */

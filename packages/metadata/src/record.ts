@@ -1,7 +1,7 @@
 // Record types of the metadata log, mirroring proto/varve/v1/metadata.proto. codec.ts encodes them
 // and replay.ts applies them.
 
-import type { Acl, NamedListener, NodeId, QuotaValues, TopicId, User } from "@varve/model";
+import type { Acl, Generation, NamedListener, NodeId, QuotaValues, TopicId, User } from "@varve/model";
 
 /** Written once, before any other. */
 export interface ClusterRecord {
@@ -18,7 +18,7 @@ export interface FeatureLevelRecord {
   readonly quorumId?: string | undefined;
 }
 
-/** A broker registration or, with an unchanged epoch, a change of its state or named listeners. */
+/** A broker registration or, with an unchanged epoch, a change of its state, named listeners or generation. */
 export interface BrokerRecord {
   readonly kind: "broker";
   readonly brokerId: NodeId;
@@ -37,6 +37,8 @@ export interface BrokerRecord {
   readonly host: string;
   /** A 22-character UUID created with the data directory. A new id means the logs are lost. */
   readonly directoryId: string;
+  /** The directory's generation in this incarnation. Omitted at level 1 and on a single node. */
+  readonly generation?: Generation;
   /** A fenced broker leads no partition and is in no ISR. */
   readonly isFenced: boolean;
   /** Leaderships move off a draining broker, as in Kafka's controlled shutdown. */

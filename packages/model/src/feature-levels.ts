@@ -13,6 +13,8 @@ export const featureLevels = {
   namedListeners: 2,
   /** Manual replica assignments, and the Kafka topic settings that have no effect. */
   kafkaAdmin: 2,
+  /** Generations in broker records, which reveal a restored data directory. */
+  brokerGenerations: 2,
   /** Users, ACLs and quotas. */
   security: 3,
 } as const;

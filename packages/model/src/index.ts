@@ -10,6 +10,7 @@ export * from "./config/units.ts";
 export * from "./crc32c.ts";
 export * from "./errors.ts";
 export * from "./feature-levels.ts";
+export * from "./generation.ts";
 export * from "./groups.ts";
 export * from "./ids.ts";
 export * from "./invariant.ts";

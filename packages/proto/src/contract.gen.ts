@@ -1187,6 +1187,10 @@ export interface HeartbeatRequestInput {
    * Repeats those of the registration, which are not stored at feature level 1.
    */
   listeners?: readonly NamedListenerInput[] | undefined;
+  /**
+   * Repeats the last of the registration's generations, for the same reason.
+   */
+  generation?: GenerationInput | null | undefined;
   _problem?: "problem" | undefined;
 }
 
@@ -1202,6 +1206,10 @@ export interface HeartbeatRequest {
    * Repeats those of the registration, which are not stored at feature level 1.
    */
   listeners: readonly NamedListener[];
+  /**
+   * Repeats the last of the registration's generations, for the same reason.
+   */
+  generation: Generation | null;
   _problem?: "problem" | undefined;
 }
 
@@ -1599,6 +1607,14 @@ export interface RegisterBrokerRequestInput {
    * Client listeners of other protocols.
    */
   listeners?: readonly NamedListenerInput[] | undefined;
+  /**
+   * The data directory's recent generations, oldest first, ending with this incarnation's.
+   */
+  generations?: readonly GenerationInput[] | undefined;
+  /**
+   * Set when repeating a registration that was rejected with STALE_BROKER_EPOCH.
+   */
+  confirmsStale?: boolean | undefined;
 }
 
 export interface RegisterBrokerRequest {
@@ -1635,6 +1651,14 @@ export interface RegisterBrokerRequest {
    * Client listeners of other protocols.
    */
   listeners: readonly NamedListener[];
+  /**
+   * The data directory's recent generations, oldest first, ending with this incarnation's.
+   */
+  generations: readonly Generation[];
+  /**
+   * Set when repeating a registration that was rejected with STALE_BROKER_EPOCH.
+   */
+  confirmsStale: boolean;
 }
 
 export interface RegisterBrokerResponseInput {
@@ -2832,6 +2856,10 @@ export interface BrokerRecordInput {
    * Client listeners of other protocols. Empty at feature level 1.
    */
   listeners?: readonly NamedListenerInput[] | undefined;
+  /**
+   * The data directory's generation in this incarnation. Absent at feature level 1.
+   */
+  generation?: GenerationInput | null | undefined;
 }
 
 /**
@@ -2876,6 +2904,10 @@ export interface BrokerRecord {
    * Client listeners of other protocols. Empty at feature level 1.
    */
   listeners: readonly NamedListener[];
+  /**
+   * The data directory's generation in this incarnation. Absent at feature level 1.
+   */
+  generation: Generation | null;
 }
 
 /**
@@ -2944,6 +2976,34 @@ export interface FeatureLevelRecord {
    * Random, drawn at the first raise. Tells apart two metadata logs with the same cluster id.
    */
   quorumId: Uint8Array;
+}
+
+/**
+ * One opening of a data directory.
+ */
+export interface GenerationInput {
+  /**
+   * Counts the openings, from 1.
+   */
+  number?: number | undefined;
+  /**
+   * Random, so that two copies of a directory differ at the same number.
+   */
+  salt?: number | undefined;
+}
+
+/**
+ * One opening of a data directory.
+ */
+export interface Generation {
+  /**
+   * Counts the openings, from 1.
+   */
+  number: number;
+  /**
+   * Random, so that two copies of a directory differ at the same number.
+   */
+  salt: number;
 }
 
 export interface MetadataRecordInput {

@@ -1207,6 +1207,15 @@ export const descriptor: object = {
                   "rule": "repeated",
                   "type": "NamedListener",
                   "id": 12
+                },
+                "generations": {
+                  "rule": "repeated",
+                  "type": "Generation",
+                  "id": 13
+                },
+                "confirmsStale": {
+                  "type": "bool",
+                  "id": 14
                 }
               }
             },
@@ -1262,6 +1271,10 @@ export const descriptor: object = {
                   "rule": "repeated",
                   "type": "NamedListener",
                   "id": 5
+                },
+                "generation": {
+                  "type": "Generation",
+                  "id": 6
                 }
               }
             },
@@ -2134,6 +2147,22 @@ export const descriptor: object = {
                   "rule": "repeated",
                   "type": "NamedListener",
                   "id": 11
+                },
+                "generation": {
+                  "type": "Generation",
+                  "id": 12
+                }
+              }
+            },
+            "Generation": {
+              "fields": {
+                "number": {
+                  "type": "uint32",
+                  "id": 1
+                },
+                "salt": {
+                  "type": "uint32",
+                  "id": 2
                 }
               }
             },

@@ -7102,6 +7102,7 @@ function RegisterBrokerRequest(p) {
 this.addresses = [];
 this.lostPartitions = [];
 this.listeners = [];
+this.generations = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -7119,6 +7120,8 @@ RegisterBrokerRequest.prototype.startedClean = false;
 RegisterBrokerRequest.prototype.lostPartitions = $util.emptyArray;
 RegisterBrokerRequest.prototype.featureLevels = null;
 RegisterBrokerRequest.prototype.listeners = $util.emptyArray;
+RegisterBrokerRequest.prototype.generations = $util.emptyArray;
+RegisterBrokerRequest.prototype.confirmsStale = false;
 RegisterBrokerRequest.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -7156,6 +7159,12 @@ if (m.listeners != null && m.listeners.length) {
 for (var i = 0; i < m.listeners.length; ++i)
 $root.varve.v1.NamedListener.encode(m.listeners[i], w.uint32(98).fork(), q + 1).ldelim();
 }
+if (m.generations != null && m.generations.length) {
+for (var i = 0; i < m.generations.length; ++i)
+$root.varve.v1.Generation.encode(m.generations[i], w.uint32(106).fork(), q + 1).ldelim();
+}
+if (m.confirmsStale != null && Object.hasOwnProperty.call(m, "confirmsStale"))
+w.uint32(112).bool(m.confirmsStale);
 return w;
 };
 RegisterBrokerRequest.decode = function decode(r, l, e, n) {
@@ -7223,6 +7232,16 @@ case 12: {
 if (!(m.listeners && m.listeners.length))
 m.listeners = [];
 m.listeners.push($root.varve.v1.NamedListener.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 13: {
+if (!(m.generations && m.generations.length))
+m.generations = [];
+m.generations.push($root.varve.v1.Generation.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 14: {
+m.confirmsStale = r.bool();
 break;
 }
 default:
@@ -7305,6 +7324,19 @@ throw TypeError(".varve.v1.RegisterBrokerRequest.listeners: object expected");
 m.listeners[i] = $root.varve.v1.NamedListener.fromObject(d.listeners[i], n + 1);
 }
 }
+if (d.generations) {
+if (!Array.isArray(d.generations))
+throw TypeError(".varve.v1.RegisterBrokerRequest.generations: array expected");
+m.generations = [];
+for (var i = 0; i < d.generations.length; ++i) {
+if (!$util.isObject(d.generations[i]))
+throw TypeError(".varve.v1.RegisterBrokerRequest.generations: object expected");
+m.generations[i] = $root.varve.v1.Generation.fromObject(d.generations[i], n + 1);
+}
+}
+if (d.confirmsStale != null) {
+m.confirmsStale = Boolean(d.confirmsStale);
+}
 return m;
 };
 RegisterBrokerRequest.toObject = function toObject(m, o, q) {
@@ -7319,6 +7351,7 @@ if (o.arrays || o.defaults) {
 d.addresses = [];
 d.lostPartitions = [];
 d.listeners = [];
+d.generations = [];
 }
 if (o.defaults) {
 d.clusterId = "";
@@ -7342,6 +7375,7 @@ d.directoryId = $util.newBuffer(d.directoryId);
 }
 d.startedClean = false;
 d.featureLevels = null;
+d.confirmsStale = false;
 }
 if (m.clusterId != null && Object.hasOwnProperty.call(m, "clusterId")) {
 d.clusterId = m.clusterId;
@@ -7387,6 +7421,15 @@ d.listeners = [];
 for (var j = 0; j < m.listeners.length; ++j) {
 d.listeners[j] = $root.varve.v1.NamedListener.toObject(m.listeners[j], o, q + 1);
 }
+}
+if (m.generations && m.generations.length) {
+d.generations = [];
+for (var j = 0; j < m.generations.length; ++j) {
+d.generations[j] = $root.varve.v1.Generation.toObject(m.generations[j], o, q + 1);
+}
+}
+if (m.confirmsStale != null && Object.hasOwnProperty.call(m, "confirmsStale")) {
+d.confirmsStale = m.confirmsStale;
 }
 return d;
 };
@@ -7605,6 +7648,7 @@ HeartbeatRequest.prototype.brokerEpoch = $util.Long ? $util.Long.fromBits(0,0,fa
 HeartbeatRequest.prototype.draining = false;
 HeartbeatRequest.prototype.problem = null;
 HeartbeatRequest.prototype.listeners = $util.emptyArray;
+HeartbeatRequest.prototype.generation = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(HeartbeatRequest.prototype, "_problem", {
@@ -7630,6 +7674,8 @@ if (m.listeners != null && m.listeners.length) {
 for (var i = 0; i < m.listeners.length; ++i)
 $root.varve.v1.NamedListener.encode(m.listeners[i], w.uint32(42).fork(), q + 1).ldelim();
 }
+if (m.generation != null && Object.hasOwnProperty.call(m, "generation"))
+$root.varve.v1.Generation.encode(m.generation, w.uint32(50).fork(), q + 1).ldelim();
 return w;
 };
 HeartbeatRequest.decode = function decode(r, l, e, n) {
@@ -7665,6 +7711,10 @@ case 5: {
 if (!(m.listeners && m.listeners.length))
 m.listeners = [];
 m.listeners.push($root.varve.v1.NamedListener.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 6: {
+m.generation = $root.varve.v1.Generation.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
 default:
@@ -7713,6 +7763,11 @@ throw TypeError(".varve.v1.HeartbeatRequest.listeners: object expected");
 m.listeners[i] = $root.varve.v1.NamedListener.fromObject(d.listeners[i], n + 1);
 }
 }
+if (d.generation != null) {
+if (!$util.isObject(d.generation))
+throw TypeError(".varve.v1.HeartbeatRequest.generation: object expected");
+m.generation = $root.varve.v1.Generation.fromObject(d.generation, n + 1);
+}
 return m;
 };
 HeartbeatRequest.toObject = function toObject(m, o, q) {
@@ -7734,6 +7789,7 @@ d.brokerEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNum
 } else
 d.brokerEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 d.draining = false;
+d.generation = null;
 }
 if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
 d.brokerId = m.brokerId;
@@ -7759,6 +7815,9 @@ d.listeners = [];
 for (var j = 0; j < m.listeners.length; ++j) {
 d.listeners[j] = $root.varve.v1.NamedListener.toObject(m.listeners[j], o, q + 1);
 }
+}
+if (m.generation != null && Object.hasOwnProperty.call(m, "generation")) {
+d.generation = $root.varve.v1.Generation.toObject(m.generation, o, q + 1);
 }
 return d;
 };
@@ -13417,6 +13476,7 @@ BrokerRecord.prototype.directoryId = $util.newBuffer([]);
 BrokerRecord.prototype.fenced = false;
 BrokerRecord.prototype.draining = false;
 BrokerRecord.prototype.listeners = $util.emptyArray;
+BrokerRecord.prototype.generation = null;
 BrokerRecord.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -13450,6 +13510,8 @@ if (m.listeners != null && m.listeners.length) {
 for (var i = 0; i < m.listeners.length; ++i)
 $root.varve.v1.NamedListener.encode(m.listeners[i], w.uint32(90).fork(), q + 1).ldelim();
 }
+if (m.generation != null && Object.hasOwnProperty.call(m, "generation"))
+$root.varve.v1.Generation.encode(m.generation, w.uint32(98).fork(), q + 1).ldelim();
 return w;
 };
 BrokerRecord.decode = function decode(r, l, e, n) {
@@ -13511,6 +13573,10 @@ case 11: {
 if (!(m.listeners && m.listeners.length))
 m.listeners = [];
 m.listeners.push($root.varve.v1.NamedListener.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 12: {
+m.generation = $root.varve.v1.Generation.decode(r, r.uint32(), undefined, n + 1);
 break;
 }
 default:
@@ -13588,6 +13654,11 @@ throw TypeError(".varve.v1.BrokerRecord.listeners: object expected");
 m.listeners[i] = $root.varve.v1.NamedListener.fromObject(d.listeners[i], n + 1);
 }
 }
+if (d.generation != null) {
+if (!$util.isObject(d.generation))
+throw TypeError(".varve.v1.BrokerRecord.generation: object expected");
+m.generation = $root.varve.v1.Generation.fromObject(d.generation, n + 1);
+}
 return m;
 };
 BrokerRecord.toObject = function toObject(m, o, q) {
@@ -13628,6 +13699,7 @@ d.directoryId = $util.newBuffer(d.directoryId);
 }
 d.fenced = false;
 d.draining = false;
+d.generation = null;
 }
 if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
 d.brokerId = m.brokerId;
@@ -13673,12 +13745,108 @@ for (var j = 0; j < m.listeners.length; ++j) {
 d.listeners[j] = $root.varve.v1.NamedListener.toObject(m.listeners[j], o, q + 1);
 }
 }
+if (m.generation != null && Object.hasOwnProperty.call(m, "generation")) {
+d.generation = $root.varve.v1.Generation.toObject(m.generation, o, q + 1);
+}
 return d;
 };
 BrokerRecord.prototype.toJSON = function toJSON() {
 return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return BrokerRecord;
+})();
+v1.Generation = (function() {
+function Generation(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+Generation.prototype.number = 0;
+Generation.prototype.salt = 0;
+Generation.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.number != null && Object.hasOwnProperty.call(m, "number"))
+w.uint32(8).uint32(m.number);
+if (m.salt != null && Object.hasOwnProperty.call(m, "salt"))
+w.uint32(16).uint32(m.salt);
+return w;
+};
+Generation.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Generation();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.number = r.uint32();
+break;
+}
+case 2: {
+m.salt = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+Generation.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.Generation)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.Generation: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.Generation();
+if (d.number != null) {
+m.number = d.number >>> 0;
+}
+if (d.salt != null) {
+m.salt = d.salt >>> 0;
+}
+return m;
+};
+Generation.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.number = 0;
+d.salt = 0;
+}
+if (m.number != null && Object.hasOwnProperty.call(m, "number")) {
+d.number = m.number;
+}
+if (m.salt != null && Object.hasOwnProperty.call(m, "salt")) {
+d.salt = m.salt;
+}
+return d;
+};
+Generation.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return Generation;
 })();
 v1.NamedListener = (function() {
 function NamedListener(p) {

@@ -42,6 +42,7 @@ const registration = {
   startedClean: true,
   lostPartitions: [id, { topicId: otherTopicId, partition: 3 }],
 };
+const generation = { number: 7, salt: 2 ** 32 - 1 };
 const newTopic = { name: "orders", partitionCount: 3, replicationFactor: undefined, config: new Map([["retention.ms", "1"]]) };
 const inSyncReplicas = [1, 2].map((nodeId) => ({ nodeId, incarnation: incarnationOf(nodeId) }));
 const change = { id, leaderEpoch: 4, partitionEpoch: 9, inSyncReplicas };
@@ -52,6 +53,8 @@ const summary = { name: "orders", topicId, partitionCount: 3, replicationFactor:
 /** Each operation's request and response. `deleteTopics` lists ids before names, which the message reverses. */
 const calls: readonly (readonly [name: keyof ControllerApi, request: readonly unknown[], result: unknown])[] = [
   ["registerBroker", [registration], { epoch: 2 ** 40 }],
+  ["registerBroker", [{ ...registration, generations: [generation, { number: 8, salt: 0 }], confirmsStale: true }], { epoch: 3 }],
+  ["heartbeat", [{ brokerId: 1, brokerEpoch: 3, isDraining: false, problem: undefined, generation }], { isFenced: false, leaderCount: 0 }],
   ["registerBroker", [{ ...registration, addresses: [], rack: "", host: "", startedClean: false, lostPartitions: [] }], { epoch: 0 }],
   ["heartbeat", [{ brokerId: 1, brokerEpoch: 5, isDraining: true, problem: "slow" }], { isFenced: true, leaderCount: 6 }],
   ["heartbeat", [{ brokerId: 1, brokerEpoch: 5, isDraining: false, problem: undefined }], { isFenced: false, leaderCount: 0 }],

@@ -33,6 +33,8 @@ export interface SmallCluster {
   readonly serverErrors: readonly string[];
   /** Resolves when all servers are up and all replicas are in sync. */
   awaitHealthy(): Promise<void>;
+  /** Restarts the invariant checks, after the whole cluster has gone back in time. */
+  resetInvariants(): void;
 }
 
 export interface SmallWorld extends Omit<SmallCluster, "servers"> {
@@ -109,11 +111,15 @@ export async function inPlannedCluster(
   );
   const [servers, joiners] = [all.slice(0, all.length - joinerCount), all.slice(all.length - joinerCount)];
   const observer = new ClusterObserver(servers, () => {});
-  watched = { servers, invariants: new Invariants(observer, losses, () => false) };
+  const watch = (through: ClusterObserver) => {
+    watched = { servers, invariants: new Invariants(through, losses, () => false) };
+  };
+  const resetInvariants = () => watch(new ClusterObserver(servers, () => {}));
+  watch(observer);
   for (const server of servers) server.start();
   const awaitHealthy = () => world.runUntil(() => whyUnhealthy(observer, () => false) === undefined, 60_000);
   await awaitHealthy();
   const { ports } = world.node("client");
   const varve = await world.run(connect(bootstrapOf(plans), { ports }));
-  await scenario({ world, servers, joiners, observer, varve, ports, serverErrors, awaitHealthy });
+  await scenario({ world, servers, joiners, observer, varve, ports, serverErrors, awaitHealthy, resetInvariants });
 }

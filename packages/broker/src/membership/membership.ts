@@ -37,6 +37,9 @@ const leaderless: Failure = {
     "the controller in this process knows of no leader. If it was removed from the quorum, add it again with `varve controller add`, " +
     "or remove the controller role from this node",
 };
+const staleDirectory =
+  "the data directory is an older copy; was it restored from a backup? Its replicas cannot lead until they have caught up, " +
+  "and partitions without another replica have lost their newer records";
 /** Not retriable in the error table, but registration waits for them to clear. */
 const transientCodes: readonly ErrorCode[] = ["BROKER_NOT_AVAILABLE", "DUPLICATE_BROKER_REGISTRATION"];
 
@@ -128,8 +131,10 @@ export class Membership {
     const { clock, link, logs, stallMonitor, closeSignal, logger } = this.#options;
     const state = { isDraining: this.#isDraining, problem: (logs.writeRejection ?? logs.syncStall ?? stallMonitor.problem)?.message };
     const { brokerId, listeners = [] } = registration;
+    const generation = registration.generations?.at(-1);
+    const repeated = { listeners, ...(generation === undefined ? {} : { generation }) };
     try {
-      const { isFenced } = await link.heartbeat({ brokerId, brokerEpoch: this.#epoch, listeners, ...state }, closeSignal);
+      const { isFenced } = await link.heartbeat({ brokerId, brokerEpoch: this.#epoch, ...repeated, ...state }, closeSignal);
       this.#lastResponseMs = clock.monotonicMs();
       // A draining broker expects to be fenced.
       if (isFenced && !this.#isDraining && this.#loggedProblem !== "fenced") logger.warn("broker fenced after missed heartbeats");
@@ -157,10 +162,11 @@ export class Membership {
   async #register(registration: BrokerRegistration, signal: AbortSignal): Promise<void> {
     const { clock, entropy, link, logger } = this.#options;
     const backoff = new Backoff(entropy, registrationBackoffMsMin, registrationBackoffMsMax);
+    let request = registration;
     for (;;) {
       await this.#waitForQuorumLeader(signal);
       try {
-        const { epoch } = await link.registerBroker(registration, signal);
+        const { epoch } = await link.registerBroker(request, signal);
         this.#epoch = epoch;
         this.#lastResponseMs = clock.monotonicMs();
         this.#loggedProblem = undefined;
@@ -169,6 +175,11 @@ export class Membership {
       } catch (error) {
         if (signal.aborted) throw error;
         const failure = failureOf(error);
+        if (failure.code === "STALE_BROKER_EPOCH" && request.confirmsStale !== true) {
+          logger.warn(staleDirectory, { reason: failure.message });
+          request = { ...registration, confirmsStale: true };
+          continue;
+        }
         if (!errorTable[failure.code].retriable && !transientCodes.includes(failure.code)) throw error;
         this.#report("waiting to register with the controller", failure);
       }

@@ -1,5 +1,5 @@
 // Handles a broker heartbeat: unfences the broker, and drains it if it is stopping or unhealthy.
-// Also publishes named listeners that its registration could not store.
+// Also publishes the named listeners and generation that its registration could not store.
 
 import type { BrokerHeartbeat, BrokerHeartbeatResult } from "@varve/api";
 import { type MetadataImage, type MetadataRecord, replayAll } from "@varve/metadata";
@@ -8,6 +8,7 @@ import { changeBrokerState } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
 import { leaderCount } from "./leader-count.ts";
 import { storedListeners } from "./named-listeners.ts";
+import { storedGeneration } from "./stale-directory.ts";
 
 /**
  * @param isReachable a fenced broker stays fenced until the controller can reach it.
@@ -23,13 +24,15 @@ export function heartbeat(image: MetadataImage, request: BrokerHeartbeat, isReac
   const isFenced = broker.isFenced && !isReachable;
   const records = changeBrokerState(image, broker, { isFenced, isDraining: isDraining || problem !== undefined });
   const after = records.length === 0 ? image : replayAll(image, records);
-  return { records: [...records, ...publishListeners(after, request)], response: { isFenced, leaderCount: leaderCount(after, brokerId) } };
+  return { records: [...records, ...completeRecord(after, request)], response: { isFenced, leaderCount: leaderCount(after, brokerId) } };
 }
 
 /** Keeps the broker epoch, so no leader or ISR changes. */
-function publishListeners(image: MetadataImage, { brokerId, listeners }: BrokerHeartbeat): readonly MetadataRecord[] {
+function completeRecord(image: MetadataImage, { brokerId, listeners, generation }: BrokerHeartbeat): readonly MetadataRecord[] {
   const { id: _, ...broker } = image.brokers.get(brokerId)!;
-  if (broker.listeners !== undefined) return [];
-  const named = storedListeners(image, brokerId, listeners);
-  return named.listeners === undefined ? [] : [{ kind: "broker", brokerId, ...broker, ...named }];
+  const missing = {
+    ...(broker.listeners === undefined ? storedListeners(image, brokerId, listeners) : {}),
+    ...(broker.generation === undefined ? storedGeneration(image, generation) : {}),
+  };
+  return Object.keys(missing).length === 0 ? [] : [{ kind: "broker", brokerId, ...broker, ...missing }];
 }

@@ -18,6 +18,7 @@ import { brokersMax, lostPartitionsMax } from "../limits.ts";
 import { changesOfBroker } from "./broker-partitions.ts";
 import type { Decision } from "./decision.ts";
 import { storedListeners } from "./named-listeners.ts";
+import { isStaleDirectory, storedGeneration } from "./stale-directory.ts";
 import { wasRelaxed } from "./unclean-recovery.ts";
 
 const brokerIdMax = 2 ** 31 - 1;
@@ -27,7 +28,7 @@ const brokerIdMax = 2 ** 31 - 1;
  * @param isAlive whether a broker is known to be running. For other brokers, false is always safe.
  * @param successors by partition key, replicas whose logs extend this broker's and lead instead.
  * @throws {ClusterError} INVALID_REQUEST, INCONSISTENT_CLUSTER_ID, DUPLICATE_BROKER_REGISTRATION,
- * POLICY_VIOLATION, UNSUPPORTED_VERSION.
+ * POLICY_VIOLATION, STALE_BROKER_EPOCH, UNSUPPORTED_VERSION.
  */
 export function registerBroker(
   image: MetadataImage,
@@ -36,8 +37,9 @@ export function registerBroker(
   successors: ReadonlyMap<string, NodeId> = new Map(),
 ): Decision<{ readonly epoch: number }> {
   check(registration);
-  const { clusterId, startedClean, lostPartitions, listeners, featureLevels = baseFeatureLevels, ...broker } = registration;
-  const { brokerId, incarnation, directoryId } = broker;
+  const { clusterId, startedClean, lostPartitions, listeners, generations, featureLevels = baseFeatureLevels } = registration;
+  const { brokerId, incarnation, directoryId, addresses, clusterAddress, rack, host } = registration;
+  const broker = { brokerId, incarnation, directoryId, addresses, clusterAddress, rack, host };
   const named = storedListeners(image, brokerId, listeners);
   if (clusterId !== image.clusterId) {
     throw new ClusterError("INCONSISTENT_CLUSTER_ID", `broker ${brokerId} belongs to cluster ${clusterId}, this is ${image.clusterId}`);
@@ -56,11 +58,17 @@ export function registerBroker(
     throw new ClusterError("POLICY_VIOLATION", `broker ${brokerId}: the cluster has ${brokersMax} brokers, which is the limit`);
   }
 
+  const isStale = isStaleDirectory(before, registration);
+  const generation = storedGeneration(image, generations?.at(-1));
   const epoch = image.lastBrokerEpoch + 1;
-  const record: MetadataRecord = { kind: "broker", ...broker, ...named, epoch, isFenced: false, isDraining: false };
+  const record: MetadataRecord = { kind: "broker", ...broker, ...named, ...generation, epoch, isFenced: false, isDraining: false };
   const hasLogs = before?.directoryId === directoryId;
   const lost = new Set(lostPartitions.map(partitionKey));
-  const isLost = ({ topicId }: TopicImage, partition: number) => !hasLogs || lost.has(partitionKey({ topicId, partition }));
+  const isLost = ({ topicId, partitions }: TopicImage, partition: number): boolean => {
+    if (!hasLogs || lost.has(partitionKey({ topicId, partition }))) return true;
+    // An outdated log counts as lost, unless no other replica could hold more.
+    return isStale && partitions.get(partition)!.replicas.length > 1;
+  };
   const isLossy = ({ inSyncReplicas, eligibleReplicas }: PartitionState, topic: TopicImage, partition: number): boolean => {
     if (before === undefined || isLost(topic, partition)) return true;
     if (startedClean || !wasRelaxed(topic, before)) return false;

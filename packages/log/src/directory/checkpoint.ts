@@ -2,10 +2,10 @@
 // and a checksum, since a wrong recovery point would truncate acked data. Format:
 // docs/formats/data-directory.md.
 
-import { type Compression, CorruptionError, type Offset, type PartitionId, partitionKey, toTopicId } from "@varve/model";
+import { type Compression, CorruptionError, type Generation, type Offset, type PartitionId, partitionKey, toTopicId } from "@varve/model";
 import type { Disk } from "@varve/runtime";
 import { readTextFile, replaceTextFile } from "../io/text-file.ts";
-import type { Generation, RecoveryPoint } from "../journal/frame.ts";
+import type { RecoveryPoint } from "../journal/frame.ts";
 
 export const recoveryPointFile = "recovery-point-offset-checkpoint";
 export const logStartFile = "log-start-offset-checkpoint";

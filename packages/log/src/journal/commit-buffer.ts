@@ -1,8 +1,8 @@
 // The frames and waiters of one group commit. Two buffers alternate: one collects while the other
 // is written. Their memory is reused.
 
-import type { Compression, Offset } from "@varve/model";
-import { alignCommit, type FrameKind, type Generation, type RecoveryPoint, sealFrame, writeFrameHeader } from "./frame.ts";
+import type { Compression, Generation, Offset } from "@varve/model";
+import { alignCommit, type FrameKind, type RecoveryPoint, sealFrame, writeFrameHeader } from "./frame.ts";
 import type { JournalPartition } from "./journal-partition.ts";
 
 /** The initial size, restored when the journal is idle. */

@@ -1,8 +1,7 @@
 // The committer's options and callbacks, and the control frames it accepts.
 
-import type { Compression, Offset } from "@varve/model";
+import type { Compression, Generation, Offset } from "@varve/model";
 import type { Clock, DiskError } from "@varve/runtime";
-import type { Generation } from "./frame.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
 import type { Ring } from "./ring.ts";
 import type { StallDetector } from "./stall-detector.ts";

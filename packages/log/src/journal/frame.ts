@@ -20,7 +20,16 @@
 //                            mark      offset int64, segment base int64, bytes in that segment int64, last LSN covered int64
 //                            create, drop: none
 
-import { type Compression, type Offset, type PartitionId, partitionKey, type TopicId, uuidFromText, uuidToText } from "@varve/model";
+import {
+  type Compression,
+  type Generation,
+  type Offset,
+  type PartitionId,
+  partitionKey,
+  type TopicId,
+  uuidFromText,
+  uuidToText,
+} from "@varve/model";
 import { batchSize, checksummedAt, crc32c, crcOf, joinedCrc32c } from "@varve/record";
 import { readInt32, readInt64, writeInt32, writeInt64 } from "../io/integers.ts";
 import type { LogPosition } from "../segments/position.ts";
@@ -47,12 +56,6 @@ const kindOf: ReadonlyMap<number, FrameKind> = new Map(Object.entries(frameKinds
 
 /** Payload bytes of every kind but append, which has at least `appendHeaderBytes`. */
 export const payloadBytes = { truncate: 12, reset: 8, start: 8, mark: 32, create: 0, drop: 0 } as const;
-
-/** Identifies the broker incarnation that wrote a frame. */
-export interface Generation {
-  readonly number: number;
-  readonly salt: number;
-}
 
 /** A position below which a partition's segments are synced. Stored in a `mark` frame. */
 export interface RecoveryPoint {

@@ -1,12 +1,12 @@
 // The redo log shared by all partitions of a broker. Wires together the ring, the committer and the
 // flusher. Design: docs/formats/journal.md.
 
-import type { Compression, Failure, Offset, PartitionId } from "@varve/model";
+import type { Compression, Failure, Generation, Offset, PartitionId } from "@varve/model";
 import type { Clock, Disk, DiskError, Logger, Metrics, Timer } from "@varve/runtime";
 import { Committer } from "./committer.ts";
 import type { Control } from "./committer-options.ts";
 import { Flusher } from "./flusher.ts";
-import { commitAlignmentBytes, type Generation, partitionBytes } from "./frame.ts";
+import { commitAlignmentBytes, partitionBytes } from "./frame.ts";
 import { journalMetrics } from "./journal-metrics.ts";
 import { isNewer, type JournalPartition } from "./journal-partition.ts";
 import { Ring } from "./ring.ts";

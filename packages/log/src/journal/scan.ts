@@ -1,7 +1,7 @@
 // Reads a generation's frames in LSN order up to the first invalid one, and checks that nothing
 // after it was ever synced. Rules: docs/formats/journal.md, "Recovery".
 
-import { type Compression, CorruptionError } from "@varve/model";
+import { type Compression, CorruptionError, type Generation } from "@varve/model";
 import { type Clock, type Disk, type DiskFile, stepBudgetMs, turn } from "@varve/runtime";
 import { readUntilError } from "../io/partial-read.ts";
 import {
@@ -11,7 +11,6 @@ import {
   type Frame,
   type FrameHeader,
   frameHeaderBytes,
-  type Generation,
   hasValidChecksum,
   readFrameHeader,
 } from "./frame.ts";

@@ -5,6 +5,7 @@ import { type Compression, CorruptionError } from "@varve/model";
 import type { Disk, DiskLock } from "@varve/runtime";
 import { type RecoveryCheckpoint, readLogStarts, readRecoveryPoints, recoveryPointFile } from "../directory/checkpoint.ts";
 import { type CleanMarker, readCleanMarker, removeCleanMarker } from "../directory/clean-marker.ts";
+import { readGenerations, writeGenerations } from "../directory/generation-history.ts";
 import { generateIdentity, lockDirectory, readIdentity, writeIdentity } from "../directory/identity.ts";
 import { listPartitionDirectories } from "../directory/partition-directory.ts";
 import type { LogStore, LogStoreOptions } from "../log.ts";
@@ -60,8 +61,10 @@ async function open(ports: LogPorts, options: LogStoreOptions, lock: DiskLock, s
   signal.throwIfAborted();
   const identity = storedIdentity ?? generateIdentity(entropy, options);
   const generation = { number: points.generation.number + 1, salt: entropy.u32() };
+  const generations = hasPeers ? await readGenerations(ports, identity.directoryId, points.generation, generation) : [];
   const opened = { ports, options, context, lock, identity, isFormatRaised, startedClean, mayLackUnsynced, generation, recovery, starts };
-  const store = await JournaledLogStore.start(opened);
+  const store = await JournaledLogStore.start({ ...opened, generations });
+  if (hasPeers) await writeGenerations(ports, identity.directoryId, generations);
   await removeCleanMarker(disk);
   // Both branches sync the directory, which makes the marker's removal durable.
   if (storedIdentity === undefined) await writeIdentity(disk, identity);

@@ -1,7 +1,15 @@
 // Implements `LogStore`: creates and deletes logs, writes checkpoints, shuts down, and handles disk
 // errors.
 
-import { ClusterError, type Compression, type Failure, type PartitionId, partitionKey, type TopicConfig } from "@varve/model";
+import {
+  ClusterError,
+  type Compression,
+  type Failure,
+  type Generation,
+  type PartitionId,
+  partitionKey,
+  type TopicConfig,
+} from "@varve/model";
 import { type Clock, type Disk, DiskError, type DiskLock, type Entropy, type Logger, type Metrics, sleep } from "@varve/runtime";
 import { LogCleaner } from "../compaction/log-cleaner.ts";
 import { type LogStartPoint, writeLogStarts, writeRecoveryPoints } from "../directory/checkpoint.ts";
@@ -10,7 +18,6 @@ import { raiseFormat } from "../directory/identity.ts";
 import { markDirectoryIncomplete } from "../directory/partition-directory.ts";
 import { quarantineReplicated } from "../directory/quarantine.ts";
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
-import type { Generation } from "../journal/frame.ts";
 import { Journal } from "../journal/journal.ts";
 import { defaultTuning } from "../journal/tuning.ts";
 import type { LogStore, LogStoreIdentity, LogStoreOptions, PartitionLog } from "../log.ts";
@@ -45,6 +52,8 @@ export interface OpenedDirectory {
   readonly mayLackUnsynced: boolean;
   /** This process's journal generation. */
   readonly generation: Generation;
+  /** See `LogStore.generations`. */
+  readonly generations: readonly Generation[];
   /** The recovered logs, already durable. */
   readonly recovery: Recovery;
   /** The content of the log start checkpoint, by partition key. */
@@ -142,6 +151,10 @@ export class JournaledLogStore implements LogStore {
 
   get mayLackUnsynced(): boolean {
     return this.#mayLackUnsynced;
+  }
+
+  get generations(): readonly Generation[] {
+    return this.#opened.generations;
   }
 
   get lostLogs(): readonly PartitionId[] {

@@ -121,8 +121,20 @@ export const removeController: ControllerOperation<NodeId, boolean> = operation(
 export const registerBroker: ControllerOperation<BrokerRegistration, { readonly epoch: number }> = operation(
   clusterMethods.RegisterBroker,
   {
-    toRequest: ({ incarnation, directoryId, addresses, listeners, lostPartitions, featureLevels, ...registration }) => ({
+    toRequest: ({
+      incarnation,
+      directoryId,
+      addresses,
+      listeners,
+      lostPartitions,
+      featureLevels,
+      generations,
+      confirmsStale,
+      ...registration
+    }) => ({
       ...registration,
+      ...(generations.length === 0 ? {} : { generations: bounded(generations, "generations") }),
+      ...(confirmsStale ? { confirmsStale } : {}),
       ...(featureLevels === null ? {} : { featureLevels }),
       ...(listeners.length === 0 ? {} : { listeners }),
       lostPartitions: bounded(lostPartitions, "lost_partitions").map(toPartitionId),
@@ -143,12 +155,13 @@ export const registerBroker: ControllerOperation<BrokerRegistration, { readonly 
 );
 
 export const heartbeat: ControllerOperation<BrokerHeartbeat, BrokerHeartbeatResult> = operation(clusterMethods.Heartbeat, {
-  toRequest: ({ brokerId, brokerEpoch, draining, problem, listeners }) => ({
+  toRequest: ({ brokerId, brokerEpoch, draining, problem, listeners, generation }) => ({
     brokerId,
     brokerEpoch: toSafeInteger(brokerEpoch, "broker_epoch"),
     isDraining: draining,
     problem,
     ...(listeners.length === 0 ? {} : { listeners }),
+    ...(generation === null ? {} : { generation }),
   }),
   fromRequest: ({ isDraining, ...beat }) => ({ ...beat, draining: isDraining }),
   toResult: ({ fenced, leaderCount }) => ({ isFenced: fenced, leaderCount }),
