@@ -55,7 +55,7 @@ test("an unknown route or method gets a list of the valid ones", async () => {
   expect((await get("/metrics", { method: "POST" })).status).toBe(405);
 });
 
-test("a 65th connection is closed until one of the others ends", async () => {
+test("a 65th connection closes the oldest", async () => {
   const silent = { debug() {}, info() {}, warn() {}, error() {}, with: () => silent };
   const listener = await serveHttp("127.0.0.1:0", {
     logger: silent,
@@ -74,12 +74,12 @@ test("a 65th connection is closed until one of the others ends", async () => {
       socket.once("close", () => resolve({ socket, answer: "" }));
       socket.write("GET /livez HTTP/1.1\r\nHost: varve\r\n\r\n");
     });
-  const served = await Promise.all(Array.from({ length: 64 }, open));
-  for (const { answer } of served) expect(answer).toContain("200 OK");
-  expect((await open()).answer).toBe("");
+  const served = [];
+  for (let count = 0; count < 64; count++) served.push(await open());
   const closed = new Promise((resolve) => served[0]!.socket.once("close", resolve));
-  served[0]!.socket.end();
+  served.push(await open());
   await closed;
-  expect((await open()).answer).toContain("200 OK");
+  for (const { answer } of served) expect(answer).toContain("200 OK");
+  expect(served.filter(({ socket }) => socket.closed)).toEqual([served[0]]);
   for (const { socket } of served) socket.destroy();
 });

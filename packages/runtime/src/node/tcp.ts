@@ -75,6 +75,7 @@ class NodeSocket implements TcpSocket {
   readonly remoteAddress: string;
   readonly security: ConnectionSecurity;
   readonly #raw: Socket;
+  #isResetting = false;
 
   constructor(raw: Socket, security: ConnectionSecurity) {
     this.security = security;
@@ -92,7 +93,7 @@ class NodeSocket implements TcpSocket {
     raw.on("close", () => events.closed());
     raw.on("data", (chunk: Buffer) => {
       // A plain view, because Buffer's `slice` does not copy.
-      if (raw.writable) events.data(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
+      if (raw.writable && !this.#isResetting) events.data(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
     });
   }
 
@@ -125,9 +126,16 @@ class NodeSocket implements TcpSocket {
   }
 
   reset(): void {
-    // Node cannot reset a socket that is already shutting down.
-    if (this.#raw.writable) tcpSocketOf(this.#raw).resetAndDestroy();
-    this.destroy();
+    const tcp = tcpSocketOf(this.#raw);
+    const resetNow = () => {
+      // Node cannot reset a socket that is already shutting down.
+      if (this.#raw.writable && !tcp.destroyed) tcp.resetAndDestroy();
+      this.destroy();
+    };
+    if (tcp === this.#raw) return resetNow();
+    // Closing the TCP handle from inside a TLS callback crashes Node if more input follows.
+    this.#isResetting = true;
+    setImmediate(resetNow);
   }
 }
 

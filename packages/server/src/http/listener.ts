@@ -1,14 +1,16 @@
 // Health and metrics over HTTP, for probes and Prometheus: four GET routes, and nothing else.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { Socket } from "node:net";
 import { type ErrorCode, hostOf } from "@varve/model";
 import type { ServerTls } from "@varve/runtime";
 import type { HttpListener, Observed } from "../observed.ts";
 import { HttpAccess } from "./access.ts";
 
-/** Probes are short-lived, so a low cap is enough. */
+/** Probes are short-lived, so a low cap is enough. One more closes the oldest, so that idle clients cannot block a probe. */
 export const connectionsMax = 64;
 const requestTimeoutMs = 10_000;
+const base = "http://localhost";
 
 /** Any other failure of a login is 401. */
 const statusOfError: Readonly<Partial<Record<ErrorCode, number>>> = {
@@ -32,9 +34,9 @@ export async function serveHttp(address: string, observed: Observed): Promise<Ht
       });
     },
   );
-  server.maxConnections = connectionsMax;
   server.on("clientError", (_error, socket) => socket.destroy());
   const handshakes = observed.tls && (await serveOverTls(server, observed.tls, access));
+  limitConnections(server);
   const port = Number(address.slice(address.lastIndexOf(":") + 1));
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
@@ -53,6 +55,17 @@ export async function serveHttp(address: string, observed: Observed): Promise<Ht
   };
 }
 
+function limitConnections(server: Server): void {
+  const sockets = new Set<Socket>();
+  server.on("connection", (socket: Socket) => {
+    sockets.add(socket.once("close", () => sockets.delete(socket)));
+    if (sockets.size <= connectionsMax) return;
+    const oldest = sockets.values().next().value!;
+    sockets.delete(oldest);
+    oldest.destroy();
+  });
+}
+
 /** Puts the handshake before the server's own connection handler. An `https.Server` could not also serve plaintext. */
 async function serveOverTls(server: Server, tls: ServerTls, access: HttpAccess): Promise<{ close(): void }> {
   const { tlsAcceptor } = await import("@varve/runtime/node");
@@ -66,11 +79,12 @@ async function serveOverTls(server: Server, tls: ServerTls, access: HttpAccess):
 }
 
 async function respond(request: IncomingMessage, response: ServerResponse, observed: Observed, access: HttpAccess): Promise<void> {
-  const { pathname, searchParams } = new URL(request.url ?? "/", "http://localhost");
   const send = (status: number, type: string, body: string) => {
     response.writeHead(status, { "content-type": type, "cache-control": "no-store" }).end(request.method === "HEAD" ? undefined : body);
   };
   if (request.method !== "GET" && request.method !== "HEAD") return send(405, "text/plain", "only GET and HEAD are supported\n");
+  if (!URL.canParse(request.url ?? "/", base)) return send(400, "text/plain", "the URL is malformed\n");
+  const { pathname, searchParams } = new URL(request.url ?? "/", base);
   switch (pathname) {
     case "/livez":
       return send(200, "text/plain", "live\n");
