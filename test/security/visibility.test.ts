@@ -85,3 +85,17 @@ test("the audit log has logins, denials and changes, and no password", async () 
   );
   expect(cluster.log(1)).not.toContain("-secret");
 });
+
+test("a waiting fetch delivers nothing that is written after its permission was revoked", async () => {
+  const { root, user } = await setUp();
+  await root.admin.createTopic({ name: "shop.orders" });
+  await root.send("shop.orders", { value: "before" });
+  const values: string[] = [];
+  const reading = (async () => {
+    for await (const record of user.consume("shop.orders", { from: "earliest", maxWaitMs: 20_000 })) values.push(record.text()!);
+  })().catch((error: unknown) => error);
+  await expect.poll(() => values, { timeout: 30_000 }).toEqual(["before"]);
+  await root.admin.security.deleteAcls({ principal: "User:alice" });
+  await root.send("shop.orders", { value: "after" });
+  expect([await reading, values]).toMatchObject([{ code: "TOPIC_AUTHORIZATION_FAILED" }, ["before"]]);
+});

@@ -31,6 +31,8 @@ export interface AccessControlOptions {
 export interface AccessUpdate {
   readonly users: Pick<ReadonlyMap<string, User>, "get">;
   readonly quotas: Pick<ReadonlyMap<string, QuotaValues>, "get">;
+  /** The same on all nodes, and unknown to clients. */
+  readonly clusterSecret: string;
   /** Since the previous update. */
   readonly addedAcls: readonly Acl[];
   readonly removedAcls: readonly Acl[];
@@ -50,7 +52,7 @@ export class AccessControl {
   constructor(options: AccessControlOptions) {
     const { config, clock, entropy, hashing, metrics, verifyToken } = options;
     const audit = new AuditLog(options, options.auditLogger);
-    const directory = new UserDirectory(hashing, entropy);
+    const directory = new UserDirectory(hashing);
     const authorizer = new Authorizer({
       superUsers: new Set(superUsersOf(config)),
       allowWithoutAcl: config["allow.everyone.if.no.acl.found"],
@@ -80,11 +82,12 @@ export class AccessControl {
   }
 
   /** Takes effect at once, also on open connections. */
-  update({ users, quotas, addedAcls, removedAcls }: AccessUpdate): void {
+  update({ users, quotas, clusterSecret, addedAcls, removedAcls }: AccessUpdate): void {
     const { directory, policy } = this.#host;
     for (const acl of removedAcls) policy.authorizer.remove(acl);
     for (const acl of addedAcls) policy.authorizer.add(acl);
     this.#host.quotas.values = quotas;
+    directory.clusterSecret = clusterSecret;
     if (directory.users === users) return;
     directory.users = users;
     this.#review();
@@ -101,6 +104,7 @@ export class AccessControl {
     return {
       accept: (connection, drop) => {
         const gate = new ConnectionGate(this.#host, connection, bind, drop);
+        gate.start();
         this.#track(gate);
         // Evicting the oldest, rather than rejecting the newest, lets a prompt client through a flood.
         if (this.#unauthenticated.size > unauthenticatedConnectionsMax) {

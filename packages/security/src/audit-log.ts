@@ -4,11 +4,13 @@
 import { type AclOperation, type AclResource, aclResourceNameBytesMax, hostOf } from "@varve/model";
 import type { Clock, Counter, LogFields, Logger, Metrics, Timer } from "@varve/runtime";
 import type { ClientConnection } from "./gatekeeper.ts";
-import { auditEventsMax, auditWindowMs } from "./limits.ts";
+import { auditEventsMax, auditSourcesMax, auditWindowMs } from "./limits.ts";
 
 type RepeatableEvent = "login" | "login-failed" | "denied";
 
-interface Window {
+/** What one source has caused in the current window. */
+interface Budget {
+  readonly source: LogFields;
   readonly events: Map<string, { readonly fields: LogFields; repeats: number }>;
   omitted: number;
 }
@@ -17,7 +19,7 @@ export class AuditLog {
   readonly #clock: Clock;
   readonly #output: Logger;
   readonly #events: Counter<"event">;
-  readonly #windows = new Map<RepeatableEvent, Window>();
+  readonly #windows = new Map<RepeatableEvent, Map<unknown, Budget>>();
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -68,24 +70,36 @@ export class AuditLog {
     this.#events.add(1, { event });
     if (this.#isClosed) return;
     this.#timer ??= this.#clock.setTimer(auditWindowMs, () => this.#endWindow());
-    const window = this.#windows.get(event) ?? { events: new Map(), omitted: 0 };
-    this.#windows.set(event, window);
+    const budget = this.#budgetOf(event, fields);
     const key = JSON.stringify(fields);
-    const seen = window.events.get(key);
+    const seen = budget.events.get(key);
     if (seen !== undefined) seen.repeats += 1;
-    else if (window.events.size >= auditEventsMax) window.omitted += 1;
+    else if (budget.events.size >= auditEventsMax) budget.omitted += 1;
     else {
-      window.events.set(key, { fields, repeats: 0 });
+      budget.events.set(key, { fields, repeats: 0 });
       this.#write(event, fields);
     }
+  }
+
+  /** A budget per source, so that one client's flood cannot hide another's events. */
+  #budgetOf(event: RepeatableEvent, fields: LogFields): Budget {
+    const window = this.#windows.get(event) ?? new Map<unknown, Budget>();
+    this.#windows.set(event, window);
+    const field = event === "login-failed" ? "host" : "user";
+    const key = window.has(fields[field]) || window.size < auditSourcesMax ? fields[field] : undefined;
+    const budget = window.get(key) ?? { source: { [field]: key }, events: new Map(), omitted: 0 };
+    window.set(key, budget);
+    return budget;
   }
 
   #endWindow(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    for (const [event, { events, omitted }] of this.#windows) {
-      for (const { fields, repeats } of events.values()) if (repeats > 0) this.#write(event, { ...fields, repeats });
-      if (omitted > 0) this.#write(event, { omitted });
+    for (const [event, window] of this.#windows) {
+      for (const { source, events, omitted } of window.values()) {
+        for (const { fields, repeats } of events.values()) if (repeats > 0) this.#write(event, { ...fields, repeats });
+        if (omitted > 0) this.#write(event, { ...source, omitted });
+      }
     }
     this.#windows.clear();
   }

@@ -53,6 +53,8 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   readonly #headers = new Map<string, Identity | Promise<Session<Services>>>();
   readonly #usage = new Map<string, Usage>();
   #implicit: Session<Services> | undefined;
+  /** The certificate's session, until it is used or another login replaces it. */
+  #provisional: Session<Services> | undefined;
   #unauthenticatedSinceMs: number;
   #isClosed = false;
 
@@ -69,14 +71,28 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   }
 
   get isAuthenticated(): boolean {
-    return this.#host.policy.mode !== "enforce" || this.#sessions.size > 0 || this.#connection.certificate !== undefined;
+    return this.#host.policy.mode !== "enforce" || this.#sessions.size > 0;
   }
 
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
+  /**
+   * Logs in with the client's certificate at once, so that even an idle connection is audited and
+   * counts against its user's quota. If that fails, the login deadline applies.
+   */
+  start(): void {
+    if (this.#host.policy.mode === "off" || userNameProblem(this.#connection.certificate?.commonName ?? "") !== undefined) return;
+    try {
+      this.#provisional = this.#open(this.#implicitIdentity());
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+    }
+  }
+
   implicitSession(): Session<Services> {
+    this.#provisional = undefined;
     if (this.#implicit === undefined || this.#implicit.ended.aborted) this.#implicit = this.#open(this.#implicitIdentity());
     return this.#implicit;
   }
@@ -193,6 +209,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     if (isLogin && policy.mode !== "off") policy.audit.login(this.#connection, user, mechanism);
     if (this.#isClosed) return session;
     this.#sessions.set(key, { identity, caller, ending, session });
+    for (const [other, { session: opened }] of this.#sessions) if (opened === this.#provisional) this.#end(other, "replaced by a login");
     if (this.#sessions.size > sessionsPerConnectionMax)
       this.#end(this.#sessions.keys().next().value!, "the connection has too many sessions");
     this.#host.changed(this);

@@ -24,5 +24,7 @@ export const waitingPasswordsMax = 1_000;
 
 /** A repeated login or denial is written to the audit log once per window, and then counted. */
 export const auditWindowMs = 60_000;
-/** Distinct events of one kind per window. Further ones are only counted. */
-export const auditEventsMax = 1_000;
+/** Distinct events of one kind per window from one user, or for failed logins one address. Further ones are only counted. */
+export const auditEventsMax = 100;
+/** Users or addresses with events of one kind per window. The events of further ones share one budget. */
+export const auditSourcesMax = 1_000;

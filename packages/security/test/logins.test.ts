@@ -1,7 +1,7 @@
 // Logins, sessions and the limits on connections that have not logged in.
 
 import { ClusterError } from "@varve/model";
-import { addressFailures, loginMsMax, sessionTokenMs, unauthenticatedConnectionsMax, userFailures } from "@varve/security";
+import { addressFailures, auditEventsMax, loginMsMax, sessionTokenMs, unauthenticatedConnectionsMax, userFailures } from "@varve/security";
 import { expect, test } from "vitest";
 import { acl, Rig, utf8 } from "./rig.ts";
 
@@ -198,4 +198,38 @@ test("with access control off, nothing is audited and a login is rejected with a
   expect(rig.session("alice").user).toBe("ANONYMOUS");
   expect(() => rig.connect().login("SCRAM-SHA-256")).toThrow("connect without credentials");
   expect(rig.audit).toEqual([]);
+});
+
+test("stale tokens do not block the passwords of their address, nor does a provider's outage count", async () => {
+  using rig = new Rig({}, async (token) => {
+    throw new ClusterError(token === "outage" ? "BROKER_NOT_AVAILABLE" : "SASL_AUTHENTICATION_FAILED", "no");
+  });
+  await rig.addUser("alice", "secret");
+  const tryToken = async (token: string) => {
+    const code = codeOf(Promise.resolve(rig.connect().headerSession(`Bearer ${token}`)));
+    await new Promise(setImmediate);
+    return { code };
+  };
+  const outages = [];
+  for (let at = 0; at < 2 * userFailures.burst; at++) outages.push((await tryToken("outage")).code);
+  for (let at = 0; at < 2 * addressFailures.burst; at++) await tryToken(`stale-${at}`);
+  expect(await codeOf(rig.login(plain("alice", "secret")))).toBe("ok");
+  expect(new Set(await rig.world.run(Promise.all(outages)))).toEqual(new Set(["BROKER_NOT_AVAILABLE"]));
+});
+
+test("a flood of failures from one address does not hide another's in the audit log", async () => {
+  using rig = new Rig();
+  for (let at = 0; at < 2_000; at++) {
+    expect(() => rig.connect({ host: "10.0.0.9" }).login(`mechanism-${at}`)).toThrow("not enabled");
+    if (at < 300)
+      void codeOf(
+        rig
+          .connect({ host: "10.0.0.9" })
+          .login("SCRAM-SHA-256")
+          .step(utf8(`n,a=x,n=user-${at},r=x`)),
+      );
+  }
+  await codeOf(rig.login(plain("admin", "guess")));
+  expect(rig.audit.at(-1)).toMatchObject({ event: "login-failed", user: "admin", host: "10.0.0.1" });
+  expect(rig.audit).toHaveLength(auditEventsMax + 1);
 });

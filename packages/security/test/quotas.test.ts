@@ -60,3 +60,20 @@ test("the connection quota counts open connections, and spares super users", () 
   expect(() => rig.session("alice")).toThrow("quota of 2 connections");
   expect([1, 2, 3].map(() => rig.session("admin").user)).toHaveLength(3);
 });
+
+test("an idle connection with a certificate counts, and one above the quota has the login deadline", async () => {
+  using rig = new Rig();
+  rig.setQuota("alice", { connections: 1 });
+  const gates = [1, 2].map(() => rig.connect({ certificate: rig.certificate("alice") }));
+  expect(gates.map(({ isAuthenticated }) => isAuthenticated)).toEqual([true, false]);
+  await rig.world.runFor(12_000);
+  expect(rig.drops).toEqual([expect.stringContaining("no login")]);
+});
+
+test("a login replaces the certificate's user in the count", async () => {
+  using rig = new Rig();
+  await rig.addUser("bob", "secret");
+  rig.setQuota("shared", { connections: 1 });
+  await rig.login({ mechanism: "PLAIN", username: "bob", password: "secret" }, rig.connect({ certificate: rig.certificate("shared") }));
+  expect(rig.session("shared").user).toBe("shared");
+});

@@ -77,7 +77,7 @@ export class Rig {
   }
 
   changeAcls(addedAcls: readonly Acl[], removedAcls: readonly Acl[] = []): void {
-    this.access.update({ users: this.#users, quotas: this.#quotas, addedAcls, removedAcls });
+    this.access.update({ users: this.#users, quotas: this.#quotas, clusterSecret: "secret", addedAcls, removedAcls });
   }
 
   connect({ host = "10.0.0.1", isTls = true, certificate = undefined as PeerCertificate | undefined } = {}): Gate<undefined> {

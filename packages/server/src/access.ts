@@ -29,7 +29,8 @@ export function createAccessControl(config: ServerConfig, ports: ServerPorts): A
 export function followAccess(access: AccessControl): (image: MetadataImage) => void {
   let before = emptyImage;
   return (image) => {
-    const { users, acls, quotas } = image;
+    // No client API reveals the quorum id, and it exists before any user does.
+    const { users, acls, quotas, quorumId: clusterSecret = "" } = image;
     if (users === before.users && acls === before.acls && quotas === before.quotas) return;
     const addedAcls: Acl[] = [];
     const removedAcls: Acl[] = [];
@@ -39,6 +40,6 @@ export function followAccess(access: AccessControl): (image: MetadataImage) => v
       else if (change.kind === "removed") removedAcls.push(change.before);
     }
     before = image;
-    access.update({ users, quotas, addedAcls, removedAcls });
+    access.update({ users, quotas, clusterSecret, addedAcls, removedAcls });
   };
 }

@@ -1,6 +1,6 @@
 // The permission that each topic and cluster operation needs. The rules are Kafka's (KIP-11).
 
-import type { AffectedPartitions, BrokerApi, TopicPage, TopicReference, TopicSummary } from "@varve/api";
+import type { AffectedPartitions, BrokerApi, FetchResult, TopicPage, TopicReference, TopicSummary } from "@varve/api";
 import { type AclOperation, clusterResource, offsetsTopicName, type PartitionId } from "@varve/model";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditEach, auditOne, runAllowed } from "./batches.ts";
@@ -26,9 +26,15 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
     produce: (request, signal) =>
       runAllowed(request.entries, onPartition("write"), (entries) => api.produce({ ...request, entries }, signal)),
     fetch: (request, signal) =>
-      runAllowed(request.entries, onPartition("read"), (entries, hasDenials) =>
-        api.fetch({ ...request, entries, maxWaitMs: hasDenials ? 0 : request.maxWaitMs }, signal),
-      ),
+      runAllowed(request.entries, onPartition("read"), async (entries, hasDenials) => {
+        const results = await api.fetch({ ...request, entries, maxWaitMs: hasDenials ? 0 : request.maxWaitMs }, signal);
+        if (caller.isUnrestricted) return results;
+        // The permission may have been revoked during a long poll.
+        return results.map((result, at): FetchResult => {
+          const failure = result.kind === "batches" && result.byteLength > 0 ? topics.check("read", entries[at]!.id) : undefined;
+          return failure === undefined ? result : { kind: "failed", failure };
+        });
+      }),
     listOffsets: (entries, signal) => runAllowed(entries, onPartition("describe"), (allowed) => api.listOffsets(allowed, signal)),
     endOfEpoch(lookup) {
       const failure = topics.check("describe", lookup.id);

@@ -39,10 +39,11 @@ export function guardGroups(groups: CoordinatorApi, caller: Caller, topics: Topi
       revoking: member.revoking.filter(isNameVisible),
       target: member.target.filter(isNameVisible),
     }));
-    const rebalances = group.rebalances.map((rebalance) => {
-      if (rebalance.cause !== "topics-changed") return rebalance;
+    // The count of moved partitions includes hidden ones, and would show what a pattern matches.
+    const rebalances = group.rebalances.flatMap((rebalance) => {
+      if (rebalance.cause !== "topics-changed") return { ...rebalance, movedPartitions: 0 };
       const changes = rebalance.detail.split("; ").filter((change) => topics.isVisible(topicOfChange(change)));
-      return { ...rebalance, detail: changes.join("; ") || "a subscribed topic changed" };
+      return changes.length === 0 ? [] : { ...rebalance, detail: changes.join("; "), movedPartitions: 0 };
     });
     return { ...group, members, rebalances };
   }

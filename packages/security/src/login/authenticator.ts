@@ -1,6 +1,6 @@
 // Verifies SASL logins and authorization headers, and delays and audits the failures.
 
-import { ClusterError, hostOf, type SaslMechanism, userNameBytesMax, userNameProblem } from "@varve/model";
+import { ClusterError, hostOf, type SaslMechanism, saslMechanisms, userNameBytesMax, userNameProblem } from "@varve/model";
 import { type Clock, type Entropy, type Hashing, sleep } from "@varve/runtime";
 import type { AuditLog } from "../audit-log.ts";
 import type { ClientConnection } from "../gatekeeper.ts";
@@ -29,12 +29,13 @@ const nonceBytes = 24;
 
 export class Authenticator {
   readonly #options: AuthenticatorOptions;
-  readonly #throttle: FailureThrottle;
+  /** Apart, so that a client with a stale token cannot block the passwords of its address. */
+  readonly #throttles: { readonly passwords: FailureThrottle; readonly tokens: FailureThrottle };
   readonly #passwords: PasswordChecker;
 
   constructor(options: AuthenticatorOptions) {
     this.#options = options;
-    this.#throttle = new FailureThrottle(options.clock);
+    this.#throttles = { passwords: new FailureThrottle(options.clock), tokens: new FailureThrottle(options.clock) };
     this.#passwords = new PasswordChecker(options.hashing, options.directory);
   }
 
@@ -46,7 +47,7 @@ export class Authenticator {
   /** @throws {ClusterError} UNSUPPORTED_SASL_MECHANISM */
   beginSasl(connection: ClientConnection, name: string): SaslStep {
     const mechanism = this.#require(connection, name);
-    const attempt = this.#attempt(connection);
+    const attempt = this.#attempt(connection, mechanism);
     let exchange: ServerExchange | undefined;
     let isExpectingMessage = true;
     return (message) =>
@@ -67,7 +68,7 @@ export class Authenticator {
     const [, scheme, value = ""] = /^(basic|bearer) +(\S+)$/i.exec(authorization) ?? [];
     if (scheme === undefined) throw loginFailure("the authorization header must be Basic or Bearer");
     const mechanism = this.#require(connection, scheme.toLowerCase() === "basic" ? "PLAIN" : "OAUTHBEARER");
-    const attempt = this.#attempt(connection);
+    const attempt = this.#attempt(connection, mechanism);
     return this.#audited(connection, mechanism, attempt, async () => {
       requireSmall(authorization.length);
       if (mechanism === "OAUTHBEARER") return this.#verifyToken(attempt, value);
@@ -83,12 +84,17 @@ export class Authenticator {
     if (mechanism !== undefined) return mechanism;
     const needsTls = this.mechanisms({ ...connection, isTls: true }).some((candidate) => candidate === name);
     const problem = `${JSON.stringify(name.slice(0, 40))} ${needsTls ? "needs TLS" : "is not enabled"}`;
-    this.#options.audit.loginFailed(connection, { user: undefined, mechanism: undefined, cause: problem });
+    this.#options.audit.loginFailed(connection, {
+      user: undefined,
+      mechanism: saslMechanisms.find((known) => known === name),
+      cause: "the mechanism is not offered",
+    });
     throw new ClusterError("UNSUPPORTED_SASL_MECHANISM", `${problem}; this connection offers ${offered.join(", ") || "no mechanism"}`);
   }
 
-  #attempt({ address }: ClientConnection): Attempt {
-    return { user: undefined, throttled: (subject, check) => this.#throttle.run(hostOf(address) ?? address, subject, check) };
+  #attempt({ address }: ClientConnection, mechanism: SaslMechanism): Attempt {
+    const throttle = this.#throttles[mechanism === "OAUTHBEARER" ? "tokens" : "passwords"];
+    return { user: undefined, throttled: (subject, check) => throttle.run(hostOf(address) ?? address, subject, check) };
   }
 
   async *#exchange(mechanism: SaslMechanism, attempt: Attempt, message: Uint8Array): ServerExchange {

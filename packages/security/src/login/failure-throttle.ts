@@ -19,7 +19,7 @@ export class FailureThrottle {
     this.#clock = clock;
   }
 
-  /** See `Attempt.throttled`. */
+  /** See `Attempt.throttled`. Only a wrong secret counts as a failure. */
   async run<Result>(host: string, subject: string, check: () => Promise<Result>): Promise<Result> {
     const limits = [
       { key: `${host} ${subject.slice(-subjectLengthMax)}`, ...userFailures },
@@ -32,7 +32,8 @@ export class FailureThrottle {
     try {
       return await check();
     } catch (error) {
-      for (const { key, perSecond } of limits) this.#countFailure(key, perSecond);
+      const isWrong = error instanceof ClusterError && error.code === "SASL_AUTHENTICATION_FAILED";
+      if (isWrong) for (const { key, perSecond } of limits) this.#countFailure(key, perSecond);
       throw error;
     }
   }

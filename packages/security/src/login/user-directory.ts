@@ -1,7 +1,7 @@
 // Looks up stored credentials without revealing which users exist.
 
 import { type ClusterError, type ScramCredential, type ScramMechanism, scramIterationsMax, scramKeyBytes, type User } from "@varve/model";
-import type { Entropy, Hashing } from "@varve/runtime";
+import type { Hashing } from "@varve/runtime";
 import { loginFailure, toUtf8 } from "./encoding.ts";
 import { saltBytes } from "./scram-keys.ts";
 
@@ -16,13 +16,12 @@ export function wrongPassword(): ClusterError {
 
 export class UserDirectory {
   users: Pick<ReadonlyMap<string, User>, "get"> = new Map();
+  /** Keys the salts of unknown users, which must not differ between brokers or restarts. */
+  clusterSecret = "";
   readonly #hashing: Hashing;
-  readonly #entropy: Entropy;
-  #decoyKey: Uint8Array | undefined;
 
-  constructor(hashing: Hashing, entropy: Entropy) {
+  constructor(hashing: Hashing) {
     this.#hashing = hashing;
-    this.#entropy = entropy;
   }
 
   /**
@@ -36,8 +35,7 @@ export class UserDirectory {
   }
 
   #decoy(name: string, mechanism: ScramMechanism): StoredCredential {
-    this.#decoyKey ??= this.#entropy.bytes(32);
-    const salt = this.#hashing.hmac("sha256", this.#decoyKey, toUtf8(`${mechanism} ${name}`)).slice(0, saltBytes);
+    const salt = this.#hashing.hmac("sha256", toUtf8(this.clusterSecret), toUtf8(`${mechanism} ${name}`)).slice(0, saltBytes);
     const key = new Uint8Array(scramKeyBytes(mechanism));
     return { mechanism, salt, iterations: scramIterationsMax, storedKey: key, serverKey: key, userId: undefined };
   }
