@@ -8,7 +8,7 @@ import { registerBroker } from "../src/decide/register-broker.ts";
 import { clusterOf, incarnationOf, lines, newTopic, registration, uuidOf, withBroker, withPartition, withTopics } from "./images.ts";
 
 const at = (number: number, salt = 0) => ({ number, salt });
-const raise = { kind: "feature-level", level: 2 } as const;
+const raise = { kind: "feature-level", level: 3 } as const;
 const inSync = { replicas: [1, 2, 3], inSyncReplicas: [1, 2, 3], leader: 1 };
 const cluster = withPartition(withTopics(replay(clusterOf(1, 2, 3), raise), 1, newTopic("t")), 0, inSync);
 const image = withBroker(cluster, 1, { generation: at(5) });
@@ -48,7 +48,7 @@ test("a new directory starts again at generation 1", () => {
   expect(register(image, { directoryId: uuidOf(9), generations: [at(1)] }).brokers.get(1)?.generation).toEqual(at(1));
 });
 
-test("level 1 stores no generation; the first heartbeat at level 2 does, and it survives a snapshot", () => {
+test("level 1 stores no generation; the first heartbeat at level 3 does, and it survives a snapshot", () => {
   const generation = at(5, 2 ** 32 - 1);
   const registered = register(clusterOf(), { incarnation: incarnationOf(1), generations: [generation] });
   const beat = { brokerId: 1, brokerEpoch: 1, isDraining: false, problem: undefined, generation };

@@ -37,7 +37,7 @@ export interface BrokerRecord {
   readonly host: string;
   /** A 22-character UUID created with the data directory. A new id means the logs are lost. */
   readonly directoryId: string;
-  /** The directory's generation in this incarnation. Omitted at level 1 and on a single node. */
+  /** The directory's generation in this incarnation. Omitted below level 3 and on a single node. */
   readonly generation?: Generation;
   /** A fenced broker leads no partition and is in no ISR. */
   readonly isFenced: boolean;

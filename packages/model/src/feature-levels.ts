@@ -14,7 +14,7 @@ export const featureLevels = {
   /** Manual replica assignments, and the Kafka topic settings that have no effect. */
   kafkaAdmin: 2,
   /** Generations in broker records, which reveal a restored data directory. */
-  brokerGenerations: 2,
+  brokerGenerations: 3,
   /** Users, ACLs and quotas. */
   security: 3,
 } as const;

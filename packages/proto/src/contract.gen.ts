@@ -2857,7 +2857,7 @@ export interface BrokerRecordInput {
    */
   listeners?: readonly NamedListenerInput[] | undefined;
   /**
-   * The data directory's generation in this incarnation. Absent at feature level 1.
+   * The data directory's generation in this incarnation. Absent below feature level 3.
    */
   generation?: GenerationInput | null | undefined;
 }
@@ -2905,7 +2905,7 @@ export interface BrokerRecord {
    */
   listeners: readonly NamedListener[];
   /**
-   * The data directory's generation in this incarnation. Absent at feature level 1.
+   * The data directory's generation in this incarnation. Absent below feature level 3.
    */
   generation: Generation | null;
 }

@@ -5,7 +5,7 @@ import type { BrokerRegistration } from "@varve/api";
 import type { BrokerImage, BrokerRecord, MetadataImage } from "@varve/metadata";
 import { ClusterError, featureLevels, type Generation } from "@varve/model";
 
-/** Stores none at level 1, for the same reason as `storedListeners`. Heartbeats repeat it. */
+/** Stores none below its feature level, for the same reason as `storedListeners`. Heartbeats repeat it. */
 export function storedGeneration(image: MetadataImage, generation: Generation | undefined): Pick<BrokerRecord, "generation"> {
   return generation === undefined || image.featureLevel < featureLevels.brokerGenerations ? {} : { generation };
 }
