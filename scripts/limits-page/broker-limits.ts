@@ -119,7 +119,7 @@ export const brokerSections: readonly Section[] = [
   {
     title: "The process",
     limits: [
-      constant(httpListener, "connectionsMax", "Health and metrics connections", "closed"),
+      constant(httpListener, "connectionsMax", "Health and metrics connections", "the oldest closes"),
       constant(readiness, "loopDelayMsMax", "Longest event loop stall in the last 5 s", "not ready"),
       constant(logOutput, "waitingBytesMax", "Log output buffered for a slow reader", "lines dropped"),
       constant(logger, "waitingLinesMax", "Log lines buffered before the logger loads", "logger loads immediately"),

@@ -48,7 +48,13 @@ export const securitySections: readonly Section[] = [
       constant(grpc, "throttledFetchMsMax", "Extra wait of a throttled gRPC fetch", "empty response"),
       constant(kafka, "throttleMsMax", "Throttle time in a Kafka response", "capped; the connection stays muted"),
       constant(security, "auditWindowMs", "Time in which an identical audit event is written once", "repeats are counted"),
-      constant(security, "auditEventsMax", "Distinct logins, failed logins or denials in that time", "further ones are counted"),
+      constant(
+        security,
+        "auditEventsMax",
+        "Distinct logins or denials of a user, or failed logins of an address, in that time",
+        "further ones are counted",
+      ),
+      constant(security, "auditSourcesMax", "Users or addresses with such a budget", "further ones share one"),
     ],
     notes: [
       `An address may fail ${userFailures.burst} logins for one user and then ${userFailures.perSecond} per second, and ${addressFailures.burst} for all users and then ${addressFailures.perSecond} per second.`,
