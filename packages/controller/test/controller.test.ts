@@ -265,6 +265,8 @@ test("metrics report queue length, cluster size and commit time", () =>
       ["varve_cluster_topics", 2],
       ["varve_cluster_partitions", 2],
       ["varve_cluster_partitions_leaderless", 0],
+      ["varve_cluster_partitions_below_min_isr", 0],
+      ["varve_controller_active", 1],
     ]);
     expect(observed).toHaveLength(3);
   }));
