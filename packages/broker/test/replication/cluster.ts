@@ -231,6 +231,9 @@ export class ReplicaCluster {
     return this.witnesses.every((witness, number) => {
       const state = this.controller.state(number);
       if (state.leader === undefined || state.inSyncReplicas.length < this.ids.length) return false;
+      // The leader learns of the ISR later than the controller, and rejects writes until then.
+      const led = this.partition(state.leader, number)?.led(undefined);
+      if (led?.kind !== "leader" || led.leadership.inSyncReplicas.length < this.ids.length) return false;
       const end = this.partition(state.leader, number)?.log.logEnd;
       const isSame = (copy: Copy) => copy.partition.highWatermark === end && copy.partition.log.logEnd === end;
       return witness.copies.size === this.ids.length && [...witness.copies.values()].every(isSame);
