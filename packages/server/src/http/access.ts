@@ -3,7 +3,7 @@
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { clusterResource, type Failure, failureOf } from "@varve/model";
-import { type ConnectionSecurity, plaintextConnection } from "@varve/runtime";
+import { type ConnectionSecurity, formatAddress, plaintextConnection } from "@varve/runtime";
 import type { Gate, Gatekeeper } from "@varve/security";
 
 export class HttpAccess {
@@ -34,8 +34,7 @@ export class HttpAccess {
   }
 
   #openGate(socket: Socket): Gate<unknown> {
-    const host = (socket.remoteAddress ?? "").replace(/^::ffff:(?=\d+\.)/, "");
-    const address = `${host.includes(":") ? `[${host}]` : host}:${socket.remotePort}`;
+    const address = formatAddress(socket.remoteAddress, socket.remotePort);
     const security = this.#security.get(socket) ?? plaintextConnection;
     const gate = this.#gatekeeper.accept({ ...security, protocol: "http", address }, () => socket.destroy());
     this.#gates.set(socket, gate);
