@@ -270,6 +270,12 @@ importers:
       '@varve/runtime':
         specifier: workspace:*
         version: link:../runtime
+      '@varve/share':
+        specifier: workspace:*
+        version: link:../share
+      '@varve/transaction':
+        specifier: workspace:*
+        version: link:../transaction
     devDependencies:
       '@varve/sim':
         specifier: workspace:*
@@ -619,6 +625,31 @@ importers:
         specifier: workspace:*
         version: link:../transport-kafka
 
+  packages/share:
+    dependencies:
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../api
+      '@varve/coordinator':
+        specifier: workspace:*
+        version: link:../coordinator
+      '@varve/metadata':
+        specifier: workspace:*
+        version: link:../metadata
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../model
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../record
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../runtime
+    devDependencies:
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../sim
+
   packages/sim:
     dependencies:
       '@varve/model':
@@ -651,6 +682,31 @@ importers:
       '@varve/transport-kafka':
         specifier: workspace:*
         version: link:../transport-kafka
+
+  packages/transaction:
+    dependencies:
+      '@varve/api':
+        specifier: workspace:*
+        version: link:../api
+      '@varve/coordinator':
+        specifier: workspace:*
+        version: link:../coordinator
+      '@varve/metadata':
+        specifier: workspace:*
+        version: link:../metadata
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../model
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../runtime
+    devDependencies:
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../record
+      '@varve/sim':
+        specifier: workspace:*
+        version: link:../sim
 
   packages/transport-grpc:
     dependencies:

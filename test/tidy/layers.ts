@@ -13,7 +13,7 @@ export interface PackageRule {
 // biome-ignore format: keeps the list compact
 const belowServer = [
   "model", "proto", "raft", "record", "runtime", "log", "metadata", "api", "controller", "partition", "coordinator", "group",
-  "security", "transport-grpc", "transport-kafka", "broker",
+  "transaction", "share", "security", "transport-grpc", "transport-kafka", "broker",
 ] as const;
 
 export const packageRules: Readonly<Record<string, PackageRule>> = {
@@ -39,6 +39,16 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
     job: "consumer groups as a state machine",
     mayImport: ["model", "runtime", "record", "metadata", "api", "coordinator"],
   },
+  transaction: {
+    layer: 4,
+    job: "the transaction coordinator as a state machine",
+    mayImport: ["model", "runtime", "record", "metadata", "api", "coordinator"],
+  },
+  share: {
+    layer: 4,
+    job: "queues as state machines",
+    mayImport: ["model", "runtime", "record", "metadata", "api", "coordinator"],
+  },
   "transport-grpc": { layer: 4, job: "the api over gRPC, both ends", mayImport: ["model", "runtime", "proto", "api", "security"] },
   "transport-kafka": {
     layer: 4,
@@ -48,7 +58,7 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
   broker: {
     layer: 5,
     job: "handles requests; turns metadata changes into partitions and groups",
-    mayImport: ["model", "runtime", "record", "log", "metadata", "api", "partition", "coordinator", "group"],
+    mayImport: ["model", "runtime", "record", "log", "metadata", "api", "partition", "coordinator", "group", "transaction", "share"],
   },
   client: {
     layer: 5,

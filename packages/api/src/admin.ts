@@ -1,6 +1,7 @@
 // Request and response types for administration: topics, configs, offsets and cluster health.
 
 import type { Failure, NodeId, Offset, PartitionId, TopicId } from "@varve/model";
+import type { Isolation } from "./data.ts";
 
 /** The result for one item of a batched request. */
 export type Outcome<T> = { readonly kind: "ok"; readonly value: T } | { readonly kind: "failed"; readonly failure: Failure };
@@ -165,6 +166,8 @@ export interface ListOffsetsEntry {
   readonly id: PartitionId;
   readonly position: OffsetPosition;
   readonly leaderEpoch: number | undefined;
+  /** With "read-committed" the log ends at the last stable offset. Default "read-uncommitted". */
+  readonly isolation?: Isolation | undefined;
 }
 
 export interface ListedOffset {

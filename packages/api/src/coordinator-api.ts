@@ -109,6 +109,11 @@ export interface NamedOffset extends NamedPartition {
   readonly metadata: string;
 }
 
+export interface FetchedOffset extends NamedOffset {
+  /** Set if an incomplete transaction may still change the offset (KIP-447). */
+  readonly isPending?: true | undefined;
+}
+
 /** As in Kafka, a group that only ever had offsets is classic, with an empty protocol type. */
 export type GroupListing = { readonly groupId: string; readonly protocolType: string } & (
   | { readonly type: "classic"; readonly state: ClassicGroupState }
@@ -150,8 +155,8 @@ export interface CoordinatorApi extends GroupApi {
     signal: AbortSignal,
     onOrdered?: () => void,
   ): Promise<readonly Outcome<void>[]>;
-  /** All offsets of the group. An unknown group has none. */
-  fetchNamedOffsets(groupId: string, signal: AbortSignal): Promise<readonly NamedOffset[]>;
+  /** All offsets of the group. An unknown group has none. A partition with only a pending offset has offset -1. */
+  fetchNamedOffsets(groupId: string, signal: AbortSignal): Promise<readonly FetchedOffset[]>;
   /**
    * One outcome per partition: UNKNOWN_TOPIC_OR_PARTITION, GROUP_SUBSCRIBED_TO_TOPIC.
    * @throws {ClusterError} GROUP_ID_NOT_FOUND; NON_EMPTY_GROUP if the members are not consumers.

@@ -1,6 +1,7 @@
 // Produce and fetch: record batches in and out of partitions.
 
 import type { Failure, Offset, PartitionId } from "@varve/model";
+import type { TransactionalWrite } from "./transactions.ts";
 
 /** When a write is acknowledged: never, once the leader appends it, or once the ISR commits it. */
 export type Acks = "none" | "leader" | "all";
@@ -11,6 +12,8 @@ export interface ProduceRequest {
   readonly timeoutMs: number;
   /** At most one entry for each partition. */
   readonly entries: readonly ProduceEntry[];
+  /** Required for transactional batches, which also need acks "all". */
+  readonly transaction?: TransactionalWrite | undefined;
 }
 
 export interface ProduceEntry {
@@ -31,7 +34,18 @@ export type ProduceResult =
     }
   | { readonly kind: "failed"; readonly failure: Failure };
 
+/** "read-committed" stops at the last stable offset: the first offset of the oldest open transaction. */
+export type Isolation = "read-uncommitted" | "read-committed";
+
+/** The producer's batches from `firstOffset` to its next marker were aborted. */
+export interface AbortedTransaction {
+  readonly producerId: number;
+  readonly firstOffset: Offset;
+}
+
 export interface FetchRequest {
+  /** Default "read-uncommitted". */
+  readonly isolation?: Isolation | undefined;
   readonly maxWaitMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;
@@ -59,6 +73,10 @@ export type FetchResult =
        */
       readonly chunks: readonly Uint8Array[];
       readonly byteLength: number;
+      /** Absent when it equals the high watermark. */
+      readonly lastStableOffset?: Offset | undefined;
+      /** With "read-committed": those that overlap `chunks`, by first offset. The reader must drop their batches. */
+      readonly aborted?: readonly AbortedTransaction[] | undefined;
     }
   | {
       readonly kind: "failed";

@@ -9,5 +9,8 @@ export * from "./data.ts";
 export * from "./groups.ts";
 export * from "./inspection-api.ts";
 export * from "./peers.ts";
+export * from "./queue-peers.ts";
+export * from "./queues.ts";
 export * from "./replication.ts";
 export * from "./security.ts";
+export * from "./transactions.ts";

@@ -2,7 +2,9 @@
 
 import type {
   BrokerApi,
+  BrokerQueueApi,
   BrokerRegistration,
+  BrokerTransactionApi,
   CoordinatorApi,
   FollowerMessage,
   LeaderMessage,
@@ -12,7 +14,9 @@ import type {
   PeerIdentity,
   PeerStream,
   PeerStreamEvents,
+  QueuePeerApi,
   SecurityStore,
+  TransactionPeerApi,
 } from "@varve/api";
 import type { HighWatermarkCheckpoint, LogStore } from "@varve/log";
 import type { MetadataImage } from "@varve/metadata";
@@ -39,11 +43,12 @@ import type { BrokerCluster, MetadataListener } from "./cluster.ts";
 import { type BrokerContext, brokerMetrics } from "./context.ts";
 import { controllerLink } from "./controller-link/controller-link.ts";
 import { Controllers } from "./controller-link/controllers.ts";
+import { PeerLinks } from "./coordinators/peer-links.ts";
 import { FetchBudget } from "./fetch-budget.ts";
 import { exportGroupLag } from "./group-lag/group-lag.ts";
 import { logBounds } from "./group-lag/log-bounds.ts";
 import { groupApi } from "./groups/group-api.ts";
-import { GroupCoordinator, type GroupOptions } from "./groups/group-coordinator.ts";
+import { type GroupOptions, groupCoordinator } from "./groups/group-coordinator.ts";
 import { logPositions } from "./handlers/log-positions.ts";
 import { type DrainingOptions, drain, waitForRelease } from "./membership/draining.ts";
 import { Membership } from "./membership/membership.ts";
@@ -53,9 +58,11 @@ import { followMetadata } from "./metadata/metadata-follower.ts";
 import { QuorumWatch } from "./metadata/quorum-watch.ts";
 import { Partitions } from "./partitions.ts";
 import { ProducerIds } from "./producer-ids.ts";
+import { createQueues } from "./queues/queues.ts";
 import { Replication } from "./replication/replication.ts";
 import { RequestDeadlines } from "./request-deadlines.ts";
 import { securityStore } from "./security-store.ts";
+import { createTransactions } from "./transactions/transactions.ts";
 
 export interface BrokerOptions {
   readonly nodeId: NodeId;
@@ -68,7 +75,6 @@ export interface BrokerOptions {
   /** `replica.lag.time.max.ms` */
   readonly lagTimeMaxMs: number;
   readonly groups: GroupOptions;
-  /** Only reported to clients. */
   readonly settings: ServerConfig;
   /** Absent on a single node, where the whole log is committed. */
   readonly checkpoint?: Pick<HighWatermarkCheckpoint, "restore"> | undefined;
@@ -82,6 +88,11 @@ export interface Broker {
   /** The API for one client listener. Responses hold each broker's address on that listener. */
   api(listener: ListenerId): BrokerApi;
   groupApi(listener: ListenerId): CoordinatorApi;
+  transactionApi(listener: ListenerId): BrokerTransactionApi;
+  readonly queueApi: BrokerQueueApi;
+  /** What other brokers call. */
+  readonly transactionPeerApi: TransactionPeerApi;
+  readonly queuePeerApi: QueuePeerApi;
   /** Users, ACLs and quotas. It checks no permissions. */
   readonly security: SecurityStore;
   /**
@@ -204,13 +215,17 @@ export function createBroker(
     metadata,
     link,
     membership,
+    peers: new PeerLinks(cluster.connect, () => metadata.image),
     deadlines,
     fetchBudget: new FetchBudget(clock),
     producerIds: new ProducerIds(link, lifetime.signal),
     metrics: brokerMetrics(metrics),
   };
   const localBounds = (ids: readonly PartitionId[]) => logBounds(partitions, ids);
-  const groups = new GroupCoordinator(context, logger, metrics, options.groups);
+  const groups = groupCoordinator(context, logger, metrics, options.groups);
+  const transactions = createTransactions(context, groups, logger, metrics);
+  const queues = createQueues(context, logger, metrics);
+  const coordinators = [groups, transactions, queues];
   const draining: DrainingOptions = { clock, nodeId, membership, image: () => metadata.image, held: () => partitions.all() };
   metrics.gauge({ name: "varve_partitions", help: "Partitions on this broker." }, () => partitions.count);
   metrics.gauge({ name: "varve_damaged_logs", help: "Local logs with a corrupt range, awaiting repair." }, () => repairs?.count ?? 0);
@@ -242,6 +257,10 @@ export function createBroker(
   return {
     api: (listener) => clientApi(context, listener),
     groupApi: (listener) => groupApi(context, groups, listener),
+    transactionApi: transactions.api,
+    queueApi: queues.api,
+    transactionPeerApi: transactions.peerApi,
+    queuePeerApi: queues.peerApi,
     security: securityStore(context),
     get orphaned() {
       return link.orphaned;
@@ -285,9 +304,12 @@ export function createBroker(
       if (cluster.connect !== undefined) stallMonitor.start();
       await firstLogs(signal);
       repairs?.start();
-      groups.start(metadata);
+      for (const coordinator of coordinators) coordinator.start(metadata);
       const bounds = { nodeId, clock, connect: cluster.connect, image: () => metadata.image, localBounds };
-      void exportGroupLag({ ...bounds, metrics, offsets: () => groups.committedOffsets() }, lifetime.signal);
+      void exportGroupLag(
+        { ...bounds, metrics, offsets: () => groups.shards().flatMap((shard) => [...shard.committedOffsets()]) },
+        lifetime.signal,
+      );
     },
     acceptReplication: (from, stream) => replication.accept(from, stream),
     logBounds: localBounds,
@@ -295,18 +317,19 @@ export function createBroker(
     async drain(graceMs) {
       await drain(draining, graceMs);
       // The listener closes connections next, which must not count as members disconnecting.
-      groups.close();
+      for (const coordinator of coordinators) coordinator.close();
     },
     waitForRelease: () => waitForRelease(draining),
     close() {
       lifetime.abort(new ClusterError("BROKER_NOT_AVAILABLE", "the broker shuts down"));
-      groups.close();
+      for (const coordinator of coordinators) coordinator.close();
       membership.close();
       stallMonitor.close();
       topics.close();
       replication.close();
       for (const partition of partitions.all()) partition.close({ code: "NOT_LEADER_OR_FOLLOWER", message: "the broker shuts down" });
       deadlines.close();
+      context.peers.close();
     },
   };
 }

@@ -3,7 +3,7 @@
 import type { BrokerApi, NewTopic } from "@varve/api";
 import { ClusterError, type ListenerId } from "@varve/model";
 import type { BrokerContext } from "./context.ts";
-import { checkInternalConfig, internalTopicFailure, isInternal, rejectInternal } from "./groups/internal-topic.ts";
+import { checkInternalConfig, internalTopicFailure, isInternal, rejectInternal } from "./coordinators/internal-topic.ts";
 import { checksumRecords } from "./handlers/checksum-records.ts";
 import { deleteRecords } from "./handlers/delete-records.ts";
 import { setDraining } from "./handlers/draining.ts";
@@ -39,7 +39,7 @@ export function clientApi(context: BrokerContext, listener: ListenerId): BrokerA
           signal,
         )),
       ];
-      return topics.map((topic) => (isReserved(topic) ? { kind: "failed", failure: internalTopicFailure } : outcomes.shift()!));
+      return topics.map((topic) => (isReserved(topic) ? { kind: "failed", failure: internalTopicFailure(topic.name) } : outcomes.shift()!));
     },
     deleteTopics: (topics, signal) => link.deleteTopics(topics, signal),
     createPartitions: async (name, target, validateOnly, signal) => {

@@ -4,6 +4,7 @@ import type { LogStore } from "@varve/log";
 import type { Compression, NodeId, ServerConfig } from "@varve/model";
 import type { Clock, Counter, Disk, Metrics } from "@varve/runtime";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
+import type { PeerLinks } from "./coordinators/peer-links.ts";
 import type { FetchBudget } from "./fetch-budget.ts";
 import type { Membership } from "./membership/membership.ts";
 import type { AppliedMetadata } from "./metadata/applied-metadata.ts";
@@ -30,6 +31,7 @@ export interface BrokerContext {
   readonly metadata: Pick<AppliedMetadata, "image" | "waitImage">;
   readonly link: ControllerLink;
   readonly membership: Membership;
+  readonly peers: PeerLinks;
   readonly producerIds: ProducerIds;
   readonly deadlines: RequestDeadlines;
   readonly fetchBudget: FetchBudget;

@@ -3,7 +3,7 @@
 import { ClusterError } from "@varve/model";
 import { DiskError } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { coordinatorLog } from "../src/groups/coordinator-log.ts";
+import { coordinatorLog } from "../src/coordinators/coordinator-log.ts";
 
 test("running out of descriptors during a load is a storage error", async () => {
   const leadership = { leaderEpoch: 0, whenCommitted: (_end: number, done: () => void) => done() };

@@ -24,6 +24,8 @@ export type OptionPlace =
   | "group consume"
   | "run"
   | "retry"
+  | "transaction"
+  | "pipeline"
   | "createTopic"
   | "alterConfigs"
   | "deleteRecords"

@@ -78,4 +78,5 @@ export type { HeadersInput, ProducerRecord } from "./producer/producer-record.ts
 export type { RawBatch, RawClient } from "./producer/raw-client.ts";
 export type { GroupRun, HandlerContext, RecordHandler, RetryOptions, RunOptions } from "./run/run-options.ts";
 export type * from "./security-admin/index.ts";
+export * from "./transaction/index.ts";
 export { Varve, type VarveSendOptions } from "./varve.ts";

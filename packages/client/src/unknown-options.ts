@@ -10,6 +10,7 @@ import { connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds
 import type { ProducerOptions } from "./producer/producer.ts";
 import type { ProducerRecord } from "./producer/producer-record.ts";
 import type { RetryOptions, RunOptions } from "./run/run-options.ts";
+import { type PipelineOptions, pipelineOptionNames, type TransactionOptions, transactionOptionNames } from "./transaction/options.ts";
 import type { VarveSendOptions } from "./varve.ts";
 
 interface OptionsByPlace {
@@ -24,6 +25,8 @@ interface OptionsByPlace {
   "group consume": GroupConsumerOptions;
   run: RunOptions;
   retry: RetryOptions;
+  transaction: TransactionOptions;
+  pipeline: PipelineOptions;
   createTopic: TopicSpec;
   alterConfigs: ConfigChanges;
   deleteRecords: RecordsBefore;
@@ -34,7 +37,7 @@ function names<Name extends string>(...list: Name[]): Record<Name, unknown> {
   return Object.fromEntries(list.map((name) => [name, true])) as Record<Name, unknown>;
 }
 
-const reading = { ...names("from", "until", "group", "signal", "onOutOfRange", "onDamaged"), ...consumerBounds };
+const reading = { ...names("from", "until", "group", "signal", "isolation", "onOutOfRange", "onDamaged"), ...consumerBounds };
 const member = {
   ...reading,
   ...groupBounds,
@@ -53,6 +56,8 @@ const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Plac
   "group consume": { ...member, ...names("commit") },
   run: { ...member, ...runBounds, ...names("orderBy", "retry", "deadLetter", "onError") },
   retry: { ...retryBounds, ...names("when") },
+  transaction: transactionOptionNames,
+  pipeline: pipelineOptionNames,
   createTopic: names("name", "partitions", "replicationFactor", "config"),
   alterConfigs: names("set", "unset"),
   deleteRecords: names("partition", "before"),

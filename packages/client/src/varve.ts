@@ -18,6 +18,8 @@ import type { ProducerRecord } from "./producer/producer-record.ts";
 import { RawClient } from "./producer/raw-client.ts";
 import { startRun } from "./run/dispatcher.ts";
 import type { GroupRun, RecordHandler, RunOptions } from "./run/run-options.ts";
+import type { Pipeline, PipelineHandler, PipelineOptions, TransactionBody, TransactionOptions } from "./transaction/options.ts";
+import { Transactions } from "./transaction/transactions.ts";
 
 export interface VarveSendOptions extends SendOptions {
   /** See `ProducerOptions.acks`. Default "all". */
@@ -36,6 +38,7 @@ export class Varve implements AsyncDisposable {
   readonly #producers = new Set<Producer>();
   readonly #consumers = new Set<Consumer>();
   readonly #members = new Set<Member>();
+  readonly #transactions: Transactions;
   #areProducersClosed = false;
   #closing: Promise<void> | undefined;
 
@@ -44,6 +47,7 @@ export class Varve implements AsyncDisposable {
     this.#context = context;
     this.admin = new Admin(context);
     this.raw = new RawClient(context);
+    this.#transactions = new Transactions(context, this.#members);
   }
 
   /**
@@ -124,6 +128,37 @@ export class Varve implements AsyncDisposable {
   }
 
   /**
+   * Runs `body` in a transaction, which commits when it returns and aborts when it throws. See
+   * docs/transactions.md.
+   *
+   * ```ts
+   * await varve.transaction(async (tx) => {
+   *   await tx.send("debits", debit);
+   *   await tx.send("credits", credit);
+   * });
+   * ```
+   * @throws {CommitUnknownError} if the transaction may have committed. After any other error it has not.
+   */
+  async transaction<T>(body: TransactionBody<T>, options: TransactionOptions = {}): Promise<T> {
+    this.#context.unknownOptions.check("transaction", options);
+    return this.#transactions.run(body, options);
+  }
+
+  /**
+   * Consumes, transforms and produces exactly once: what `handler` sends commits together with the
+   * input's offsets. See docs/transactions.md.
+   *
+   * ```ts
+   * await varve.pipeline({ id: "billing", from: "orders" }, (order, tx) => tx.send("invoices", invoiceOf(order)));
+   * ```
+   */
+  pipeline(options: PipelineOptions, handler: PipelineHandler): Pipeline {
+    if (this.#closing !== undefined) throw closedError();
+    this.#context.unknownOptions.check("pipeline", options);
+    return this.#transactions.pipeline(options, handler);
+  }
+
+  /**
    * Closes consumers, flushes producers and disconnects. Aborting the signal fails unacknowledged
    * records.
    */
@@ -140,6 +175,7 @@ export class Varve implements AsyncDisposable {
     for (const consumer of [...this.#consumers]) consumer.close();
     // Handlers that are finishing may still send.
     if (this.#members.size > 0) await this.#closeMembers(options.signal);
+    await this.#transactions.close(options);
     this.#areProducersClosed = true;
     const ended = await Promise.allSettled([...this.#producers].map((producer) => producer.close(options)));
     await this.#context.brokers.close();

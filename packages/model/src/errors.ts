@@ -326,6 +326,39 @@ export const errorTable = {
     retriable: false,
     about: "The user name or credential is invalid. The message says what is allowed.",
   },
+  INVALID_PRODUCER_ID_MAPPING: {
+    code: 49,
+    retriable: false,
+    about: "The transactional id has expired or has another producer id. Initialize the producer again.",
+  },
+  INVALID_TRANSACTION_TIMEOUT: {
+    code: 50,
+    retriable: false,
+    about: "The transaction timeout is outside the broker's range. Lower it, or raise transaction.max.timeout.ms.",
+  },
+  CONCURRENT_TRANSACTIONS: { code: 51, retriable: true, about: "The previous transaction of this id is still being completed. Retry." },
+  TRANSACTION_COORDINATOR_FENCED: { code: 52, retriable: false, about: "A newer coordinator has taken over this transaction." },
+  UNSTABLE_OFFSET_COMMIT: {
+    code: 88,
+    retriable: true,
+    about: "An open transaction may still change the group's offsets. Retry; `varve txn ls` shows open transactions.",
+  },
+  PRODUCER_FENCED: {
+    code: 90,
+    retriable: false,
+    about: "A newer producer uses this transactional id. Stop this one, and give each process its own id.",
+  },
+  TRANSACTIONAL_ID_NOT_FOUND: { code: 105, retriable: false, about: "The transactional id does not exist. `varve txn ls` lists the ids." },
+  TRANSACTION_ABORTABLE: { code: 120, retriable: false, about: "The transaction cannot commit. Abort it and run it again." },
+  INVALID_RECORD_STATE: {
+    code: 121,
+    retriable: false,
+    about: "The worker no longer holds the job's lock, so nothing changed. Finish jobs sooner, or renew their locks.",
+  },
+  SHARE_SESSION_NOT_FOUND: { code: 122, retriable: true, about: "The broker does not know this share session. Open a new one." },
+  INVALID_SHARE_SESSION_EPOCH: { code: 123, retriable: true, about: "The share session's requests are out of order. Open a new session." },
+  FENCED_STATE_EPOCH: { code: 124, retriable: false, about: "Another leader has loaded the queue's state, or the queue was deleted." },
+  SHARE_SESSION_LIMIT_REACHED: { code: 133, retriable: true, about: "The broker has too many share sessions. Close unused consumers." },
 } as const;
 errorTable satisfies Readonly<Record<string, ErrorRow>>;
 

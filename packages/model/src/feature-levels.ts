@@ -3,6 +3,7 @@
 import { inertTopicConfigTable } from "./config/inert-topic-config.ts";
 import { baseBatchBytesMax, parseTopicConfig } from "./config/topic-config.ts";
 import { ClusterError } from "./errors.ts";
+import { queueTopicName, transactionTopicName } from "./internal-topics.ts";
 
 export const featureLevels = {
   /** Replicated logs. A cluster without a feature level record is at this level. */
@@ -17,6 +18,10 @@ export const featureLevels = {
   brokerGenerations: 3,
   /** Users, ACLs and quotas. */
   security: 3,
+  /** Transaction markers, the transaction topic, and offsets committed in transactions. */
+  transactions: 4,
+  /** The queue topic. */
+  queues: 4,
 } as const;
 
 /** Both bounds are inclusive. */
@@ -38,9 +43,14 @@ export interface ConfigGate {
   readonly value?: string;
   /** Gates only numbers larger than this. */
   readonly above?: number;
+  /** Gates only this topic. */
+  readonly topicName?: string;
 }
 
 const configGates: readonly ConfigGate[] = [
+  // A coordinator cannot start without its compacted topic.
+  { level: featureLevels.transactions, key: "cleanup.policy", value: "compact", topicName: transactionTopicName },
+  { level: featureLevels.queues, key: "cleanup.policy", value: "compact", topicName: queueTopicName },
   { level: featureLevels.compaction, key: "cleanup.policy", value: "compact" },
   { level: featureLevels.compaction, key: "delete.retention.ms" },
   { level: featureLevels.compaction, key: "max.compaction.lag.ms" },
@@ -55,10 +65,10 @@ const configGates: readonly ConfigGate[] = [
 ];
 
 /** The first gate that `config` does not pass in a cluster at `clusterLevel`. */
-export function closedGate(config: ReadonlyMap<string, string>, clusterLevel: number): ConfigGate | undefined {
-  return configGates.find(({ level, key, value, above }) => {
+export function closedGate(config: ReadonlyMap<string, string>, clusterLevel: number, topic?: string): ConfigGate | undefined {
+  return configGates.find(({ level, key, value, above, topicName = topic }) => {
     const text = config.get(key);
-    if (level <= clusterLevel || text === undefined) return false;
+    if (level <= clusterLevel || text === undefined || topicName !== topic) return false;
     if (above !== undefined) {
       const parsed = parseTopicConfig(new Map([[key, text]]));
       return "values" in parsed && Number(Object.values(parsed.values)[0]) > above;

@@ -2,9 +2,6 @@
 
 import { ClusterError } from "./errors.ts";
 
-/** The internal, compacted topic that stores group state and committed offsets. */
-export const offsetsTopicName = "__consumer_offsets";
-
 /** Characters in a group id, member id, instance id or client id. */
 export const groupIdLengthMax = 255;
 /** UTF-8 bytes of metadata on one committed offset, as Kafka's `offset.metadata.max.bytes`. */

@@ -3,7 +3,7 @@
 import type { CoordinatorApi } from "@varve/api";
 import { partitionForId } from "@varve/coordinator";
 import { type GroupShard, offsetsTopicOf } from "@varve/group";
-import { brokerAddress, topicByName } from "@varve/metadata";
+import { topicByName } from "@varve/metadata";
 import { ClusterError, type ListenerId, offsetsTopicName, validateGroupId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
@@ -42,12 +42,7 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
   return {
     async findCoordinator(groupId) {
       validateGroupId(groupId);
-      const { partitions } = await coordinator.offsetsTopic();
-      const partition = partitionForId(groupId, partitions.size);
-      const nodeId = partitions.get(partition)!.leader;
-      const address = nodeId === undefined ? undefined : brokerAddress(metadata.image.brokers.get(nodeId), listener);
-      if (nodeId !== undefined && address !== undefined) return { nodeId, address };
-      throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${offsetsTopicName}-${partition} has no leader on this listener`);
+      return coordinator.find(groupId, listener);
     },
     heartbeat: async (request, signal) => shardOf(request.groupId).heartbeat(request, signal),
     async commitOffsets(request, signal) {

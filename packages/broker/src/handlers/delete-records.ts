@@ -5,7 +5,7 @@ import type { DeleteRecordsEntry, Outcome } from "@varve/api";
 import { type Failure, failureOf, type Offset } from "@varve/model";
 import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
-import { internalTopicFailure, isInternal } from "../groups/internal-topic.ts";
+import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 
 /** How long to wait for followers. A slower one leaves the ISR or applies the deletion later. */
 export const deletionMsMax = 30_000;
@@ -22,7 +22,8 @@ async function deleteBelow(context: BrokerContext, entry: DeleteRecordsEntry, si
   const led = context.partitions.led(entry.id, undefined);
   if (led.kind === "failed") return led;
   const { leadership, partition } = led;
-  if (isInternal(context.metadata.image, partition.topicName)) return { kind: "failed", failure: internalTopicFailure };
+  if (isInternal(context.metadata.image, partition.topicName))
+    return { kind: "failed", failure: internalTopicFailure(partition.topicName) };
   const before = entry.before ?? leadership.highWatermark;
   const unknown = leadership.endUnknown;
   if (unknown !== undefined && (entry.before === undefined || (before > leadership.highWatermark && before <= partition.log.logEnd))) {

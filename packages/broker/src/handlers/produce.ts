@@ -6,7 +6,7 @@ import type { Failure, Offset } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
 import { checkProducedBatch } from "@varve/record";
 import type { BrokerContext } from "../context.ts";
-import { internalTopicFailure, isInternal } from "../groups/internal-topic.ts";
+import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import type { PendingRequest } from "../request-deadlines.ts";
 
 export function produce(context: BrokerContext, request: ProduceRequest): Promise<readonly ProduceResult[]> {
@@ -91,7 +91,7 @@ function write(context: BrokerContext, acks: Acks, entry: ProduceEntry, index: n
 function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | { readonly partition: Partition } {
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
   if (led.kind === "failed") return led.failure;
-  if (isInternal(context.metadata.image, led.partition.topicName)) return internalTopicFailure;
+  if (isInternal(context.metadata.image, led.partition.topicName)) return internalTopicFailure(led.partition.topicName);
   const tooFew = acks === "all" ? led.leadership.tooFewInSync : undefined;
   const failure =
     context.link.orphaned ??

@@ -12,7 +12,7 @@ import {
   topicConfigTable,
 } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
-import { isInternal } from "../groups/internal-topic.ts";
+import { isInternal } from "../coordinators/internal-topic.ts";
 
 /** The default and maximum page size. */
 export const topicsPerPageMax = 1000;

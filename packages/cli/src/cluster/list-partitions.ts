@@ -1,7 +1,7 @@
 // Lists the partitions of one topic or of the whole cluster.
 
 import { ClusterError, type PartitionDescription, type Varve } from "@varve/client";
-import { offsetsTopicName } from "@varve/model";
+import { internalTopicNames } from "@varve/model";
 import { inChunks } from "./in-chunks.ts";
 
 export interface TopicPartitionDescription extends PartitionDescription {
@@ -20,8 +20,8 @@ export async function listPartitions(
   signal: AbortSignal,
 ): Promise<readonly TopicPartitionDescription[]> {
   const listed = topic === undefined ? await admin.listTopics({ signal }) : [];
-  // The offsets topic is not listed, but its replicas must be moved and verified like any others.
-  const names = [...new Set([...listed.map(({ name }) => name), topic ?? offsetsTopicName])];
+  // Internal topics are not listed, but their replicas must be moved and verified like any others.
+  const names = [...new Set([...listed.map(({ name }) => name), ...(topic === undefined ? internalTopicNames : [topic])])];
   const found: TopicPartitionDescription[] = [];
   for (const outcome of await inChunks(names, topicsPerCall, (chunk) => admin.describeTopics(chunk, { signal }))) {
     if (outcome.kind === "ok") for (const partition of outcome.value.partitions) found.push({ topic: outcome.value.name, ...partition });

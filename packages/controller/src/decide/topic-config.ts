@@ -33,6 +33,6 @@ export function checkConfigGates(
   texts: ReadonlyMap<string, string>,
   blockers?: string,
 ): void {
-  const gate = closedGate(texts, featureLevel);
+  const gate = closedGate(texts, featureLevel, topicName);
   if (gate !== undefined) throw gateError(topicName, gate, featureLevel, blockers || "not every node supports it yet");
 }

@@ -1,5 +1,6 @@
 // Server settings. The file key `node.id` is also `VARVE_NODE_ID` and `--node-id`.
 
+import { coordinatorConfigTable } from "./coordinator-config.ts";
 import type { Table, Values } from "./property.ts";
 import { securityConfigTable } from "./security-config.ts";
 
@@ -266,54 +267,6 @@ const generalConfigTable = {
     restart: true,
     about: "Maximum number of open streams per gRPC connection.",
   },
-  "offsets.topic.num.partitions": {
-    type: "count",
-    default: 16,
-    min: 1,
-    max: 1_000,
-    restart: true,
-    about: "Partitions of __consumer_offsets; applies when the first group creates the topic.",
-  },
-  "offsets.topic.replication.factor": {
-    type: "count",
-    default: 3,
-    min: 1,
-    max: 32_767,
-    restart: true,
-    about: "Replicas of __consumer_offsets. With fewer brokers, replicas are added as brokers join.",
-  },
-  "offsets.topic.segment.bytes": {
-    type: "bytes",
-    default: 16_777_216,
-    min: 4096,
-    max: 1_073_741_824,
-    restart: true,
-    about: "Segment size of __consumer_offsets; applies when the first group creates the topic.",
-  },
-  "offsets.retention.minutes": {
-    type: "count",
-    default: 10_080,
-    min: 1,
-    max: 2_147_483_647,
-    restart: true,
-    about: "Committed offsets expire after their group has not subscribed to their topic for this long.",
-  },
-  "offsets.retention.check.interval.ms": {
-    type: "ms",
-    default: 600_000,
-    min: 1,
-    max: 86_400_000,
-    restart: true,
-    about: "How often expired offsets and unused groups are deleted.",
-  },
-  "group.consumer.max.size": {
-    type: "count",
-    default: 1_000,
-    min: 1,
-    max: 10_000,
-    restart: true,
-    about: "Maximum number of members in one consumer group.",
-  },
   "feature.level.max": {
     type: "count",
     default: 32_767,
@@ -333,7 +286,11 @@ const generalConfigTable = {
 } as const;
 generalConfigTable satisfies Table;
 
-export const serverConfigTable: typeof generalConfigTable & typeof securityConfigTable = { ...generalConfigTable, ...securityConfigTable };
+export const serverConfigTable: typeof generalConfigTable & typeof coordinatorConfigTable & typeof securityConfigTable = {
+  ...generalConfigTable,
+  ...coordinatorConfigTable,
+  ...securityConfigTable,
+};
 
 export type ServerConfigKey = keyof typeof serverConfigTable;
 export type ServerConfig = Values<typeof serverConfigTable>;

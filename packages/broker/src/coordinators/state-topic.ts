@@ -1,27 +1,39 @@
-// Creates the offsets topic on first use and keeps it fully replicated as the cluster grows.
+// Creates a coordinator's internal topic on first use and keeps it fully replicated as the cluster grows.
 
 import type { Reassignment } from "@varve/api";
-import { offsetsTopicOf } from "@varve/group";
-import type { MetadataImage, TopicImage } from "@varve/metadata";
-import { ClusterError, failureOf, type NodeId, offsetsTopicName } from "@varve/model";
+import { type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
+import { ClusterError, failureOf, type NodeId } from "@varve/model";
 import type { BrokerContext } from "../context.ts";
 
-export interface OffsetsTopicOptions {
+export interface StateTopicOptions {
   readonly partitionCount: number;
   readonly segmentBytes: number;
   /** Capped by the number of registered brokers. */
   readonly replicationFactor: number;
 }
 
+export interface StateTopic extends StateTopicOptions {
+  readonly name: string;
+  /** What needs the topic, as a plural: "transactions". */
+  readonly feature: string;
+}
+
+/** Undefined also for an uncompacted topic of that name, which a user created with an older release. */
+export function stateTopicOf(image: MetadataImage, name: string): TopicImage | undefined {
+  const topic = topicByName(image, name);
+  return topic?.config["cleanup.policy"].includes("compact") ? topic : undefined;
+}
+
 /** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE if a retry can help, else the cause. */
-export async function createOffsetsTopic(
+export async function createStateTopic(
   { link, metadata, logs }: BrokerContext,
-  options: OffsetsTopicOptions,
+  options: StateTopic,
   signal: AbortSignal,
 ): Promise<TopicImage> {
+  const { name, feature } = options;
   const { topicIds, brokers } = metadata.image;
-  if (topicIds.has(offsetsTopicName)) {
-    const message = `consumer groups need the topic name ${offsetsTopicName}, but a user topic has it; copy its records and delete it`;
+  if (topicIds.has(name)) {
+    const message = `${feature} need the topic name ${name}, but a user topic has it; copy its records and delete it`;
     throw new ClusterError("INVALID_TOPIC_EXCEPTION", message);
   }
   const config = new Map([
@@ -29,25 +41,25 @@ export async function createOffsetsTopic(
     ["segment.bytes", String(options.segmentBytes)],
   ]);
   const replicationFactor = Math.min(options.replicationFactor, brokers.size);
-  const topic = { name: offsetsTopicName, partitionCount: options.partitionCount, replicationFactor, config };
+  const topic = { name, partitionCount: options.partitionCount, replicationFactor, config };
   const failure =
     (brokers.size === 1 ? logs.writeRejection : undefined) ??
     (await link
       .createTopics([topic], false, signal)
       .then(([outcome]) => (outcome?.kind === "failed" ? outcome.failure : undefined), failureOf));
-  const created = offsetsTopicOf(metadata.image);
+  const created = stateTopicOf(metadata.image, name);
   if (created !== undefined) return created;
   const code = (["UNSUPPORTED_VERSION", "POLICY_VIOLATION", "INVALID_TOPIC_EXCEPTION"] as const).find((code) => code === failure?.code);
-  const why = failure?.message ?? `${offsetsTopicName} is being created`;
-  throw new ClusterError(code ?? "COORDINATOR_NOT_AVAILABLE", `consumer groups are not available: ${why}`);
+  const why = failure?.message ?? `${name} is being created`;
+  throw new ClusterError(code ?? "COORDINATOR_NOT_AVAILABLE", `${feature} are not available: ${why}`);
 }
 
 /**
- * The first group can arrive before all brokers have registered. This adds the missing replicas to
+ * The first request can arrive before all brokers have registered. This adds the missing replicas to
  * the partitions that `leader` leads, except on brokers that an operator has moved them off.
  */
-export function missingReplicas(image: MetadataImage, leader: NodeId, replicationFactor: number): Reassignment[] {
-  const topic = offsetsTopicOf(image);
+export function missingReplicas(image: MetadataImage, leader: NodeId, { name, replicationFactor }: StateTopic): Reassignment[] {
+  const topic = stateTopicOf(image, name);
   if (topic === undefined) return [];
   return [...topic.partitions].flatMap(([partition, state]) => {
     if (state.leader !== leader || state.replicas.length >= replicationFactor || state.targetReplicas.length > 0) return [];

@@ -1,0 +1,51 @@
+// What brokers ask of each other for queues. The coordinator stores a partition's state as numbered
+// blocks, which only the partition's leader interprets.
+
+import type { PartitionId } from "@varve/model";
+import type { Outcome } from "./admin.ts";
+import type { QueueConfig, QueueGroupApi, QueuePage, QueuePartitionStatus } from "./queues.ts";
+
+export interface QueueStateBlock {
+  /** A non-negative safe integer. */
+  readonly index: number;
+  /** Empty deletes the block. */
+  readonly bytes: Uint8Array;
+}
+
+export interface QueueStateQuery {
+  readonly groupId: string;
+  readonly id: PartitionId;
+  /** An epoch below the last one seen is rejected with FENCED_LEADER_EPOCH. */
+  readonly leaderEpoch: number;
+  /** If false, a partition without state is rejected with GROUP_ID_NOT_FOUND. */
+  readonly create: boolean;
+  /** Undefined starts a load, which begins a new state epoch and so fences all earlier writes. */
+  readonly resume: { readonly stateEpoch: number; readonly afterIndex: number } | undefined;
+}
+
+export interface QueueStatePage {
+  readonly stateEpoch: number;
+  readonly config: QueueConfig;
+  /** Ascending. */
+  readonly blocks: readonly QueueStateBlock[];
+  readonly more: boolean;
+}
+
+export interface QueueStateWrite {
+  readonly groupId: string;
+  readonly id: PartitionId;
+  readonly stateEpoch: number;
+  /** Stored atomically. A write without blocks still proves that the state epoch is current. */
+  readonly blocks: readonly QueueStateBlock[];
+}
+
+/** Calls go to the group's coordinator, unless they say otherwise. */
+export interface QueuePeerApi extends QueueGroupApi {
+  loadQueueState(query: QueueStateQuery, signal: AbortSignal): Promise<QueueStatePage>;
+  /** One outcome per write, once it is committed: the group's settings, or FENCED_STATE_EPOCH. */
+  writeQueueState(writes: readonly QueueStateWrite[], signal: AbortSignal): Promise<readonly Outcome<QueueConfig>[]>;
+  /** The groups in one partition of the queue topic. Goes to its leader. */
+  listShardQueues(partition: number, after: string, signal: AbortSignal): Promise<QueuePage>;
+  /** Goes to the partitions' leader. One outcome per partition. */
+  queueStatus(groupId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly Outcome<QueuePartitionStatus>[]>;
+}

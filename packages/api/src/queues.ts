@@ -1,0 +1,196 @@
+// Queues: share groups (KIP-932) with delays, backoff, order per key and dead letters.
+//
+// A partition's leader hands out its records as jobs. It stores their state with the group's queue
+// coordinator before it responds, so locks and delivery counts survive a change of leader.
+
+import type { Offset, PartitionId, TopicId } from "@varve/model";
+import type { Outcome } from "./admin.ts";
+import type { ClientIdentity } from "./coordinator-api.ts";
+import type { TopicPartitions } from "./groups.ts";
+
+export type QueueStart = "earliest" | "latest";
+
+/** A share group's settings, by the keys of `queueConfigTable`. Only those that were set. */
+export type QueueConfig = ReadonlyMap<string, string>;
+
+export interface QueueConfigChange {
+  readonly groupId: string;
+  readonly set: QueueConfig;
+  readonly unset: readonly string[];
+  readonly validateOnly: boolean;
+}
+
+export interface AcquireRequest {
+  readonly groupId: string;
+  readonly memberId: string;
+  /** Partitions that the broker leads. It shares `maxRecords` and `maxBytes` fairly among them. */
+  readonly partitions: readonly PartitionId[];
+  /** Where the group starts in a topic that is new to it, unless its settings say so. */
+  readonly from: QueueStart;
+  readonly maxRecords: number;
+  /** The first record may exceed it. */
+  readonly maxBytes: number;
+  /** How long to wait if no job is available. */
+  readonly maxWaitMs: number;
+}
+
+/** Both bounds are inclusive. */
+export interface OffsetRange {
+  readonly firstOffset: Offset;
+  readonly lastOffset: Offset;
+}
+
+export interface AcquiredRange extends OffsetRange {
+  /** 1 for the first delivery. */
+  readonly deliveryCount: number;
+}
+
+export interface AcquiredJobs {
+  /** Ascending. Each offset in a range is a record in `batches`. */
+  readonly ranges: readonly AcquiredRange[];
+  /** Uncompressed, non-transactional batches of exactly these records, with their original offsets. */
+  readonly batches: Uint8Array;
+  /** How long the locks last, at least, counted from when the broker chose the jobs. */
+  readonly lockMs: number;
+  /** From receiving the request to choosing the jobs. With it a client can bound the locks' end. */
+  readonly waitedMs: number;
+}
+
+export type JobAction =
+  /** The job is done. */
+  | { readonly kind: "accept" }
+  /**
+   * The attempt failed. The job returns after `delayMs`, by default the group's backoff, or is
+   * dead-lettered if this was its last delivery.
+   */
+  | { readonly kind: "release"; readonly delayMs: number | undefined; readonly cause: string }
+  /** Dead-letters the job. */
+  | { readonly kind: "reject"; readonly cause: string }
+  /** Restarts the lock. */
+  | { readonly kind: "renew" }
+  /** The worker never started the job. It returns at once, and the delivery is not counted. */
+  | { readonly kind: "return" };
+
+export interface Acknowledgement extends OffsetRange {
+  readonly id: PartitionId;
+  readonly action: JobAction;
+  /** Identifies the lock together with the member id. Kafka clients do not send it. */
+  readonly deliveryCount: number | undefined;
+}
+
+export interface AcknowledgeRequest {
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly acknowledgements: readonly Acknowledgement[];
+}
+
+/** "blocked" waits for an earlier job with its key. "dead" waits for its dead letter to be stored. */
+export type JobState = "ready" | "locked" | "delayed" | "blocked" | "dead";
+
+export interface JobSummary {
+  readonly offset: Offset;
+  readonly state: JobState;
+  readonly deliveryCount: number;
+  /** When a delayed job is due. */
+  readonly dueTimeMs: number | undefined;
+}
+
+export interface QueuePartitionStatus {
+  /** Every record below it is finished. */
+  readonly startOffset: Offset;
+  /** Unfinished jobs. Offsets that the leader has not read yet count as one each. */
+  readonly depth: number;
+  readonly locked: number;
+  /** Of the records read so far, and including retries in backoff. */
+  readonly delayed: number;
+  /** How long the oldest unfinished job has been due; 0 if none is. */
+  readonly oldestAgeMs: number;
+}
+
+export interface QueueSummary {
+  readonly groupId: string;
+  readonly memberCount: number;
+}
+
+export interface QueuePage {
+  readonly queues: readonly QueueSummary[];
+  readonly more: boolean;
+}
+
+export interface QueueMember extends ClientIdentity {
+  readonly memberId: string;
+  readonly topicNames: readonly string[];
+}
+
+export interface QueueDescription {
+  readonly groupId: string;
+  readonly config: QueueConfig;
+  /** Those with a recent heartbeat. Not stored, so briefly incomplete after a change of coordinator. */
+  readonly members: readonly QueueMember[];
+  /** Every partition of the topics that the group has read. */
+  readonly partitions: readonly { readonly id: PartitionId; readonly topicName: string; readonly status: Outcome<QueuePartitionStatus> }[];
+}
+
+export interface QueueHeartbeatRequest extends QueueMember {
+  readonly groupId: string;
+  readonly isLeaving: boolean;
+}
+
+export interface QueueHeartbeatResponse {
+  readonly heartbeatIntervalMs: number;
+  /** Every member may read every partition of its topics. Unknown topics are left out. */
+  readonly assignment: readonly TopicPartitions[];
+}
+
+/** Served by a group's queue coordinator. Any broker forwards these calls to it. */
+export interface QueueGroupApi {
+  /** Only lists the member; jobs do not depend on it. */
+  queueHeartbeat(request: QueueHeartbeatRequest, signal: AbortSignal): Promise<QueueHeartbeatResponse>;
+  /** Empty for an unknown group. */
+  describeQueueConfig(groupId: string, signal: AbortSignal): Promise<QueueConfig>;
+  /** Creates the group if needed. Applies from each leader's next write. @throws {ClusterError} INVALID_CONFIG */
+  alterQueueConfig(change: QueueConfigChange, signal: AbortSignal): Promise<void>;
+  /** @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  describeQueue(groupId: string, signal: AbortSignal): Promise<QueueDescription>;
+  /**
+   * Forgets the group's state in `topicIds`, or the whole group.
+   * @throws {ClusterError} GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP
+   */
+  deleteQueue(groupId: string, topicIds: readonly TopicId[] | undefined, signal: AbortSignal): Promise<void>;
+}
+
+/**
+ * Calls that name partitions go to their leader. They fail per partition with the errors of a fetch,
+ * or with COORDINATOR_NOT_AVAILABLE, which is retriable. Calls reject with UNSUPPORTED_VERSION until
+ * every node supports queues. The first call that writes creates the queue topic.
+ */
+export interface QueueApi extends QueueGroupApi {
+  /**
+   * Locks jobs. One outcome per partition. Jobs whose response is lost return when their lock expires.
+   * If the signal aborts before the response, the broker returns them at once.
+   */
+  acquire(request: AcquireRequest, signal: AbortSignal): Promise<readonly Outcome<AcquiredJobs>[]>;
+  /**
+   * One outcome per acknowledgement, once it is durable. Each is all or nothing. INVALID_RECORD_STATE:
+   * the member does not hold the lock, and nothing changed. INVALID_REQUEST: the delay exceeds the
+   * topic's retention. After a retriable failure the outcome is unknown.
+   */
+  acknowledge(request: AcknowledgeRequest, signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+  /** The first unfinished jobs at or above `from`. Changes nothing. @throws {ClusterError} GROUP_ID_NOT_FOUND */
+  peekQueue(groupId: string, id: PartitionId, from: Offset, limit: number, signal: AbortSignal): Promise<readonly JobSummary[]>;
+  /**
+   * Drops all state of the partition, including locks, and continues at `to`. "latest" is a purge.
+   * @returns the new start offset.
+   */
+  resetQueue(groupId: string, id: PartitionId, to: Offset | "latest", signal: AbortSignal): Promise<Offset>;
+  /** The groups of all coordinators with ids after `after`, in order. Any broker responds. */
+  listQueues(after: string, signal: AbortSignal): Promise<QueuePage>;
+}
+
+/** Adds the operations that only Kafka clients use. */
+export interface BrokerQueueApi extends QueueApi {
+  /** Releases the member's jobs on this broker, when its share session ends. */
+  releaseMember(groupId: string, memberId: string): void;
+  /** The groups whose consumer group coordinator would be this broker, so that Kafka clients list each once. */
+  listLocalQueues(signal: AbortSignal): Promise<readonly QueueSummary[]>;
+}

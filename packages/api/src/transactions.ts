@@ -1,0 +1,157 @@
+// Transactions: what clients ask of a coordinator, and what brokers ask of each other.
+
+import type { PartitionId } from "@varve/model";
+import type { Outcome, ProducerIdentity } from "./admin.ts";
+import type { MemberGeneration, NamedOffset } from "./coordinator-api.ts";
+import type { CommitOffsetsRequest, CoordinatorAddress } from "./groups.ts";
+
+export type TransactionOutcome = "commit" | "abort";
+
+/** Kafka's names. A Prepare state is decided, but its markers are not all written. */
+export type TransactionState = "Empty" | "Ongoing" | "PrepareCommit" | "PrepareAbort" | "CompleteCommit" | "CompleteAbort";
+
+/**
+ * Kafka's transaction versions (KIP-890). With 1, the client adds partitions before it writes, and
+ * keeps its epoch. With 2, a write adds its partition, and ending a transaction bumps the epoch.
+ */
+export type TransactionProtocol = 1 | 2;
+
+export interface TransactionalProducer extends ProducerIdentity {
+  readonly transactionalId: string;
+}
+
+/** Accompanies a write that belongs to a transaction. */
+export interface TransactionalWrite {
+  readonly transactionalId: string;
+  readonly protocol: TransactionProtocol;
+}
+
+export interface InitTransactionsRequest {
+  readonly transactionalId: string;
+  /** The coordinator aborts a transaction that stays open for longer. */
+  readonly timeoutMs: number;
+  /** Set by a running producer that needs a new epoch and must not fence its own successor (KIP-360). */
+  readonly current: ProducerIdentity | undefined;
+}
+
+export interface EndTransactionRequest extends TransactionalProducer {
+  readonly outcome: TransactionOutcome;
+  readonly protocol: TransactionProtocol;
+}
+
+export interface TransactionSummary {
+  readonly transactionalId: string;
+  readonly producerId: number;
+  readonly state: TransactionState;
+  /** Undefined unless a transaction is open or being completed. */
+  readonly startTimeMs: number | undefined;
+}
+
+export interface TransactionPage {
+  readonly transactions: readonly TransactionSummary[];
+  readonly more: boolean;
+}
+
+export interface TransactionDescription extends TransactionSummary, ProducerIdentity {
+  readonly timeoutMs: number;
+  /** Of the current transaction. Committed offsets appear as a partition of the offsets topic. */
+  readonly partitions: readonly (PartitionId & { readonly topicName: string })[];
+}
+
+/**
+ * Calls that name a transactional id go to its coordinator, and fail over as `GroupApi` does. They
+ * also reject with CONCURRENT_TRANSACTIONS while the previous transaction is being completed, after
+ * the broker has waited briefly for it. Every call may be repeated after an unknown outcome.
+ */
+export interface TransactionApi {
+  /**
+   * Any broker responds. Creates the transaction topic on first use.
+   * @throws {ClusterError} INVALID_REQUEST; UNSUPPORTED_VERSION until every node supports transactions.
+   */
+  findTransactionCoordinator(transactionalId: string, signal: AbortSignal): Promise<CoordinatorAddress>;
+  /**
+   * Fences earlier producers with this id. Resolves once their transaction is complete.
+   * @throws {ClusterError} INVALID_TRANSACTION_TIMEOUT; PRODUCER_FENCED if `current` is outdated.
+   */
+  initTransactions(request: InitTransactionsRequest, signal: AbortSignal): Promise<ProducerIdentity>;
+  /**
+   * Goes to the group's coordinator, and uses protocol 2. The offsets take effect when the
+   * transaction commits. Outcomes and member fencing are those of `GroupApi.commitOffsets`.
+   */
+  commitOffsetsInTransaction(
+    producer: TransactionalProducer,
+    request: CommitOffsetsRequest,
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<void>[]>;
+  /**
+   * Resolves when the outcome is durable; the markers follow.
+   * @returns the identity for the next transaction.
+   * @throws {ClusterError} PRODUCER_FENCED: another producer has the id. INVALID_PRODUCER_EPOCH: the
+   * coordinator aborted the transaction, and `initTransactions` with `current` recovers.
+   * INVALID_PRODUCER_ID_MAPPING; INVALID_TXN_STATE.
+   */
+  endTransaction(request: EndTransactionRequest, signal: AbortSignal): Promise<ProducerIdentity>;
+  /** The ids after `after` in one partition of the transaction topic, in order. Goes to its leader. */
+  listTransactions(partition: number, after: string, signal: AbortSignal): Promise<TransactionPage>;
+  /** @throws {ClusterError} TRANSACTIONAL_ID_NOT_FOUND */
+  describeTransaction(transactionalId: string, signal: AbortSignal): Promise<TransactionDescription>;
+  /**
+   * Aborts the open transaction, as its timeout would.
+   * @returns false if none was open.
+   * @throws {ClusterError} TRANSACTIONAL_ID_NOT_FOUND
+   */
+  abortTransaction(transactionalId: string, signal: AbortSignal): Promise<boolean>;
+}
+
+/** Adds the operations that only Kafka clients use. */
+export interface BrokerTransactionApi extends TransactionApi {
+  /** Protocol 1. All or nothing. Rejects as `endTransaction` does. */
+  addPartitions(producer: TransactionalProducer, partitions: readonly PartitionId[], signal: AbortSignal): Promise<void>;
+  /** Protocol 1: allows the transaction to commit offsets of this group. */
+  addGroup(producer: TransactionalProducer, groupId: string, signal: AbortSignal): Promise<void>;
+  /** `CoordinatorApi.commitNamedOffsets` in a transaction. A negative generation skips member fencing. */
+  commitNamedOffsetsInTransaction(
+    producer: TransactionalProducer & TransactionalWrite,
+    sender: MemberGeneration,
+    offsets: readonly NamedOffset[],
+    signal: AbortSignal,
+  ): Promise<readonly Outcome<void>[]>;
+  /** The ids that this broker coordinates. */
+  listLocalTransactions(): Promise<readonly TransactionSummary[]>;
+}
+
+/** A partition leader or group coordinator is about to accept a transaction's first write. */
+export interface VerifyRequest extends TransactionalProducer, TransactionalWrite {
+  readonly partitions: readonly PartitionId[];
+}
+
+export interface TransactionMarker extends ProducerIdentity {
+  readonly id: PartitionId;
+  /** As the coordinator knows it. A marker for another epoch is rejected. */
+  readonly leaderEpoch: number;
+  readonly outcome: TransactionOutcome;
+  readonly coordinatorEpoch: number;
+  /** Rises with each transaction of a producer id, so a delayed marker cannot end a later one. */
+  readonly transactionNumber: number;
+}
+
+/** A transaction that has been open in a partition for suspiciously long. */
+export interface OpenTransaction extends ProducerIdentity {
+  readonly id: PartitionId;
+}
+
+/** Calls between brokers. */
+export interface TransactionPeerApi {
+  /**
+   * Goes to the coordinator. Checks that the partitions are in the open transaction, or with
+   * protocol 2 adds them. One outcome per request: the transaction's number.
+   */
+  verifyTransactions(requests: readonly VerifyRequest[], signal: AbortSignal): Promise<readonly Outcome<number>[]>;
+  /** Goes to the partitions' leader. One outcome per marker, once it is committed. */
+  writeMarkers(markers: readonly TransactionMarker[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
+  /**
+   * Goes to the coordinator that the producer id names. One outcome per entry: whether it will still
+   * write a marker there. False means that a marker or the coordinator's state was lost.
+   */
+  checkTransactions(open: readonly OpenTransaction[], signal: AbortSignal): Promise<readonly Outcome<boolean>[]>;
+}

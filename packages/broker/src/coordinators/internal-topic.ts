@@ -1,0 +1,30 @@
+// Rejects client requests that would corrupt an internal topic.
+
+import type { ConfigChange } from "@varve/api";
+import type { MetadataImage } from "@varve/metadata";
+import { ClusterError, type Failure, internalTopicNames } from "@varve/model";
+import { stateTopicOf } from "./state-topic.ts";
+
+export function internalTopicFailure(topicName: string): Failure {
+  const message = `${topicName} is an internal topic; change it with \`varve group\`, \`varve txn\` or \`varve queue\``;
+  return { code: "INVALID_TOPIC_EXCEPTION", message };
+}
+
+/** True also before the topic exists, but not for a user topic of that name from an older release. */
+export function isInternal(image: MetadataImage, topicName: string): boolean {
+  return internalTopicNames.includes(topicName) && (!image.topicIds.has(topicName) || stateTopicOf(image, topicName) !== undefined);
+}
+
+/** @throws {ClusterError} INVALID_TOPIC_EXCEPTION */
+export function rejectInternal(image: MetadataImage, topicName: string): void {
+  if (isInternal(image, topicName)) throw new ClusterError("INVALID_TOPIC_EXCEPTION", internalTopicFailure(topicName).message);
+}
+
+/** @throws {ClusterError} INVALID_CONFIG */
+export function checkInternalConfig(image: MetadataImage, { topicName, set, unset }: ConfigChange): void {
+  if (!internalTopicNames.includes(topicName)) return;
+  const policy = unset.includes("cleanup.policy") ? "delete" : set.get("cleanup.policy");
+  if (policy !== undefined && (isInternal(image, topicName) ? policy !== "compact" : /compact/i.test(policy))) {
+    throw new ClusterError("INVALID_CONFIG", `the cleanup.policy of ${topicName} cannot be changed`);
+  }
+}

@@ -1,0 +1,38 @@
+// Long-lived connections to other brokers, for the calls between coordinators and partition leaders.
+
+import type { ConnectPeer, NodeApi, PeerConnection } from "@varve/api";
+import type { MetadataImage } from "@varve/metadata";
+import { ClusterError, type NodeId } from "@varve/model";
+
+export class PeerLinks {
+  readonly #connect: ConnectPeer | undefined;
+  readonly #image: () => MetadataImage;
+  readonly #connections = new Map<NodeId, PeerConnection>();
+  #isClosed = false;
+
+  constructor(connect: ConnectPeer | undefined, image: () => MetadataImage) {
+    this.#connect = connect;
+    this.#image = image;
+  }
+
+  /** Another broker. Its calls need a deadline from the caller. @throws {ClusterError} BROKER_NOT_AVAILABLE */
+  node(nodeId: NodeId): NodeApi {
+    const address = this.#image().brokers.get(nodeId)?.clusterAddress;
+    if (this.#connect === undefined || !address || this.#isClosed) {
+      throw new ClusterError("BROKER_NOT_AVAILABLE", `there is no connection to broker ${nodeId}`);
+    }
+    let connection = this.#connections.get(nodeId);
+    if (connection?.address !== address) {
+      void connection?.close();
+      connection = this.#connect(address, nodeId);
+      this.#connections.set(nodeId, connection);
+    }
+    return connection.node;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const connection of this.#connections.values()) void connection.close();
+    this.#connections.clear();
+  }
+}

@@ -1,0 +1,200 @@
+// Hosts a coordinator shard for each partition of an internal topic that this broker leads: loads it
+// on election, unloads it when the leadership ends, and tells it about topic changes.
+
+import type { CoordinatorAddress } from "@varve/api";
+import { type CoordinatorLog, partitionForId } from "@varve/coordinator";
+import { brokerAddress, type TopicImage } from "@varve/metadata";
+import { ClusterError, failureOf, type ListenerId } from "@varve/model";
+import type { Leadership, Partition } from "@varve/partition";
+import { type Logger, sleep, type Timer } from "@varve/runtime";
+import type { BrokerContext } from "../context.ts";
+import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
+import { coordinatorLog } from "./coordinator-log.ts";
+import { createStateTopic, missingReplicas, type StateTopic, stateTopicOf } from "./state-topic.ts";
+
+export interface HostedShard {
+  /** Aborts when the shard closes, for whatever reason. The host then loads it again. */
+  readonly signal: AbortSignal;
+  /** Called after the load, and when a topic or partition was created or deleted. */
+  topicsChanged(): void;
+  close(reason: string): void;
+}
+
+export interface ShardSource<Shard> {
+  readonly topic: StateTopic;
+  /** What a shard holds, for log lines: "groups". */
+  readonly entries: string;
+  count(shard: Shard): number;
+  load(log: CoordinatorLog, place: { readonly partition: number; readonly leaderEpoch: number }): Promise<Shard>;
+}
+
+/** Backoff before a failed load or reassignment is tried again. */
+const retryBackoffMs = 2_000;
+
+type Slot<Shard> =
+  | { readonly kind: "loaded"; readonly shard: Shard }
+  | { readonly kind: "loading"; readonly leadership: Leadership }
+  | { readonly kind: "failed"; readonly reason: string };
+
+export class ShardHost<Shard extends HostedShard> {
+  readonly #context: BrokerContext;
+  readonly #logger: Logger;
+  readonly #source: ShardSource<Shard>;
+  readonly #lifetime = new AbortController();
+  readonly #slots = new Map<Partition, Slot<Shard>>();
+  #creation: Promise<TopicImage> | undefined;
+  #isReassigning = false;
+  #retry: Timer | undefined;
+
+  constructor(context: BrokerContext, logger: Logger, source: ShardSource<Shard>) {
+    this.#context = context;
+    this.#logger = logger;
+    this.#source = source;
+  }
+
+  /** Undefined until it is created. */
+  get topic(): TopicImage | undefined {
+    return stateTopicOf(this.#context.metadata.image, this.#source.topic.name);
+  }
+
+  /** Follows the metadata until `close`. */
+  start(metadata: AppliedMetadata): void {
+    this.#follow(metadata).catch(failureOf);
+  }
+
+  /** Creates the topic if it is missing. @throws {ClusterError} */
+  ensureTopic(): TopicImage | Promise<TopicImage> {
+    const topic = this.topic;
+    if (topic !== undefined) return topic;
+    this.#creation ??= createStateTopic(this.#context, this.#source.topic, this.#lifetime.signal).finally(() => {
+      this.#creation = undefined;
+    });
+    return this.#creation;
+  }
+
+  /** The broker that coordinates `id`. Creates the topic if it is missing. @throws {ClusterError} */
+  async find(id: string, listener: ListenerId): Promise<CoordinatorAddress> {
+    const { name, partitions } = await this.ensureTopic();
+    const partition = partitionForId(id, partitions.size);
+    const nodeId = partitions.get(partition)!.leader;
+    const address = nodeId === undefined ? undefined : brokerAddress(this.#context.metadata.image.brokers.get(nodeId), listener);
+    if (nodeId !== undefined && address !== undefined) return { nodeId, address };
+    throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name}-${partition} has no leader on this listener`);
+  }
+
+  /** @throws {ClusterError} NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE */
+  shard(partition: number): Shard {
+    const slot = this.#ensureSlot(partition);
+    if (slot?.kind === "loaded") return slot.shard;
+    const name = `${this.#source.topic.name}-${partition}`;
+    if (slot === undefined) throw new ClusterError("NOT_COORDINATOR", `broker ${this.#context.nodeId} does not lead ${name}`);
+    const reason = slot.kind === "failed" ? slot.reason : slot.leadership.tooFewInSync?.message;
+    if (reason === undefined) throw new ClusterError("COORDINATOR_LOAD_IN_PROGRESS", `${name} is loading`);
+    throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name} cannot be loaded: ${reason}`);
+  }
+
+  isLoading(partition: number): boolean {
+    return this.#ensureSlot(partition)?.kind === "loading";
+  }
+
+  close(): void {
+    const reason = "the broker is shutting down";
+    this.#lifetime.abort(new ClusterError("NOT_COORDINATOR", reason));
+    this.#retry?.cancel();
+    for (const shard of this.shards()) shard.close(reason);
+  }
+
+  shards(): Shard[] {
+    return [...this.#slots.values()].flatMap((slot) => (slot.kind === "loaded" ? [slot.shard] : []));
+  }
+
+  async #follow(metadata: AppliedMetadata): Promise<void> {
+    for (;;) {
+      const { image: before, index } = metadata;
+      this.#reconcile();
+      await metadata.waitImage(index + 1, this.#lifetime.signal);
+      const { topicIds, partitionCount } = metadata.image;
+      if (topicIds === before.topicIds && partitionCount === before.partitionCount) continue;
+      for (const shard of this.shards()) shard.topicsChanged();
+    }
+  }
+
+  /** Starts what the metadata calls for. Timeouts and expiry must run even if no request arrives. */
+  #reconcile(): void {
+    const { metadata, nodeId, link } = this.#context;
+    for (const [partition, { leader }] of this.topic?.partitions ?? []) {
+      if (leader === nodeId && this.#ensureSlot(partition) === undefined) this.#reconcileLater();
+    }
+    const changes = missingReplicas(metadata.image, nodeId, this.#source.topic);
+    if (changes.length === 0 || this.#isReassigning) return;
+    this.#isReassigning = true;
+    void link
+      .reassignPartitions(changes, this.#lifetime.signal)
+      .catch(failureOf)
+      .then(() => {
+        this.#isReassigning = false;
+        this.#reconcileLater();
+      });
+  }
+
+  #reconcileLater(): void {
+    if (this.#lifetime.signal.aborted) return;
+    this.#retry ??= this.#context.clock.setTimer(retryBackoffMs, () => {
+      this.#retry = undefined;
+      this.#reconcile();
+    });
+  }
+
+  /** Starts a load if needed. @returns undefined if this broker does not lead the partition. */
+  #ensureSlot(partition: number): Slot<Shard> | undefined {
+    const { partitions } = this.#context;
+    const topic = this.topic;
+    const state = topic?.partitions.get(partition);
+    if (topic === undefined || state === undefined || this.#lifetime.signal.aborted) return undefined;
+    // Roles change before the image is published. Matching the epoch ensures that the image has
+    // every topic that the previous coordinator knew, so a missing topic is a deleted one.
+    const led = partitions.led({ topicId: topic.topicId, partition }, state.leaderEpoch);
+    if (led.kind === "failed") return undefined;
+    if (!this.#slots.has(led.partition)) void this.#host(led.partition, led.leadership);
+    return this.#slots.get(led.partition);
+  }
+
+  /** Runs one shard from load to unload. */
+  async #host(partition: Partition, leadership: Leadership): Promise<void> {
+    const fields = { partition: partition.id.partition, leaderEpoch: leadership.leaderEpoch };
+    const { entries, count } = this.#source;
+    const unload = new AbortController();
+    const signal = AbortSignal.any([unload.signal, this.#lifetime.signal]);
+    let shard: Shard | undefined;
+    const ended = () => {
+      const reason = `broker ${this.#context.nodeId} no longer leads ${this.#source.topic.name}-${fields.partition}`;
+      unload.abort(new ClusterError("NOT_COORDINATOR", reason));
+      shard?.close(reason);
+    };
+    const stopListening = leadership.listen({ appended() {}, watermarksMoved() {}, ended });
+    this.#slots.set(partition, { kind: "loading", leadership });
+    try {
+      shard = await this.#source.load(coordinatorLog(this.#context, partition, leadership, signal), fields);
+      signal.throwIfAborted();
+      const closed = shard.signal;
+      closed.throwIfAborted();
+      this.#slots.set(partition, { kind: "loaded", shard });
+      shard.topicsChanged();
+      if (count(shard) > 0) this.#logger.info(`loaded ${entries}`, { ...fields, [entries]: count(shard) });
+      await new Promise<void>((resolve) => closed.addEventListener("abort", () => resolve()));
+      if (count(shard) > 0) this.#logger.info(`unloaded ${entries}`, { ...fields, reason: failureOf(closed.reason).message });
+    } catch (error) {
+      const { code, message: reason } = failureOf(error);
+      if (signal.aborted) return;
+      // A rejected disk read usually succeeds on a retry; corrupt or unknown records need an operator.
+      this.#logger[code === "KAFKA_STORAGE_ERROR" ? "warn" : "error"](`failed to load ${entries}`, { ...fields, reason });
+      this.#slots.set(partition, { kind: "failed", reason });
+      await sleep(this.#context.clock, retryBackoffMs, signal).catch(failureOf);
+    } finally {
+      ended();
+      stopListening();
+      this.#slots.delete(partition);
+      this.#reconcileLater();
+    }
+  }
+}

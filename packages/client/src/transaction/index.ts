@@ -1,0 +1,3 @@
+// The public names of transactions.
+
+export type { Pipeline, PipelineHandler, PipelineOptions, TransactionBody, TransactionOptions } from "./options.ts";

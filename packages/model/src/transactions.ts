@@ -1,0 +1,38 @@
+// The producer ids of transactions. They have a range of their own, for two reasons: release 0.1
+// stored transactional batches that no coordinator can end, and a partition leader must find the
+// coordinator of an open transaction from the log alone.
+
+import { ClusterError } from "./errors.ts";
+
+/** Characters in a transactional id. */
+export const transactionalIdLengthMax = 255;
+/** Partitions of the transaction topic: a producer id has 8 bits for one. */
+export const transactionPartitionsMax = 256;
+
+const rangeStart = 0x15_a000_0000_0000;
+const rangeLength = 2 ** 44;
+
+/** @param allocatedId from the controller; below 2^36. */
+export function transactionalProducerId(allocatedId: number, coordinatorPartition: number): number {
+  return rangeStart + allocatedId * transactionPartitionsMax + coordinatorPartition;
+}
+
+/** Transactional batches of other producers never open a transaction; they count as committed. */
+export function isTransactionalProducerId(producerId: number): boolean {
+  return producerId >= rangeStart && producerId < rangeStart + rangeLength;
+}
+
+/** The partition of the transaction topic that issued a transactional producer id. */
+export function coordinatorPartitionOf(producerId: number): number {
+  return producerId % transactionPartitionsMax;
+}
+
+/** @throws {ClusterError} INVALID_REQUEST */
+export function validateTransactionalId(id: string): void {
+  if (id.length === 0 || id.length > transactionalIdLengthMax) {
+    throw new ClusterError("INVALID_REQUEST", `a transactional id has 1 to ${transactionalIdLengthMax} characters, not ${id.length}`);
+  }
+  if (/[\p{Cc}\p{Cs}]/u.test(id)) {
+    throw new ClusterError("INVALID_REQUEST", "a transactional id cannot contain control characters or unpaired surrogates");
+  }
+}

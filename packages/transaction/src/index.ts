@@ -1,0 +1,3 @@
+// The transaction coordinator as a state machine.
+
+export {};
