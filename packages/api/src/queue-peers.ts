@@ -26,6 +26,8 @@ export interface QueueStateQuery {
 export interface QueueStatePage {
   readonly stateEpoch: number;
   readonly config: QueueConfig;
+  /** The topic gained this partition after the group began to read it. */
+  readonly isAddedPartition: boolean;
   /** Ascending. */
   readonly blocks: readonly QueueStateBlock[];
   readonly more: boolean;
@@ -48,4 +50,9 @@ export interface QueuePeerApi extends QueueGroupApi {
   listShardQueues(partition: number, after: string, signal: AbortSignal): Promise<QueuePage>;
   /** Goes to the partitions' leader. One outcome per partition. */
   queueStatus(groupId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly Outcome<QueuePartitionStatus>[]>;
+  /**
+   * Appends one batch without a producer id, with acks=all. Goes to the partition's leader.
+   * @throws {ClusterError} the errors of a produce request
+   */
+  appendDeadLetters(id: PartitionId, batch: Uint8Array, signal: AbortSignal): Promise<void>;
 }
