@@ -84,11 +84,13 @@ export interface TransactionApi {
     signal: AbortSignal,
   ): Promise<readonly Outcome<void>[]>;
   /**
-   * Resolves when the outcome is durable; the markers follow.
+   * Resolves when the outcome is durable; the markers follow. An abort also succeeds if nothing was
+   * written or the coordinator has aborted already.
    * @returns the identity for the next transaction.
-   * @throws {ClusterError} PRODUCER_FENCED: another producer has the id. INVALID_PRODUCER_EPOCH: the
-   * coordinator aborted the transaction, and `initTransactions` with `current` recovers.
-   * INVALID_PRODUCER_ID_MAPPING; INVALID_TXN_STATE.
+   * @throws {ClusterError} INVALID_PRODUCER_EPOCH: the coordinator aborted the transaction, and
+   * `initTransactions` with `current` recovers. INVALID_TXN_STATE: it ended with the other outcome,
+   * or there is nothing to commit. PRODUCER_FENCED, INVALID_PRODUCER_ID_MAPPING: another producer
+   * has the id, or it has expired; this call changed nothing, but an earlier attempt may have.
    */
   endTransaction(request: EndTransactionRequest, signal: AbortSignal): Promise<ProducerIdentity>;
   /** The ids after `after` in one partition of the transaction topic, in order. Goes to its leader. */
@@ -125,14 +127,18 @@ export interface VerifyRequest extends TransactionalProducer, TransactionalWrite
   readonly partitions: readonly PartitionId[];
 }
 
-export interface TransactionMarker extends ProducerIdentity {
+/** Orders what coordinators say about one producer id: by epoch, then by number. */
+export interface TransactionStamp {
+  readonly coordinatorEpoch: number;
+  /** Rises with each transaction of a producer id, so a delayed marker cannot end a later one. */
+  readonly transactionNumber: number;
+}
+
+export interface TransactionMarker extends ProducerIdentity, TransactionStamp {
   readonly id: PartitionId;
   /** As the coordinator knows it. A marker for another epoch is rejected. */
   readonly leaderEpoch: number;
   readonly outcome: TransactionOutcome;
-  readonly coordinatorEpoch: number;
-  /** Rises with each transaction of a producer id, so a delayed marker cannot end a later one. */
-  readonly transactionNumber: number;
 }
 
 /** A transaction that has been open in a partition for suspiciously long. */
@@ -144,9 +150,9 @@ export interface OpenTransaction extends ProducerIdentity {
 export interface TransactionPeerApi {
   /**
    * Goes to the coordinator. Checks that the partitions are in the open transaction, or with
-   * protocol 2 adds them. One outcome per request: the transaction's number.
+   * protocol 2 adds them. One outcome per request.
    */
-  verifyTransactions(requests: readonly VerifyRequest[], signal: AbortSignal): Promise<readonly Outcome<number>[]>;
+  verifyTransactions(requests: readonly VerifyRequest[], signal: AbortSignal): Promise<readonly Outcome<TransactionStamp>[]>;
   /** Goes to the partitions' leader. One outcome per marker, once it is committed. */
   writeMarkers(markers: readonly TransactionMarker[], signal: AbortSignal): Promise<readonly Outcome<void>[]>;
   /**
