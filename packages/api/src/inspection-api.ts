@@ -23,10 +23,12 @@ export interface TopicView {
 export interface ActiveProducer {
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** These three are -1 if there is none. */
+  /** These four are -1 if there is none. */
   readonly lastSequence: number;
   readonly lastTimestampMs: number;
   readonly coordinatorEpoch: number;
+  /** The first offset of its open transaction. */
+  readonly transactionStart: number;
 }
 
 export interface DiskSpace {

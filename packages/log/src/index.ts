@@ -5,3 +5,4 @@ export { DataDirectoryError, type DataDirectoryProblem } from "./directory/ident
 export * from "./log.ts";
 export { openLogStore } from "./store/open-store.ts";
 export type { LogPorts } from "./store/store.ts";
+export type { AbortedRange } from "./transactions/abort-list.ts";

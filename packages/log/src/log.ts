@@ -3,6 +3,7 @@
 
 import type { CorruptionError, Failure, Generation, NodeId, Offset, PartitionId, TopicConfig } from "@varve/model";
 import type { JournalTuning } from "./journal/tuning.ts";
+import type { AbortedRange } from "./transactions/abort-list.ts";
 
 export type AppendResult =
   | { readonly kind: "appended"; readonly baseOffset: Offset; readonly lastOffset: Offset; readonly appendTimeMs: number }
@@ -21,6 +22,13 @@ export type ReadResult =
   | { readonly kind: "damaged"; readonly error: CorruptionError; readonly from: Offset; readonly resumeAt: Offset }
   | { readonly kind: "out-of-range"; readonly logStart: Offset; readonly logEnd: Offset };
 
+export type CommittedReadResult =
+  | Exclude<ReadResult, { kind: "batches" }>
+  | (Extract<ReadResult, { kind: "batches" }> & {
+      /** The aborted transactions with records in `chunks`, by first offset. Absent if there are none. */
+      readonly aborted?: readonly AbortedRange[];
+    });
+
 export interface ProducerState {
   readonly id: number;
   readonly epoch: number;
@@ -29,6 +37,8 @@ export interface ProducerState {
   /** Both are -1 if there is none. */
   readonly lastTimestampMs: number;
   readonly coordinatorEpoch: number;
+  /** The first offset of its open transaction, or -1. */
+  readonly transactionStart: number;
 }
 
 export interface EpochEnd {
@@ -80,8 +90,10 @@ export interface PartitionLog {
   /**
    * Checks the producer's sequence, stamps base offset, leader epoch and any LogAppendTime into
    * `batch`, and appends it. The capacity check must have just returned true.
-   * @param batch has passed `checkProducedBatch`. The log takes ownership; do not modify it
-   * afterwards.
+   * A marker is rejected with INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED if one of its
+   * epochs is stale, and is appended whether or not its producer has an open transaction.
+   * @param batch has passed `checkProducedBatch`, or is a transaction marker. The log takes
+   * ownership; do not modify it afterwards.
    * @param leaderEpoch at least the log's latest epoch.
    */
   appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number): AppendResult;
@@ -101,6 +113,12 @@ export interface PartitionLog {
    */
   read(from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult>;
 
+  /**
+   * Like `read`, but also reports which batches were aborted. See `CommittedFilter`.
+   * @param below at most the last stable offset.
+   */
+  readCommitted(from: Offset, bytesMax: number, below: Offset): CommittedReadResult | Promise<CommittedReadResult>;
+
   /** Like `read`, but bypasses the tail cache to check what is stored. */
   readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult>;
 
@@ -119,6 +137,15 @@ export interface PartitionLog {
 
   /** The idempotent producers that have written here. Live state: read it synchronously. */
   producers(): Iterable<ProducerState>;
+  producer(id: number): ProducerState | undefined;
+  /** The producers with a transaction that has no marker here yet, oldest transaction first. */
+  openTransactions(): Iterable<ProducerState>;
+
+  /**
+   * The first offset of the oldest transaction that has no marker below `highWatermark`, within
+   * [logStart, highWatermark].
+   */
+  lastStableOffset(highWatermark: Offset): Offset;
 
   /**
    * Removes everything at and above `end`; a no-op at or above `logEnd`. Durable when it resolves.

@@ -124,6 +124,14 @@ export class Leadership {
     return this.#highWatermark;
   }
 
+  /**
+   * Every transaction that starts below it has a committed marker. At most the high watermark, and
+   * monotonic within the epoch. It moves only with the high watermark or the log start.
+   */
+  get lastStableOffset(): Offset {
+    return this.#log.lastStableOffset(this.#highWatermark);
+  }
+
   /** How far the replicas are compacted; a new object after each change. */
   get cleaning(): ReplicaCleaning | undefined {
     return this.#cleaning;

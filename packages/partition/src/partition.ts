@@ -1,6 +1,6 @@
 // A local partition: its log, its current role, and the appends and fetches waiting on it.
 
-import type { PartitionLog, ReadResult } from "@varve/log";
+import type { CommittedReadResult, PartitionLog, ReadResult } from "@varve/log";
 import type { Failure, Offset, PartitionId, TopicConfig } from "@varve/model";
 import { invariant, partitionKey } from "@varve/model";
 import type { ProduceBounds } from "@varve/record";
@@ -177,9 +177,14 @@ export class Partition {
     return { kind: "waits", cancel };
   }
 
-  /** Reads committed batches. */
+  /** Reads batches below the high watermark. */
   read(leadership: Leadership, from: Offset, bytesMax: number): ReadResult | Promise<ReadResult> {
     return this.log.read(from, bytesMax, leadership.highWatermark);
+  }
+
+  /** Reads batches below the last stable offset, and reports which of them were aborted. */
+  readCommitted(leadership: Leadership, from: Offset, bytesMax: number): CommittedReadResult | Promise<CommittedReadResult> {
+    return this.log.readCommitted(from, bytesMax, leadership.lastStableOffset);
   }
 
   /** Calls `wake` whenever the high watermark or the role changes, until the returned function is called. */

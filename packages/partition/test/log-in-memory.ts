@@ -92,6 +92,10 @@ export class LogInMemory implements PartitionLog {
     return this.disk === undefined ? result : this.disk.then(() => result);
   }
 
+  readCommitted(from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult> {
+    return this.read(from, bytesMax, below);
+  }
+
   async readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult> {
     return this.#read(from, bytesMax, below);
   }
@@ -102,6 +106,16 @@ export class LogInMemory implements PartitionLog {
 
   producers(): Iterable<ProducerState> {
     return [];
+  }
+
+  producer(): undefined {}
+
+  openTransactions(): Iterable<ProducerState> {
+    return [];
+  }
+
+  lastStableOffset(highWatermark: Offset): Offset {
+    return highWatermark;
   }
 
   endOfEpoch(epoch: number): EpochEnd | undefined {

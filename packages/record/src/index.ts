@@ -10,6 +10,7 @@ export {
   recordBytesBound,
   type SpareBuffers,
 } from "./batch-builder.ts";
+export { CommittedFilter } from "./committed-filter.ts";
 export { BatchFilter, buildGapBatch, checkKeys, emptyBatch, type Gap } from "./compacted-batch.ts";
 export {
   buildControlBatch,

@@ -1,6 +1,6 @@
 // Validates a client's batch against its topic's settings. Records are parsed only when the topic bounds their age.
 
-import { type Compression, codecs, type Failure, failureOf } from "@varve/model";
+import { type Compression, codecs, type Failure, failureOf, isTransactionalProducerId } from "@varve/model";
 import { decompressedBytesCap } from "./decompressed-size.ts";
 import * as header from "./header.ts";
 import * as layout from "./layout.ts";
@@ -54,7 +54,6 @@ function checkAttributes(attributes: number): Failure | undefined {
     return invalid(`attributes 0x${hex(attributes & 0xffff)} set unknown bits`);
   }
   if (header.isControl(attributes)) return invalid("clients may not send a control batch");
-  if (header.isTransactional(attributes)) return invalid("transactions are not supported; send the batch without the transactional bit");
   if (header.hasDeleteHorizon(attributes)) return invalid("clients may not set the delete-horizon bit");
   if (header.isLogAppendTime(attributes)) {
     return { code: "INVALID_TIMESTAMP", message: "clients may not set the LogAppendTime bit" };
@@ -93,6 +92,12 @@ function checkCount(bytes: Uint8Array, recordCount: number): Failure | undefined
 
 function checkProducer(bytes: Uint8Array): Failure | undefined {
   const id = header.producerIdOf(bytes, 0);
+  if (header.isTransactional(header.attributesOf(bytes, 0))) {
+    if (!isTransactionalProducerId(id))
+      return invalid(`the batch is transactional, but no transaction coordinator issued producerId ${id}`);
+  } else if (isTransactionalProducerId(id)) {
+    return invalid(`producerId ${id} belongs to a transactional id, so its batches must set the transactional bit`);
+  }
   // Without a producer id, epoch and sequence are ignored. Common clients leave them at 0.
   if (id === layout.none) return undefined;
   if (!Number.isSafeInteger(id) || id < 0) return invalid(`producerId is ${id}; it must be -1 or 0 to 2^53 - 1`);

@@ -55,7 +55,7 @@ const differences: ReadonlyMap<string, Difference> = new Map([
     "attributes/delete-horizon-from-client",
     ours("INVALID_RECORD", "the bit turns baseTimestamp into something else; only compaction sets it"),
   ],
-  ["attributes/transactional*", ours("INVALID_RECORD", "nobody could ever end that transaction")],
+  ["attributes/transactional*", ours("INVALID_RECORD", "no coordinator issued the producer id")],
   ["producer/id-without-epoch", ours("INVALID_RECORD", "without an epoch an older instance of the producer cannot be fenced")],
   ["producer/id-minus-two", ours("INVALID_RECORD", "-1 is the only id that means none")],
   // Kafka rejects these with another code.
@@ -133,7 +133,7 @@ describe("an append under a topic's configuration", () => {
     ["offset/wrong-order-gzip*", passes(insideRecords)],
     ["compact/null-keys*", passes("compaction and its check of the keys are not built yet; the topic configuration refuses the policy")],
     ["batches/tail-cut*", ours("INVALID_RECORD", "one whole batch and nothing behind it")],
-    ["producer/transactional*", ours("INVALID_RECORD", "no coordinator would end the transaction")],
+    ["producer/transactional*", ours("INVALID_RECORD", "no coordinator issued the producer id")],
     ["producer/unknown-producer-any-sequence", ours("INVALID_RECORD", "this batch is transactional too")],
     ["old/*", ours("UNSUPPORTED_FOR_MESSAGE_FORMAT", "only magic 2 is stored")],
   ]);

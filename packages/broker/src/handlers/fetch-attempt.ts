@@ -2,10 +2,11 @@
 // fetch.ts decides when to try again.
 
 import type { FetchEntry, FetchRequest, FetchResult } from "@varve/api";
-import type { ReadResult } from "@varve/log";
+import type { CommittedReadResult } from "@varve/log";
 import type { Leadership, Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
 import type { WaitLimit } from "../fetch-budget.ts";
+import { readableEnd } from "./readable-end.ts";
 import { corruptionFailure, unreadable } from "./unreadable.ts";
 
 export class FetchAttempt {
@@ -89,12 +90,17 @@ export class FetchAttempt {
     const led = this.#led(entry);
     if (led.kind === "failed") return led;
     const { leadership, partition } = led;
-    const { highWatermark } = leadership;
-    if (entry.from > highWatermark) {
+    const { isolation } = this.#request;
+    const end = readableEnd(leadership, isolation);
+    if (entry.from > leadership.highWatermark) {
       // A new leader's high watermark may trail the consumer's offset, so wait instead of failing.
       return entry.from <= partition.log.logEnd ? this.#emptyResult(entry) : outOfRange(leadership, partition, entry);
     }
-    const reading = partition.read(leadership, entry.from, Math.min(entry.maxBytes, left));
+    const bytesMax = Math.min(entry.maxBytes, left);
+    const reading =
+      isolation === "read-committed"
+        ? partition.readCommitted(leadership, entry.from, bytesMax)
+        : partition.read(leadership, entry.from, bytesMax);
     // Await only disk reads, so that cached reads finish in this turn.
     const read = reading instanceof Promise ? await reading.catch(unreadable) : reading;
     if ("code" in read) return { kind: "failed", failure: read };
@@ -102,7 +108,7 @@ export class FetchAttempt {
     this.#count(this.#bytes + read.byteLength);
     const isTooMuch = this.#bytes > 0 && read.byteLength > left;
     // Committed data did not fit, so waiting would add nothing.
-    if (isTooMuch || (read.byteLength > 0 && read.nextOffset < highWatermark)) this.#isFull = true;
+    if (isTooMuch || (read.byteLength > 0 && read.nextOffset < end)) this.#isFull = true;
     return isTooMuch ? this.#emptyResult(entry) : resultOf(leadership, partition, entry, read);
   }
 
@@ -118,7 +124,8 @@ export class FetchAttempt {
     const { fetchBudget } = this.#context;
     if (this.#hasDisk || this.#isAtLimit) return true;
     const led = this.#led(entry);
-    if (led.kind === "failed" || entry.from >= led.leadership.highWatermark || !led.partition.log.isOnDiskOnly(entry.from)) return true;
+    if (led.kind === "failed" || !led.partition.log.isOnDiskOnly(entry.from)) return true;
+    if (entry.from >= readableEnd(led.leadership, this.#request.isolation)) return true;
     if (!fetchBudget.hasDisk(this.#reservedBytes)) return false;
     this.#hasDisk = fetchBudget.reserveDisk(this.#reservedBytes, this.#waitLimit) === true;
     return this.#hasDisk;
@@ -135,8 +142,7 @@ export class FetchAttempt {
   #emptyResult(entry: FetchEntry): FetchResult {
     const led = this.#led(entry);
     if (led.kind === "failed") return led;
-    const { leadership, partition } = led;
-    return { kind: "batches", highWatermark: leadership.highWatermark, logStart: partition.log.logStart, chunks: [], byteLength: 0 };
+    return resultOf(led.leadership, led.partition, entry, { kind: "batches", chunks: [], byteLength: 0, nextOffset: entry.from });
   }
 
   #bytesMaxNow(): number {
@@ -144,11 +150,16 @@ export class FetchAttempt {
   }
 }
 
-function resultOf(leadership: Leadership, partition: Partition, entry: FetchEntry, read: ReadResult): FetchResult {
+function resultOf(leadership: Leadership, partition: Partition, entry: FetchEntry, read: CommittedReadResult): FetchResult {
   const bounds = { highWatermark: leadership.highWatermark, logStart: partition.log.logStart };
   switch (read.kind) {
-    case "batches":
-      return { kind: "batches", ...bounds, chunks: read.chunks, byteLength: read.byteLength };
+    case "batches": {
+      const result = { kind: "batches", ...bounds, chunks: read.chunks, byteLength: read.byteLength } as const;
+      const { lastStableOffset } = leadership;
+      const stable = lastStableOffset === bounds.highWatermark ? result : { ...result, lastStableOffset };
+      if (read.aborted === undefined) return stable;
+      return { ...stable, aborted: read.aborted.map(({ producerId, firstOffset }) => ({ producerId, firstOffset })) };
+    }
     case "damaged":
       return { kind: "failed", ...bounds, failure: corruptionFailure(leadership, read), resumeAt: read.resumeAt };
     case "out-of-range":

@@ -1,10 +1,11 @@
 // Handles Fetch: returns committed batches once `minBytes` are available or `maxWaitMs` has passed.
 
-import type { FetchRequest, FetchResult } from "@varve/api";
+import type { FetchRequest, FetchResult, Isolation } from "@varve/api";
 import type { Failure } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import type { BrokerContext } from "../context.ts";
 import { FetchAttempt } from "./fetch-attempt.ts";
+import { readableEnd } from "./readable-end.ts";
 
 export async function fetch(context: BrokerContext, request: FetchRequest, signal: AbortSignal): Promise<readonly FetchResult[]> {
   const untilMs = context.clock.monotonicMs() + request.maxWaitMs;
@@ -29,7 +30,7 @@ function waitForData(context: BrokerContext, request: FetchRequest, readBytes: n
     const grownBytes = () => partitions.reduce((bytes, { log }, at) => bytes + Math.max(0, log.byteLength - before[at]!), 0);
     // Earlier appends may commit during the wait. Their size is unknown, so any change triggers a
     // read.
-    const hasUncommitted = partitions.some((partition) => isAheadOfCommit(partition));
+    const hasUncommitted = partitions.some((partition) => isAheadOfReaders(partition, request.isolation));
     const rolesBefore = partitions.map((partition) => roleOf(partition));
     const done = () => {
       for (const stop of stops) stop();
@@ -48,9 +49,9 @@ function waitForData(context: BrokerContext, request: FetchRequest, readBytes: n
   });
 }
 
-function isAheadOfCommit(partition: Partition): boolean {
+function isAheadOfReaders(partition: Partition, isolation: Isolation | undefined): boolean {
   const led = partition.led(undefined);
-  return led.kind === "leader" && partition.log.logEnd > led.leadership.highWatermark;
+  return led.kind === "leader" && partition.log.logEnd > readableEnd(led.leadership, isolation);
 }
 
 /** A value that changes whenever local leadership does. */

@@ -50,5 +50,6 @@ function activeProducers({ partitions }: BrokerContext, id: PartitionId): readon
     lastSequence: producer.lastSequences.at(-1) ?? -1,
     lastTimestampMs: producer.lastTimestampMs,
     coordinatorEpoch: producer.coordinatorEpoch,
+    transactionStart: producer.transactionStart,
   }));
 }

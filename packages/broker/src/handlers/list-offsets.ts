@@ -8,7 +8,16 @@ import { baseOffsetOf, RecordReader } from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
+import { readableEnd } from "./readable-end.ts";
 import { corruptionFailure, unreadable } from "./unreadable.ts";
+
+/** A led partition, and its end as of the start of a lookup. */
+interface SearchScope {
+  readonly leadership: Leadership;
+  readonly partition: Partition;
+  readonly end: Offset;
+  readonly endUnknown: Failure | undefined;
+}
 
 export async function listOffsets(
   context: BrokerContext,
@@ -34,15 +43,19 @@ async function listOne(context: BrokerContext, entry: OffsetLookup, signal: Abor
   if (led.kind === "failed") return led;
   const { leadership, partition } = led;
   const { leaderEpoch } = leadership;
+  const end = readableEnd(leadership, entry.isolation);
+  const { endUnknown } = leadership;
+  const scope = { leadership, partition, end, endUnknown };
   switch (entry.position.kind) {
     case "earliest":
       return { kind: "ok", value: { offset: partition.log.logStart, timestampMs: undefined, leaderEpoch } };
     case "latest":
-      return latest(leadership);
+      if (endUnknown !== undefined) return { kind: "failed", failure: endUnknown };
+      return { kind: "ok", value: { offset: end, timestampMs: undefined, leaderEpoch } };
     case "timestamp":
-      return byTime(context, leadership, partition, entry.position.timestampMs, signal);
+      return byTime(context, scope, entry.position.timestampMs, signal);
     case "max-timestamp":
-      return byMaxTimestamp((timestampMs) => byTime(context, leadership, partition, timestampMs, signal));
+      return byMaxTimestamp((timestampMs) => byTime(context, scope, timestampMs, signal));
   }
 }
 
@@ -59,17 +72,9 @@ async function byMaxTimestamp(lookUp: (timestampMs: number) => Promise<Outcome<L
   return best;
 }
 
-function latest(leadership: Leadership): Outcome<ListedOffset> {
-  const failure = leadership.endUnknown;
-  if (failure !== undefined) return { kind: "failed", failure };
-  const { highWatermark, leaderEpoch } = leadership;
-  return { kind: "ok", value: { offset: highWatermark, timestampMs: undefined, leaderEpoch } };
-}
-
 async function byTime(
   context: BrokerContext,
-  leadership: Leadership,
-  partition: Partition,
+  { leadership, partition, end, endUnknown }: SearchScope,
   timestampMs: number,
   signal: AbortSignal,
 ): Promise<Outcome<ListedOffset>> {
@@ -78,10 +83,9 @@ async function byTime(
   let from: Offset | undefined;
   for (;;) {
     signal.throwIfAborted();
-    const found = await partition.log.findByTime(timestampMs, leadership.highWatermark, from).catch(unreadable);
+    const found = await partition.log.findByTime(timestampMs, end, from).catch(unreadable);
     if (found === undefined) {
-      const failure = leadership.endUnknown;
-      if (failure !== undefined) return { kind: "failed", failure };
+      if (endUnknown !== undefined) return { kind: "failed", failure: endUnknown };
       return { kind: "ok", value: { offset: undefined, timestampMs: undefined, leaderEpoch } };
     }
     if ("code" in found) return { kind: "failed", failure: found };

@@ -14,8 +14,8 @@ import {
   lastOffsetOf,
   producerIdOf,
   RecordReader,
+  recordCountOf,
 } from "@varve/record";
-import type { AbortedTransactions } from "./aborted-transactions.ts";
 import type { CleanerCheckpoint } from "./cleaner-state.ts";
 import type { KeyMap } from "./key-map.ts";
 
@@ -23,7 +23,6 @@ export interface CleaningRules {
   readonly keys: KeyMap;
   /** `keys` covers the dirty records below this offset. Later records are left alone. */
   readonly endOffset: number;
-  readonly aborted: AbortedTransactions;
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
   /** Expired tombstones and markers are removed below this offset only. */
@@ -57,26 +56,27 @@ export class BatchCleaner {
    * Takes verified batches in offset order.
    * @returns what replaces `batch`, valid until the next call; undefined if nothing is left.
    */
-  clean(batch: Uint8Array): Uint8Array | undefined {
+  clean(batch: Uint8Array, isAborted: boolean): Uint8Array | undefined {
     if (baseOffsetOf(batch, 0) >= this.#rules.endOffset) return batch;
     const attributes = attributesOf(batch, 0);
     const producerId = producerIdOf(batch, 0);
     if (isControl(attributes)) {
       if (!isTransactional(attributes) || this.#inTransaction.delete(producerId)) return batch;
     } else if (isTransactional(attributes)) this.#inTransaction.add(producerId);
-    // A producer may have stored unparsable records before the topic became compacted.
-    if (!this.#reader.tryOpen(batch)) return batch;
-    const filtered = this.#filterRecords(batch, attributes);
-    if (filtered !== undefined) return filtered;
+    if (isAborted) this.removedRecords += recordCountOf(batch, 0);
+    else {
+      // A producer may have stored unparsable records before the topic became compacted.
+      const filtered = this.#reader.tryOpen(batch) ? this.#filterRecords(batch, attributes) : batch;
+      if (filtered !== undefined) return filtered;
+    }
     return this.#rules.carriesProducerState(producerId, lastOffsetOf(batch, 0)) ? emptyBatch(batch, this.#compression) : undefined;
   }
 
   #filterRecords(batch: Uint8Array, attributes: number): Uint8Array | undefined {
-    const { keys, endOffset, aborted, nowMs, deleteRetentionMs, expireBelow } = this.#rules;
+    const { keys, endOffset, nowMs, deleteRetentionMs, expireBelow } = this.#rules;
     const reader = this.#reader;
     const lastOffset = lastOffsetOf(batch, 0);
     const isMarker = isControl(attributes);
-    const isAborted = aborted.includes(batch);
     const isStamped = hasDeleteHorizon(attributes);
     const horizonMs = isStamped ? baseTimestampOf(batch, 0) : Math.min(Math.floor(nowMs) + deleteRetentionMs, horizonMsMax);
     const hasExpired = isStamped && horizonMs <= nowMs && lastOffset < expireBelow;
@@ -84,7 +84,7 @@ export class BatchCleaner {
       if (isMarker) return !hasExpired;
       if (reader.offset >= endOffset) return true;
       const { key } = reader;
-      return !isAborted && key !== null && keys.get(key) <= reader.offset && !(hasExpired && reader.isTombstone);
+      return key !== null && keys.get(key) <= reader.offset && !(hasExpired && reader.isTombstone);
     };
     let kept = 0;
     let hasTombstone = false;

@@ -11,7 +11,8 @@ import { newestSnapshot } from "../segments/restore-producers.ts";
 import { type BatchVisitor, scanBatches } from "../segments/scan.ts";
 import type { ActiveSegment, ClosedSegment } from "../segments/segment.ts";
 import type { LogState, SegmentView } from "../segments/state.ts";
-import { AbortedTransactions } from "./aborted-transactions.ts";
+import { findAborted } from "../transactions/abort-index.ts";
+import { AbortedBatches } from "../transactions/aborted-batches.ts";
 import { BatchCleaner, type CleaningRules } from "./batch-cleaner.ts";
 import type { KeyMap } from "./key-map.ts";
 import { dueOffset, groupSegments, isCompacted, needsRoll } from "./plan.ts";
@@ -111,37 +112,31 @@ class Pass {
   }
 
   /** Maps the dirty keys below `target`, or as many as fit. */
-  async #mapKeys(target: Offset): Promise<Pick<CleaningRules, "keys" | "endOffset" | "aborted">> {
+  async #mapKeys(target: Offset): Promise<Pick<CleaningRules, "keys" | "endOffset">> {
     const state = this.#state;
     const from = Math.min(target, Math.max(state.cleaner.cleanedOffset, state.logStart));
     const reader = new RecordReader(state.context.ports.compression);
     const keys = this.#host.keyMap();
     keys.reset(from, target);
     const range = { from, below: target as number };
-    let aborted: AbortedTransactions | undefined;
-    const map = (batch: Uint8Array) => {
-      if (isControl(attributesOf(batch, 0)) || aborted?.includes(batch) || !reader.tryOpen(batch)) return;
+    await this.#scan([...state.closed], range, (batch, isAborted) => {
+      if (isAborted || isControl(attributesOf(batch, 0)) || !reader.tryOpen(batch)) return;
       while (reader.next() && reader.offset < range.below) {
         const { key, offset } = reader;
         if (offset >= from && key !== null && !keys.put(key, offset)) range.below = offset;
       }
-    };
-    await this.#scan([...state.closed], range, (batch) => {
-      if (aborted !== undefined || !isTransactional(attributesOf(batch, 0))) return map(batch);
-      return this.#findAborted(baseOffsetOf(batch, 0)).then((found) => {
-        aborted = found;
-        map(batch);
-      });
     });
-    return { keys, endOffset: range.below, aborted: aborted ?? new AbortedTransactions() };
+    return { keys, endOffset: range.below };
   }
 
-  /** A transaction's marker may lie anywhere below the high watermark. */
-  async #findAborted(from: number): Promise<AbortedTransactions> {
-    const { segments, context } = this.#state;
-    const aborted = new AbortedTransactions();
-    await this.#scan(segments, { from, below: this.#host.highWatermark() }, (batch) => aborted.add(batch, context.ports.compression));
-    return aborted;
+  /** @throws {PassAborted} if a truncation or deletion may have changed the result. */
+  async #findAborted(from: number, below: number): Promise<AbortedBatches> {
+    const state = this.#state;
+    const { generation } = state;
+    if (state.isRestoringProducers) throw new PassAborted();
+    const ranges = await findAborted(state, from, below);
+    if (state.generation !== generation) throw new PassAborted();
+    return new AbortedBatches(ranges);
   }
 
   /** Goes by a committed snapshot: the batches in the live producer table may yet be truncated. */
@@ -174,8 +169,8 @@ class Pass {
     const file = await createOrEmpty(this.#state.context.ports.disk, path);
     try {
       const writer = new SegmentWriter(this.#state, base, file, this.#host.freeBytesMin);
-      await this.#scan(group, { from: base, below: group.at(-1)!.end }, (batch) => {
-        const cleaned = batches.clean(batch);
+      await this.#scan(group, { from: base, below: group.at(-1)!.end }, (batch, isAborted) => {
+        const cleaned = batches.clean(batch, isAborted);
         return cleaned === undefined ? writer.remove(batch) : writer.keep(cleaned);
       });
       return await writer.finish();
@@ -186,12 +181,13 @@ class Pass {
 
   /**
    * Visits the verified batches that overlap `range`, in steps. `visit` may lower `range.below`.
+   * Its `isAborted` is final only below the last stable offset.
    * @throws {CorruptionError} if a batch is corrupt or missing: a gap batch would hide the loss.
    */
   async #scan(
     segments: readonly SegmentView[],
     range: { readonly from: number; readonly below: number },
-    visit: (batch: Uint8Array) => void | Promise<void>,
+    visit: (batch: Uint8Array, isAborted: boolean) => void | Promise<void>,
   ): Promise<void> {
     const state = this.#state;
     const { clock } = state.context.ports;
@@ -206,9 +202,11 @@ class Pass {
       this.#check(segment);
       const done = await scanBatches(state.context, path, { bytes: 0, offset: base }, bytes, verify, async (run) => {
         const slicer = new TimeSlicer(clock);
+        let aborted: AbortedBatches | undefined;
         for (let at = 0; at < run.length && baseOffsetOf(run, at) < range.below; at += batchSize(run, at)) {
           if (lastOffsetOf(run, at) < range.from) continue;
-          const pending = visit(run.subarray(at, at + batchSize(run, at)));
+          if (isTransactional(attributesOf(run, at))) aborted ??= await this.#findAborted(baseOffsetOf(run, at), end);
+          const pending = visit(run.subarray(at, at + batchSize(run, at)), aborted?.rangeOf(run, at) !== undefined);
           if (pending !== undefined) await pending;
           if (slicer.shouldYield) await slicer.yieldNow();
         }

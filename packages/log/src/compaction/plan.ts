@@ -20,15 +20,19 @@ export function needsRoll(state: LogState, nowMs: number, highWatermark: Offset)
   return isCompacted(config) && nowMs - active.openedMs > Math.min(config["segment.ms"], config["max.compaction.lag.ms"]);
 }
 
-/** @returns the offset to compact up to, within the committed closed segments; undefined if not due. */
+/**
+ * @returns the offset to compact up to, within the committed closed segments and at most the last
+ * stable offset; undefined if not due.
+ */
 export async function dueOffset(state: LogState, nowMs: number, highWatermark: Offset): Promise<Offset | undefined> {
   const { cleaner, config } = state;
   const { cleanedOffset, targetOffset } = cleaner;
   const committed = state.closed.filter(({ end }) => end <= highWatermark);
+  const stable = state.lastStableOffset(highWatermark);
   if (isCatchingUp(state, highWatermark)) return undefined;
   // A compaction that any replica has begun is finished whatever the policy, so replicas converge.
   if (targetOffset > cleanedOffset) {
-    const reachable = Math.min(targetOffset, committed.at(-1)?.end ?? state.segments[0]!.base) as Offset;
+    const reachable = Math.min(targetOffset, stable, committed.at(-1)?.end ?? state.segments[0]!.base) as Offset;
     return reachable > cleanedOffset ? reachable : undefined;
   }
   if (!isCompacted(config)) return undefined;
@@ -39,6 +43,7 @@ export async function dueOffset(state: LogState, nowMs: number, highWatermark: O
   let totalBytes = 0;
   for (const segment of committed) {
     if (segment.end > dirtyFrom) {
+      if (segment.end > stable) break;
       if (lagMs > 0 && (await maxTimestampOfClosed(state, segment)) > nowMs - lagMs) break;
       // An estimate for the segment in which the last pass ended.
       dirtyBytes += segment.bytes * Math.min(1, (segment.end - dirtyFrom) / (segment.end - segment.base));

@@ -6,6 +6,7 @@ import type { ActiveSegment, ClosedSegment } from "../segments/segment.ts";
 import { dropSnapshots } from "../segments/side-files.ts";
 import type { LogState } from "../segments/state.ts";
 import { deleteSegment } from "../segments/truncate.ts";
+import { dropCachedAborts } from "../transactions/abort-index.ts";
 
 /**
  * The caller keeps truncation and retention out.
@@ -28,6 +29,7 @@ export async function swapSegments(state: LogState, group: readonly ClosedSegmen
     state.closedBytes += copy.bytes - group.reduce((sum, { bytes }) => sum + bytes, 0);
     state.cleaner.obsolete = group.slice(1).map(({ base }) => base);
     state.hints.clear();
+    dropCachedAborts(state, copy.base);
     state.tail.evictBelow(copy.end);
     await disk.syncDirectory(state.directory);
     for (const index of [copy.offsets, copy.times]) await replaceFile(disk, index.path, index.pending, true);

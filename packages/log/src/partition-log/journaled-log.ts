@@ -9,7 +9,16 @@ import { isCompacted } from "../compaction/plan.ts";
 import { isTransient } from "../io/disk-errors.ts";
 import { Pins } from "../io/pins.ts";
 import { JournalPartition } from "../journal/journal-partition.ts";
-import type { AppendResult, CleaningProgress, EpochEnd, PartitionLog, ProducerState, ReadResult, ReplicaCleaning } from "../log.ts";
+import type {
+  AppendResult,
+  CleaningProgress,
+  CommittedReadResult,
+  EpochEnd,
+  PartitionLog,
+  ProducerState,
+  ReadResult,
+  ReplicaCleaning,
+} from "../log.ts";
 import type { LogPosition } from "../segments/position.ts";
 import type { SegmentedLog } from "../segments/segmented-log.ts";
 import { FlushSchedule } from "./flush-schedule.ts";
@@ -137,10 +146,11 @@ export class JournaledLog implements PartitionLog {
   }
 
   read(from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult> {
-    this.#checkOnline();
-    if (this.#reads.areStalled && this.segments.isOnDiskOnly(from)) return this.#reads.reject(this.id);
-    const result = this.segments.read(from, bytesMax, below);
-    return result instanceof Promise ? this.#pins.hold(() => this.#reads.track(result)) : result;
+    return this.#rejectStalled(from) ?? this.#track(this.segments.read(from, bytesMax, below));
+  }
+
+  readCommitted(from: Offset, bytesMax: number, below: Offset): CommittedReadResult | Promise<CommittedReadResult> {
+    return this.#rejectStalled(from) ?? this.#track(this.segments.readCommitted(from, bytesMax, below));
   }
 
   async readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult> {
@@ -159,6 +169,18 @@ export class JournaledLog implements PartitionLog {
 
   producers(): Iterable<ProducerState> {
     return this.segments.producers();
+  }
+
+  producer(id: number): ProducerState | undefined {
+    return this.segments.producer(id);
+  }
+
+  openTransactions(): Iterable<ProducerState> {
+    return this.segments.openTransactions();
+  }
+
+  lastStableOffset(highWatermark: Offset): Offset {
+    return this.segments.lastStableOffset(highWatermark);
   }
 
   endOfEpoch(epoch: number): EpochEnd | undefined {
@@ -203,6 +225,7 @@ export class JournaledLog implements PartitionLog {
 
   noteHighWatermark(highWatermark: Offset): void {
     if (highWatermark > this.#highWatermark) this.#highWatermark = highWatermark;
+    this.segments.noteHighWatermark(highWatermark);
     this.segments.cleaner.followReplicas(this.#highWatermark);
   }
 
@@ -378,6 +401,15 @@ export class JournaledLog implements PartitionLog {
 
   #checkOnline(): void {
     if (this.#offline !== undefined) throw new ClusterError(this.#offline.code, this.#offline.message);
+  }
+
+  #rejectStalled(from: Offset): Promise<never> | undefined {
+    this.#checkOnline();
+    return this.#reads.areStalled && this.segments.isOnDiskOnly(from) ? this.#reads.reject(this.id) : undefined;
+  }
+
+  #track<Result extends ReadResult>(result: Result | Promise<Result>): Result | Promise<Result> {
+    return result instanceof Promise ? this.#pins.hold(() => this.#reads.track(result)) : result;
   }
 
   /** Writes to the segment first, so that no frame is journaled for a failed append. */

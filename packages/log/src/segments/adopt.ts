@@ -78,6 +78,7 @@ async function activateNextSegment(state: LogState): Promise<void> {
   state.closed.push(active.closed());
   state.closedBytes += active.bytes;
   state.active = new ActiveSegment(state.directory, active.end, state.context.ports.clock.wallMs());
+  state.producers.transactions.aborts.dropBelow(state.active.base);
   state.file = await state.context.writeFiles.open(state.active.path, openOrCreate);
   state.checkpointBytes = 0;
 }

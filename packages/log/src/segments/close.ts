@@ -2,6 +2,7 @@
 
 import { DiskError } from "@varve/runtime";
 import { unlinkIfExists } from "../io/files.ts";
+import { dropCachedAborts } from "../transactions/abort-index.ts";
 import { segmentPath } from "./names.ts";
 import { writeCheckpoint } from "./side-files.ts";
 import type { LogState } from "./state.ts";
@@ -57,5 +58,6 @@ function dropIndexes(state: LogState): void {
   for (const { base } of state.segments) {
     state.context.indexes.drop(segmentPath(state.directory, base, "index"));
     state.context.indexes.drop(segmentPath(state.directory, base, "timeindex"));
+    dropCachedAborts(state, base);
   }
 }

@@ -4,7 +4,8 @@
 import { invariant, type Offset, type TopicConfig } from "@varve/model";
 import type { CleanerState } from "../compaction/cleaner-state.ts";
 import { compactIfDue, type PassHost, type PassResult } from "../compaction/pass.ts";
-import type { EpochEnd, ProducerState, ReadResult } from "../log.ts";
+import type { CommittedReadResult, EpochEnd, ProducerState, ReadResult } from "../log.ts";
+import { readCommitted } from "../transactions/read-committed.ts";
 import { adoptTail } from "./adopt.ts";
 import { appendStamped } from "./append.ts";
 import { closeLog, dropLog } from "./close.ts";
@@ -111,6 +112,10 @@ class DiskSegmentedLog implements SegmentedLog {
     return readFromMemory(this.#state, from, bytesMax, below) ?? this.readStored(from, bytesMax, below);
   }
 
+  readCommitted(from: Offset, bytesMax: number, below: Offset): CommittedReadResult | Promise<CommittedReadResult> {
+    return readCommitted(this.#state, from, bytesMax, below);
+  }
+
   readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult> {
     return this.#state.swapLock.read(() => readStored(this.#state, from, bytesMax, below));
   }
@@ -125,6 +130,23 @@ class DiskSegmentedLog implements SegmentedLog {
 
   producers(): Iterable<ProducerState> {
     return this.#state.producers.all();
+  }
+
+  producer(id: number): ProducerState | undefined {
+    return this.#state.producers.get(id);
+  }
+
+  openTransactions(): Iterable<ProducerState> {
+    const { producers } = this.#state;
+    return Array.from(producers.transactions.openProducerIds(), (id) => producers.get(id)!);
+  }
+
+  lastStableOffset(highWatermark: Offset): Offset {
+    return this.#state.lastStableOffset(highWatermark);
+  }
+
+  noteHighWatermark(highWatermark: Offset): void {
+    this.#state.producers.transactions.noteHighWatermark(highWatermark);
   }
 
   endOfEpoch(epoch: number): EpochEnd | undefined {

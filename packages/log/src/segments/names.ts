@@ -2,7 +2,10 @@
 
 import type { Offset } from "@varve/model";
 
-/** Only Kafka writes `txnindex` files; Varve deletes them with their segment. */
+/**
+ * Only Kafka writes `txnindex` files; Varve deletes them with their segment, and uses their names
+ * as cache keys for aborted transactions.
+ */
 export type SegmentSuffix = "log" | "index" | "timeindex" | "txnindex" | "snapshot";
 
 export const epochCheckpointName = "leader-epoch-checkpoint";

@@ -124,6 +124,7 @@ async function restoreActive(state: LogState, trusted: Trusted, fileBytes: numbe
   state.active = restartAt(state, restart, Math.min(bytesMax, fileBytes));
   await restoreProducers(state, snapshot, state.closed, base);
   const { active } = state;
+  state.producers.transactions.aborts.dropBelow(base);
   const { logger } = state.context.ports;
   if (trusted.kind === "position" && trusted.position.segmentBase !== base && offsetMax > state.logStart) {
     state.lostFrom = state.logStart;
@@ -144,8 +145,9 @@ async function restoreActive(state: LogState, trusted: Trusted, fileBytes: numbe
     });
   }
   // Producers may have written in the gap. Stale state would reject their next batch as out of
-  // order, whereas an unknown producer is accepted.
-  if (snapshot.offset < expectedEnd) state.producers.clear();
+  // order, whereas an unknown producer is accepted. Open transactions stay, so that none of their
+  // records becomes visible without a marker.
+  if (snapshot.offset < expectedEnd) state.producers.forgetIdle();
   if (bytesMax <= fileBytes && trusted.kind !== "offset") resumeAfterCorruption(active, bytesMax, expectedEnd as Offset);
   else await resumeAfterLoss(state, expectedEnd as Offset, fileBytes);
 }
@@ -206,6 +208,7 @@ async function resumeAfterLoss(state: LogState, offset: Offset, fileBytes: numbe
   state.closed.push({ base: active.base, path: active.path, bytes: fileBytes, end: offset, maxTimestampMs: undefined, reachesEnd: false });
   state.closedBytes += fileBytes;
   state.active = new ActiveSegment(state.directory, offset, context.ports.clock.wallMs());
+  state.producers.transactions.aborts.dropBelow(offset);
   state.file = await context.writeFiles.open(state.active.path, openOrCreate);
   state.checkpointBytes = 0;
   state.unsynced.directory = true;

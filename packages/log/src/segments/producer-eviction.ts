@@ -1,6 +1,7 @@
 // Bounds the producer state of a broker, and keeps an eviction from turning a retry into a duplicate.
 // See docs/formats/segment.md, "Producer eviction".
 
+import { isTransactionalProducerId } from "@varve/model";
 import { maxTimestampOf, producerEpochOf, producerIdOf } from "@varve/record";
 
 /** Producer entries over all partitions of a broker. */
@@ -37,7 +38,8 @@ export class EvictionGuard {
   }
 
   add(evicted: EvictedBounds, lastSeenMs: number, nowMs: number): void {
-    if (nowMs - lastSeenMs >= evictedRetryWindowMs) return;
+    // The transaction of an evicted producer has ended, so the coordinator rejects its retries.
+    if (isTransactionalProducerId(evicted.id) || nowMs - lastSeenMs >= evictedRetryWindowMs) return;
     const { id, epoch, timestampMs } = this.bounds(nowMs) ?? evicted;
     this.#bounds = {
       id: Math.max(id, evicted.id),
@@ -56,7 +58,7 @@ export class EvictionGuard {
     if (bounds === undefined) return false;
     const id = producerIdOf(batch, 0);
     const epoch = producerEpochOf(batch, 0);
-    if (id > bounds.id || epoch > bounds.epoch) return false;
+    if (id > bounds.id || isTransactionalProducerId(id) || epoch > bounds.epoch) return false;
     const rejectedEpoch = this.#rejected.get(id);
     if (rejectedEpoch !== undefined && epoch <= rejectedEpoch) return true;
     if (keepsTimestamps && maxTimestampOf(batch, 0) > bounds.timestampMs) return false;
@@ -71,6 +73,7 @@ export class EvictionGuard {
 interface Entry {
   readonly id: number;
   readonly lastSeenMs: number;
+  readonly transactionStart: number;
 }
 
 interface Table {
@@ -80,11 +83,18 @@ interface Table {
 
 /** Evicts entries across partitions in second-chance order, which costs a known producer's append nothing. */
 export class ProducerBudget {
+  /** Over all tables, which keep it current. */
+  openTransactions = 0;
   readonly #entriesMax: number;
   readonly #entries = new Map<Entry, { readonly table: Table; queuedMs: number }>();
 
   constructor(entriesMax: number = brokerProducersMax) {
     this.#entriesMax = entriesMax;
+  }
+
+  /** Their producers cannot be evicted, so they may fill only half of the budget. */
+  get openTransactionsMax(): number {
+    return Math.floor(this.#entriesMax / 2);
   }
 
   add(entry: Entry, table: Table): void {
@@ -98,10 +108,11 @@ export class ProducerBudget {
 
   /** A hundredth at a time: each new iteration of a Map first skips its deleted slots. */
   #evict(nowMs: number): void {
-    const target = Math.floor(this.#entriesMax * 0.99);
+    // Followers cannot reject transactions, so the open ones alone may exceed the target.
+    const target = Math.max(Math.floor(this.#entriesMax * 0.99), this.openTransactions);
     for (const [entry, slot] of this.#entries) {
       if (this.#entries.size <= target) return;
-      if (entry.lastSeenMs > slot.queuedMs) {
+      if (entry.lastSeenMs > slot.queuedMs || entry.transactionStart >= 0) {
         slot.queuedMs = entry.lastSeenMs;
         this.#entries.delete(entry);
         this.#entries.set(entry, slot);

@@ -1,8 +1,11 @@
 // Encodes `.snapshot` files: Kafka's producer snapshot, then an extension that Kafka ignores, with
-// older batches and a restart point. One checksum covers both. Layout: docs/formats/segment.md.
+// older batches, a restart point and ended transactions. One checksum covers both.
+// Layout: docs/formats/segment.md.
 
-import type { Compression, Offset } from "@varve/model";
+import { type Compression, isTransactionalProducerId, type Offset } from "@varve/model";
 import { readInt32, readInt64, writeInt32, writeInt64 } from "../io/integers.ts";
+import { decodeEndedTransactions, encodeEndedTransactions } from "../transactions/snapshot-section.ts";
+import type { EndedTransactions } from "../transactions/transaction-tracker.ts";
 import type { EpochStart } from "./epochs.ts";
 import type { EvictedBounds } from "./producer-eviction.ts";
 import { emptyProducer, type Producer, producerBatchesMax } from "./producers.ts";
@@ -36,7 +39,8 @@ export interface RestartPoint {
 export interface ProducerSnapshot {
   readonly producers: readonly Producer[];
   readonly restart: RestartPoint | undefined;
-  readonly evicted?: EvictedBounds;
+  readonly evicted?: EvictedBounds | undefined;
+  readonly ended?: EndedTransactions | undefined;
 }
 
 const kafkaVersion = 1;
@@ -51,31 +55,37 @@ const epochBytes = 12;
 const batchBytes = 24;
 const evictedBytes = 18;
 const none = -1;
+/** Fills the place of the eviction bounds when only the section after them is needed. */
+const nothingEvicted: EvictedBounds = { id: none, epoch: none, timestampMs: none };
 
 /** @param restart undefined at a segment's base, where only producer state carries over. */
 export function encodeProducerSnapshot(
   producers: Iterable<Producer>,
   restart: RestartPoint | undefined,
   compression: Compression,
-  evicted?: EvictedBounds,
+  bounds?: EvictedBounds,
+  ended?: EndedTransactions,
 ): Uint8Array {
+  const evicted = ended === undefined ? bounds : (bounds ?? nothingEvicted);
+  const section = ended === undefined ? new Uint8Array() : encodeEndedTransactions(ended);
   const sorted = [...producers].sort((a, b) => a.id - b.id);
   const older = sorted.reduce((count, producer) => count + Math.max(0, producer.lastSequences.length - 1), 0);
   const hasExtension = restart !== undefined || older > 0 || evicted !== undefined;
   const extensionAt = entriesAt + sorted.length * entryBytes;
   const extensionBytes =
     extensionHeaderBytes + bytesOfRestart(restart) + sorted.length + older * batchBytes + (evicted === undefined ? 0 : evictedBytes);
-  const bytes = new Uint8Array(extensionAt + (hasExtension ? extensionBytes : 0));
+  const bytes = new Uint8Array(extensionAt + (hasExtension ? extensionBytes : 0) + section.length);
   writeInt16(bytes, 0, kafkaVersion);
   writeInt32(bytes, countAt, sorted.length);
   for (const [index, producer] of sorted.entries()) writeEntry(bytes, entriesAt + index * entryBytes, producer);
   if (hasExtension) writeExtension(bytes, extensionAt, sorted, restart);
   if (evicted !== undefined) {
-    const at = bytes.length - evictedBytes;
+    const at = bytes.length - section.length - evictedBytes;
     writeInt64(bytes, at, evicted.id);
     writeInt16(bytes, at + 8, evicted.epoch);
     writeInt64(bytes, at + 10, evicted.timestampMs);
   }
+  bytes.set(section, bytes.length - section.length);
   writeInt32(bytes, crcAt, compression.crc32c(bytes.subarray(countAt)));
   return bytes;
 }
@@ -112,7 +122,8 @@ function readEntry(bytes: Uint8Array, at: number, nowMs: number): Producer {
   producer.lastTimestampMs = readInt64(bytes, at + 26);
   producer.lastSeenMs = nowMs;
   producer.coordinatorEpoch = readInt32(bytes, at + 34);
-  producer.transactionStart = readInt64(bytes, at + 38);
+  // Release 0.1 recorded transactions that no coordinator can end.
+  if (isTransactionalProducerId(producer.id)) producer.transactionStart = readInt64(bytes, at + 38);
   const lastOffset = readInt64(bytes, at + 14);
   if (lastOffset >= 0) addBatch(producer, readInt32(bytes, at + 10), lastOffset, readInt32(bytes, at + 22), producer.lastTimestampMs);
   return producer;
@@ -164,7 +175,8 @@ function readExtension(bytes: Uint8Array, extensionAt: number, producers: readon
   }
   if (at + evictedBytes > bytes.length) return { producers, restart };
   const evicted = { id: readInt64(bytes, at), epoch: readInt16(bytes, at + 8), timestampMs: readInt64(bytes, at + 10) };
-  return { producers, restart, evicted };
+  const ended = decodeEndedTransactions(bytes.subarray(at + evictedBytes));
+  return { producers, restart, evicted: evicted.id === none ? undefined : evicted, ended };
 }
 
 function writeRestart(bytes: Uint8Array, at: number, restart: RestartPoint): void {

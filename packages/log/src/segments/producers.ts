@@ -1,7 +1,7 @@
 // A partition's idempotent producer state, which detects duplicates and sequence gaps. Apart from
 // evictions, it derives from the log alone. The rules follow Kafka's ProducerStateManager.
 
-import { ClusterError, type Compression, type Failure, type Offset } from "@varve/model";
+import { type Compression, type Failure, isTransactionalProducerId, type Offset } from "@varve/model";
 import {
   attributesOf,
   baseOffsetOf,
@@ -12,17 +12,20 @@ import {
   maxTimestampOf,
   producerEpochOf,
   producerIdOf,
-  readControlBatch,
+  recordCountOf,
   sequenceMinus,
   sequencePlus,
 } from "@varve/record";
+import { checkMarker, checkTransactionalBatch, readMarker } from "../transactions/append-rules.ts";
+import { noEndedTransactions, TransactionTracker } from "../transactions/transaction-tracker.ts";
 import { EvictionGuard, ProducerBudget } from "./producer-eviction.ts";
+import type { ProducerSnapshot } from "./producer-snapshot.ts";
 
 /** Batches remembered per producer: as many as a client may have in flight. */
 export const producerBatchesMax = 5;
 /**
- * Producers per partition. Beyond it the least recent writer is evicted, those with an open
- * transaction last. See producer-eviction.ts.
+ * Producers per partition. Beyond it the least recent writer without an open transaction
+ * is evicted. See producer-eviction.ts.
  */
 export const producersMax = 10_000;
 
@@ -59,6 +62,7 @@ export class ProducerTable {
   readonly #compression: Compression;
   readonly #budget: ProducerBudget;
   readonly evicted: EvictionGuard = new EvictionGuard();
+  readonly transactions: TransactionTracker = new TransactionTracker();
 
   constructor(compression: Compression, budget: ProducerBudget = new ProducerBudget()) {
     this.#budget = budget;
@@ -80,6 +84,13 @@ export class ProducerTable {
   clear(): void {
     for (const id of this.#producers.keys()) this.#remove(id);
     this.evicted.clear();
+    this.transactions.restore([], noEndedTransactions);
+  }
+
+  /** Forgets all producers without an open transaction. */
+  forgetIdle(): void {
+    for (const { id, transactionStart } of this.#producers.values()) if (transactionStart === none) this.#remove(id);
+    this.evicted.clear();
   }
 
   /** Drops a producer before it has expired. */
@@ -89,12 +100,17 @@ export class ProducerTable {
     this.#remove(id);
   }
 
-  /** Adds a producer, replacing any with the same id. */
-  restore(producer: Producer): void {
-    this.#remove(producer.id);
-    this.#makeSpace(producer.lastSeenMs);
-    this.#budget.add(producer, this);
-    this.#producers.set(producer.id, producer);
+  /** Replaces all state with a snapshot's, and takes ownership of its producers. */
+  load({ producers, evicted, ended = noEndedTransactions }: ProducerSnapshot, nowMs: number): void {
+    this.clear();
+    const open: [number, number][] = [];
+    // Snapshots are sorted by id, but the table evicts in insertion order.
+    for (const producer of producers.toSorted((one, other) => (one.lastOffsets.at(-1) ?? none) - (other.lastOffsets.at(-1) ?? none))) {
+      this.#add(producer);
+      if (producer.transactionStart !== none) open.push([producer.id, producer.transactionStart]);
+    }
+    this.transactions.restore(open, ended);
+    if (evicted !== undefined) this.evicted.add(evicted, nowMs, nowMs);
   }
 
   /** Validates a batch's epoch and sequence. Does not allocate for a new batch. */
@@ -102,6 +118,14 @@ export class ProducerTable {
     const id = producerIdOf(batch, 0);
     if (id < 0) return isNew;
     const producer = this.#producers.get(id);
+    if (isTransactionalProducerId(id)) {
+      const isMarker = isControl(attributesOf(batch, 0));
+      const failure = isMarker
+        ? checkMarker(batch, producer, this.#compression)
+        : checkTransactionalBatch(batch, producer, this.transactions.openCount, this.#budget);
+      if (failure !== undefined) return { kind: "refused", failure };
+      if (isMarker) return isNew;
+    }
     if (producer === undefined && this.evicted.rejects(batch, nowMs, keepsTimestamps)) {
       const cause = "too many producers wrote to this broker recently; reuse producers instead of creating new ones";
       return rejected(
@@ -157,7 +181,12 @@ export class ProducerTable {
     producer.lastOffsets.push(baseOffset + offsetDelta);
     producer.offsetDeltas.push(offsetDelta);
     producer.timestampsMs.push(producer.lastTimestampMs);
-    if (isTransactional(attributes) && producer.transactionStart === none) producer.transactionStart = baseOffset;
+    if (!isTransactional(attributes) || producer.transactionStart !== none) return;
+    // A batch that compaction has emptied may outlive its marker on another replica.
+    if (!isTransactionalProducerId(id) || recordCountOf(bytes, at) === 0) return;
+    producer.transactionStart = baseOffset;
+    this.#budget.openTransactions += 1;
+    this.transactions.begin(id, baseOffset);
   }
 
   /** Forgets producers that have not written for `expiryMs`; one with an open transaction stays. @returns how many. */
@@ -171,9 +200,17 @@ export class ProducerTable {
     return expired;
   }
 
+  #add(producer: Producer): void {
+    this.#makeSpace(producer.lastSeenMs);
+    this.#budget.add(producer, this);
+    if (producer.transactionStart !== none) this.#budget.openTransactions += 1;
+    this.#producers.set(producer.id, producer);
+  }
+
   #remove(id: number): void {
-    const producer = this.#producers.get(id);
-    if (producer !== undefined) this.#budget.remove(producer);
+    const producer = this.#producers.get(id)!;
+    this.#budget.remove(producer);
+    if (producer.transactionStart !== none) this.#budget.openTransactions -= 1;
     this.#producers.delete(id);
   }
 
@@ -182,7 +219,7 @@ export class ProducerTable {
     if (known === undefined) {
       const producer = emptyProducer(id, epoch);
       producer.lastSeenMs = nowMs;
-      this.restore(producer);
+      this.#add(producer);
       return producer;
     }
     // Reinsert to keep the map in order of last write.
@@ -192,21 +229,19 @@ export class ProducerTable {
     return known;
   }
 
+  /** Compaction empties a marker only after it has removed the transaction's records. */
   #noteMarker(producer: Producer, bytes: Uint8Array, at: number): void {
+    const marker = readMarker(bytes, at, this.#compression);
+    producer.coordinatorEpoch = marker?.coordinatorEpoch ?? producer.coordinatorEpoch;
+    if (producer.transactionStart === none) return;
     producer.transactionStart = none;
-    producer.coordinatorEpoch = coordinatorEpochOf(bytes, at, this.#compression) ?? producer.coordinatorEpoch;
+    this.#budget.openTransactions -= 1;
+    this.transactions.end(producer.id, baseOffsetOf(bytes, at) as Offset, marker?.type === "ABORT");
   }
 
   #makeSpace(nowMs: number): void {
     if (this.#producers.size < producersMax) return;
-    let oldest: Producer | undefined;
-    for (const producer of this.#producers.values()) {
-      oldest ??= producer;
-      if (producer.transactionStart !== none) continue;
-      oldest = producer;
-      break;
-    }
-    if (oldest !== undefined) this.evict(oldest.id, nowMs);
+    for (const { id, transactionStart } of this.#producers.values()) if (transactionStart === none) return this.evict(id, nowMs);
   }
 }
 
@@ -243,17 +278,6 @@ function dropOldestBatch(producer: Producer): void {
 
 function isExpired(producer: Producer, nowMs: number, expiryMs: number): boolean {
   return producer.transactionStart === none && nowMs - producer.lastSeenMs >= expiryMs;
-}
-
-/** Undefined unless the batch is a readable transaction marker. */
-function coordinatorEpochOf(bytes: Uint8Array, at: number, compression: Compression): number | undefined {
-  try {
-    const record = readControlBatch(bytes, at, compression)[0];
-    return record !== undefined && "coordinatorEpoch" in record ? record.coordinatorEpoch : undefined;
-  } catch (error) {
-    if (error instanceof ClusterError) return undefined;
-    throw error;
-  }
 }
 
 function rejected(code: Failure["code"], message: string): ProducerCheck {

@@ -90,5 +90,5 @@ function flushedBytes(state: LogState): number {
 
 /** Waits for running rebuilds. Call it before changing segment files. */
 export async function rebuildsDone(state: LogState): Promise<void> {
-  await Promise.allSettled(state.rebuilding.values());
+  await Promise.allSettled([...state.rebuilding.values(), ...state.rebuildingSnapshots.values()]);
 }

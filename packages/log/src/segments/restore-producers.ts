@@ -5,7 +5,7 @@ import { baseOffsetOf } from "@varve/record";
 import { readSideFile } from "../io/files.ts";
 import { segmentPath } from "./names.ts";
 import { decodeProducerSnapshot, type ProducerSnapshot, snapshotBytesMax } from "./producer-snapshot.ts";
-import type { Producer } from "./producers.ts";
+import type { ProducerTable } from "./producers.ts";
 import { findScanStart } from "./scan-start.ts";
 import { scanSkippingCorrupt } from "./skip-corrupt.ts";
 import type { LogState, SegmentView } from "./state.ts";
@@ -24,15 +24,28 @@ export async function newestSnapshot(
   offset: number,
   accepts: (snapshot: ProducerSnapshot) => boolean = () => true,
 ): Promise<TakenSnapshot> {
-  const { disk, compression, clock } = state.context.ports;
   const first = Math.min(state.segments[0]!.base, offset);
   // A snapshot below the first segment misses the deleted batches, so its sequences could be stale.
   for (const taken of state.snapshots.filter((snapshot) => first <= snapshot && snapshot <= offset).reverse()) {
-    const bytes = await readSideFile(disk, segmentPath(state.directory, taken, "snapshot"), snapshotBytesMax);
-    const decoded = bytes === undefined ? undefined : decodeProducerSnapshot(bytes, compression, clock.monotonicMs());
+    const decoded = await readSnapshot(state, taken);
     if (decoded !== undefined && accepts(decoded)) return { ...decoded, offset: taken as Offset };
   }
   return { producers: [], restart: undefined, offset: first as Offset };
+}
+
+/** @returns undefined if the snapshot is missing or invalid. */
+export async function readSnapshot(state: LogState, offset: number): Promise<ProducerSnapshot | undefined> {
+  const { disk, compression, clock } = state.context.ports;
+  const bytes = await readSideFile(disk, segmentPath(state.directory, offset, "snapshot"), snapshotBytesMax);
+  return bytes === undefined ? undefined : decodeProducerSnapshot(bytes, compression, clock.monotonicMs());
+}
+
+/** Replaces the contents of `producers`, in order to replay the batches after the snapshot. */
+export function loadSnapshot(state: LogState, producers: ProducerTable, snapshot: TakenSnapshot): void {
+  // Compaction may have removed the markers of these transactions. All of them have ended, and their
+  // aborted records below the snapshot are gone; any later record opens its transaction again.
+  if (snapshot.offset < state.cleaner.cleanedOffset) for (const producer of snapshot.producers) producer.transactionStart = -1;
+  producers.load(snapshot, state.context.ports.clock.monotonicMs());
 }
 
 /**
@@ -45,13 +58,12 @@ export async function restoreProducers(
   segments: readonly SegmentView[],
   end: number,
 ): Promise<void> {
-  state.producers.clear();
-  for (const producer of [...snapshot.producers].sort(byLastWrite)) state.producers.restore(producer);
+  loadSnapshot(state, state.producers, snapshot);
   const nowMs = state.context.ports.clock.monotonicMs();
-  if (snapshot.evicted !== undefined) state.producers.evicted.add(snapshot.evicted, nowMs, nowMs);
   for (const segment of segments) {
     if (segment.end <= snapshot.offset) continue;
     if (segment.base >= end) return;
+    state.producers.transactions.aborts.dropBelow(segment.base);
     // A scan from the segment's start needs no index, whose file may not exist yet.
     const isWhole = snapshot.offset <= segment.base;
     const from = isWhole ? { bytes: 0, offset: segment.base } : await findScanStart(state, segment, snapshot.offset);
@@ -62,9 +74,4 @@ export async function restoreProducers(
       return "continue";
     });
   }
-}
-
-/** Snapshots are sorted by id, but the table evicts in insertion order. */
-function byLastWrite(one: Producer, other: Producer): number {
-  return (one.lastOffsets.at(-1) ?? -1) - (other.lastOffsets.at(-1) ?? -1);
 }

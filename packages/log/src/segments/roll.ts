@@ -2,6 +2,7 @@
 
 import { murmur2 } from "@varve/record";
 import { createOrEmpty } from "../io/files.ts";
+import { segmentAbortsMax } from "../transactions/transaction-tracker.ts";
 import { ActiveSegment } from "./segment.ts";
 import { sealIndexes, writeBaseSnapshot } from "./side-files.ts";
 import { offsetFormat, relativeOffsetMax, timeFormat } from "./sparse-index.ts";
@@ -20,6 +21,7 @@ export function mustRoll(state: LogState, batchBytes: number, nowMs: number): bo
     isTooOld(state, nowMs) ||
     (active.offsets.count + 1) * offsetFormat.entryBytes > indexBytesMax ||
     (active.times.count + timeEntriesReserved) * timeFormat.entryBytes > indexBytesMax ||
+    state.producers.transactions.aborts.count >= segmentAbortsMax ||
     active.end - active.base > relativeOffsetMax
   );
 }
@@ -47,6 +49,7 @@ export async function roll(state: LogState): Promise<void> {
   state.unsynced.active = false;
   state.unsynced.directory = true;
   state.active = next;
+  state.producers.transactions.aborts.dropBelow(next.base);
   state.file = file;
   state.checkpointBytes = 0;
 }

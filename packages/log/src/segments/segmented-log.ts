@@ -4,7 +4,7 @@
 import type { Offset, TopicConfig } from "@varve/model";
 import type { CleanerState } from "../compaction/cleaner-state.ts";
 import type { PassHost, PassResult } from "../compaction/pass.ts";
-import type { EpochEnd, ProducerState, ReadResult } from "../log.ts";
+import type { CommittedReadResult, EpochEnd, ProducerState, ReadResult } from "../log.ts";
 import type { CorruptRange } from "./corrupt-ranges.ts";
 import type { AdoptedTail, LogPosition } from "./position.ts";
 import type { ProducerCheck } from "./producers.ts";
@@ -80,6 +80,9 @@ export interface SegmentedLog {
   /** See `PartitionLog.read`. */
   read(from: Offset, bytesMax: number, below: Offset): ReadResult | Promise<ReadResult>;
 
+  /** See `PartitionLog.readCommitted`. */
+  readCommitted(from: Offset, bytesMax: number, below: Offset): CommittedReadResult | Promise<CommittedReadResult>;
+
   /** See `PartitionLog.readStored`. */
   readStored(from: Offset, bytesMax: number, below: Offset): Promise<ReadResult>;
 
@@ -91,6 +94,13 @@ export interface SegmentedLog {
   endOfEpoch(epoch: number): EpochEnd | undefined;
   /** See `PartitionLog.producers`. */
   producers(): Iterable<ProducerState>;
+  producer(id: number): ProducerState | undefined;
+  /** See `PartitionLog.openTransactions`. */
+  openTransactions(): Iterable<ProducerState>;
+  /** See `PartitionLog.lastStableOffset`. */
+  lastStableOffset(highWatermark: Offset): Offset;
+  /** Forgets the transactions whose markers are committed. */
+  noteHighWatermark(highWatermark: Offset): void;
 
   /**
    * The log end after truncating to `end`: the base of the batch that holds it, and at least

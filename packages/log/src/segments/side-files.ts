@@ -6,6 +6,7 @@ import { isTransient } from "../io/disk-errors.ts";
 import { replaceFile, unlinkIfExists } from "../io/files.ts";
 import { segmentPath } from "./names.ts";
 import { encodeProducerSnapshot, type RestartPoint } from "./producer-snapshot.ts";
+import type { ProducerTable } from "./producers.ts";
 import type { LogState } from "./state.ts";
 
 /**
@@ -37,7 +38,7 @@ export async function writeCheckpoint(state: LogState): Promise<void> {
   const { disk } = context.ports;
   const offset = active.end;
   const [offsetEntries, timeEntries] = [active.offsets.count, active.times.count];
-  const snapshot = encodeSnapshot(state, active.restartPoint(state.epochs.entries));
+  const snapshot = encodeSnapshot(state, state.producers, active.restartPoint(state.epochs.entries));
   state.checkpointBytes = active.bytes;
   // The snapshot declares these index entries valid, so sync them first.
   for (const [index, entries] of [
@@ -63,15 +64,22 @@ export async function sealIndexes(state: LogState): Promise<void> {
 /** Writes the snapshot for a new segment at the current log end. */
 export async function writeBaseSnapshot(state: LogState): Promise<void> {
   const { active } = state;
-  await writeSnapshot(state, active.end, encodeSnapshot(state, undefined));
+  await writeSnapshot(state, active.end, encodeSnapshot(state, state.producers, undefined));
   // It must be synced: once earlier segments are deleted, it is the only record of their producers.
   state.unsynced.sideFiles.push(segmentPath(state.directory, active.end, "snapshot"));
   state.unsynced.directory = true;
 }
 
-function encodeSnapshot({ producers, context }: LogState, restart: RestartPoint | undefined): Uint8Array {
+/** Saves the snapshot at a closed segment's end. */
+export async function saveRebuiltSnapshot(state: LogState, offset: Offset, bytes: Uint8Array): Promise<void> {
+  await writeSnapshot(state, offset, bytes);
+  state.unsynced.directory = true;
+}
+
+export function encodeSnapshot({ context }: LogState, producers: ProducerTable, restart: RestartPoint | undefined): Uint8Array {
   const { compression, clock } = context.ports;
-  return encodeProducerSnapshot(producers.all(), restart, compression, producers.evicted.bounds(clock.monotonicMs()));
+  const evicted = producers.evicted.bounds(clock.monotonicMs());
+  return encodeProducerSnapshot(producers.all(), restart, compression, evicted, producers.transactions.ended);
 }
 
 async function writeSnapshot(state: LogState, offset: Offset, bytes: Uint8Array): Promise<void> {

@@ -7,6 +7,7 @@ import type { SegmentContext } from "./context.ts";
 import { CorruptRanges } from "./corrupt-ranges.ts";
 import { EpochCache } from "./epochs.ts";
 import type { LogPosition } from "./position.ts";
+import type { ProducerSnapshot } from "./producer-snapshot.ts";
 import { ProducerTable } from "./producers.ts";
 import { ReadHints } from "./read-hints.ts";
 import type { ActiveSegment, ClosedSegment } from "./segment.ts";
@@ -59,6 +60,8 @@ export class LogState {
   closedBytes = 0;
   readonly epochs: EpochCache = new EpochCache();
   readonly producers: ProducerTable;
+  /** Set while a truncation has left `producers` out of step with the segments. */
+  isRestoringProducers = false;
   readonly tail: LogTail;
   readonly corruption: CorruptRanges = new CorruptRanges();
   /**
@@ -87,6 +90,8 @@ export class LogState {
   readonly syncResults: Set<{ position: LogPosition }> = new Set<{ position: LogPosition }>();
   /** Indexes that are being rebuilt, by their segment's base. */
   readonly rebuilding: Map<Offset, Promise<{ readonly offsets: Uint8Array; readonly times: Uint8Array }>> = new Map();
+  /** Snapshots that are being rebuilt, by their offset. */
+  readonly rebuildingSnapshots: Map<Offset, Promise<ProducerSnapshot>> = new Map();
   /**
    * The range whose epochs come only from the checkpoint, which has no checksum. See
    * epoch-audit.ts.
@@ -125,6 +130,11 @@ export class LogState {
   /** All segments, in offset order. */
   get segments(): readonly SegmentView[] {
     return [...this.closed, this.active];
+  }
+
+  /** See `PartitionLog.lastStableOffset`. */
+  lastStableOffset(highWatermark: Offset): Offset {
+    return Math.min(highWatermark, Math.max(this.logStart, this.producers.transactions.stableBelow(highWatermark))) as Offset;
   }
 
   /** The segment that holds `offset`, or would; undefined below the first. */

@@ -7,6 +7,7 @@ import { DiskError } from "@varve/runtime";
 import { openOrCreate, unlinkIfExists } from "../io/files.ts";
 import { readInt32, readInt64 } from "../io/integers.ts";
 import { unlessUnreadable } from "../io/partial-read.ts";
+import { dropCachedAborts } from "../transactions/abort-index.ts";
 import { loadIndex } from "./index-lookup.ts";
 import { segmentPath } from "./names.ts";
 import { rebuildsDone } from "./rebuild-indexes.ts";
@@ -62,6 +63,7 @@ export async function resetLog(state: LogState, start: Offset): Promise<void> {
   state.file = file;
   state.logStart = start;
   state.producers.clear();
+  state.isRestoringProducers = false;
   if (state.epochs.clear()) state.unsynced.epochs = true;
   state.unsynced.sealed = [];
   addResidue(state, toDelete);
@@ -122,6 +124,7 @@ async function truncateTo(state: LogState, point: TruncationPoint): Promise<void
   const kept = state.closed.filter(({ base }) => base < segment.base);
   const active = await reopenSegment(state, point);
   const snapshot = await newestSnapshot(state, point.offset);
+  state.isRestoringProducers = true;
   await restoreProducers(
     state,
     snapshot,
@@ -134,6 +137,8 @@ async function truncateTo(state: LogState, point: TruncationPoint): Promise<void
   state.closedBytes = kept.reduce((sum, { bytes }) => sum + bytes, 0);
   state.active = active;
   state.file = file;
+  state.producers.transactions.aborts.dropBelow(active.base);
+  state.isRestoringProducers = false;
   if (state.epochs.truncateFromEnd(point.offset)) state.unsynced.epochs = true;
   addResidue(state, toDelete);
   invalidateFrom(state, point.offset);
@@ -173,6 +178,7 @@ function invalidateFrom(state: LogState, end: number): void {
   state.generation += 1;
   state.context.indexes.drop(state.active.offsets.path);
   state.context.indexes.drop(state.active.times.path);
+  dropCachedAborts(state, state.active.base);
   if (state.scrubFrom > end) state.scrubFrom = state.logStart;
   const { position } = state;
   for (const sync of state.syncResults) if (end < 0 || sync.position.offset > position.offset) sync.position = position;

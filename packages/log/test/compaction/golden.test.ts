@@ -1,7 +1,8 @@
 // Each round of Kafka's cleaner, repeated on Kafka's input: the same records and delete horizons remain.
 
 import { readFileSync } from "node:fs";
-import { buildGapBatch, hasDeleteHorizon, readBatchHeader, readRecords, walkBatches } from "@varve/record";
+import { transactionalProducerId } from "@varve/model";
+import { buildGapBatch, hasDeleteHorizon, isTransactional, readBatchHeader, readRecords, stampProducer, walkBatches } from "@varve/record";
 import { expect, test, vi } from "vitest";
 import { at, machine } from "../harness.ts";
 import { compression, readAll } from "../segments/harness.ts";
@@ -19,6 +20,12 @@ function batchesIn(segments: Segments): Uint8Array[] {
   const bytes = Uint8Array.from(Buffer.from(segments.map(({ hex }) => hex).join(""), "hex"));
   const batches: Uint8Array[] = [];
   walkBatches(bytes, (start, size) => batches.push(bytes.slice(start, start + size)));
+  // Only ids from the reserved range open transactions.
+  for (const batch of batches) {
+    const { attributes, producerId, producerEpoch: epoch, baseSequence } = readBatchHeader(batch);
+    if (isTransactional(attributes))
+      stampProducer(batch, 0, { id: transactionalProducerId(producerId, 0), epoch, baseSequence }, compression);
+  }
   return batches;
 }
 

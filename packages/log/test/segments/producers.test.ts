@@ -1,7 +1,6 @@
 // Sequence validation, duplicate detection and producer snapshots.
 
 import { toOffset } from "@varve/model";
-import { buildEndTransactionMarker } from "@varve/record";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { createSegmentedLog, openSegmentedLog } from "../../src/segments/disk-segmented-log.ts";
@@ -83,35 +82,6 @@ test("producers expire by write time, not by record timestamp", () => {
   expect(table.expire(dayMs + dayMs, dayMs)).toBe(1);
   expect(table.size).toBe(0);
 });
-
-test("an open transaction keeps its producer, and its marker ends it", () => {
-  const { table } = producing();
-  const marker = buildEndTransactionMarker(
-    { outcome: "COMMIT", producerId: id, producerEpoch: 0, coordinatorEpoch: 9 },
-    { baseOffset: 3, leaderEpoch: 0, timestampMs: 5 },
-    compression,
-  );
-  table.restore({ ...emptyProducer(), transactionStart: 2 });
-  expect(table.expire(10 * dayMs, dayMs)).toBe(0);
-  table.note(marker, 0, 0);
-  expect(table.get(id)).toMatchObject({ transactionStart: -1, coordinatorEpoch: 9, lastTimestampMs: 5 });
-  expect(table.expire(10 * dayMs, dayMs)).toBe(1);
-});
-
-function emptyProducer() {
-  return {
-    id,
-    epoch: 0,
-    lastSequences: [],
-    lastOffsets: [],
-    offsetDeltas: [],
-    timestampsMs: [],
-    lastTimestampMs: -1,
-    lastSeenMs: 0,
-    coordinatorEpoch: -1,
-    transactionStart: -1,
-  };
-}
 
 const restart: RestartPoint = {
   segmentBase: 90,

@@ -1,0 +1,88 @@
+// The aborted transactions whose markers lie in one segment, as fixed-size entries in marker order.
+// Memory and snapshots use the same bytes. Layout: docs/formats/segment.md, "Transactions".
+
+import type { Offset } from "@varve/model";
+import { readInt64, writeInt64 } from "../io/integers.ts";
+
+/** The producer's batches in [firstOffset, markerOffset) were aborted. */
+export interface AbortedRange {
+  readonly producerId: number;
+  readonly firstOffset: Offset;
+  readonly markerOffset: Offset;
+}
+
+export const abortEntryBytes = 32;
+const firstOffsetAt = 8;
+const markerOffsetAt = 16;
+const decidedBelowAt = 24;
+
+/** The list of the active segment. */
+export class AbortList {
+  #buffer: Uint8Array;
+  #bytes: number;
+
+  /** Takes ownership of `entries`. */
+  constructor(entries: Uint8Array) {
+    this.#buffer = entries;
+    this.#bytes = entries.length;
+  }
+
+  get count(): number {
+    return this.#bytes / abortEntryBytes;
+  }
+
+  /** Later additions do not change the returned bytes. */
+  get entries(): Uint8Array {
+    return this.#buffer.subarray(0, this.#bytes);
+  }
+
+  /** @param decidedBelow no transaction that starts below this offset is open after the marker. */
+  add({ producerId, firstOffset, markerOffset }: AbortedRange, decidedBelow: number): void {
+    const at = this.#bytes;
+    if (at === this.#buffer.length) {
+      const grown = new Uint8Array(Math.max(abortEntryBytes, 2 * at));
+      grown.set(this.#buffer);
+      this.#buffer = grown;
+    }
+    writeInt64(this.#buffer, at, producerId);
+    writeInt64(this.#buffer, at + firstOffsetAt, firstOffset);
+    writeInt64(this.#buffer, at + markerOffsetAt, markerOffset);
+    writeInt64(this.#buffer, at + decidedBelowAt, decidedBelow);
+    this.#bytes += abortEntryBytes;
+  }
+
+  /** Forgets the entries whose markers lie below `offset`. */
+  dropBelow(offset: number): void {
+    const at = firstAtOrAbove(this.entries, offset);
+    if (at === 0) return;
+    this.#buffer = this.entries.slice(at);
+    this.#bytes = this.#buffer.length;
+  }
+}
+
+/**
+ * Adds the entries that overlap [from, below) to `into`.
+ * @returns true if no later marker can end a transaction that starts below `below`.
+ */
+export function collectAborted(entries: Uint8Array, from: number, below: number, into: AbortedRange[]): boolean {
+  for (let at = firstAtOrAbove(entries, from); at < entries.length; at += abortEntryBytes) {
+    const firstOffset = readInt64(entries, at + firstOffsetAt) as Offset;
+    if (firstOffset < below) {
+      into.push({ producerId: readInt64(entries, at), firstOffset, markerOffset: readInt64(entries, at + markerOffsetAt) as Offset });
+    }
+    if (readInt64(entries, at + decidedBelowAt) >= below) return true;
+  }
+  return false;
+}
+
+/** The byte position of the first entry whose marker is at or above `offset`. */
+function firstAtOrAbove(entries: Uint8Array, offset: number): number {
+  let low = 0;
+  let past = entries.length / abortEntryBytes;
+  while (low < past) {
+    const middle = (low + past) >> 1;
+    if (readInt64(entries, middle * abortEntryBytes + markerOffsetAt) < offset) low = middle + 1;
+    else past = middle;
+  }
+  return low * abortEntryBytes;
+}

@@ -1,0 +1,58 @@
+// Reads batches together with the aborted transactions among them. The two must come from the same
+// version of the log: compaction and retention remove aborted data and its index entries at once.
+
+import type { Offset } from "@varve/model";
+import { batchSize, recordCountOf } from "@varve/record";
+import type { CommittedReadResult, ReadResult } from "../log.ts";
+import { readFromMemory, readStored } from "../segments/read.ts";
+import type { LogState } from "../segments/state.ts";
+import { findAborted, findAbortedInMemory } from "./abort-index.ts";
+import type { AbortedRange } from "./abort-list.ts";
+import { AbortedBatches } from "./aborted-batches.ts";
+
+/** See `PartitionLog.readCommitted`. */
+export function readCommitted(
+  state: LogState,
+  from: Offset,
+  bytesMax: number,
+  below: Offset,
+): CommittedReadResult | Promise<CommittedReadResult> {
+  const read = readFromMemory(state, from, bytesMax, below);
+  if (read !== undefined) {
+    if (read.kind !== "batches" || read.byteLength === 0) return read;
+    const ranges = findAbortedInMemory(state, from, read.nextOffset);
+    if (ranges !== undefined) return withAborted(read, ranges);
+  }
+  return state.swapLock.read(() => readFromDisk(state, from, bytesMax, below));
+}
+
+async function readFromDisk(state: LogState, from: Offset, bytesMax: number, below: Offset): Promise<CommittedReadResult> {
+  for (;;) {
+    const { generation } = state;
+    const read = await readStored(state, from, bytesMax, below);
+    if (read.kind !== "batches" || read.byteLength === 0) return read;
+    try {
+      const ranges = await findAborted(state, from, read.nextOffset);
+      if (state.generation === generation) return withAborted(read, ranges);
+    } catch (error) {
+      if (state.generation === generation) throw error;
+    }
+  }
+}
+
+/**
+ * Reports only ranges that have records in this read. Compaction may have removed the marker of any
+ * other range, and a reader that waited for that marker would drop the producer's later commits.
+ */
+function withAborted(read: Extract<ReadResult, { kind: "batches" }>, ranges: readonly AbortedRange[]): CommittedReadResult {
+  if (ranges.length === 0) return read;
+  const batches = new AbortedBatches(ranges);
+  const aborted = new Set<AbortedRange>();
+  for (const chunk of read.chunks) {
+    for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
+      const range = batches.rangeOf(chunk, at);
+      if (range !== undefined && recordCountOf(chunk, at) > 0) aborted.add(range);
+    }
+  }
+  return aborted.size === 0 ? read : { ...read, aborted: [...aborted].sort((one, other) => one.firstOffset - other.firstOffset) };
+}

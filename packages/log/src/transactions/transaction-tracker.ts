@@ -1,0 +1,105 @@
+// A partition's open, unreplicated and recently aborted transactions, from which its last stable
+// offset follows. The producer table feeds it, so it too derives from the log alone.
+
+import type { Offset } from "@varve/model";
+import { AbortList } from "./abort-list.ts";
+
+/** Aborted transactions per segment. The segment rolls at this count, which bounds their memory. */
+export const segmentAbortsMax = 8192;
+/** Beyond this many, unreplicated transactions are merged, which only delays the last stable offset. */
+const unreplicatedMax = 1024;
+
+/** A transaction whose marker is not known to be below the high watermark. */
+export interface UnreplicatedTransaction {
+  readonly firstOffset: number;
+  readonly markerOffset: number;
+}
+
+/** What a snapshot stores besides the open transactions, which are part of the producer entries. */
+export interface EndedTransactions {
+  /** The offset of the newest abort marker that ended a transaction, or -1. */
+  readonly lastAbortOffset: number;
+  /** Both offsets ascend. */
+  readonly unreplicated: readonly UnreplicatedTransaction[];
+  /** The entries of the segment that holds the last batch. See abort-list.ts. */
+  readonly aborts: Uint8Array;
+}
+
+export const noEndedTransactions: EndedTransactions = { lastAbortOffset: -1, unreplicated: [], aborts: new Uint8Array() };
+
+export class TransactionTracker {
+  /** First offsets by producer id, oldest first. */
+  readonly #open = new Map<number, number>();
+  #unreplicated: UnreplicatedTransaction[] = [];
+  #lastAbortOffset = -1;
+  #aborts = new AbortList(noEndedTransactions.aborts);
+
+  get openCount(): number {
+    return this.#open.size;
+  }
+
+  /** Oldest transaction first. */
+  openProducerIds(): Iterable<number> {
+    return this.#open.keys();
+  }
+
+  get lastAbortOffset(): number {
+    return this.#lastAbortOffset;
+  }
+
+  /** Those of the active segment. */
+  get aborts(): AbortList {
+    return this.#aborts;
+  }
+
+  /** Undefined if a snapshot has nothing to store. Encode it before the next append. */
+  get ended(): EndedTransactions | undefined {
+    if (this.#lastAbortOffset < 0 && this.#unreplicated.length === 0) return undefined;
+    return { lastAbortOffset: this.#lastAbortOffset, unreplicated: this.#unreplicated, aborts: this.#aborts.entries };
+  }
+
+  /** Replaces all state. @param open producer ids and first offsets, in any order. */
+  restore(open: readonly (readonly [number, number])[], ended: EndedTransactions): void {
+    this.#open.clear();
+    for (const [producerId, firstOffset] of open.toSorted((one, other) => one[1] - other[1])) this.#open.set(producerId, firstOffset);
+    this.#unreplicated = [...ended.unreplicated];
+    this.#lastAbortOffset = ended.lastAbortOffset;
+    this.#aborts = new AbortList(ended.aborts.slice());
+  }
+
+  begin(producerId: number, firstOffset: number): void {
+    this.#open.set(producerId, firstOffset);
+  }
+
+  /** The producer must have an open transaction. */
+  end(producerId: number, markerOffset: Offset, isAborted: boolean): void {
+    let firstOffset = this.#open.get(producerId)!;
+    this.#open.delete(producerId);
+    if (isAborted) {
+      this.#aborts.add({ producerId, firstOffset: firstOffset as Offset, markerOffset }, this.#firstOpenOr(markerOffset + 1));
+      this.#lastAbortOffset = markerOffset;
+    }
+    const unreplicated = this.#unreplicated;
+    // This transaction ends later than all others, so those that start after it no longer matter.
+    while (unreplicated.length > 0 && unreplicated.at(-1)!.firstOffset > firstOffset) unreplicated.pop();
+    if (unreplicated.length >= unreplicatedMax) firstOffset = unreplicated.pop()!.firstOffset;
+    unreplicated.push({ firstOffset, markerOffset });
+  }
+
+  /** Forgets the transactions whose markers are committed. */
+  noteHighWatermark(highWatermark: number): void {
+    const unreplicated = this.#unreplicated;
+    while (unreplicated.length > 0 && unreplicated[0]!.markerOffset < highWatermark) unreplicated.shift();
+  }
+
+  /** The first offset of the oldest transaction without a committed marker, capped at `highWatermark`. */
+  stableBelow(highWatermark: number): number {
+    const stable = Math.min(highWatermark, this.#firstOpenOr(highWatermark));
+    if (this.#unreplicated.length === 0) return stable;
+    return Math.min(stable, this.#unreplicated.find(({ markerOffset }) => markerOffset >= highWatermark)?.firstOffset ?? stable);
+  }
+
+  #firstOpenOr(fallback: number): number {
+    return this.#open.size === 0 ? fallback : this.#open.values().next().value!;
+  }
+}
