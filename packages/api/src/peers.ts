@@ -81,7 +81,10 @@ export interface NodeApi {
   describeNode(signal: AbortSignal): Promise<NodeDescription>;
   /** Omits partitions that the node does not lead. For monitoring only: a deposed leader may respond. */
   logBounds(partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly LogBounds[]>;
-  /** Served even before the broker registers. Omits logs that are missing, offline or corrupt. */
+  /**
+   * Served even before the broker registers. Omits logs that are missing, offline or corrupt.
+   * Fsyncs the logs first, but responds without the fsyncs of a slow disk.
+   */
   logPositions(queries: readonly LogPositionQuery[], signal: AbortSignal): Promise<readonly LogPosition[]>;
 }
 

@@ -105,7 +105,7 @@ export interface Broker {
   /** `NodeApi.logBounds`. */
   logBounds(ids: readonly PartitionId[]): readonly LogBounds[];
   /** `NodeApi.logPositions`. */
-  logPositions(queries: readonly LogPositionQuery[]): readonly LogPosition[];
+  logPositions(queries: readonly LogPositionQuery[]): Promise<readonly LogPosition[]>;
   /** Hands leaderships to other brokers, if there are any, waiting at most `graceMs`. */
   drain(graceMs: number): Promise<void>;
   /**
@@ -313,7 +313,7 @@ export function createBroker(
     },
     acceptReplication: (from, stream) => replication.accept(from, stream),
     logBounds: localBounds,
-    logPositions: (queries) => logPositions(logs, incarnation, queries),
+    logPositions: (queries) => logPositions(logs, clock, incarnation, queries),
     async drain(graceMs) {
       await drain(draining, graceMs);
       // The listener closes connections next, which must not count as members disconnecting.

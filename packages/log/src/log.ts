@@ -157,6 +157,11 @@ export interface PartitionLog {
   resetTo(start: Offset): Promise<void>;
   /** Deletes all records below `start` (at most `logEnd`). Durable when it resolves; a no-op at or below `logStart`. */
   raiseLogStart(start: Offset): Promise<void>;
+  /**
+   * Makes all records appended so far durable, without waiting for the background fsync.
+   * @throws {ClusterError} if the log is offline or the disk fails.
+   */
+  sync(): Promise<void>;
 
   /** Retention deletes only segments wholly below the high watermark. Lower values are ignored. */
   noteHighWatermark(highWatermark: Offset): void;

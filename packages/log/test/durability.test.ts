@@ -2,7 +2,7 @@
 
 import { DiskError, sleep } from "@varve/runtime";
 import { expect, test } from "vitest";
-import { append, appendDurably, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
+import { append, appendDurably, at, batch, contents, durable, machine, open, partition, topicConfig } from "./harness.ts";
 
 /** Counts disk operations by kind and path prefix. */
 function counting(under: ReturnType<typeof machine>, kind: string, path: string): { count: number } {
@@ -260,5 +260,19 @@ test("durability=replicated bypasses the journal and syncs in the background", a
     await sleep(ports.clock, 20);
     expect([written.count, log.durableEnd]).toEqual([0, 0]);
     await durable(ports, log);
+  });
+});
+
+test("sync makes a durability=replicated log durable at once, also after a truncation", async () => {
+  await machine().run(async (ports) => {
+    const store = await open(ports);
+    const log = await store.create(partition(0), "orders", { ...topicConfig, durability: "replicated" });
+    for (let number = 0; number < 3; number++) await append(log);
+    await log.sync();
+    expect(log.durableEnd).toBe(3);
+    await log.truncateTo(at(1), 0);
+    await append(log);
+    await log.sync();
+    expect(log.durableEnd).toBe(2);
   });
 });

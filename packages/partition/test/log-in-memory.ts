@@ -77,6 +77,10 @@ export class LogInMemory implements PartitionLog {
     return this;
   }
 
+  async sync(): Promise<void> {
+    this.syncTo(this.logEnd);
+  }
+
   syncTo(end: number): void {
     this.durableEnd = toOffset(end);
     this.#listener?.();

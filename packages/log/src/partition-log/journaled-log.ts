@@ -223,6 +223,11 @@ export class JournaledLog implements PartitionLog {
     await this.#releaseActive();
   }
 
+  sync(): Promise<void> {
+    // After a truncation, an fsync alone does not advance the durable end.
+    return this.#changeStart(() => this.#options.journal.saveRecoveryPoint(this.partition));
+  }
+
   noteHighWatermark(highWatermark: Offset): void {
     if (highWatermark > this.#highWatermark) this.#highWatermark = highWatermark;
     this.segments.noteHighWatermark(highWatermark);
