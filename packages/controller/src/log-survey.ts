@@ -3,11 +3,12 @@
 
 import type { BrokerRegistration, ConnectPeer, LogPosition, LogPositionQuery } from "@varve/api";
 import { failureOf, hostOf, type NodeId, partitionKey } from "@varve/model";
-import type { Clock, Logger } from "@varve/runtime";
+import { type Clock, type Logger, sleep } from "@varve/runtime";
 import { type Contest, mostComplete } from "./decide/unclean-recovery.ts";
 
 /** Two queries in a row must fit into the 2 s that a broker waits for its registration. */
 const queryTimeoutMs = 800;
+const retryBackoffMs = 50;
 
 export interface SurveyPorts {
   readonly clock: Clock;
@@ -39,7 +40,11 @@ export async function surveyLogs(
   return successors;
 }
 
-/** @returns positions by partition key; none if that incarnation does not respond in time. */
+/**
+ * Retries network errors until the timeout. After a power loss, the shared connection still belongs
+ * to the broker's previous incarnation, and the first call on it is reset.
+ * @returns positions by partition key; none if that incarnation does not respond in time.
+ */
 async function query(
   { clock, logger, connect }: SurveyPorts,
   nodeId: NodeId,
@@ -49,10 +54,18 @@ async function query(
 ): Promise<ReadonlyMap<string, LogPosition>> {
   if (connect === undefined || hostOf(clusterAddress) === undefined) return new Map();
   const connection = connect(clusterAddress, nodeId);
+  const lastRetryMs = clock.monotonicMs() + queryTimeoutMs - retryBackoffMs;
   const timer = clock.setTimer(queryTimeoutMs, () => void connection.close());
   try {
-    const positions = await connection.node.logPositions(queries, signal);
-    return new Map(positions.filter((one) => one.incarnation === incarnation).map((one) => [partitionKey(one.id), one]));
+    for (;;) {
+      try {
+        const positions = await connection.node.logPositions(queries, signal);
+        return new Map(positions.filter((one) => one.incarnation === incarnation).map((one) => [partitionKey(one.id), one]));
+      } catch (error) {
+        if (failureOf(error).code !== "NETWORK_EXCEPTION" || clock.monotonicMs() >= lastRetryMs) throw error;
+        await sleep(clock, retryBackoffMs, signal);
+      }
+    }
   } catch (error) {
     signal.throwIfAborted();
     logger.warn("electing leaders without this broker's log positions", { broker: nodeId, reason: failureOf(error).message });
