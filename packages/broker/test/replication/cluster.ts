@@ -177,6 +177,17 @@ export class ReplicaCluster {
   }
 
   /**
+   * Sets `min.insync.replicas`, unless that revokes the condition of `maySparePower`. At 1, a broker
+   * that has lost acked records, and not yet registered again, could become the only eligible replica.
+   * @returns whether it was set.
+   */
+  setMinInSync(count: number): boolean {
+    if (count < 2 && this.config.durability === "replicated" && this.#lossy.size > 0) return false;
+    this.controller.require(count);
+    return true;
+  }
+
+  /**
    * Writes a batch as a client's request with acks=all does, or acks=leader.
    * @returns false where it is refused at once.
    */

@@ -181,8 +181,7 @@ function act(cluster: ReplicaCluster, random: Random, deed: Deed): boolean {
       cluster.node(id).disk.stall(random.integer(10, 3_000));
       return true;
     case "require":
-      controller.require(random.integer(1, ids.length));
-      return true;
+      return cluster.setMinInSync(random.integer(1, ids.length));
     case "lower": {
       // Isolate a leader, elect another and lower min.insync.replicas. The old leader then gets all of it in one delta.
       const { leader } = controller.state(number);
@@ -191,7 +190,7 @@ function act(cluster: ReplicaCluster, random: Random, deed: Deed): boolean {
       cluster.world.after(random.integer(lagTimeMaxMs, 3 * lagTimeMaxMs), () => {
         cluster.deafen(leader, random.integer(10, 2_000), true);
         controller.fence(leader);
-        controller.require(1);
+        cluster.setMinInSync(1);
         wires.mend();
         cluster.world.after(random.integer(1, 1_000), () => {
           if (cluster.isUp(leader)) controller.unfence(leader);

@@ -124,6 +124,14 @@ test("a single broker leads without scheduling follower checks", () =>
     await acknowledge(cluster, 3);
   }));
 
+test("min.insync.replicas stays above 1 until a broker that lost unsynced records has registered", () =>
+  withCluster({ config: { durability: "replicated" } }, async (cluster) => {
+    cluster.kill(1, "power");
+    expect([cluster.setMinInSync(1), cluster.setMinInSync(2)]).toEqual([false, true]);
+    await cluster.startAll();
+    expect(cluster.setMinInSync(1)).toBe(true);
+  }));
+
 test(`${seeds} random histories lose, change and reorder nothing, and end whole`, async () => {
   const total: Counts = new Map();
   for (let seed = 1; seed <= seeds; seed += 1) {
