@@ -13,4 +13,4 @@ while (found === undefined && seeds < Number(count)) {
   found = outcome.violations[0]?.split("\n")[0];
 }
 process.stdout.write(`${JSON.stringify({ seeds, found })}\n`);
-process.exit(0);
+process.exit(found === undefined ? 0 : 1);

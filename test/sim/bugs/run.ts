@@ -1,4 +1,5 @@
 // Plants each bug in a copy of the tree, where simulator seeds or random component histories must detect it.
+// A finding counts only if the same run passes without the patch.
 // Usage: node test/sim/bugs/run.ts [NAME_FILTER...]
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -45,6 +46,8 @@ interface Finding {
   readonly by: "seeds" | Component;
   readonly count: number;
   readonly message: string;
+  /** The Node arguments that repeat the failing run. */
+  readonly command: readonly string[];
 }
 
 /** Copies the working tree to a temporary directory that shares the installed dependencies. */
@@ -58,15 +61,15 @@ function copyTree(): string {
   return copy;
 }
 
-/** Runs a program in the copy. The exit code is null if it was killed. */
+/** Runs a program in a tree. The exit code is null if it was killed. */
 function run(
-  copy: string,
+  tree: string,
   args: readonly string[],
   running: Set<ChildProcess>,
 ): Promise<{ readonly output: string; readonly code: number | null }> {
   return new Promise((resolve) => {
     const output: Buffer[] = [];
-    const child = spawn(process.execPath, args, { cwd: copy, stdio: ["ignore", "pipe", "pipe"], timeout: huntMsMax });
+    const child = spawn(process.execPath, args, { cwd: tree, stdio: ["ignore", "pipe", "pipe"], timeout: huntMsMax });
     running.add(child);
     child.stdout.on("data", (chunk: Buffer) => output.push(chunk));
     child.stderr.on("data", (chunk: Buffer) => output.push(chunk));
@@ -78,14 +81,18 @@ function run(
 }
 
 async function huntBySeeds(copy: string, kind: string, count: number, running: Set<ChildProcess>): Promise<Finding | undefined> {
-  const { output, code } = await run(copy, ["test/sim/bugs/hunt.ts", String(count), String(firstSeed), kind], running);
+  const program = "test/sim/bugs/hunt.ts";
+  const { output, code } = await run(copy, [program, String(count), String(firstSeed), kind], running);
   const line = output.trim().split("\n").at(-1) ?? "";
   // Killed: it timed out, or another search found the bug first.
   if (code === null) return undefined;
   if (!line.startsWith("{")) throw new Error(`the simulator exited without a result: ${line}`);
   const { seeds, found } = JSON.parse(line) as { readonly seeds: number; readonly found?: string };
-  return found === undefined ? undefined : { by: "seeds", count: seeds, message: found };
+  if (found === undefined) return undefined;
+  return { by: "seeds", count: seeds, message: found, command: [program, "1", String(firstSeed + seeds - 1), kind] };
 }
+
+const replicationCode = /packages\/(partition\/src|broker\/src\/replication)\//;
 
 /**
  * Random histories of a single component run 10 to 1,000 times faster than seeds. A bug must be found
@@ -101,10 +108,11 @@ const components = {
   },
   replicas: {
     program: "packages/broker/test/replication/main.ts",
-    patched: /packages\/(partition\/src|broker\/src\/replication)\//,
+    patched: replicationCode,
     countMax: 4_000,
     perRun: 400,
   },
+  scenarios: { program: "packages/broker/test/replication/scenarios.ts", patched: replicationCode, countMax: 10, perRun: 10 },
   logs: { program: "packages/log/test/history/main.ts", patched: /packages\/(log|record)\/src\//, countMax: historiesMax, perRun: 400 },
 } as const;
 type Component = keyof typeof components;
@@ -113,12 +121,14 @@ async function huntByHistories(copy: string, by: Component, count: number, runni
   const { program, perRun } = components[by];
   for (let done = 0; done < count; done += perRun) {
     const runCount = Math.min(perRun, count - done);
-    const { output, code } = await run(copy, [program, String(runCount), String(firstSeed + done)], running);
+    const command = [program, String(runCount), String(firstSeed + done)];
+    const { output, code } = await run(copy, command, running);
     if (code === null) return undefined;
     if (code === 0) continue;
     const message = brokenPatchPattern.exec(output)?.[0] ?? output.split("\n").find((line) => line !== "") ?? "failed";
     const seed = /\bseed (\d+)/.exec(message)?.[1];
-    return { by, count: seed === undefined ? done + runCount : Number(seed) - firstSeed + 1, message };
+    if (seed === undefined) return { by, count: done + runCount, message, command };
+    return { by, count: Number(seed) - firstSeed + 1, message, command: [program, "1", seed] };
   }
   return undefined;
 }
@@ -152,6 +162,11 @@ async function hunt(
   return first;
 }
 
+/** A run that fails without the patch says nothing about the planted bug. */
+async function passesUnpatched({ command }: Finding): Promise<boolean> {
+  return (await run(root, command, new Set())).code === 0;
+}
+
 async function tryPatch(name: string): Promise<boolean> {
   const startedMs = performance.now();
   const copy = copyTree();
@@ -163,9 +178,15 @@ async function tryPatch(name: string): Promise<boolean> {
     const control = isControl(name);
     const finding = await hunt(copy, { name, patch }, control ? controlSeeds : seedsMax, control ? controlHistories : historiesMax);
     if (finding !== undefined && brokenPatchPattern.test(finding.message)) throw new Error(finding.message);
-    hasPassed = control === (finding === undefined);
-    if (finding !== undefined) verdict = `found by ${finding.count} ${finding.by}: ${finding.message.slice(0, 160)}`;
-    else verdict = control ? `nothing found in ${controlSeeds} seeds and ${controlHistories} histories` : "NOT FOUND";
+    if (finding === undefined) {
+      hasPassed = control;
+      verdict = control ? `nothing found in ${controlSeeds} seeds and ${controlHistories} histories` : "NOT FOUND";
+    } else if (await passesUnpatched(finding)) {
+      hasPassed = !control;
+      verdict = `found by ${finding.count} ${finding.by}: ${finding.message.slice(0, 160)}`;
+    } else {
+      verdict = `also fails without the patch: node ${finding.command.join(" ")}`;
+    }
   } catch (error) {
     verdict = `could not run: ${error instanceof Error ? error.message : String(error)}`;
   } finally {

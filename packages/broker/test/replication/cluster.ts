@@ -17,6 +17,7 @@ import {
 } from "@varve/model";
 import { Partition } from "@varve/partition";
 import { BatchBuilder } from "@varve/record";
+import { sleep } from "@varve/runtime";
 import { nodeCompression } from "@varve/runtime/node";
 import { createWorld, noFaults, type Random, type SimNode, type SimPorts, type World, type WorldFaults } from "@varve/sim";
 import { outcomeAfterRetry } from "../../src/controller-link/controller-link.ts";
@@ -83,6 +84,8 @@ export class ReplicaCluster {
   delayMs: () => number = () => 1;
   /** ISR changes whose request or response is lost. */
   lossOfRequests = 0;
+  /** Applies the next ISR change and loses its response. The broker then retries it. */
+  losesNextResponse = false;
   /** Brokers whose first metadata predates their registration. */
   lagOfControllers = 0;
   acknowledged = 0;
@@ -148,11 +151,12 @@ export class ReplicaCluster {
     await this.world.runUntil(() => this.ids.every((id) => this.isUp(id)), 60_000);
   }
 
-  kill(id: NodeId, death: "process" | "power"): void {
+  /** @param unsynced whether a power loss drops all unsynced writes, or a random part. */
+  kill(id: NodeId, death: "process" | "power", unsynced: "drop" | "draw" = "draw"): void {
     this.#lives.delete(id);
     if (death === "power") this.#lossy.add(id);
     for (const witness of this.witnesses) witness.copies.delete(id);
-    this.node(id).kill(death);
+    this.node(id).kill(death, unsynced);
     this.wires.breakAll(id, undefined, death === "process" ? 5 : this.random.integer(1, 2_000));
   }
 
@@ -360,7 +364,14 @@ export class ReplicaCluster {
     ports: SimPorts,
     changes: readonly InSyncChange[],
   ): Promise<ReturnType<ScriptedController["alterInSync"]>> {
-    for (let attempts = 1; ; attempts += 1) {
+    let attempts = 1;
+    if (this.losesNextResponse) {
+      this.losesNextResponse = false;
+      await sleep(ports.clock, this.delayMs());
+      this.controller.alterInSync(id, changes);
+      attempts += 1;
+    }
+    for (; ; attempts += 1) {
       try {
         const outcomes = await this.#askOnce(id, ports, changes);
         return attempts === 1 ? outcomes : outcomes.map(outcomeAfterRetry);

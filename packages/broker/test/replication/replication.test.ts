@@ -7,6 +7,7 @@ import { inSyncRetryMsMax } from "../../src/replication/isr-updater.ts";
 import { Replication } from "../../src/replication/replication.ts";
 import { type ClusterOptions, lagTimeMaxMs, ReplicaCluster } from "./cluster.ts";
 import { type Counts, deeds, runHistory } from "./history.ts";
+import { runScenario, scenarios } from "./scenarios.ts";
 
 const seeds = 40;
 
@@ -123,6 +124,8 @@ test("a single broker leads without scheduling follower checks", () =>
     expect(timers).toEqual([]);
     await acknowledge(cluster, 3);
   }));
+
+test.each(Object.entries(scenarios))("%s", (_, scenario) => runScenario(scenario, 1));
 
 test("min.insync.replicas stays above 1 until a broker that lost unsynced records has registered", () =>
   withCluster({ config: { durability: "replicated" } }, async (cluster) => {
