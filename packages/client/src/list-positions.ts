@@ -1,6 +1,6 @@
 // Resolves positions (start, end, a time) to offsets at the partitions' leaders.
 
-import type { ListedOffset, ListOffsetsEntry, OffsetPosition } from "@varve/api";
+import type { Isolation, ListedOffset, ListOffsetsEntry, OffsetPosition } from "@varve/api";
 import type { Offset } from "@varve/model";
 import type { ClientContext } from "./client-context.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-calls.ts";
@@ -13,18 +13,21 @@ export interface PartitionOffset extends TopicPartition {
   readonly leaderEpoch: number;
 }
 
-/** The log start offset, the high watermark, or the first record at or after a time in milliseconds. */
+/** The log start offset, the end of the log, or the first record at or after a time in milliseconds. */
 export type Position = "earliest" | "latest" | { readonly timestamp: number };
 
-/** @returns one result per item, in order. */
+/**
+ * @param items the end is the high watermark, or with "read-committed" the last stable offset.
+ * @returns one result per item, in order.
+ */
 export async function listPositions(
   context: ClientContext,
-  items: readonly (TopicPartition & { readonly position: Position })[],
+  items: readonly (TopicPartition & { readonly position: Position; readonly isolation?: Isolation | undefined })[],
   signal: AbortSignal | undefined,
 ): Promise<readonly PartitionOffset[]> {
   const operation: LeaderCall<(typeof items)[number], ListOffsetsEntry, ListedOffset> = {
     what: "listing offsets",
-    entryOf: ({ position }, id, leaderEpoch) => ({ id, leaderEpoch, position: apiPosition(position) }),
+    entryOf: ({ position, isolation }, id, leaderEpoch) => ({ id, leaderEpoch, isolation, position: apiPosition(position) }),
     call: ({ admin }, entries, within) => admin.listOffsets(entries, within),
   };
   const listed = await callLeaders(context, operation, items, signal);

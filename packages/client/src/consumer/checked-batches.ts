@@ -17,16 +17,16 @@ export interface CheckedBatches {
 /**
  * @param bytes concatenated batches.
  * @param from the fetch offset.
- * @param highWatermark where to resume if the extent of the corruption is unknown.
+ * @param readableEnd where to resume if the extent of the corruption is unknown.
  */
-export function checkBatches(bytes: Uint8Array, from: Offset, highWatermark: Offset, compression: Compression): CheckedBatches {
+export function checkBatches(bytes: Uint8Array, from: Offset, readableEnd: Offset, compression: Compression): CheckedBatches {
   let at = 0;
   let nextOffset = from;
   let leaderEpoch: number | undefined;
   while (at < bytes.length) {
     const failure = checkStoredBatch(bytes, at, compression);
     if (failure !== undefined) {
-      const resumeAt = offsetAfterCorruption(bytes, at, nextOffset, highWatermark, compression);
+      const resumeAt = offsetAfterCorruption(bytes, at, nextOffset, readableEnd, compression);
       return { bytes: bytes.subarray(0, at), nextOffset, leaderEpoch, corruption: { message: failure.message, resumeAt } };
     }
     nextOffset = Math.max(nextOffset, lastOffsetOf(bytes, at) + 1) as Offset;
@@ -44,14 +44,14 @@ export function epochAt(bytes: Uint8Array, offset: Offset): number | undefined {
 }
 
 /** The batch at `at` is corrupt, so the next batch's base offset is trusted over its last offset. */
-function offsetAfterCorruption(bytes: Uint8Array, at: number, from: Offset, highWatermark: Offset, compression: Compression): Offset {
+function offsetAfterCorruption(bytes: Uint8Array, at: number, from: Offset, readableEnd: Offset, compression: Compression): Offset {
   if (bytes.length - at >= batchHeaderBytes) {
     const nextAt = at + batchSize(bytes, at);
     const isNextValid = nextAt > at && nextAt < bytes.length && checkStoredBatch(bytes, nextAt, compression) === undefined;
     const baseOffset = isNextValid ? baseOffsetOf(bytes, nextAt) : -1;
-    if (baseOffset > from && baseOffset <= highWatermark) return baseOffset as Offset;
+    if (baseOffset > from && baseOffset <= readableEnd) return baseOffset as Offset;
     const lastOffset = lastOffsetOf(bytes, at);
-    if (Number.isSafeInteger(lastOffset) && lastOffset >= from && lastOffset < highWatermark) return (lastOffset + 1) as Offset;
+    if (Number.isSafeInteger(lastOffset) && lastOffset >= from && lastOffset < readableEnd) return (lastOffset + 1) as Offset;
   }
-  return Math.max(from + 1, highWatermark) as Offset;
+  return Math.max(from + 1, readableEnd) as Offset;
 }

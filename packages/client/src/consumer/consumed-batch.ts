@@ -1,13 +1,14 @@
 // One partition's part of a fetch response, with verified checksums. Records are decoded lazily, so
 // false record counts and decompression bombs surface during iteration.
 
+import type { AbortedTransaction } from "@varve/api";
 import { ClusterError, type Compression, codecs, type Offset } from "@varve/model";
 import {
   attributesOf,
   baseOffsetOf,
   batchSize,
+  CommittedFilter,
   consumerRatioMax,
-  isControl,
   lastOffsetOf,
   leaderEpochOf,
   RecordReader,
@@ -33,6 +34,8 @@ export interface ConsumedBatchFields {
   readonly logStart: Offset;
   /** Complete, verified batches. */
   readonly bytes: Uint8Array;
+  /** The transactions whose batches in `bytes` are hidden. */
+  readonly aborted?: readonly AbortedTransaction[] | undefined;
   readonly compression: Compression;
   readonly onDamage: OnDamage;
 }
@@ -46,13 +49,14 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
   readonly partition: number;
   /** The offset at which this batch starts. */
   readonly from: Offset;
-  /** The offset at which the next batch starts. Compaction may leave a gap before it. */
+  /** The offset at which the next batch starts. Compaction and transactions may leave a gap before it. */
   readonly nextOffset: Offset;
   /** The partition's high watermark at the time of the fetch. */
   readonly highWatermark: Offset;
   readonly logStart: Offset;
   readonly #fields: ConsumedBatchFields;
   #records: readonly ConsumerRecord[] | undefined;
+  #visibleBytes: Uint8Array | undefined;
 
   constructor(fields: ConsumedBatchFields) {
     this.topic = fields.topic;
@@ -64,11 +68,16 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
     this.#fields = fields;
   }
 
-  /** The encoded batches, back to back. They may hold records outside `from` and `nextOffset`. */
+  /**
+   * The encoded batches, back to back, without markers and hidden aborted batches. They may hold
+   * records outside `from` and `nextOffset`.
+   */
   get bytes(): Uint8Array {
-    return this.#fields.bytes;
+    this.#visibleBytes ??= visibleBatches(this.#fields);
+    return this.#visibleBytes;
   }
 
+  /** As fetched, so it includes the batches that `bytes` omits. */
   get byteLength(): number {
     return this.#fields.bytes.length;
   }
@@ -121,12 +130,29 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
   }
 }
 
+/** Copies only if a batch has to be dropped. */
+function visibleBatches({ bytes, aborted }: ConsumedBatchFields): Uint8Array {
+  const filter = new CommittedFilter(aborted);
+  let kept: Uint8Array | undefined;
+  let end = 0;
+  for (let at = 0; at < bytes.length; at += batchSize(bytes, at)) {
+    if (filter.drops(bytes, at)) {
+      kept ??= new Uint8Array(bytes);
+    } else {
+      kept?.set(bytes.subarray(at, at + batchSize(bytes, at)), end);
+      end += batchSize(bytes, at);
+    }
+  }
+  return kept?.subarray(0, end) ?? bytes;
+}
+
 /** Iterates over the records of all batches, within `from` and `nextOffset`. */
 class RecordCursor {
   readonly reader: RecordReader;
   /** The leader epoch of the open batch. */
   leaderEpoch: number | undefined;
   readonly #fields: ConsumedBatchFields;
+  readonly #filter: CommittedFilter;
   /** Byte positions of the open batch and the next one. */
   #at = 0;
   #nextAt = 0;
@@ -136,6 +162,7 @@ class RecordCursor {
 
   constructor(fields: ConsumedBatchFields) {
     this.#fields = fields;
+    this.#filter = new CommittedFilter(fields.aborted);
     this.reader = new RecordReader(fields.compression, consumerRatioMax);
   }
 
@@ -169,7 +196,7 @@ class RecordCursor {
       this.#at = this.#nextAt;
       this.#nextAt += batchSize(bytes, this.#at);
       this.#first = baseOffsetOf(bytes, this.#at);
-      if (isControl(attributesOf(bytes, this.#at))) continue;
+      if (this.#filter.drops(bytes, this.#at)) continue;
       this.#isOpen = true;
       this.leaderEpoch = leaderEpochOf(bytes, this.#at);
       this.reader.open(bytes, this.#at, { verify: false });

@@ -1,5 +1,6 @@
 // Consumer options, and validation of start and end positions.
 
+import type { Isolation } from "@varve/api";
 import { ClusterError, type Offset, toOffset } from "@varve/model";
 import { describeValue } from "../describe-value.ts";
 import type { DamagedRecordsError } from "../errors.ts";
@@ -11,7 +12,7 @@ export interface Assignment extends TopicPartition {
   readonly from?: Place | undefined;
 }
 
-/** Where reading stops: never, at the initial high watermark, or before an offset or timestamp. */
+/** Where reading stops: never, at the initial end of the log, or before an offset or timestamp. */
 export type Until = "never" | "end" | { readonly offset: Offset | number } | { readonly timestamp: number };
 
 /** The ranges of the numeric options are in `consumerBounds`. */
@@ -20,6 +21,11 @@ export interface ConsumerOptions {
   readonly from?: Place | undefined;
   /** Where to stop. Default "never". */
   readonly until?: Until | undefined;
+  /**
+   * "read-committed" (default) drops aborted records, and treats the start of the oldest open
+   * transaction as the end of the log. "read-uncommitted" delivers records of any transaction.
+   */
+  readonly isolation?: Isolation | undefined;
   /** The partitions to read in each topic. Default: all, including new ones if `until` is "never". */
   readonly partitions?: readonly number[] | undefined;
   /** Closes the consumer immediately. Pending reads reject with the signal's reason. */
@@ -41,6 +47,12 @@ export interface ConsumerOptions {
   readonly partitionMaxBytes?: number | undefined;
   /** Limit on fetched but unconsumed bytes per broker. The last response may exceed it. Default 8 MiB. */
   readonly prefetchBytes?: number | undefined;
+}
+
+/** @throws {ClusterError} INVALID_CONFIG for an unknown level. */
+export function isolationOf({ isolation = "read-committed" }: ConsumerOptions): Isolation {
+  if (isolation === "read-committed" || isolation === "read-uncommitted") return isolation;
+  throw new ClusterError("INVALID_CONFIG", `isolation is ${describeValue(isolation)}; expected "read-committed" or "read-uncommitted"`);
 }
 
 /** @throws as `checkPlace`. */

@@ -44,7 +44,10 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     return new RecordStream(this.#reader);
   }
 
-  /** Iterates over batches as fetched, which is faster. The rules of the record iterator apply. */
+  /**
+   * Iterates over batches as fetched, which is faster. The rules of the record iterator apply. A
+   * batch that covers only markers or aborted records is empty.
+   */
   batches(): AsyncIterableIterator<ConsumedBatch, undefined> {
     return new BatchStream(this.#reader);
   }
@@ -74,10 +77,10 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     return next;
   }
 
-  /** The last fetched high watermark minus the position. Undefined before the first fetch response. */
+  /** Offsets between the position and the readable end of the log. Undefined before the first fetch response. */
   lag(partition: number | TopicPartition): number | undefined {
-    const { highWatermark, next } = this.#position(partition);
-    return highWatermark === undefined ? undefined : Math.max(0, highWatermark - next);
+    const { readableEnd, next } = this.#position(partition);
+    return readableEnd === undefined ? undefined : Math.max(0, readableEnd - next);
   }
 
   /** Stops delivering these partitions after the current batch. Without arguments, pauses all. */

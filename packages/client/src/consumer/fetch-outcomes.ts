@@ -1,7 +1,7 @@
 // Classifies a partition's fetch result: new batches, corruption, offset out of range, truncation
 // or a stale leader. The owner applies the user's policies.
 
-import type { FetchEntry, FetchResult } from "@varve/api";
+import type { AbortedTransaction, FetchEntry, FetchResult, Isolation } from "@varve/api";
 import { ClusterError, type Compression, type Failure, type Offset } from "@varve/model";
 import { isTransient } from "../brokers.ts";
 import { isStaleMetadataError } from "../stale-metadata.ts";
@@ -22,7 +22,12 @@ export interface LogRange {
 
 export interface OutcomeOwner {
   /** New batches at `position.fetchFrom`, which advances afterwards. The owner releases `held` once. */
-  fetched(position: PartitionPosition, batches: CheckedBatches, held: ResponseLease): void;
+  fetched(
+    position: PartitionPosition,
+    batches: CheckedBatches,
+    held: ResponseLease,
+    aborted: readonly AbortedTransaction[] | undefined,
+  ): void;
   /** The data at `position.fetchFrom` is corrupt. */
   corrupt(position: PartitionPosition, message: string, resumeAt: Offset): void;
   /** `position.fetchFrom` is below the log start offset or above this leader's high watermark. */
@@ -35,9 +40,11 @@ export interface OutcomeOwner {
 
 export class FetchOutcomes {
   readonly #compression: Compression;
+  readonly #isolation: Isolation;
   readonly #owner: OutcomeOwner;
 
-  constructor(compression: Compression, owner: OutcomeOwner) {
+  constructor(compression: Compression, isolation: Isolation, owner: OutcomeOwner) {
+    this.#isolation = isolation;
     this.#compression = compression;
     this.#owner = owner;
   }
@@ -52,15 +59,16 @@ export class FetchOutcomes {
     }
     position.retry.reset();
     position.highWatermark = result.highWatermark;
+    position.readableEnd = (this.#isolation === "read-committed" ? result.lastStableOffset : undefined) ?? result.highWatermark;
     position.logStart = result.logStart;
     if (result.byteLength === 0) return;
     const { fetchFrom } = position;
-    const checked = checkBatches(concat(result.chunks), fetchFrom, result.highWatermark, this.#compression);
+    const checked = checkBatches(concat(result.chunks), fetchFrom, position.readableEnd, this.#compression);
     if (isValidating && !this.#validatePosition(position, entry, checked, result)) return;
     if (checked.nextOffset > fetchFrom) {
       position.lastRecordsMs = nowMs;
       held.hold();
-      this.#owner.fetched(position, checked, held);
+      this.#owner.fetched(position, checked, held, result.aborted);
       position.fetchFrom = checked.nextOffset;
       position.lastFetched = { offset: (checked.nextOffset - 1) as Offset, leaderEpoch: checked.leaderEpoch! };
       position.validatedEpoch = entry.leaderEpoch;

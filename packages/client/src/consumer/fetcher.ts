@@ -1,7 +1,7 @@
 // Sends fetches on one stream per leader and dispatches the responses. The stream's window bounds
 // prefetching: a response counts against it until all its batches are consumed.
 
-import type { FetchEntry, FetchResult } from "@varve/api";
+import type { FetchEntry, FetchResult, Isolation } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { entriesMax, type FetchCall, isAccessError } from "@varve/transport-grpc";
 import { Alarm } from "../alarm.ts";
@@ -26,6 +26,7 @@ const backlogBytesMin = 524_288;
 
 export interface FetcherOwner extends OutcomeOwner {
   readonly positions: readonly PartitionPosition[];
+  readonly isolation: Isolation;
 }
 
 interface Route {
@@ -60,7 +61,7 @@ export class Fetcher {
     this.#settings = settings;
     this.#backoff = backoff;
     this.#owner = owner;
-    this.#outcomes = new FetchOutcomes(context.ports.compression, owner);
+    this.#outcomes = new FetchOutcomes(context.ports.compression, owner.isolation, owner);
     this.#alarm = new Alarm(context.ports.clock, () => this.schedule());
   }
 
@@ -212,7 +213,7 @@ export class Fetcher {
     }
     const entries = requested.map(({ entry }) => entry);
     const maxBytes = Math.min(this.#settings.maxBytes, Math.max(2 * minBytes, route.size.bytes));
-    call.send({ maxWaitMs, minBytes, maxBytes, entries }, (outcome, heldBytes) => {
+    call.send({ isolation: this.#owner.isolation, maxWaitMs, minBytes, maxBytes, entries }, (outcome, heldBytes) => {
       route.lastResponseBytes = heldBytes;
       route.size.observe(heldBytes, this.#context.ports.clock.monotonicMs() - nowMs);
       if (!this.#isClosed) this.#onResponse(route, call, requested, outcome, heldBytes);

@@ -1,5 +1,6 @@
 // Resolves a consumer's start, end and seek positions to offsets, retrying indefinitely.
 
+import type { Isolation } from "@varve/api";
 import type { Offset, TopicId } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Backoff } from "../backoff.ts";
@@ -19,6 +20,8 @@ export interface Located {
 
 export interface PlacedPartition extends TopicPartition {
   readonly place: Place;
+  /** Default "read-committed". */
+  readonly isolation?: Isolation | undefined;
 }
 
 /** Retries `work` until it returns a value, fails permanently or is aborted. */
@@ -73,11 +76,11 @@ function topicIds(context: ClientContext, items: readonly TopicPartition[], sign
 
 async function offsetsOf(context: ClientContext, items: readonly PlacedPartition[], signal: AbortSignal): Promise<readonly Offset[]> {
   const offsets = new Map<PlacedPartition, Offset>();
-  const lookups: (TopicPartition & { readonly item: PlacedPartition; readonly position: Position })[] = [];
+  const lookups: (TopicPartition & { readonly item: PlacedPartition; readonly position: Position; readonly isolation: Isolation })[] = [];
   for (const item of items) {
-    const { place, topic, partition } = item;
+    const { place, topic, partition, isolation = "read-committed" } = item;
     if (typeof place === "object" && "offset" in place) offsets.set(item, place.offset as Offset);
-    else lookups.push({ topic, partition, item, position: place });
+    else lookups.push({ topic, partition, item, position: place, isolation });
   }
   // List the end offsets first, so that falling back to them skips no record produced during the
   // timestamp lookup.

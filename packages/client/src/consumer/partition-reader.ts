@@ -1,6 +1,7 @@
 // The core of every consumer: queues fetched batches, advances positions as they are consumed, and
 // applies the `onOutOfRange` and `onDamaged` policies.
 
+import type { AbortedTransaction, Isolation } from "@varve/api";
 import { ClusterError, type Failure, type Offset } from "@varve/model";
 import { isAccessError } from "@varve/transport-grpc";
 import { Backoff } from "../backoff.ts";
@@ -12,7 +13,7 @@ import { RetryState } from "../retry-state.ts";
 import { assign, byLeader } from "./assignments.ts";
 import type { CheckedBatches } from "./checked-batches.ts";
 import { ConsumedBatch } from "./consumed-batch.ts";
-import { type Assignment, type ConsumerOptions, checkPlace, checkPlaces } from "./consumer-options.ts";
+import { type Assignment, type ConsumerOptions, checkPlace, checkPlaces, isolationOf } from "./consumer-options.ts";
 import { DeliveryQueue, type Ending } from "./delivery-queue.ts";
 import type { LogRange, ResponseLease } from "./fetch-outcomes.ts";
 import { Fetcher } from "./fetcher.ts";
@@ -47,6 +48,7 @@ export class PartitionReader implements BatchSource {
   readonly started: Promise<void>;
   readonly #context: ClientContext;
   readonly #options: ConsumerOptions;
+  readonly #isolation: Isolation;
   readonly #group: GroupControl | undefined;
   readonly #backoff: Backoff;
   readonly #fetcher: Fetcher;
@@ -72,6 +74,7 @@ export class PartitionReader implements BatchSource {
   ) {
     this.#context = context;
     this.#options = options;
+    this.#isolation = isolationOf(options);
     this.#onClosed = onClosed;
     const settings = withDefaults(consumerBounds, options);
     this.#group = "reset" in what ? what : undefined;
@@ -79,7 +82,8 @@ export class PartitionReader implements BatchSource {
     this.#backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
     this.#fetcher = new Fetcher(context, settings, this.#backoff, {
       positions: this.positions,
-      fetched: (position, batches, held) => this.#fetched(position, batches, held),
+      isolation: this.#isolation,
+      fetched: (position, batches, held, aborted) => this.#fetched(position, batches, held, aborted),
       corrupt: (position, message, resumeAt) => this.#onCorruption(position, message, resumeAt),
       outOfRange: (position, failure, range) => this.#outOfRange(position, failure, range),
       truncated: (position, range) => this.#truncated(position, range),
@@ -195,7 +199,9 @@ export class PartitionReader implements BatchSource {
 
   async #start(what: readonly string[] | readonly Assignment[]): Promise<void> {
     const { partitions, followed } = await assign(this.#context, this.#backoff, what, this.#options, this.#ending.signal);
-    const starts = partitions.map((item): Start => ({ ...item, position: this.#newPosition(item.topic, item.partition) }));
+    const starts = partitions.map(
+      (item): Start => ({ ...item, isolation: this.#isolation, position: this.#newPosition(item.topic, item.partition) }),
+    );
     this.#followed = followed;
     // Start each leader's partitions separately, so that one unavailable leader blocks no others.
     await Promise.all([...byLeader(this.#context, starts)].map((group) => this.#initPositions(group)));
@@ -227,7 +233,7 @@ export class PartitionReader implements BatchSource {
     this.#fetcher.schedule();
   }
 
-  #fetched(position: PartitionPosition, batches: CheckedBatches, held: ResponseLease): void {
+  #fetched(position: PartitionPosition, batches: CheckedBatches, held: ResponseLease, aborted?: readonly AbortedTransaction[]): void {
     const { topic, partition, fetchFrom, end, highWatermark, logStart } = position;
     const nextOffset = end === undefined ? batches.nextOffset : (Math.min(batches.nextOffset, end) as Offset);
     const batch = new ConsumedBatch({
@@ -238,6 +244,7 @@ export class PartitionReader implements BatchSource {
       highWatermark: highWatermark!,
       logStart: logStart!,
       bytes: batches.bytes,
+      aborted,
       compression: this.#context.ports.compression,
       onDamage: (error) => {
         if (!this.#shouldSkip(error)) throw error;
@@ -288,7 +295,7 @@ export class PartitionReader implements BatchSource {
    */
   async #checkEnd(position: PartitionPosition, failure: Failure): Promise<void> {
     const { fetchFrom, topicId } = position;
-    const latest = await this.#locate(position, "latest");
+    const latest = await this.#locate(position, "latest", "read-uncommitted");
     if (latest === undefined) return;
     position.state = "reading";
     if (latest.offset < fetchFrom && latest.topicId === topicId) this.#resetOrStop(position, failure, { highWatermark: latest.offset });
@@ -403,10 +410,10 @@ export class PartitionReader implements BatchSource {
    * Suspends fetching during the lookup.
    * @returns undefined if the partition was repositioned meanwhile.
    */
-  async #locate(position: PartitionPosition, place: Place): Promise<Located | undefined> {
+  async #locate(position: PartitionPosition, place: Place, isolation = this.#isolation): Promise<Located | undefined> {
     position.state = "locating";
     const { generation, topic, partition } = position;
-    const [located] = await locate(this.#context, this.#backoff, [{ topic, partition, place }], this.#ending.signal);
+    const [located] = await locate(this.#context, this.#backoff, [{ topic, partition, place, isolation }], this.#ending.signal);
     return position.generation === generation ? located : undefined;
   }
 

@@ -46,6 +46,8 @@ export class PartitionPosition {
   bufferedBytes = 0;
   /** From the last fetch response. */
   highWatermark: Offset | undefined;
+  /** The high watermark, or with "read-committed" the last stable offset. */
+  readableEnd: Offset | undefined;
   logStart: Offset | undefined;
   /** The last record fetched, for truncation checks. Undefined at the start and after a reset. */
   lastFetched: OffsetAndEpoch | undefined;
