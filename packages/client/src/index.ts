@@ -15,6 +15,7 @@ export type {
   GroupDescription,
   GroupState,
   GroupSummary,
+  Isolation,
   MemberDescription,
   Outcome,
   PartitionDescription,
@@ -76,6 +77,7 @@ export type { Receipt, Settled } from "./producer/pending-batch.ts";
 export { Producer, type ProducerOptions, type SendOptions, type WaitOptions } from "./producer/producer.ts";
 export type { HeadersInput, ProducerRecord } from "./producer/producer-record.ts";
 export type { RawBatch, RawClient } from "./producer/raw-client.ts";
+export * from "./queue/index.ts";
 export type { GroupRun, HandlerContext, RecordHandler, RetryOptions, RunOptions } from "./run/run-options.ts";
 export type * from "./security-admin/index.ts";
 export * from "./transaction/index.ts";

@@ -13,7 +13,7 @@ import { isStaleMetadataError } from "./stale-metadata.ts";
 import type { TopicMetadata } from "./topic-metadata.ts";
 
 /** The transport's limit on entries per request. */
-const entriesPerCallMax = 1_000;
+export const entriesPerCallMax = 1_000;
 
 /** A partition, identified by topic name and index. */
 export interface TopicPartition {
@@ -142,7 +142,7 @@ async function callOne<Item extends TopicPartition, Entry, Value>(
  * Waits for a silent leader until it is replaced.
  * @throws {ClusterError} NOT_LEADER_OR_FOLLOWER in that case.
  */
-async function whileLeaderUnchanged<Item extends TopicPartition, Result>(
+export async function whileLeaderUnchanged<Item extends TopicPartition, Result>(
   context: ClientContext,
   routed: readonly RoutedItem<Item>[],
   signal: AbortSignal,

@@ -2,6 +2,7 @@
 // The tables are typed by the option interfaces, so a new option does not compile until it is listed.
 
 import type { ChangeOptions, ConfigChanges, RecordsBefore, TopicSpec } from "./admin.ts";
+import type { CallOptions } from "./call-options.ts";
 import type { OptionChecker, OptionPlace } from "./client-context.ts";
 import type { AuthOptions, ConnectOptions, TlsOptions } from "./connect-options.ts";
 import type { Assignment, ConsumerOptions } from "./consumer/consumer-options.ts";
@@ -9,6 +10,14 @@ import type { GroupConsumerOptions } from "./group/group-options.ts";
 import { connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options.ts";
 import type { ProducerOptions } from "./producer/producer.ts";
 import type { ProducerRecord } from "./producer/producer-record.ts";
+import {
+  type DelayOptions,
+  type JobRetryOptions,
+  type RequestOptions,
+  type ServeOptions,
+  type WorkOptions,
+  workBounds,
+} from "./queue/index.ts";
 import type { RetryOptions, RunOptions } from "./run/run-options.ts";
 import { type PipelineOptions, pipelineOptionNames, type TransactionOptions, transactionOptionNames } from "./transaction/options.ts";
 import type { VarveSendOptions } from "./varve.ts";
@@ -25,6 +34,11 @@ interface OptionsByPlace {
   "group consume": GroupConsumerOptions;
   run: RunOptions;
   retry: RetryOptions;
+  work: WorkOptions;
+  "work retry": JobRetryOptions;
+  serve: ServeOptions;
+  request: RequestOptions;
+  delayed: DelayOptions & CallOptions;
   transaction: TransactionOptions;
   pipeline: PipelineOptions;
   createTopic: TopicSpec;
@@ -43,19 +57,25 @@ const member = {
   ...groupBounds,
   ...names("assignor", "instanceId", "clientId", "onAssigned", "onRevoked", "onLost", "onCommitted", "onReset"),
 };
+const worker = { ...workBounds, ...names("group", "from", "lockMs", "orderBy", "retry", "deadLetter", "signal", "onError", "clientId") };
 
 const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
   connect: { ...names("signal", "ports", "onUnreachable", "tls", "auth"), ...connectBounds },
   tls: names("ca", "cert", "key", "serverName"),
   auth: names("username", "password", "mechanism", "token"),
   producer: { ...names("acks", "compression", "idempotent", "stopOnError", "extendOnProgress"), ...producerBounds },
-  send: names("acks", "compression", "signal"),
+  send: names("acks", "compression", "signal", "delayMs", "deliverAt"),
   record: names("key", "value", "headers", "timestamp", "partition"),
   consume: { ...reading, ...names("partitions") },
   assignment: names("topic", "partition", "from"),
   "group consume": { ...member, ...names("commit") },
   run: { ...member, ...runBounds, ...names("orderBy", "retry", "deadLetter", "onError") },
   retry: { ...retryBounds, ...names("when") },
+  work: worker,
+  "work retry": retryBounds,
+  serve: worker,
+  request: names("timeoutMs", "signal"),
+  delayed: names("delayMs", "deliverAt", "signal"),
   transaction: transactionOptionNames,
   pipeline: pipelineOptionNames,
   createTopic: names("name", "partitions", "replicationFactor", "config"),

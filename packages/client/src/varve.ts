@@ -5,9 +5,11 @@ import type { Acks } from "@varve/api";
 import { ClusterError, type Codec } from "@varve/model";
 import { Admin } from "./admin.ts";
 import { closedError } from "./brokers.ts";
+import type { CallOptions } from "./call-options.ts";
 import type { ClientContext } from "./client-context.ts";
 import { Consumer } from "./consumer/consumer.ts";
 import type { Assignment, ConsumerOptions } from "./consumer/consumer-options.ts";
+import type { ConsumerRecord } from "./consumer/consumer-record.ts";
 import { abandonable } from "./deadline.ts";
 import { GroupConsumer } from "./group/group-consumer.ts";
 import type { GroupConsumerOptions, Subscription } from "./group/group-options.ts";
@@ -16,12 +18,23 @@ import type { Receipt } from "./producer/pending-batch.ts";
 import { Producer, type ProducerOptions, type SendOptions, type WaitOptions } from "./producer/producer.ts";
 import type { ProducerRecord } from "./producer/producer-record.ts";
 import { RawClient } from "./producer/raw-client.ts";
+import type {
+  DelayOptions,
+  JobHandler,
+  JobStream,
+  QueueRun,
+  RequestHandler,
+  RequestOptions,
+  ServeOptions,
+  WorkOptions,
+} from "./queue/index.ts";
+import { Queues } from "./queue/queues.ts";
 import { startRun } from "./run/dispatcher.ts";
 import type { GroupRun, RecordHandler, RunOptions } from "./run/run-options.ts";
 import type { Pipeline, PipelineHandler, PipelineOptions, TransactionBody, TransactionOptions } from "./transaction/options.ts";
 import { Transactions } from "./transaction/transactions.ts";
 
-export interface VarveSendOptions extends SendOptions {
+export interface VarveSendOptions extends SendOptions, DelayOptions {
   /** See `ProducerOptions.acks`. Default "all". */
   readonly acks?: Acks | undefined;
   readonly compression?: Codec | undefined;
@@ -39,6 +52,9 @@ export class Varve implements AsyncDisposable {
   readonly #consumers = new Set<Consumer>();
   readonly #members = new Set<Member>();
   readonly #transactions: Transactions;
+  readonly #queues: Queues;
+  /** Delayed sends that wait for their retention check. */
+  readonly #delaying = new Set<Promise<unknown>>();
   #areProducersClosed = false;
   #closing: Promise<void> | undefined;
 
@@ -48,10 +64,12 @@ export class Varve implements AsyncDisposable {
     this.admin = new Admin(context);
     this.raw = new RawClient(context);
     this.#transactions = new Transactions(context, this.#members);
+    this.#queues = new Queues(context, (topic, record, signal) => this.send(topic, record, { signal }));
   }
 
   /**
    * Sends one or more records through a shared producer. Order is preserved per partition.
+   * With `delayMs` or `deliverAt`, queues deliver them later; see `delayed`.
    * @returns a receipt for each record.
    * @throws as `Producer.send`. For an array, the first failure; other records may still be stored.
    */
@@ -63,16 +81,36 @@ export class Varve implements AsyncDisposable {
     options: VarveSendOptions = {},
   ): Promise<Receipt | readonly Receipt[]> {
     this.#context.unknownOptions.check("send", options);
-    const { acks = "all", compression = "none", ...rest } = options;
+    const { acks = "all", compression = "none", delayMs, deliverAt, ...rest } = options;
     const key = `${acks} ${compression}`;
     let producer = this.#senders.get(key);
     if (producer === undefined) {
       producer = this.producer({ acks, compression });
       this.#senders.set(key, producer);
     }
-    if (!isSeveral(records)) return producer.send(topic, records, rest);
     const sender = producer;
-    return Promise.all(records.map((record) => sender.send(topic, record, rest)));
+    const send = (record: ProducerRecord) => {
+      if (delayMs === undefined && deliverAt === undefined) return sender.send(topic, record, rest);
+      const delaying = this.#queues.delays.apply(topic, record, options, rest.signal);
+      const forget = () => this.#delaying.delete(delaying);
+      this.#delaying.add(delaying);
+      delaying.then(forget, forget);
+      return delaying.then((delayed) => sender.send(topic, delayed, rest));
+    };
+    return isSeveral(records) ? Promise.all(records.map(send)) : send(records);
+  }
+
+  /**
+   * Returns a copy of the record that queues deliver later, to send with a producer or in a transaction.
+   *
+   * ```ts
+   * await tx.send("reminders", await varve.delayed("reminders", record, { delayMs: 60_000 }));
+   * ```
+   * @throws {ClusterError} INVALID_REQUEST if the topic's retention could delete it before it is due.
+   */
+  async delayed(topic: string, record: ProducerRecord, options: DelayOptions & CallOptions): Promise<ProducerRecord> {
+    this.#context.unknownOptions.check("delayed", options);
+    return this.#queues.delays.apply(topic, record, options ?? {}, options?.signal);
   }
 
   /** Creates a producer with its own settings, buffer and producer id. Closing the client closes it. */
@@ -128,6 +166,54 @@ export class Varve implements AsyncDisposable {
   }
 
   /**
+   * Works on a topic as a queue: each record goes to one worker of the group. A handler accepts its
+   * job by returning, and has it retried by throwing. See docs/queues.md.
+   *
+   * ```ts
+   * await varve.work("mail", { group: "mailer", concurrency: 64 }, (job) => sendMail(job.json(), job.signal));
+   * ```
+   */
+  work(topics: string | readonly string[], options: WorkOptions, handler: JobHandler): QueueRun;
+  /**
+   * Iterates over a queue's jobs. The application accepts, releases or rejects each one.
+   *
+   * ```ts
+   * for await (const job of varve.work("mail", { group: "mailer" })) await sendMail(job.json()).then(() => job.accept());
+   * ```
+   */
+  work(topics: string | readonly string[], options: WorkOptions): JobStream;
+  work(topics: string | readonly string[], options: WorkOptions, handler?: JobHandler): QueueRun | JobStream {
+    if (this.#closing !== undefined) throw closedError();
+    this.#context.unknownOptions.check("work", options);
+    this.#context.unknownOptions.check("work retry", options?.retry);
+    return this.#queues.work(topics, options, handler);
+  }
+
+  /**
+   * Sends a request to the servers of `topic`, and returns the first reply. See docs/queues.md.
+   * @throws {RemoteError} if the handler threw; {ClusterError} REQUEST_TIMED_OUT, after which the
+   * handler may have run; the errors of `send`; the signal's reason.
+   */
+  async request(topic: string, record: ProducerRecord, options: RequestOptions = {}): Promise<ConsumerRecord> {
+    this.#context.unknownOptions.check("request", options);
+    return this.#queues.requester.request(topic, record, options);
+  }
+
+  /**
+   * Responds to the requests in `topic` with what `handler` returns. Each request goes to one server.
+   *
+   * ```ts
+   * await varve.serve("prices", (request) => String(priceOf(request.text())));
+   * ```
+   */
+  serve(topic: string, handler: RequestHandler, options: ServeOptions = {}): QueueRun {
+    if (this.#closing !== undefined) throw closedError();
+    this.#context.unknownOptions.check("serve", options);
+    this.#context.unknownOptions.check("work retry", options.retry);
+    return this.#queues.serve(topic, handler, options);
+  }
+
+  /**
    * Runs `body` in a transaction, which commits when it returns and aborts when it throws. See
    * docs/transactions.md.
    *
@@ -159,7 +245,7 @@ export class Varve implements AsyncDisposable {
   }
 
   /**
-   * Closes consumers, flushes producers and disconnects. Aborting the signal fails unacknowledged
+   * Closes consumers and workers, flushes producers and disconnects. Aborting the signal fails unacknowledged
    * records.
    */
   close(options: WaitOptions = {}): Promise<void> {
@@ -174,7 +260,9 @@ export class Varve implements AsyncDisposable {
   async #close(options: WaitOptions): Promise<void> {
     for (const consumer of [...this.#consumers]) consumer.close();
     // Handlers that are finishing may still send.
-    if (this.#members.size > 0) await this.#closeMembers(options.signal);
+    if (this.#members.size + this.#queues.workers.size > 0) await this.#closeMembers(options.signal);
+    this.#queues.requester.close();
+    if (this.#delaying.size > 0) await abandonable(Promise.allSettled(this.#delaying), options.signal).catch(() => {});
     await this.#transactions.close(options);
     this.#areProducersClosed = true;
     const ended = await Promise.allSettled([...this.#producers].map((producer) => producer.close(options)));
@@ -184,7 +272,7 @@ export class Varve implements AsyncDisposable {
 
   /** A member reports its own failure, through its loop or its run. */
   async #closeMembers(signal: AbortSignal | undefined): Promise<void> {
-    const members = [...this.#members];
+    const members = [...this.#members, ...this.#queues.workers];
     for (const member of members) member.close();
     try {
       await abandonable(Promise.allSettled(members.map(({ closed }) => closed)), signal);

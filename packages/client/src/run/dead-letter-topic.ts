@@ -1,17 +1,20 @@
 // Writes records that `run` has given up on to a dead-letter topic, with their origin in headers.
 
-import { ClusterError, toFailure, topicConfigTable, validateTopicName } from "@varve/model";
-import { Admin } from "../admin.ts";
-import { Backoff } from "../backoff.ts";
+import {
+  ClusterError,
+  deadLetterCauseLengthMax,
+  deadLetterHeaderPrefix,
+  toFailure,
+  topicConfigTable,
+  validateTopicName,
+} from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
-import { retryIndefinitely } from "../consumer/locator.ts";
+import { createTopicIfMissing } from "../create-topic.ts";
 import type { Subscription } from "../group/group-options.ts";
 import { producerBounds } from "../options.ts";
 import { Producer } from "../producer/producer.ts";
 
-const headerPrefix = "varve.dlq.";
-const errorLengthMax = 1_000;
 /** A record that just fitted its source topic must still fit with the added headers. */
 const batchBytesMax = Math.min(producerBounds.batchBytesMax.max, topicConfigTable["max.message.bytes"].max);
 
@@ -35,21 +38,9 @@ export class DeadLetterTopic {
     this.#group = group;
   }
 
-  async createIfMissing(signal: AbortSignal): Promise<void> {
-    const context = this.#context;
-    const admin = new Admin(context);
-    const [described] = await admin.describeTopics([this.name], { signal });
-    if (described!.kind === "ok") return;
-    // A user who cannot see the topic cannot write to it either, even after creating it.
-    const { code, message } = described!.failure;
-    if (code === "TOPIC_AUTHORIZATION_FAILED") throw new ClusterError(code, `the dead-letter topic needs the write permission: ${message}`);
-    const backoff = new Backoff(context.ports.entropy, context.retryBackoffMs, context.retryBackoffMsMax);
+  createIfMissing(signal: AbortSignal): Promise<void> {
     const spec = { name: this.name, config: { "max.message.bytes": batchBytesMax } };
-    try {
-      await retryIndefinitely(context, backoff, signal, () => admin.createTopic(spec, { signal }));
-    } catch (error) {
-      if (toFailure(error).code !== "TOPIC_ALREADY_EXISTS") throw error;
-    }
+    return createTopicIfMissing(this.#context, spec, "the dead-letter topic needs the write permission", signal);
   }
 
   /** Resolves when all in-sync replicas have the record. */
@@ -62,12 +53,14 @@ export class DeadLetterTopic {
       timestamp,
       group: this.#group,
       attempts,
-      error: toFailure(error).message.slice(0, errorLengthMax),
+      error: toFailure(error).message.slice(0, deadLetterCauseLengthMax),
     };
     const headers = [
       // A dead letter that was replayed and fails again gets its origin replaced.
-      ...record.headers.filter((header) => !header.key.startsWith(headerPrefix)).map((header) => [header.key, header.value] as const),
-      ...Object.entries(origin).map(([name, field]) => [headerPrefix + name, String(field)] as const),
+      ...record.headers
+        .filter((header) => !header.key.startsWith(deadLetterHeaderPrefix))
+        .map((header) => [header.key, header.value] as const),
+      ...Object.entries(origin).map(([name, field]) => [deadLetterHeaderPrefix + name, String(field)] as const),
     ];
     this.#producer ??= new Producer(this.#context, { batchBytesMax }, () => {});
     await this.#producer.send(this.name, { key, value, headers });

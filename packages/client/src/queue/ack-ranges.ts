@@ -1,0 +1,48 @@
+// Merges the acks of neighbouring jobs into the ranges of an acknowledge request.
+
+import type { Acknowledgement, JobAction } from "@varve/api";
+import type { Failure } from "@varve/model";
+import type { AckCallback, Lease } from "./lease.ts";
+
+export interface PendingAck {
+  readonly lease: Lease;
+  readonly action: JobAction;
+  readonly done: AckCallback;
+  /** Monotonic. */
+  readonly deadlineMs: number;
+  /** Whether the ack may be sent again after an attempt with an unknown outcome. */
+  readonly isRepeatable: boolean;
+  /** The failure of the last attempt that may have taken effect. */
+  doubt: Failure | undefined;
+  /** A range is all or nothing, so after a rejection each of its acks is sent in a range of its own. */
+  isAlone: boolean;
+}
+
+/** Acks with consecutive offsets, and the same action and delivery count. */
+export type AckRange = readonly PendingAck[];
+
+/** @param acks of one partition. */
+export function rangesOf(acks: readonly PendingAck[]): readonly AckRange[] {
+  const ranges: PendingAck[][] = [];
+  for (const ack of acks.toSorted((one, other) => one.lease.job.offset - other.lease.job.offset)) {
+    const range = ranges.at(-1);
+    if (range !== undefined && continues(range.at(-1)!, ack)) range.push(ack);
+    else ranges.push([ack]);
+  }
+  return ranges;
+}
+
+export function acknowledgementOf(range: AckRange): Acknowledgement {
+  const { lease, action } = range[0]!;
+  const { grant, job, deliveryCount } = lease;
+  return { id: grant.partition.id, firstOffset: job.offset, lastOffset: range.at(-1)!.lease.job.offset, action, deliveryCount };
+}
+
+function continues(last: PendingAck, next: PendingAck): boolean {
+  return (
+    next.lease.job.offset === last.lease.job.offset + 1 &&
+    next.lease.deliveryCount === last.lease.deliveryCount &&
+    next.action.kind === last.action.kind &&
+    !("cause" in next.action || next.isAlone || last.isAlone)
+  );
+}

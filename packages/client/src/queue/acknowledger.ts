@@ -1,0 +1,175 @@
+// Sends a worker's acks and renewals to the partitions' leaders. One request per broker is in
+// flight, and the acks that arrive meanwhile form the next.
+
+import type { JobAction } from "@varve/api";
+import type { Failure, NodeId } from "@varve/model";
+import { Alarm } from "../alarm.ts";
+import type { ClientContext } from "../client-context.ts";
+import { entriesPerCallMax } from "../leader-calls.ts";
+import { type AckRange, acknowledgementOf, type PendingAck, rangesOf } from "./ack-ranges.ts";
+import { AckError } from "./job.ts";
+import type { AckCallback, Lease } from "./lease.ts";
+import type { QueuePartition, QueuePartitions } from "./queue-partitions.ts";
+
+export interface AcknowledgerOptions {
+  readonly context: ClientContext;
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly partitions: QueuePartitions;
+  /** Aborts when the worker starts no more jobs. */
+  readonly closing: AbortSignal;
+  /** Some acks have ended. */
+  readonly onSettled: () => void;
+}
+
+const noLeader: Failure = { code: "LEADER_NOT_AVAILABLE", message: "the partition's leader was unavailable until requestTimeoutMs" };
+const topicDeleted: Failure = { code: "INVALID_RECORD_STATE", message: "the topic was deleted" };
+const workerClosed: Failure = { code: "INVALID_REQUEST", message: "the worker is closed" };
+
+export class Acknowledger {
+  readonly #options: AcknowledgerOptions;
+  readonly #waiting = new Map<QueuePartition, PendingAck[]>();
+  readonly #busyLeaders = new Set<NodeId>();
+  readonly #alarm: Alarm;
+  #unsettled = 0;
+  #drained: PromiseWithResolvers<void> | undefined;
+  #isScheduled = false;
+  #isDisposed = false;
+
+  constructor(options: AcknowledgerOptions) {
+    this.#options = options;
+    this.#alarm = new Alarm(options.context.ports.clock, () => this.wake());
+  }
+
+  /** Acks that are waiting or in flight. */
+  get unsettled(): number {
+    return this.#unsettled;
+  }
+
+  /** Retries for up to `requestTimeoutMs`, then calls `done` with an error. */
+  add(lease: Lease, action: JobAction, done: AckCallback): void {
+    const { context, closing } = this.#options;
+    const deadlineMs = context.ports.clock.monotonicMs() + context.requestTimeoutMs;
+    // A return does not count as a delivery, so a repeat would also match this worker's next lock on the job.
+    const isRepeatable = action.kind !== "return" || closing.aborted;
+    this.#unsettled += 1;
+    this.#enqueue({ lease, action, done, deadlineMs, isRepeatable, doubt: undefined, isAlone: false });
+  }
+
+  /** Resolves when no ack is waiting or in flight. */
+  async drained(): Promise<void> {
+    if (this.#unsettled === 0) return;
+    this.#drained ??= Promise.withResolvers();
+    await this.#drained.promise;
+  }
+
+  /** Sends what it can, at the end of this turn of the event loop. */
+  wake(): void {
+    if (this.#isScheduled || this.#waiting.size === 0) return;
+    this.#isScheduled = true;
+    this.#options.context.ports.clock.defer(() => this.#flush());
+  }
+
+  /** Fails the waiting acks, and all later ones. */
+  dispose(): void {
+    this.#isDisposed = true;
+    this.#flush();
+  }
+
+  #enqueue(ack: PendingAck): void {
+    const { partition } = ack.lease.grant;
+    const waiting = this.#waiting.get(partition);
+    if (waiting === undefined) this.#waiting.set(partition, [ack]);
+    else waiting.push(ack);
+    this.wake();
+  }
+
+  #flush(): void {
+    const nowMs = this.#options.context.ports.clock.monotonicMs();
+    const byLeader = new Map<NodeId, AckRange[]>();
+    const partitions = [...this.#waiting];
+    this.#waiting.clear();
+    this.#isScheduled = false;
+    this.#alarm.cancel();
+    for (const [partition, acks] of partitions) {
+      const { leader, ackRetry } = partition;
+      let live = acks.filter((ack) => this.#isLive(ack, nowMs));
+      if (live.length === 0) continue;
+      if (nowMs < ackRetry.retryAtMs) this.#alarm.at(ackRetry.retryAtMs);
+      else if (leader !== undefined && !this.#busyLeaders.has(leader)) {
+        const request = byLeader.get(leader) ?? [];
+        const ranges = rangesOf(live);
+        const free = entriesPerCallMax - request.length;
+        byLeader.set(leader, request.concat(ranges.slice(0, free)));
+        live = ranges.slice(free).flat();
+      }
+      if (live.length > 0) this.#waiting.set(partition, live.concat(this.#waiting.get(partition) ?? []));
+      for (const { deadlineMs } of live) this.#alarm.at(deadlineMs);
+    }
+    for (const [leader, ranges] of byLeader) void this.#send(leader, ranges);
+    this.#options.onSettled();
+  }
+
+  /** Settles an ack that must not be sent. */
+  #isLive(ack: PendingAck, nowMs: number): boolean {
+    const { lease, action } = ack;
+    const isObsolete = action.kind === "renew" && lease.state === "finished";
+    if (this.#isDisposed || isObsolete) this.#fail(ack, workerClosed);
+    else if (lease.grant.partition.isDeleted) this.#fail(ack, topicDeleted);
+    else if (nowMs >= ack.deadlineMs) this.#fail(ack, ack.doubt ?? noLeader);
+    else return true;
+    return false;
+  }
+
+  async #send(leader: NodeId, ranges: readonly AckRange[]): Promise<void> {
+    const { context, groupId, memberId, partitions, onSettled } = this.#options;
+    const request = { groupId, memberId, acknowledgements: ranges.map(acknowledgementOf) };
+    const sentAtMs = context.ports.clock.monotonicMs();
+    this.#busyLeaders.add(leader);
+    const outcomes = await partitions.call({
+      leader,
+      partitions: [...new Set(ranges.map((range) => range[0]!.lease.grant.partition))],
+      outcomeCount: ranges.length,
+      waitMs: 0,
+      send: (queues, signal) => queues.acknowledge(request, signal),
+    });
+    this.#busyLeaders.delete(leader);
+    outcomes.forEach((outcome, at) => {
+      if (outcome.kind === "ok") this.#onSuccess(ranges[at]!, sentAtMs);
+      else this.#onFailure(ranges[at]!, outcome.failure);
+    });
+    this.wake();
+    onSettled();
+  }
+
+  #onSuccess(range: AckRange, sentAtMs: number): void {
+    range[0]!.lease.grant.partition.ackRetry.reset();
+    for (const ack of range) this.#settle(ack, undefined, sentAtMs);
+  }
+
+  #onFailure(range: AckRange, failure: Failure): void {
+    const { partition } = range[0]!.lease.grant;
+    const isTransient = this.#options.partitions.backOff(partition, partition.ackRetry, failure);
+    for (const ack of range) {
+      if (isTransient || failure.code === "UNKNOWN_SERVER_ERROR") ack.doubt = failure;
+      ack.isAlone ||= failure.code === "INVALID_RECORD_STATE";
+      if (isTransient ? ack.isRepeatable : ack.isAlone && range.length > 1) this.#enqueue(ack);
+      else this.#fail(ack, failure);
+    }
+  }
+
+  #fail(ack: PendingAck, failure: Failure): void {
+    // An earlier attempt may be why the lock is gone. No renewal can be.
+    const doubt = ack.action.kind === "renew" ? undefined : ack.doubt;
+    const { code, message } = doubt ?? failure;
+    this.#settle(ack, new AckError(code, message, doubt === undefined ? "refused" : "unknown", ack.lease.job));
+  }
+
+  #settle(ack: PendingAck, error: AckError | undefined, sentAtMs?: number): void {
+    this.#unsettled -= 1;
+    ack.done(error, sentAtMs);
+    if (this.#unsettled > 0) return;
+    this.#drained?.resolve();
+    this.#drained = undefined;
+  }
+}

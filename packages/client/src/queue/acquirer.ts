@@ -1,0 +1,205 @@
+// Asks the partitions' leaders for as many jobs as the worker wants, with one request per broker in flight.
+//
+// Brokers with a backlog take turns, and their requests add up to what the worker wants. The other
+// brokers each get a long poll. If several of those respond at once, the surplus jobs go back.
+
+import type { AcquiredJobs, Outcome, QueueStart } from "@varve/api";
+import { acquireRecordsMax, ClusterError, type NodeId, type Offset, toFailure } from "@varve/model";
+import { batchSize, leaderEpochOf, RecordReader } from "@varve/record";
+import { Alarm } from "../alarm.ts";
+import type { ClientContext } from "../client-context.ts";
+import { ConsumerRecord } from "../consumer/consumer-record.ts";
+import { entriesPerCallMax } from "../leader-calls.ts";
+import { silentMsMax } from "../retry-state.ts";
+import type { Acknowledger } from "./acknowledger.ts";
+import { type Grant, Lease } from "./lease.ts";
+import type { Leases } from "./leases.ts";
+import type { PrefetchBuffer } from "./prefetch-buffer.ts";
+import type { QueuePartition, QueuePartitions } from "./queue-partitions.ts";
+
+/** Closing waits for long polls, since cancelling one could strand the jobs in its response. */
+const longPollMs = 500;
+/** The size limit of an acquire response. The first job may exceed it. */
+export const acquireBytesMax = 1_048_576;
+/** A worker acquires no jobs while this many acks are unconfirmed. */
+export const unsettledAcksMax = 20_000;
+
+export interface AcquirerOptions {
+  readonly context: ClientContext;
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly from: QueueStart;
+  readonly partitions: QueuePartitions;
+  readonly buffer: PrefetchBuffer;
+  readonly leases: Leases;
+  readonly acks: Acknowledger;
+  readonly onPositioned: () => void;
+  readonly onFailure: (error: unknown) => void;
+}
+
+interface Source {
+  /** The last response was full. */
+  hasBacklog: boolean;
+  request: { readonly sentAtMs: number; readonly reserved: number; readonly done: Promise<void> } | undefined;
+  /** Where the next request starts, if it cannot name all partitions. */
+  rotation: number;
+}
+
+export class Acquirer {
+  readonly #options: AcquirerOptions;
+  /** The least recently asked first. */
+  readonly #sources = new Map<NodeId, Source>();
+  readonly #alarm: Alarm;
+  #isScheduled = false;
+  #isStopped = false;
+
+  constructor(options: AcquirerOptions) {
+    this.#options = options;
+    this.#alarm = new Alarm(options.context.ports.clock, () => this.wake());
+  }
+
+  /** Sends the requests that are due, at the end of this turn of the event loop. */
+  wake(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#options.context.ports.clock.defer(() => this.#sendDue());
+  }
+
+  /** Resolves when the requests in flight have ended. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#alarm.cancel();
+    await Promise.all([...this.#sources.values()].map(({ request }) => request?.done));
+  }
+
+  #sendDue(): void {
+    const { context, buffer, acks } = this.#options;
+    this.#isScheduled = false;
+    if (this.#isStopped || acks.unsettled >= unsettledAcksMax) return;
+    const nowMs = context.ports.clock.monotonicMs();
+    const byLeader = this.#partitionsByLeader(nowMs);
+    const { wanted, ahead } = buffer;
+    const sources = [...this.#sources].filter(([leader]) => byLeader.has(leader));
+    const backlogged = sources.filter(([, { hasBacklog }]) => hasBacklog).length;
+    let free = wanted - this.#reserved(nowMs);
+    for (const [leader, source] of sources) {
+      if (source.request !== undefined) continue;
+      const partitions = byLeader.get(leader)!;
+      const share = Math.ceil(Math.max(wanted, ahead) / (source.hasBacklog ? backlogged : sources.length));
+      // Waiting until half a share is free keeps the batches large.
+      const count = source.hasBacklog ? (free * 2 >= Math.min(share, ahead) ? Math.min(share, free) : 0) : Math.min(share, wanted);
+      const isPositioned = partitions.every((partition) => partition.isPositioned);
+      if (count <= 0 && isPositioned) continue;
+      const maxRecords = Math.min(Math.max(1, count), acquireRecordsMax);
+      const reserved = source.hasBacklog ? maxRecords : 0;
+      const maxWaitMs = source.hasBacklog || !isPositioned ? 0 : longPollMs;
+      free -= reserved;
+      source.request = { sentAtMs: nowMs, reserved, done: this.#acquire(leader, source, partitions, maxRecords, maxWaitMs) };
+      if (reserved > 0) this.#alarm.at(nowMs + silentMsMax);
+      this.#sources.delete(leader);
+      this.#sources.set(leader, source);
+    }
+  }
+
+  /** Leaves out the partitions in backoff. */
+  #partitionsByLeader(nowMs: number): ReadonlyMap<NodeId, readonly QueuePartition[]> {
+    const byLeader = new Map<NodeId, QueuePartition[]>();
+    for (const partition of this.#options.partitions.all) {
+      const { leader, acquireRetry } = partition;
+      if (leader === undefined) continue;
+      if (nowMs < acquireRetry.retryAtMs) this.#alarm.at(acquireRetry.retryAtMs);
+      else if (byLeader.has(leader)) byLeader.get(leader)!.push(partition);
+      else byLeader.set(leader, [partition]);
+      if (!this.#sources.has(leader)) this.#sources.set(leader, { hasBacklog: false, request: undefined, rotation: 0 });
+    }
+    return byLeader;
+  }
+
+  /** The jobs that are on their way. A silent broker's do not count, so it cannot idle the worker. */
+  #reserved(nowMs: number): number {
+    let reserved = 0;
+    for (const { request } of this.#sources.values()) {
+      if (request === undefined || request.reserved === 0 || nowMs >= request.sentAtMs + silentMsMax) continue;
+      reserved += request.reserved;
+      this.#alarm.at(request.sentAtMs + silentMsMax);
+    }
+    return reserved;
+  }
+
+  async #acquire(leader: NodeId, source: Source, led: readonly QueuePartition[], maxRecords: number, maxWaitMs: number): Promise<void> {
+    const { context, groupId, memberId, from, partitions } = this.#options;
+    source.rotation = source.rotation + entriesPerCallMax < led.length ? source.rotation + entriesPerCallMax : 0;
+    const asked = led.slice(source.rotation, source.rotation + entriesPerCallMax);
+    const request = { groupId, memberId, partitions: asked.map(({ id }) => id), from, maxRecords, maxBytes: acquireBytesMax, maxWaitMs };
+    const sentAtMs = context.ports.clock.monotonicMs();
+    const outcomes = await partitions.call({
+      leader,
+      partitions: asked,
+      outcomeCount: asked.length,
+      waitMs: maxWaitMs,
+      send: (queues, signal) => queues.acquire(request, signal),
+    });
+    const received = outcomes.reduce((sum, outcome, at) => sum + this.#onOutcome(asked[at]!, outcome, sentAtMs), 0);
+    source.hasBacklog = received >= maxRecords;
+    source.request = undefined;
+    this.wake();
+  }
+
+  /** @returns the number of jobs. */
+  #onOutcome(partition: QueuePartition, outcome: Outcome<AcquiredJobs>, sentAtMs: number): number {
+    const { partitions, onPositioned, onFailure } = this.#options;
+    try {
+      if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
+      const count = this.#receive(partition, outcome.value, sentAtMs);
+      partition.acquireRetry.reset();
+      if (!partition.isPositioned) {
+        partition.isPositioned = true;
+        onPositioned();
+      }
+      return count;
+    } catch (error) {
+      // The jobs of a corrupt response return when their locks expire.
+      const failure = toFailure(error);
+      if (this.#isStopped || partitions.backOff(partition, partition.acquireRetry, failure)) return 0;
+      onFailure(new ClusterError(failure.code, `${partition.topic}-${partition.partition}: ${failure.message}`));
+      return 0;
+    }
+  }
+
+  /** @returns the number of jobs. @throws {ClusterError} CORRUPT_MESSAGE */
+  #receive(partition: QueuePartition, { ranges, batches, lockMs, waitedMs }: AcquiredJobs, sentAtMs: number): number {
+    const { context, leases, buffer } = this.#options;
+    if (ranges.length === 0) return 0;
+    const count = ranges.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0);
+    const receivedAtMs = context.ports.clock.monotonicMs();
+    const lockedAtMs = Math.min(sentAtMs + waitedMs, receivedAtMs);
+    const grant: Grant = { partition, lockMs, lockedAtMs, receivedAtMs, jobBytes: Math.ceil(batches.length / count) };
+    const reader = new RecordReader(context.ports.compression);
+    let next = 0;
+    for (let at = 0; at < batches.length; at += batchSize(batches, at)) {
+      reader.open(batches, at);
+      const leaderEpoch = leaderEpochOf(batches, at);
+      while (reader.next()) {
+        const { timestamp, key, value } = reader;
+        const offset = reader.offset as Offset;
+        while (next < ranges.length && ranges[next]!.lastOffset < offset) next += 1;
+        const range = ranges[next];
+        if (range === undefined || offset < range.firstOffset) continue;
+        const record = new ConsumerRecord(
+          partition.topic,
+          partition.partition,
+          offset,
+          timestamp,
+          key,
+          value,
+          reader.headers(),
+          leaderEpoch,
+        );
+        const lease = new Lease(leases, grant, record, range.deliveryCount);
+        leases.add(lease);
+        buffer.push(lease);
+      }
+    }
+    return count;
+  }
+}

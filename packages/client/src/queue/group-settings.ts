@@ -1,0 +1,87 @@
+// Translates the options of `work` that are group settings, and stores those that differ.
+
+import { ClusterError, parseQueueConfig, type QueueConfigKey, queueConfigTable, toFailure, topicNameProblem } from "@varve/model";
+import type { ClientContext } from "../client-context.ts";
+import { checkChoice } from "../group/group-options.ts";
+import { withDefaults } from "../options.ts";
+import { DeadLetterTopic } from "../run/dead-letter-topic.ts";
+import type { WorkOptions } from "./work-options.ts";
+
+export type Settings = { readonly [Key in QueueConfigKey]?: string };
+
+const deadLetterKey = "errors.deadletterqueue.topic.name";
+
+export class GroupSettings {
+  readonly #context: ClientContext;
+  readonly #topics: readonly string[];
+  readonly #group: string;
+  readonly #given = new Map<QueueConfigKey, string>();
+  readonly #newGroup: Settings;
+
+  /**
+   * @param newGroup the defaults for a group that has no settings yet.
+   * @throws {ClusterError} for invalid options.
+   */
+  constructor(context: ClientContext, topics: readonly string[], options: WorkOptions, newGroup: Settings) {
+    const { group, lockMs, orderBy, deadLetter, retry = {} } = options;
+    this.#context = context;
+    this.#topics = topics;
+    this.#group = group;
+    this.#newGroup = newGroup;
+    if (typeof retry !== "object" || retry === null)
+      throw new ClusterError("INVALID_CONFIG", "retry must be an object, such as { attempts: 5 }");
+    checkChoice("orderBy", orderBy, queueConfigTable["share.order"].choices);
+    const numbers = [
+      ["lockMs", "share.record.lock.duration.ms", lockMs],
+      ["attempts", "share.delivery.count.limit", retry.attempts],
+      ["backoffMs", "share.retry.backoff.ms", retry.backoffMs],
+      ["backoffMsMax", "share.retry.backoff.max.ms", retry.backoffMsMax],
+    ] as const;
+    for (const [name, key, value] of numbers) {
+      if (value !== undefined) this.#given.set(key, String(withDefaults({ [name]: queueConfigTable[key] }, { [name]: value })[name]));
+    }
+    if (orderBy !== undefined) this.#given.set("share.order", orderBy);
+    if (deadLetter !== undefined) this.#given.set(deadLetterKey, deadLetter === false ? "" : this.#deadLetterTopic(deadLetter).name);
+  }
+
+  /** Writes nothing if the group already has these settings, so that a worker needs only read permissions. */
+  async store(signal: AbortSignal): Promise<void> {
+    const { brokers } = this.#context;
+    const groupId = this.#group;
+    const stored = await brokers.lookUp(
+      `describing queue ${groupId}`,
+      ({ queues }, within) => queues.describeQueueConfig(groupId, within),
+      signal,
+    );
+    const set = new Map<string, string>(stored.size === 0 ? Object.entries(this.#newGroup) : []);
+    // A newer broker may have more keys. The stored texts may have units.
+    const current = parseQueueConfig(new Map([...stored].filter(([key]) => this.#given.has(key as QueueConfigKey))));
+    for (const [key, text] of this.#given) if (stored.size === 0 || String(current[key]) !== text) set.set(key, text);
+    if (!this.#given.has(deadLetterKey) && !stored.has(deadLetterKey) && !set.has(deadLetterKey))
+      set.set(deadLetterKey, this.#defaultDeadLetterName());
+    if (set.size === 0) return;
+    try {
+      const deadLetter = set.get(deadLetterKey) ?? "";
+      if (deadLetter !== "") await this.#deadLetterTopic(deadLetter).createIfMissing(signal);
+      const change = { groupId, set, unset: [], validateOnly: false };
+      await brokers.change(`configuring queue ${groupId}`, ({ queues }, within) => queues.alterQueueConfig(change, within), signal);
+    } catch (error) {
+      const { code, message } = toFailure(error);
+      if (!code.endsWith("_AUTHORIZATION_FAILED")) throw error;
+      const settings = [...set].map(([key, text]) => `${key}=${text}`).join(", ");
+      throw new ClusterError(code, `queue ${groupId} needs ${settings}, which an administrator can set in advance: ${message}`, {
+        cause: error,
+      });
+    }
+  }
+
+  #deadLetterTopic(name: string): DeadLetterTopic {
+    return new DeadLetterTopic(this.#context, name, this.#group, this.#topics);
+  }
+
+  #defaultDeadLetterName(): string {
+    const name = `dlq.${this.#group}`;
+    if (topicNameProblem(name) === undefined) return name;
+    throw new ClusterError("INVALID_CONFIG", `${JSON.stringify(name)} cannot name a dead-letter topic; set the deadLetter option`);
+  }
+}

@@ -1,0 +1,53 @@
+// `work` with a handler: `concurrency` loops that each run one job at a time and acknowledge it.
+
+import type { JobAction } from "@varve/api";
+import type { CallOptions } from "../call-options.ts";
+import { causeText, type Job } from "./job.ts";
+import type { Lease } from "./lease.ts";
+import type { QueueWorker } from "./queue-worker.ts";
+import type { JobHandler, QueueRun } from "./work-options.ts";
+
+const accept: JobAction = { kind: "accept" };
+
+export function runHandlers(worker: QueueWorker, handler: JobHandler): QueueRun {
+  const lanes = Array.from({ length: worker.limits.concurrency }, () => runLane(worker, handler).catch((error) => worker.fail(error)));
+  worker.handlers = Promise.all(lanes);
+  // A promise of its own, so that a failure that the application ignores is an unhandled rejection.
+  return Object.assign(worker.closed.then(), { ready: (options?: CallOptions) => worker.ready(options), close: () => worker.close() });
+}
+
+async function runLane(worker: QueueWorker, handler: JobHandler): Promise<void> {
+  const { buffer, slicer } = worker;
+  const { clock } = worker.context.ports;
+  for (let lease = await buffer.take(); lease !== undefined; lease = await buffer.take()) {
+    while (slicer.shouldYield) await slicer.yieldNow();
+    const startMs = clock.monotonicMs();
+    if (!worker.start(lease, startMs)) continue;
+    try {
+      await handler(lease.job);
+      finish(worker, lease, accept);
+    } catch (thrown) {
+      // A handler often throws a bare AbortError, which hides why its signal aborted.
+      const error = lease.hasTimedOut ? lease.signal.reason : thrown;
+      finish(worker, lease, { kind: "release", delayMs: undefined, cause: causeText(error) });
+      void report(worker, error, lease.job);
+    }
+    buffer.measure(clock.monotonicMs() - startMs);
+  }
+}
+
+function finish(worker: QueueWorker, lease: Lease, action: JobAction): void {
+  lease.isLeft = true;
+  if (lease.state !== "running") return;
+  worker.leases.finish(lease, action, (error) => {
+    if (error !== undefined) void report(worker, error, lease.job);
+  });
+}
+
+async function report(worker: QueueWorker, error: unknown, job: Job): Promise<void> {
+  try {
+    await worker.options.onError?.(error, job);
+  } catch (thrown) {
+    worker.fail(thrown);
+  }
+}

@@ -1,0 +1,16 @@
+// The public names of queues.
+
+export type { DelayOptions } from "./delay.ts";
+export { AckError, Job, type ReleaseOptions } from "./job.ts";
+export { requestBounds } from "./request-protocol.ts";
+export type { Reply, RequestContext, RequestHandler, ServeOptions } from "./request-server.ts";
+export { RemoteError, type RequestOptions } from "./requester.ts";
+export {
+  type JobHandler,
+  type JobRetryOptions,
+  type JobStream,
+  type QueueRun,
+  type WorkControls,
+  type WorkOptions,
+  workBounds,
+} from "./work-options.ts";

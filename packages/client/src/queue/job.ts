@@ -1,0 +1,76 @@
+// A record that a queue has locked for this worker, and the error of a failed acknowledgement.
+
+import type { JobAction } from "@varve/api";
+import { ClusterError, deadLetterCauseLengthMax, type ErrorCode, type Offset, toFailure } from "@varve/model";
+import { ConsumerRecord } from "../consumer/consumer-record.ts";
+import type { DeliveryOutcome } from "../errors.ts";
+import { checkDelayMs } from "./delay.ts";
+
+export interface JobLock {
+  readonly deliveryCount: number;
+  readonly signal: AbortSignal;
+  acknowledge(action: JobAction): Promise<void>;
+}
+
+export interface ReleaseOptions {
+  /** When the job returns. Defaults to the group's backoff. */
+  readonly delayMs?: number | undefined;
+  /** Goes into the dead letter if this was the last attempt. An error or a text. */
+  readonly cause?: unknown;
+}
+
+/** `accept`, `release` and `reject` resolve once the change is durable, and otherwise throw `AckError`. */
+export class Job extends ConsumerRecord {
+  /** 1 for the first delivery. */
+  readonly deliveryCount: number;
+  readonly #lock: JobLock;
+
+  constructor(record: ConsumerRecord, lock: JobLock) {
+    super(record.topic, record.partition, record.offset, record.timestamp, record.key, record.value, record.headers, record.leaderEpoch);
+    this.deliveryCount = lock.deliveryCount;
+    this.#lock = lock;
+  }
+
+  /** Aborts when the lock is lost or may have expired, the worker fails, or `processingTimeoutMs` passes. */
+  get signal(): AbortSignal {
+    return this.#lock.signal;
+  }
+
+  /** Finishes the job. */
+  accept(): Promise<void> {
+    return this.#lock.acknowledge({ kind: "accept" });
+  }
+
+  /** Counts a failed attempt. The job is delivered again, or dead-lettered if it has none left. */
+  async release({ delayMs, cause = "released by the worker" }: ReleaseOptions = {}): Promise<void> {
+    if (delayMs !== undefined) checkDelayMs("delayMs", delayMs);
+    await this.#lock.acknowledge({ kind: "release", delayMs, cause: causeText(cause) });
+  }
+
+  /** Dead-letters the job without further attempts. @param cause an error or a text. */
+  reject(cause: unknown = "rejected by the worker"): Promise<void> {
+    return this.#lock.acknowledge({ kind: "reject", cause: causeText(cause) });
+  }
+}
+
+export function causeText(cause: unknown): string {
+  return toFailure(cause).message.slice(0, deadLetterCauseLengthMax).toWellFormed();
+}
+
+/** An accept, release or reject was not confirmed. */
+export class AckError extends ClusterError {
+  override readonly name = "AckError";
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: Offset;
+  /** `refused`: nothing changed. `unknown`: the ack may have taken effect. */
+  readonly outcome: DeliveryOutcome;
+
+  constructor(code: ErrorCode, problem: string, outcome: DeliveryOutcome, { topic, partition, offset }: ConsumerRecord) {
+    super(code, `${topic}-${partition} offset ${offset}: ${outcome === "unknown" ? "the ack may or may not be stored: " : ""}${problem}`);
+    this.topic = topic;
+    this.partition = partition;
+    this.offset = offset;
+    this.outcome = outcome;
+  }
+}

@@ -1,0 +1,82 @@
+// A worker's view of one job's lock: how long it can be trusted, and the job's abort signal.
+
+import type { JobAction } from "@varve/api";
+import type { ConsumerRecord } from "../consumer/consumer-record.ts";
+import { type AckError, Job, type JobLock } from "./job.ts";
+import type { QueuePartition } from "./queue-partitions.ts";
+
+/** The rest of a lock's duration allows for clock drift and late timers. */
+const trustedShare = 0.9;
+
+/** @param sentAtMs when the confirmed attempt was sent (monotonic). */
+export type AckCallback = (error: AckError | undefined, sentAtMs?: number) => void;
+
+export interface LeaseOwner {
+  finish(lease: Lease, action: JobAction, done: AckCallback): void;
+}
+
+/** What the jobs of one partition in one acquire response have in common. */
+export interface Grant {
+  readonly partition: QueuePartition;
+  readonly lockMs: number;
+  /** The locks started no earlier (monotonic). */
+  readonly lockedAtMs: number;
+  readonly receivedAtMs: number;
+  /** The average size of a job. */
+  readonly jobBytes: number;
+}
+
+export class Lease implements JobLock {
+  readonly job: Job;
+  readonly grant: Grant;
+  readonly deliveryCount: number;
+  state: "prefetched" | "running" | "finished" = "prefetched";
+  /** The lock started, or was last renewed, no earlier (monotonic). */
+  lockedAtMs: number;
+  /** When the job next exceeds a time limit (monotonic). */
+  timeoutAtMs: number = Number.POSITIVE_INFINITY;
+  hasTimedOut = false;
+  isRenewing = false;
+  /** The leader has rejected a renewal. */
+  isLost = false;
+  /** The application has let go of the job, so it will not acknowledge it again. */
+  isLeft = false;
+  readonly #owner: LeaseOwner;
+  /** Created on first use, since a signal costs more than the rest of a job. */
+  #controller: AbortController | undefined;
+
+  constructor(owner: LeaseOwner, grant: Grant, record: ConsumerRecord, deliveryCount: number) {
+    this.#owner = owner;
+    this.grant = grant;
+    this.deliveryCount = deliveryCount;
+    this.lockedAtMs = grant.lockedAtMs;
+    this.job = new Job(record, this);
+  }
+
+  get name(): string {
+    return `${this.job.topic}-${this.job.partition} offset ${this.job.offset}`;
+  }
+
+  /** Monotonic. From then on another worker may have the job. */
+  get trustedUntilMs(): number {
+    return this.lockedAtMs + this.grant.lockMs * trustedShare;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    return this.#controller.signal;
+  }
+
+  get isAborted(): boolean {
+    return this.#controller?.signal.aborted ?? false;
+  }
+
+  abort(reason: unknown): void {
+    this.#controller ??= new AbortController();
+    this.#controller.abort(reason);
+  }
+
+  acknowledge(action: JobAction): Promise<void> {
+    return new Promise((resolve, reject) => this.#owner.finish(this, action, (error) => (error === undefined ? resolve() : reject(error))));
+  }
+}

@@ -1,0 +1,223 @@
+// The lifetime of one `work` call: prepares the group, keeps jobs coming, and closes in order.
+// Handlers and the job iterator both take their jobs from here.
+
+import { ClusterError, uuidToText, validateGroupId, validateTopicName } from "@varve/model";
+import { type Timer, TimeSlicer } from "@varve/runtime";
+import { Backoff } from "../backoff.ts";
+import type { CallOptions } from "../call-options.ts";
+import type { ClientContext } from "../client-context.ts";
+import { retryIndefinitely } from "../consumer/locator.ts";
+import { abandonable, withGrace } from "../deadline.ts";
+import { checkChoice } from "../group/group-options.ts";
+import { type Values, withDefaults } from "../options.ts";
+import { Acknowledger } from "./acknowledger.ts";
+import { Acquirer } from "./acquirer.ts";
+import { GroupSettings, type Settings } from "./group-settings.ts";
+import { sendHeartbeats } from "./heartbeats.ts";
+import type { Lease } from "./lease.ts";
+import { Leases } from "./leases.ts";
+import { PrefetchBuffer } from "./prefetch-buffer.ts";
+import { QueuePartitions } from "./queue-partitions.ts";
+import { type WorkOptions, workBounds } from "./work-options.ts";
+
+/** How long a closing worker waits for brokers, other than for the acks of finished jobs. */
+const leaveMs = 2_000;
+
+export interface QueueWorkerOptions {
+  readonly context: ClientContext;
+  readonly topics: string | readonly string[];
+  readonly options: WorkOptions;
+  /** The client's open workers. This one is among them until it has closed. */
+  readonly workers: Set<QueueWorker>;
+  /** Whether one loop takes the jobs, instead of `concurrency` handlers. */
+  readonly isLoop: boolean;
+  /** The settings for a group that has none. */
+  readonly newGroup: Settings;
+  /** Runs once the topics are known to exist. */
+  readonly prepare?: ((signal: AbortSignal) => Promise<void>) | undefined;
+}
+
+export class QueueWorker {
+  readonly context: ClientContext;
+  readonly options: WorkOptions;
+  readonly limits: Values<typeof workBounds>;
+  readonly leases: Leases;
+  readonly buffer: PrefetchBuffer;
+  /** Keeps synchronous handlers from starving acks and renewals. */
+  readonly slicer: TimeSlicer;
+  /** Settles after the last ack. Rejects with the worker's first failure. */
+  readonly closed: Promise<void>;
+  /** Closing waits for these, since a handler may go on after it has acknowledged its job. */
+  handlers: Promise<unknown> = Promise.resolve();
+  readonly #topics: readonly string[];
+  readonly #memberId: string;
+  readonly #backoff: Backoff;
+  readonly #partitions: QueuePartitions;
+  readonly #acks: Acknowledger;
+  readonly #acquirer: Acquirer;
+  readonly #closing = new AbortController();
+  readonly #abandoned = new AbortController();
+  readonly #ended = new AbortController();
+  readonly #ready = Promise.withResolvers<void>();
+  #hasSentHeartbeat = false;
+  #failure: { readonly error: unknown } | undefined;
+  #closeTimer: Timer | undefined;
+
+  /** @throws {ClusterError} for invalid options. */
+  constructor({ context, topics, options, workers, isLoop, newGroup, prepare }: QueueWorkerOptions) {
+    const { clock, entropy } = context.ports;
+    const { group: groupId, from = "earliest" } = options;
+    if (typeof groupId !== "string") throw new ClusterError("INVALID_CONFIG", "the group option must be the name of a share group");
+    validateGroupId(groupId);
+    checkChoice("from", from, ["earliest", "latest"]);
+    this.#topics = topicNames(topics);
+    const settings = new GroupSettings(context, this.#topics, options, newGroup);
+    this.context = context;
+    this.options = options;
+    this.limits = withDefaults(workBounds, options);
+    this.slicer = new TimeSlicer(clock);
+    this.#memberId = uuidToText(entropy.bytes(16));
+    this.#backoff = new Backoff(entropy, context.retryBackoffMs, context.retryBackoffMsMax);
+    const onDemand = () => this.#acquirer.wake();
+    const onFailure = (error: unknown) => this.fail(error);
+    const changed = () => {
+      this.#acks.wake();
+      onDemand();
+    };
+    this.#partitions = new QueuePartitions(context, this.#topics, this.#backoff, { changed, failed: onFailure });
+    const member = { context, groupId, memberId: this.#memberId, partitions: this.#partitions };
+    const acks = new Acknowledger({ ...member, closing: this.closing, onSettled: onDemand });
+    const leases = new Leases({ clock, acks, ...this.limits, onStuck: (error) => this.abandon(error) });
+    const { concurrency, prefetch } = this.limits;
+    const buffer = new PrefetchBuffer({
+      clock,
+      lanes: isLoop ? 1 : concurrency,
+      prefetch,
+      giveBack: (lease) => leases.giveBack(lease),
+      onDemand,
+    });
+    this.#acks = acks;
+    this.leases = leases;
+    this.buffer = buffer;
+    this.#acquirer = new Acquirer({ ...member, from, buffer, leases, acks, onPositioned: () => this.#checkReady(), onFailure });
+    workers.add(this);
+    this.closed = this.#run(settings, prepare).finally(() => workers.delete(this));
+    this.closed.then(this.#ready.resolve, this.#ready.reject);
+    this.#ready.promise.catch(() => {});
+  }
+
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  get hasFailed(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  ready({ signal }: CallOptions = {}): Promise<void> {
+    return abandonable(this.#ready.promise, signal);
+  }
+
+  /** Call this directly before handing the job over. @returns false if it must not be started. */
+  start(lease: Lease, nowMs: number): boolean {
+    if (!this.closing.aborted) return this.leases.start(lease, nowMs);
+    this.leases.giveBack(lease);
+    return false;
+  }
+
+  /** Starts no more jobs. The worker then waits for the running ones and their acks. */
+  close(): void {
+    if (this.closing.aborted) return;
+    const reason = new DOMException("the worker is closed", "AbortError");
+    this.#closing.abort(reason);
+    this.#closeTimer = this.context.ports.clock.setTimer(this.limits.closeTimeoutMs, () => this.#abandoned.abort(reason));
+    void this.#acquirer.stop();
+    this.buffer.close();
+  }
+
+  /** As `close`, but aborts the jobs' signals, and `closed` rejects. */
+  fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.close();
+    this.leases.abortRunning(error);
+  }
+
+  /** As `fail`, without waiting for running jobs. */
+  abandon(error: unknown): void {
+    this.fail(error);
+    this.#abandoned.abort(error);
+  }
+
+  #checkReady(): void {
+    if (this.#hasSentHeartbeat && this.#partitions.all.every(({ isPositioned }) => isPositioned)) this.#ready.resolve();
+  }
+
+  async #run(settings: GroupSettings, prepare: QueueWorkerOptions["prepare"]): Promise<void> {
+    const { context, closing } = this;
+    const { signal } = this.options;
+    const abort = () => this.fail(signal?.reason);
+    const retry = (step: () => Promise<unknown>) => retryIndefinitely(context, this.#backoff, closing, () => step().then(() => true));
+    let heartbeats: Promise<void> | undefined;
+    signal?.addEventListener("abort", abort, { once: true });
+    try {
+      signal?.throwIfAborted();
+      await Promise.all(this.#topics.map((name) => retry(() => context.metadata.resolve(name, closing))));
+      await retry(() => settings.store(closing));
+      await retry(async () => prepare?.(closing));
+      this.#partitions.watch();
+      heartbeats = this.#sendHeartbeats();
+      await abandonable(new Promise(() => {}), closing);
+    } catch (error) {
+      if (!closing.aborted) this.fail(error);
+    }
+    await this.#shutDown(heartbeats);
+    signal?.removeEventListener("abort", abort);
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+
+  #sendHeartbeats(): Promise<void> {
+    const { group: groupId, clientId = "varve" } = this.options;
+    return sendHeartbeats({
+      context: this.context,
+      member: { groupId, memberId: this.#memberId, clientId, clientHost: "", topicNames: this.#topics },
+      closing: this.closing,
+      ended: this.#ended.signal,
+      onResponse: (response) => {
+        if (response !== undefined) this.#partitions.compare(response.assignment);
+        this.#hasSentHeartbeat = true;
+        this.#checkReady();
+      },
+    });
+  }
+
+  async #shutDown(heartbeats: Promise<void> | undefined): Promise<void> {
+    const { clock } = this.context.ports;
+    const { leases } = this;
+    const abandoned = this.#abandoned.signal;
+    const leaving = withGrace(clock, this.closing, leaveMs, "leaving", () => Promise.all([this.#acquirer.stop(), heartbeats])).catch(
+      () => {},
+    );
+    try {
+      await abandonable(this.handlers, abandoned);
+      while (leases.running > 0) await abandonable(leases.nextFinished(), abandoned);
+    } catch (reason) {
+      // These jobs may still be running, so they stay locked until their locks expire.
+      leases.abortRunning(reason);
+    }
+    leases.dispose();
+    await leaving;
+    await withGrace(clock, abandoned, leaveMs, "acknowledging", () => this.#acks.drained()).catch(() => {});
+    this.#ended.abort();
+    this.#partitions.dispose();
+    this.#acks.dispose();
+    this.#closeTimer?.cancel();
+  }
+}
+
+function topicNames(topics: string | readonly string[]): readonly string[] {
+  const names = [...new Set([topics].flat())];
+  if (names.length === 0 || names.some((name) => typeof name !== "string"))
+    throw new ClusterError("INVALID_CONFIG", "a queue worker needs a topic name, or a list of them");
+  for (const name of names) validateTopicName(name);
+  return names;
+}

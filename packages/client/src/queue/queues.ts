@@ -1,0 +1,68 @@
+// A client's queue workers, requests and delayed sends.
+
+import { ClusterError, validateTopicName } from "@varve/model";
+import type { ClientContext } from "../client-context.ts";
+import { Delays } from "./delay.ts";
+import type { Settings } from "./group-settings.ts";
+import { runHandlers } from "./handler-lanes.ts";
+import { JobLoop, loopConcurrency } from "./job-loop.ts";
+import { QueueWorker } from "./queue-worker.ts";
+import { createReplyTopic, replyTopicOf, type Send } from "./request-protocol.ts";
+import { type RequestHandler, RequestServer, type ServeOptions } from "./request-server.ts";
+import { Requester } from "./requester.ts";
+import type { JobHandler, JobStream, QueueRun, WorkOptions } from "./work-options.ts";
+
+/** Without a backoff, a short outage would use up a job's attempts. */
+const newWorkGroup: Settings = { "share.retry.backoff.ms": "1000" };
+/** The short lock lets another server respond in time if one dies. */
+const newServeGroup: Settings = {
+  "share.retry.backoff.ms": "100",
+  "share.record.lock.duration.ms": "5000",
+  "errors.deadletterqueue.topic.name": "",
+};
+const serveConcurrency = 16;
+
+export class Queues {
+  readonly workers: Set<QueueWorker> = new Set();
+  readonly delays: Delays;
+  readonly requester: Requester;
+  readonly #context: ClientContext;
+  readonly #send: Send;
+
+  constructor(context: ClientContext, send: Send) {
+    this.#context = context;
+    this.#send = send;
+    this.delays = new Delays(context);
+    this.requester = new Requester(context, send);
+  }
+
+  /** @throws {ClusterError} for invalid options. */
+  work(topics: string | readonly string[], options: WorkOptions, handler: JobHandler | undefined): QueueRun | JobStream {
+    if (typeof options !== "object" || options === null || (handler !== undefined && typeof handler !== "function"))
+      throw new ClusterError("INVALID_CONFIG", "work takes topics, options with a group, and optionally a handler function");
+    const shared = { context: this.#context, topics, workers: this.workers, newGroup: newWorkGroup };
+    if (handler !== undefined) return runHandlers(new QueueWorker({ ...shared, options, isLoop: false }), handler);
+    const { concurrency = loopConcurrency } = options;
+    return new JobLoop(new QueueWorker({ ...shared, options: { ...options, concurrency }, isLoop: true }));
+  }
+
+  /** @throws {ClusterError} for invalid options. */
+  serve(topic: string, handler: RequestHandler, options: ServeOptions): QueueRun {
+    if (typeof topic !== "string" || typeof handler !== "function")
+      throw new ClusterError("INVALID_CONFIG", "serve takes a topic, a handler function and optionally options");
+    validateTopicName(replyTopicOf(topic));
+    const context = this.#context;
+    const { group = `serve.${topic}`, concurrency = serveConcurrency } = options;
+    const server = new RequestServer(context, topic, handler, options, this.#send);
+    const worker = new QueueWorker({
+      context,
+      topics: topic,
+      options: { ...options, group, concurrency },
+      workers: this.workers,
+      isLoop: false,
+      newGroup: newServeGroup,
+      prepare: (signal) => createReplyTopic(context, topic, "write", signal),
+    });
+    return runHandlers(worker, (job) => server.handle(job));
+  }
+}
