@@ -16,10 +16,13 @@ const outDirectory = fileURLToPath(new URL("src/", import.meta.url));
 const protoFiles = [
   "varve/v1/admin.proto",
   "varve/v1/cluster.proto",
+  "varve/v1/coordination.proto",
   "varve/v1/data.proto",
   "varve/v1/groups.proto",
   "varve/v1/metadata.proto",
+  "varve/v1/queues.proto",
   "varve/v1/security.proto",
+  "varve/v1/transactions.proto",
   "grpc/health/v1/health.proto",
 ] as const;
 

@@ -3,7 +3,9 @@
 
 import type { ClusterError, FeatureLevelRange, NodeId, Offset, PartitionId } from "@varve/model";
 import type { ControllerApi } from "./controller-api.ts";
+import type { QueuePeerApi } from "./queue-peers.ts";
 import type { FollowerMessage, LeaderMessage } from "./replication.ts";
+import type { TransactionPeerApi } from "./transactions.ts";
 
 /** Sent at the start of every stream, to detect a node of another cluster or incarnation. */
 export interface PeerIdentity {
@@ -86,6 +88,9 @@ export interface NodeApi {
    * Fsyncs the logs first, but responds without the fsyncs of a slow disk.
    */
   logPositions(queries: readonly LogPositionQuery[], signal: AbortSignal): Promise<readonly LogPosition[]>;
+  /** Served by brokers from feature level 4, as is `queues`. */
+  readonly transactions: TransactionPeerApi;
+  readonly queues: QueuePeerApi;
 }
 
 /** What a node serves to its peers. An `accept` method rejects a stream by throwing `ClusterError`. */

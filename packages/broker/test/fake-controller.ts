@@ -95,7 +95,7 @@ export class FakeController {
       openSnapshot: unplayed,
       openReplication: unplayed,
       openPresence: unplayed,
-      node: { describeNode: unplayed, logBounds: unplayed, logPositions: unplayed },
+      node: { describeNode: unplayed, logBounds: unplayed, logPositions: unplayed, transactions: {} as never, queues: {} as never },
       close: async () => {},
     });
     const voters = [{ nodeId: this.nodeId, address: "controller:7071" }];

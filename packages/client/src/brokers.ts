@@ -115,9 +115,21 @@ export class Brokers {
    * Calls one broker without retrying.
    * @throws the call's error; INVALID_REQUEST when closed.
    */
-  async call<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
+  call<T>(address: string, work: (connection: Connection) => Promise<T>): Promise<T> {
+    return this.#observe(address, this.#connections.call(address, work));
+  }
+
+  /**
+   * As `call`, on the connections of queue workers.
+   * @param waitMs how long the broker may hold the request.
+   */
+  poll<T>(address: string, waitMs: number, work: (connection: Connection) => Promise<T>): Promise<T> {
+    return this.#observe(address, this.#connections.poll(address, waitMs, work));
+  }
+
+  async #observe<T>(address: string, call: Promise<T>): Promise<T> {
     try {
-      const result = await this.#connections.call(address, work);
+      const result = await call;
       this.#unreachable.delete(address);
       return result;
     } catch (error) {

@@ -1,6 +1,6 @@
 // The connection pool: per broker, one connection for produce streams and one for fetch streams, and
-// more when they are full or stalled. A call uses any connection, or dials a control connection.
-// Detects and closes half-open connections.
+// more when they are full or stalled. A call uses any of them, or dials a control connection. Queue
+// workers have connections of their own. Detects and closes half-open connections.
 
 import { ClusterError } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
@@ -17,6 +17,8 @@ import { withDeadline } from "./deadline.ts";
 /** The server's limit on produce and fetch streams per connection. */
 export const streamsPerConnectionMax: number = defaultGrpcLimits.dataStreamsPerConnectionMax;
 
+const pollsPerConnectionMax = defaultGrpcLimits.streamsPerConnectionMax - 10;
+
 /** A connection that is silent this long with a request outstanding is probed. */
 const overdueMs = 3_000;
 const probeTimeoutMs = 1_000;
@@ -25,7 +27,7 @@ const resumeGraceMs = 200;
 
 export type Connection = Pick<
   GrpcCaller,
-  "address" | "admin" | "groups" | "security" | "receivedBytes" | "openProduce" | "openFetch" | "close"
+  "address" | "admin" | "groups" | "transactions" | "queues" | "security" | "receivedBytes" | "openProduce" | "openFetch" | "close"
 >;
 
 type StreamEvents = ProduceCallEvents & FetchCallEvents;
@@ -34,7 +36,7 @@ type StreamEvents = ProduceCallEvents & FetchCallEvents;
  * Bulk data flows only one way on a connection. Node 20's HTTP/2 reads nothing while a write is
  * blocked, so two ends that both fill their socket buffers would deadlock.
  */
-type Role = "control" | "produce" | "fetch";
+type Role = "control" | "produce" | "fetch" | "poll";
 
 interface PooledConnection {
   readonly connection: Connection;
@@ -72,7 +74,19 @@ export class Connections {
       "control",
       ({ busySinceMs, calls, receivedMs }) => calls === 0 || sinceMs - Math.max(busySinceMs, receivedMs) < probeTimeoutMs,
     );
-    const overdueTimer = this.#clock.setTimer(overdueMs, () => this.#probeIfSilent(pooled, sinceMs));
+    return this.#run(pooled, 0, work);
+  }
+
+  /** As `call`, for a request that the broker may hold for `waitMs`. Its silence is no sign of a stall. */
+  async poll<T>(address: string, waitMs: number, work: (connection: Connection) => Promise<T>): Promise<T> {
+    const pooled = this.#acquire(address, "poll", ({ calls }) => calls < pollsPerConnectionMax);
+    return this.#run(pooled, waitMs, work);
+  }
+
+  async #run<T>(pooled: PooledConnection, waitMs: number, work: (connection: Connection) => Promise<T>): Promise<T> {
+    const { address } = pooled.connection;
+    const sinceMs = this.#clock.monotonicMs();
+    const overdueTimer = this.#clock.setTimer(waitMs + overdueMs, () => this.#probeIfSilent(pooled, sinceMs));
     if (pooled.calls === 0) pooled.busySinceMs = sinceMs;
     pooled.calls += 1;
     try {
@@ -195,7 +209,7 @@ export class Connections {
   #acquire(address: string, role: Role, fits: (pooled: PooledConnection) => boolean): PooledConnection {
     this.#closing.throwIfAborted();
     const pool = this.#pools.get(address) ?? [];
-    const known = pool.find((pooled) => (pooled.role === role || role === "control") && fits(pooled));
+    const known = pool.find((pooled) => (pooled.role === role || (role === "control" && pooled.role !== "poll")) && fits(pooled));
     if (known !== undefined) return known;
     const pooled: PooledConnection = {
       connection: this.#dial(address, role !== "control"),

@@ -4,7 +4,7 @@ import { replaceWildcard } from "@varve/model";
 import type { GrpcCaller } from "@varve/transport-grpc";
 
 export function resolveWildcardHosts(caller: GrpcCaller): GrpcCaller {
-  const { admin, groups } = caller;
+  const { admin, groups, transactions } = caller;
   const resolve = <Node extends { address: string }>(node: Node): Node => ({
     ...node,
     address: replaceWildcard(node.address, caller.address),
@@ -21,5 +21,9 @@ export function resolveWildcardHosts(caller: GrpcCaller): GrpcCaller {
       describeHealth: (signal) => admin.describeHealth(signal).then(resolveAll),
     },
     groups: { ...groups, findCoordinator: (groupId, signal) => groups.findCoordinator(groupId, signal).then(resolve) },
+    transactions: {
+      ...transactions,
+      findTransactionCoordinator: (id, signal) => transactions.findTransactionCoordinator(id, signal).then(resolve),
+    },
   };
 }

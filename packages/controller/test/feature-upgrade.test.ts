@@ -34,7 +34,13 @@ function withPeers(versions: Versions, script: (controller: Controller, nextPoll
         processes.start(address);
         return {
           ...processes.connect(address, nodeId),
-          node: { describeNode: () => describeNode(nodeId), logBounds: async () => [], logPositions: async () => [] },
+          node: {
+            describeNode: () => describeNode(nodeId),
+            logBounds: async () => [],
+            logPositions: async () => [],
+            transactions: {} as never,
+            queues: {} as never,
+          },
         };
       },
     });

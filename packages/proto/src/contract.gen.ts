@@ -613,6 +613,10 @@ export interface ListOffsetsEntryInput {
    */
   timestampMs?: number | undefined;
   leaderEpoch?: number | undefined;
+  /**
+   * Treats the last stable offset as the end of the log.
+   */
+  readCommitted?: boolean | undefined;
   position?: "earliest"|"latest"|"timestampMs" | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
 }
@@ -627,6 +631,10 @@ export interface ListOffsetsEntry {
    */
   timestampMs?: number | undefined;
   leaderEpoch?: number | undefined;
+  /**
+   * Treats the last stable offset as the end of the log.
+   */
+  readCommitted: boolean;
   position?: "earliest"|"latest"|"timestampMs" | undefined;
   _leaderEpoch?: "leaderEpoch" | undefined;
 }
@@ -1863,6 +1871,386 @@ export interface ReportDamageResponse {
   results: readonly DamageResult[];
 }
 
+export interface AppendDeadLettersRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * One record batch without a producer id.
+   */
+  batch?: Uint8Array | undefined;
+}
+
+export interface AppendDeadLettersRequest {
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * One record batch without a producer id.
+   */
+  batch: Uint8Array;
+}
+
+export interface AppendDeadLettersResponseInput {
+}
+
+export interface AppendDeadLettersResponse {
+}
+
+export interface CheckTransactionsRequestInput {
+  transactions?: readonly OpenTransactionInput[] | undefined;
+}
+
+export interface CheckTransactionsRequest {
+  transactions: readonly OpenTransaction[];
+}
+
+export interface CheckTransactionsResponseInput {
+  results?: readonly CheckedTransactionInput[] | undefined;
+}
+
+export interface CheckTransactionsResponse {
+  results: readonly CheckedTransaction[];
+}
+
+export interface CheckedTransactionInput {
+  error?: ErrorInput | null | undefined;
+  /**
+   * The coordinator will write no marker for it.
+   */
+  isOrphaned?: boolean | undefined;
+}
+
+export interface CheckedTransaction {
+  error: Error | null;
+  /**
+   * The coordinator will write no marker for it.
+   */
+  isOrphaned: boolean;
+}
+
+export interface CoordinationDefinition {
+  AlterQueueConfig: MethodDefinition<CallerMessageInput, AlterQueueConfigResponseInput, CallerMessage, AlterQueueConfigResponse>
+  AppendDeadLetters: MethodDefinition<CallerMessageInput, AppendDeadLettersResponseInput, CallerMessage, AppendDeadLettersResponse>
+  CheckTransactions: MethodDefinition<CallerMessageInput, CheckTransactionsResponseInput, CallerMessage, CheckTransactionsResponse>
+  DeleteQueue: MethodDefinition<CallerMessageInput, DeleteQueueResponseInput, CallerMessage, DeleteQueueResponse>
+  DescribeQueue: MethodDefinition<CallerMessageInput, DescribeQueueResponseInput, CallerMessage, DescribeQueueResponse>
+  DescribeQueueConfig: MethodDefinition<CallerMessageInput, DescribeQueueConfigResponseInput, CallerMessage, DescribeQueueConfigResponse>
+  ListShardQueues: MethodDefinition<CallerMessageInput, ListShardQueuesResponseInput, CallerMessage, ListShardQueuesResponse>
+  LoadQueueState: MethodDefinition<CallerMessageInput, LoadQueueStateResponseInput, CallerMessage, LoadQueueStateResponse>
+  QueueHeartbeat: MethodDefinition<CallerMessageInput, QueueHeartbeatResponseInput, CallerMessage, QueueHeartbeatResponse>
+  QueueStatus: MethodDefinition<CallerMessageInput, QueueStatusResponseInput, CallerMessage, QueueStatusResponse>
+  VerifyTransactions: MethodDefinition<CallerMessageInput, VerifyTransactionsResponseInput, CallerMessage, VerifyTransactionsResponse>
+  WriteMarkers: MethodDefinition<CallerMessageInput, WriteMarkersResponseInput, CallerMessage, WriteMarkersResponse>
+  WriteQueueState: MethodDefinition<CallerMessageInput, WriteQueueStateResponseInput, CallerMessage, WriteQueueStateResponse>
+}
+
+export interface ListShardQueuesRequestInput {
+  /**
+   * Of `__share_group_state`.
+   */
+  partition?: number | undefined;
+  after?: string | undefined;
+}
+
+export interface ListShardQueuesRequest {
+  /**
+   * Of `__share_group_state`.
+   */
+  partition: number;
+  after: string;
+}
+
+export interface ListShardQueuesResponseInput {
+  queues?: readonly QueueSummaryInput[] | undefined;
+  more?: boolean | undefined;
+}
+
+export interface ListShardQueuesResponse {
+  queues: readonly QueueSummary[];
+  more: boolean;
+}
+
+export interface LoadQueueStateRequestInput {
+  groupId?: string | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  leaderEpoch?: number | undefined;
+  /**
+   * If false, a partition without state fails with GROUP_ID_NOT_FOUND.
+   */
+  create?: boolean | undefined;
+  /**
+   * Absent begins a new state epoch, which fences all earlier writes.
+   */
+  resume?: QueueStateCursorInput | null | undefined;
+}
+
+export interface LoadQueueStateRequest {
+  groupId: string;
+  topicId: Uint8Array;
+  partition: number;
+  leaderEpoch: number;
+  /**
+   * If false, a partition without state fails with GROUP_ID_NOT_FOUND.
+   */
+  create: boolean;
+  /**
+   * Absent begins a new state epoch, which fences all earlier writes.
+   */
+  resume: QueueStateCursor | null;
+}
+
+export interface LoadQueueStateResponseInput {
+  stateEpoch?: number | undefined;
+  config?: Readonly<Record<string, string>> | undefined;
+  /**
+   * The topic gained this partition after the group began to read it.
+   */
+  isAddedPartition?: boolean | undefined;
+  /**
+   * Ascending.
+   */
+  blocks?: readonly QueueStateBlockInput[] | undefined;
+  more?: boolean | undefined;
+}
+
+export interface LoadQueueStateResponse {
+  stateEpoch: number;
+  config: Readonly<Record<string, string>>;
+  /**
+   * The topic gained this partition after the group began to read it.
+   */
+  isAddedPartition: boolean;
+  /**
+   * Ascending.
+   */
+  blocks: readonly QueueStateBlock[];
+  more: boolean;
+}
+
+export interface OpenTransactionInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  producer?: ProducerIdentityInput | null | undefined;
+}
+
+export interface OpenTransaction {
+  topicId: Uint8Array;
+  partition: number;
+  producer: ProducerIdentity | null;
+}
+
+export interface QueueStateBlockInput {
+  index?: number | undefined;
+  /**
+   * Empty deletes the block.
+   */
+  content?: Uint8Array | undefined;
+}
+
+export interface QueueStateBlock {
+  index: number;
+  /**
+   * Empty deletes the block.
+   */
+  content: Uint8Array;
+}
+
+export interface QueueStateCursorInput {
+  stateEpoch?: number | undefined;
+  afterIndex?: number | undefined;
+}
+
+export interface QueueStateCursor {
+  stateEpoch: number;
+  afterIndex: number;
+}
+
+export interface QueueStateWriteInput {
+  groupId?: string | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  stateEpoch?: number | undefined;
+  /**
+   * Stored atomically. Limited only by the size of the message.
+   */
+  blocks?: readonly QueueStateBlockInput[] | undefined;
+}
+
+export interface QueueStateWrite {
+  groupId: string;
+  topicId: Uint8Array;
+  partition: number;
+  stateEpoch: number;
+  /**
+   * Stored atomically. Limited only by the size of the message.
+   */
+  blocks: readonly QueueStateBlock[];
+}
+
+export interface QueueStatusRequestInput {
+  groupId?: string | undefined;
+  partitions?: readonly PartitionIdInput[] | undefined;
+}
+
+export interface QueueStatusRequest {
+  groupId: string;
+  partitions: readonly PartitionId[];
+}
+
+export interface QueueStatusResponseInput {
+  results?: readonly QueuePartitionStatusInput[] | undefined;
+}
+
+export interface QueueStatusResponse {
+  results: readonly QueuePartitionStatus[];
+}
+
+export interface TransactionMarkerInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  leaderEpoch?: number | undefined;
+  producer?: ProducerIdentityInput | null | undefined;
+  /**
+   * "commit" or "abort".
+   */
+  outcome?: string | undefined;
+  coordinatorEpoch?: number | undefined;
+  /**
+   * Rises with each transaction of a producer id.
+   */
+  transactionNumber?: number | undefined;
+}
+
+export interface TransactionMarker {
+  topicId: Uint8Array;
+  partition: number;
+  leaderEpoch: number;
+  producer: ProducerIdentity | null;
+  /**
+   * "commit" or "abort".
+   */
+  outcome: string;
+  coordinatorEpoch: number;
+  /**
+   * Rises with each transaction of a producer id.
+   */
+  transactionNumber: number;
+}
+
+export interface TransactionToVerifyInput {
+  transactionalId?: string | undefined;
+  producer?: ProducerIdentityInput | null | undefined;
+  /**
+   * With 1, the partitions must be in the open transaction; with 2, they are added to it.
+   */
+  protocol?: number | undefined;
+  partitions?: readonly PartitionIdInput[] | undefined;
+}
+
+export interface TransactionToVerify {
+  transactionalId: string;
+  producer: ProducerIdentity | null;
+  /**
+   * With 1, the partitions must be in the open transaction; with 2, they are added to it.
+   */
+  protocol: number;
+  partitions: readonly PartitionId[];
+}
+
+export interface VerifiedTransactionInput {
+  error?: ErrorInput | null | undefined;
+  transactionNumber?: number | undefined;
+  coordinatorEpoch?: number | undefined;
+}
+
+export interface VerifiedTransaction {
+  error: Error | null;
+  transactionNumber: number;
+  coordinatorEpoch: number;
+}
+
+export interface VerifyTransactionsRequestInput {
+  transactions?: readonly TransactionToVerifyInput[] | undefined;
+}
+
+export interface VerifyTransactionsRequest {
+  transactions: readonly TransactionToVerify[];
+}
+
+export interface VerifyTransactionsResponseInput {
+  results?: readonly VerifiedTransactionInput[] | undefined;
+}
+
+export interface VerifyTransactionsResponse {
+  results: readonly VerifiedTransaction[];
+}
+
+export interface WriteMarkersRequestInput {
+  markers?: readonly TransactionMarkerInput[] | undefined;
+}
+
+export interface WriteMarkersRequest {
+  markers: readonly TransactionMarker[];
+}
+
+export interface WriteMarkersResponseInput {
+  results?: readonly WrittenMarkerInput[] | undefined;
+}
+
+export interface WriteMarkersResponse {
+  results: readonly WrittenMarker[];
+}
+
+export interface WriteQueueStateRequestInput {
+  writes?: readonly QueueStateWriteInput[] | undefined;
+}
+
+export interface WriteQueueStateRequest {
+  writes: readonly QueueStateWrite[];
+}
+
+export interface WriteQueueStateResponseInput {
+  results?: readonly WrittenQueueStateInput[] | undefined;
+}
+
+export interface WriteQueueStateResponse {
+  results: readonly WrittenQueueState[];
+}
+
+export interface WrittenMarkerInput {
+  error?: ErrorInput | null | undefined;
+}
+
+export interface WrittenMarker {
+  error: Error | null;
+}
+
+export interface WrittenQueueStateInput {
+  error?: ErrorInput | null | undefined;
+  config?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface WrittenQueueState {
+  error: Error | null;
+  config: Readonly<Record<string, string>>;
+}
+
+/**
+ * The reader must drop the producer's batches from `first_offset` to its next marker.
+ */
+export interface AbortedTransactionInput {
+  producerId?: number | undefined;
+  firstOffset?: number | undefined;
+}
+
+/**
+ * The reader must drop the producer's batches from `first_offset` to its next marker.
+ */
+export interface AbortedTransaction {
+  producerId: number;
+  firstOffset: number;
+}
+
 export const Acks = {
   /**
    * Acked once the whole ISR has the batch, fsynced unless the topic has durability=replicated.
@@ -1876,6 +2264,11 @@ export const Acks = {
    * No response is sent.
    */
   ACKS_NONE: 2,
+  /**
+   * ACKS_ALL for a request with `transactional_id`. A broker that predates transactions rejects this
+   * value, so it cannot store the batches as plain ones.
+   */
+  ACKS_TRANSACTIONAL: 3,
 } as const;
 
 export type AcksInput =
@@ -1891,6 +2284,11 @@ export type AcksInput =
    * No response is sent.
    */
   | 2
+  /**
+   * ACKS_ALL for a request with `transactional_id`. A broker that predates transactions rejects this
+   * value, so it cannot store the batches as plain ones.
+   */
+  | 3
 
 export type Acks = typeof Acks[keyof typeof Acks]
 
@@ -1948,6 +2346,10 @@ export interface FetchRequestInput {
    * Adds to the stream's credit.
    */
   creditBytes?: number | undefined;
+  /**
+   * Stops at the last stable offset, and lists the aborted transactions.
+   */
+  readCommitted?: boolean | undefined;
 }
 
 /**
@@ -1975,6 +2377,10 @@ export interface FetchRequest {
    * Adds to the stream's credit.
    */
   creditBytes: number;
+  /**
+   * Stops at the last stable offset, and lists the aborted transactions.
+   */
+  readCommitted: boolean;
 }
 
 export interface FetchResponseInput {
@@ -2010,9 +2416,18 @@ export interface FetchResultInput {
    * Whole record batches, back to back.
    */
   batches?: Uint8Array | undefined;
+  /**
+   * The first offset of the oldest open transaction. Absent if it equals the high watermark.
+   */
+  lastStableOffset?: number | undefined;
+  /**
+   * With `read_committed`: those that overlap `batches`, by first offset.
+   */
+  aborted?: readonly AbortedTransactionInput[] | undefined;
   _highWatermark?: "highWatermark" | undefined;
   _logStartOffset?: "logStartOffset" | undefined;
   _resumeAtOffset?: "resumeAtOffset" | undefined;
+  _lastStableOffset?: "lastStableOffset" | undefined;
 }
 
 export interface FetchResult {
@@ -2032,9 +2447,18 @@ export interface FetchResult {
    * Whole record batches, back to back.
    */
   batches: Uint8Array;
+  /**
+   * The first offset of the oldest open transaction. Absent if it equals the high watermark.
+   */
+  lastStableOffset?: number | undefined;
+  /**
+   * With `read_committed`: those that overlap `batches`, by first offset.
+   */
+  aborted: readonly AbortedTransaction[];
   _highWatermark?: "highWatermark" | undefined;
   _logStartOffset?: "logStartOffset" | undefined;
   _resumeAtOffset?: "resumeAtOffset" | undefined;
+  _lastStableOffset?: "lastStableOffset" | undefined;
 }
 
 export interface ProduceAnswerInput {
@@ -2102,6 +2526,15 @@ export interface ProduceRequestInput {
    * At most one for each partition, and at most 1,000.
    */
   entries?: readonly ProduceEntryInput[] | undefined;
+  /**
+   * Required for transactional batches.
+   */
+  transactionalId?: string | undefined;
+  /**
+   * With `transactional_id`: Kafka's transaction version, 1 or 2. See transactions.proto.
+   */
+  transactionProtocol?: number | undefined;
+  _transactionalId?: "transactionalId" | undefined;
 }
 
 export interface ProduceRequest {
@@ -2119,6 +2552,15 @@ export interface ProduceRequest {
    * At most one for each partition, and at most 1,000.
    */
   entries: readonly ProduceEntry[];
+  /**
+   * Required for transactional batches.
+   */
+  transactionalId?: string | undefined;
+  /**
+   * With `transactional_id`: Kafka's transaction version, 1 or 2. See transactions.proto.
+   */
+  transactionProtocol: number;
+  _transactionalId?: "transactionalId" | undefined;
 }
 
 export interface ProduceResponseInput {
@@ -3350,6 +3792,642 @@ export interface UserRecord {
   credentials: readonly StoredCredential[];
 }
 
+export interface AcknowledgeRequestInput {
+  groupId?: string | undefined;
+  memberId?: string | undefined;
+  /**
+   * At most 10,000.
+   */
+  acknowledgements?: readonly AcknowledgementInput[] | undefined;
+}
+
+export interface AcknowledgeRequest {
+  groupId: string;
+  memberId: string;
+  /**
+   * At most 10,000.
+   */
+  acknowledgements: readonly Acknowledgement[];
+}
+
+export interface AcknowledgeResponseInput {
+  /**
+   * One per acknowledgement, in request order. Each is all or nothing.
+   */
+  results?: readonly AcknowledgeResultInput[] | undefined;
+}
+
+export interface AcknowledgeResponse {
+  /**
+   * One per acknowledgement, in request order. Each is all or nothing.
+   */
+  results: readonly AcknowledgeResult[];
+}
+
+export interface AcknowledgeResultInput {
+  error?: ErrorInput | null | undefined;
+}
+
+export interface AcknowledgeResult {
+  error: Error | null;
+}
+
+export interface AcknowledgementInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  /**
+   * Both are inclusive.
+   */
+  firstOffset?: number | undefined;
+  lastOffset?: number | undefined;
+  action?: JobActionInput | undefined;
+  /**
+   * Identifies the lock together with the member id.
+   */
+  deliveryCount?: number | undefined;
+  /**
+   * With RELEASE; absent selects the group's backoff.
+   */
+  delayMs?: number | undefined;
+  /**
+   * With RELEASE or REJECT. The first 1,000 characters go into a dead letter.
+   */
+  cause?: string | undefined;
+  _deliveryCount?: "deliveryCount" | undefined;
+  _delayMs?: "delayMs" | undefined;
+}
+
+export interface Acknowledgement {
+  topicId: Uint8Array;
+  partition: number;
+  /**
+   * Both are inclusive.
+   */
+  firstOffset: number;
+  lastOffset: number;
+  action: JobAction;
+  /**
+   * Identifies the lock together with the member id.
+   */
+  deliveryCount?: number | undefined;
+  /**
+   * With RELEASE; absent selects the group's backoff.
+   */
+  delayMs?: number | undefined;
+  /**
+   * With RELEASE or REJECT. The first 1,000 characters go into a dead letter.
+   */
+  cause: string;
+  _deliveryCount?: "deliveryCount" | undefined;
+  _delayMs?: "delayMs" | undefined;
+}
+
+export interface AcquireRequestInput {
+  groupId?: string | undefined;
+  /**
+   * Chosen by the client.
+   */
+  memberId?: string | undefined;
+  /**
+   * 1 to 1,000, each once.
+   */
+  partitions?: readonly PartitionIdInput[] | undefined;
+  /**
+   * Where the group starts in a topic that is new to it, unless its settings say so.
+   */
+  fromLatest?: boolean | undefined;
+  /**
+   * At least 1. The server lowers both limits to its own.
+   */
+  maxRecords?: number | undefined;
+  /**
+   * The first record may exceed it.
+   */
+  maxBytes?: number | undefined;
+  /**
+   * How long to wait if no job is available. The server waits at most 30 s.
+   */
+  maxWaitMs?: number | undefined;
+}
+
+export interface AcquireRequest {
+  groupId: string;
+  /**
+   * Chosen by the client.
+   */
+  memberId: string;
+  /**
+   * 1 to 1,000, each once.
+   */
+  partitions: readonly PartitionId[];
+  /**
+   * Where the group starts in a topic that is new to it, unless its settings say so.
+   */
+  fromLatest: boolean;
+  /**
+   * At least 1. The server lowers both limits to its own.
+   */
+  maxRecords: number;
+  /**
+   * The first record may exceed it.
+   */
+  maxBytes: number;
+  /**
+   * How long to wait if no job is available. The server waits at most 30 s.
+   */
+  maxWaitMs: number;
+}
+
+export interface AcquireResponseInput {
+  /**
+   * One per partition, in request order.
+   */
+  results?: readonly AcquireResultInput[] | undefined;
+}
+
+export interface AcquireResponse {
+  /**
+   * One per partition, in request order.
+   */
+  results: readonly AcquireResult[];
+}
+
+export interface AcquireResultInput {
+  error?: ErrorInput | null | undefined;
+  /**
+   * Ascending. Each offset in a range is a record in `batches`.
+   */
+  ranges?: readonly AcquiredRangeInput[] | undefined;
+  /**
+   * Uncompressed record batches of exactly these records, with their original offsets.
+   */
+  batches?: Uint8Array | undefined;
+  /**
+   * How long the locks last, at least, counted from when the broker chose the jobs.
+   */
+  lockMs?: number | undefined;
+  /**
+   * From receiving the request to choosing the jobs.
+   */
+  waitedMs?: number | undefined;
+}
+
+export interface AcquireResult {
+  error: Error | null;
+  /**
+   * Ascending. Each offset in a range is a record in `batches`.
+   */
+  ranges: readonly AcquiredRange[];
+  /**
+   * Uncompressed record batches of exactly these records, with their original offsets.
+   */
+  batches: Uint8Array;
+  /**
+   * How long the locks last, at least, counted from when the broker chose the jobs.
+   */
+  lockMs: number;
+  /**
+   * From receiving the request to choosing the jobs.
+   */
+  waitedMs: number;
+}
+
+export interface AcquiredRangeInput {
+  /**
+   * Both are inclusive.
+   */
+  firstOffset?: number | undefined;
+  lastOffset?: number | undefined;
+  /**
+   * 1 for the first delivery.
+   */
+  deliveryCount?: number | undefined;
+}
+
+export interface AcquiredRange {
+  /**
+   * Both are inclusive.
+   */
+  firstOffset: number;
+  lastOffset: number;
+  /**
+   * 1 for the first delivery.
+   */
+  deliveryCount: number;
+}
+
+export interface AlterQueueConfigRequestInput {
+  groupId?: string | undefined;
+  set?: Readonly<Record<string, string>> | undefined;
+  unset?: readonly string[] | undefined;
+  validateOnly?: boolean | undefined;
+}
+
+export interface AlterQueueConfigRequest {
+  groupId: string;
+  set: Readonly<Record<string, string>>;
+  unset: readonly string[];
+  validateOnly: boolean;
+}
+
+export interface AlterQueueConfigResponseInput {
+}
+
+export interface AlterQueueConfigResponse {
+}
+
+export interface DeleteQueueRequestInput {
+  groupId?: string | undefined;
+  /**
+   * Absent deletes the whole group.
+   */
+  topics?: TopicIdSetInput | null | undefined;
+}
+
+export interface DeleteQueueRequest {
+  groupId: string;
+  /**
+   * Absent deletes the whole group.
+   */
+  topics: TopicIdSet | null;
+}
+
+export interface DeleteQueueResponseInput {
+}
+
+export interface DeleteQueueResponse {
+}
+
+export interface DescribeQueueConfigRequestInput {
+  groupId?: string | undefined;
+}
+
+export interface DescribeQueueConfigRequest {
+  groupId: string;
+}
+
+export interface DescribeQueueConfigResponseInput {
+  /**
+   * Only the settings that were set. Empty for an unknown group.
+   */
+  config?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface DescribeQueueConfigResponse {
+  /**
+   * Only the settings that were set. Empty for an unknown group.
+   */
+  config: Readonly<Record<string, string>>;
+}
+
+export interface DescribeQueueRequestInput {
+  groupId?: string | undefined;
+}
+
+export interface DescribeQueueRequest {
+  groupId: string;
+}
+
+export interface DescribeQueueResponseInput {
+  groupId?: string | undefined;
+  config?: Readonly<Record<string, string>> | undefined;
+  /**
+   * Those with a recent heartbeat.
+   */
+  members?: readonly QueueMemberInput[] | undefined;
+  /**
+   * Every partition of the topics that the group has read.
+   */
+  partitions?: readonly QueuePartitionInput[] | undefined;
+}
+
+export interface DescribeQueueResponse {
+  groupId: string;
+  config: Readonly<Record<string, string>>;
+  /**
+   * Those with a recent heartbeat.
+   */
+  members: readonly QueueMember[];
+  /**
+   * Every partition of the topics that the group has read.
+   */
+  partitions: readonly QueuePartition[];
+}
+
+export const JobAction = {
+  JOB_ACTION_UNSPECIFIED: 0,
+  /**
+   * The job is done.
+   */
+  JOB_ACTION_ACCEPT: 1,
+  /**
+   * The attempt failed. The job returns later, or is dead-lettered after its last delivery.
+   */
+  JOB_ACTION_RELEASE: 2,
+  /**
+   * Dead-letters the job.
+   */
+  JOB_ACTION_REJECT: 3,
+  /**
+   * Restarts the lock.
+   */
+  JOB_ACTION_RENEW: 4,
+  /**
+   * The worker never started the job. It returns at once, and the delivery is not counted.
+   */
+  JOB_ACTION_RETURN: 5,
+} as const;
+
+export type JobActionInput =
+  | 0
+  /**
+   * The job is done.
+   */
+  | 1
+  /**
+   * The attempt failed. The job returns later, or is dead-lettered after its last delivery.
+   */
+  | 2
+  /**
+   * Dead-letters the job.
+   */
+  | 3
+  /**
+   * Restarts the lock.
+   */
+  | 4
+  /**
+   * The worker never started the job. It returns at once, and the delivery is not counted.
+   */
+  | 5
+
+export type JobAction = typeof JobAction[keyof typeof JobAction]
+
+export interface JobSummaryInput {
+  offset?: number | undefined;
+  /**
+   * "ready", "locked", "delayed", "blocked" or "dead". Later versions may add states.
+   */
+  state?: string | undefined;
+  deliveryCount?: number | undefined;
+  /**
+   * When a delayed job is due.
+   */
+  dueTimeMs?: number | undefined;
+  _dueTimeMs?: "dueTimeMs" | undefined;
+}
+
+export interface JobSummary {
+  offset: number;
+  /**
+   * "ready", "locked", "delayed", "blocked" or "dead". Later versions may add states.
+   */
+  state: string;
+  deliveryCount: number;
+  /**
+   * When a delayed job is due.
+   */
+  dueTimeMs?: number | undefined;
+  _dueTimeMs?: "dueTimeMs" | undefined;
+}
+
+export interface ListQueuesRequestInput {
+  /**
+   * Lists ids after this one; empty starts at the first.
+   */
+  after?: string | undefined;
+}
+
+export interface ListQueuesRequest {
+  /**
+   * Lists ids after this one; empty starts at the first.
+   */
+  after: string;
+}
+
+export interface ListQueuesResponseInput {
+  queues?: readonly QueueSummaryInput[] | undefined;
+  more?: boolean | undefined;
+}
+
+export interface ListQueuesResponse {
+  queues: readonly QueueSummary[];
+  more: boolean;
+}
+
+export interface PartitionIdInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+}
+
+export interface PartitionId {
+  topicId: Uint8Array;
+  partition: number;
+}
+
+export interface PeekQueueRequestInput {
+  groupId?: string | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  fromOffset?: number | undefined;
+  /**
+   * 1 to 10,000.
+   */
+  limit?: number | undefined;
+}
+
+export interface PeekQueueRequest {
+  groupId: string;
+  topicId: Uint8Array;
+  partition: number;
+  fromOffset: number;
+  /**
+   * 1 to 10,000.
+   */
+  limit: number;
+}
+
+export interface PeekQueueResponseInput {
+  jobs?: readonly JobSummaryInput[] | undefined;
+}
+
+export interface PeekQueueResponse {
+  jobs: readonly JobSummary[];
+}
+
+export interface QueueHeartbeatRequestInput {
+  groupId?: string | undefined;
+  member?: QueueMemberInput | null | undefined;
+  isLeaving?: boolean | undefined;
+}
+
+export interface QueueHeartbeatRequest {
+  groupId: string;
+  member: QueueMember | null;
+  isLeaving: boolean;
+}
+
+export interface QueueHeartbeatResponseInput {
+  heartbeatIntervalMs?: number | undefined;
+  /**
+   * Every partition of the member's topics. Unknown topics are left out.
+   */
+  assignment?: readonly TopicPartitionsInput[] | undefined;
+}
+
+export interface QueueHeartbeatResponse {
+  heartbeatIntervalMs: number;
+  /**
+   * Every partition of the member's topics. Unknown topics are left out.
+   */
+  assignment: readonly TopicPartitions[];
+}
+
+export interface QueueMemberInput {
+  memberId?: string | undefined;
+  clientId?: string | undefined;
+  /**
+   * Set by the broker that the member calls.
+   */
+  clientHost?: string | undefined;
+  topicNames?: readonly string[] | undefined;
+}
+
+export interface QueueMember {
+  memberId: string;
+  clientId: string;
+  /**
+   * Set by the broker that the member calls.
+   */
+  clientHost: string;
+  topicNames: readonly string[];
+}
+
+export interface QueuePartitionInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  topicName?: string | undefined;
+  status?: QueuePartitionStatusInput | null | undefined;
+}
+
+export interface QueuePartition {
+  topicId: Uint8Array;
+  partition: number;
+  topicName: string;
+  status: QueuePartitionStatus | null;
+}
+
+export interface QueuePartitionStatusInput {
+  error?: ErrorInput | null | undefined;
+  /**
+   * Every record below it is finished.
+   */
+  startOffset?: number | undefined;
+  /**
+   * Unfinished jobs.
+   */
+  depth?: number | undefined;
+  locked?: number | undefined;
+  /**
+   * Includes retries in backoff.
+   */
+  delayed?: number | undefined;
+  /**
+   * How long the oldest unfinished job has been due.
+   */
+  oldestAgeMs?: number | undefined;
+}
+
+export interface QueuePartitionStatus {
+  error: Error | null;
+  /**
+   * Every record below it is finished.
+   */
+  startOffset: number;
+  /**
+   * Unfinished jobs.
+   */
+  depth: number;
+  locked: number;
+  /**
+   * Includes retries in backoff.
+   */
+  delayed: number;
+  /**
+   * How long the oldest unfinished job has been due.
+   */
+  oldestAgeMs: number;
+}
+
+export interface QueueSummaryInput {
+  groupId?: string | undefined;
+  memberCount?: number | undefined;
+}
+
+export interface QueueSummary {
+  groupId: string;
+  memberCount: number;
+}
+
+export interface QueuesDefinition {
+  Acknowledge: MethodDefinition<AcknowledgeRequestInput, AcknowledgeResponseInput, AcknowledgeRequest, AcknowledgeResponse>
+  Acquire: MethodDefinition<AcquireRequestInput, AcquireResponseInput, AcquireRequest, AcquireResponse>
+  AlterQueueConfig: MethodDefinition<AlterQueueConfigRequestInput, AlterQueueConfigResponseInput, AlterQueueConfigRequest, AlterQueueConfigResponse>
+  DeleteQueue: MethodDefinition<DeleteQueueRequestInput, DeleteQueueResponseInput, DeleteQueueRequest, DeleteQueueResponse>
+  DescribeQueue: MethodDefinition<DescribeQueueRequestInput, DescribeQueueResponseInput, DescribeQueueRequest, DescribeQueueResponse>
+  DescribeQueueConfig: MethodDefinition<DescribeQueueConfigRequestInput, DescribeQueueConfigResponseInput, DescribeQueueConfigRequest, DescribeQueueConfigResponse>
+  ListQueues: MethodDefinition<ListQueuesRequestInput, ListQueuesResponseInput, ListQueuesRequest, ListQueuesResponse>
+  PeekQueue: MethodDefinition<PeekQueueRequestInput, PeekQueueResponseInput, PeekQueueRequest, PeekQueueResponse>
+  QueueHeartbeat: MethodDefinition<QueueHeartbeatRequestInput, QueueHeartbeatResponseInput, QueueHeartbeatRequest, QueueHeartbeatResponse>
+  ResetQueue: MethodDefinition<ResetQueueRequestInput, ResetQueueResponseInput, ResetQueueRequest, ResetQueueResponse>
+}
+
+export interface ResetQueueRequestInput {
+  groupId?: string | undefined;
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  offset?: number | undefined;
+  /**
+   * Purges the partition.
+   */
+  latest?: LatestInput | null | undefined;
+  position?: "offset"|"latest" | undefined;
+}
+
+export interface ResetQueueRequest {
+  groupId: string;
+  topicId: Uint8Array;
+  partition: number;
+  offset?: number | undefined;
+  /**
+   * Purges the partition.
+   */
+  latest?: Latest | null | undefined;
+  position?: "offset"|"latest" | undefined;
+}
+
+export interface ResetQueueResponseInput {
+  startOffset?: number | undefined;
+}
+
+export interface ResetQueueResponse {
+  startOffset: number;
+}
+
+/**
+ * A message of its own, so that an empty set differs from an absent one.
+ */
+export interface TopicIdSetInput {
+  topicIds?: readonly Uint8Array[] | undefined;
+}
+
+/**
+ * A message of its own, so that an empty set differs from an absent one.
+ */
+export interface TopicIdSet {
+  topicIds: readonly Uint8Array[];
+}
+
 export interface AclInput {
   /**
    * "User:alice", or "User:*" for every user.
@@ -3918,6 +4996,270 @@ export interface UserDescriptionInput {
 export interface UserDescription {
   name: string;
   credentials: readonly CredentialDescription[];
+}
+
+export interface AbortTransactionRequestInput {
+  transactionalId?: string | undefined;
+}
+
+export interface AbortTransactionRequest {
+  transactionalId: string;
+}
+
+export interface AbortTransactionResponseInput {
+  /**
+   * False if no transaction was open.
+   */
+  aborted?: boolean | undefined;
+}
+
+export interface AbortTransactionResponse {
+  /**
+   * False if no transaction was open.
+   */
+  aborted: boolean;
+}
+
+export interface CommitOffsetsInTransactionRequestInput {
+  transactionalId?: string | undefined;
+  producer?: ProducerIdentityInput | null | undefined;
+  commit?: CommitOffsetsRequestInput | null | undefined;
+}
+
+export interface CommitOffsetsInTransactionRequest {
+  transactionalId: string;
+  producer: ProducerIdentity | null;
+  commit: CommitOffsetsRequest | null;
+}
+
+export interface CommitOffsetsInTransactionResponseInput {
+  /**
+   * One per offset, in request order.
+   */
+  results?: readonly OffsetCommitResultInput[] | undefined;
+}
+
+export interface CommitOffsetsInTransactionResponse {
+  /**
+   * One per offset, in request order.
+   */
+  results: readonly OffsetCommitResult[];
+}
+
+export interface DescribeTransactionRequestInput {
+  transactionalId?: string | undefined;
+}
+
+export interface DescribeTransactionRequest {
+  transactionalId: string;
+}
+
+export interface DescribeTransactionResponseInput {
+  summary?: TransactionSummaryInput | null | undefined;
+  producerEpoch?: number | undefined;
+  timeoutMs?: number | undefined;
+  /**
+   * Committed offsets appear as a partition of `__consumer_offsets`.
+   */
+  partitions?: readonly TransactionPartitionInput[] | undefined;
+}
+
+export interface DescribeTransactionResponse {
+  summary: TransactionSummary | null;
+  producerEpoch: number;
+  timeoutMs: number;
+  /**
+   * Committed offsets appear as a partition of `__consumer_offsets`.
+   */
+  partitions: readonly TransactionPartition[];
+}
+
+export interface EndTransactionRequestInput {
+  transactionalId?: string | undefined;
+  producer?: ProducerIdentityInput | null | undefined;
+  /**
+   * "commit" or "abort".
+   */
+  outcome?: string | undefined;
+  /**
+   * Kafka's transaction version. This service cannot add partitions, so clients send 2.
+   */
+  protocol?: number | undefined;
+}
+
+export interface EndTransactionRequest {
+  transactionalId: string;
+  producer: ProducerIdentity | null;
+  /**
+   * "commit" or "abort".
+   */
+  outcome: string;
+  /**
+   * Kafka's transaction version. This service cannot add partitions, so clients send 2.
+   */
+  protocol: number;
+}
+
+export interface EndTransactionResponseInput {
+  /**
+   * For the next transaction.
+   */
+  producer?: ProducerIdentityInput | null | undefined;
+}
+
+export interface EndTransactionResponse {
+  /**
+   * For the next transaction.
+   */
+  producer: ProducerIdentity | null;
+}
+
+export interface FindTransactionCoordinatorRequestInput {
+  transactionalId?: string | undefined;
+}
+
+export interface FindTransactionCoordinatorRequest {
+  transactionalId: string;
+}
+
+export interface FindTransactionCoordinatorResponseInput {
+  nodeId?: number | undefined;
+  /**
+   * host:port of its client listener.
+   */
+  address?: string | undefined;
+}
+
+export interface FindTransactionCoordinatorResponse {
+  nodeId: number;
+  /**
+   * host:port of its client listener.
+   */
+  address: string;
+}
+
+export interface InitTransactionsRequestInput {
+  transactionalId?: string | undefined;
+  /**
+   * The coordinator aborts a transaction that stays open for longer.
+   */
+  timeoutMs?: number | undefined;
+  /**
+   * Set by a running producer that needs a new epoch and must not fence its own successor.
+   */
+  current?: ProducerIdentityInput | null | undefined;
+}
+
+export interface InitTransactionsRequest {
+  transactionalId: string;
+  /**
+   * The coordinator aborts a transaction that stays open for longer.
+   */
+  timeoutMs: number;
+  /**
+   * Set by a running producer that needs a new epoch and must not fence its own successor.
+   */
+  current: ProducerIdentity | null;
+}
+
+export interface InitTransactionsResponseInput {
+  producer?: ProducerIdentityInput | null | undefined;
+}
+
+export interface InitTransactionsResponse {
+  producer: ProducerIdentity | null;
+}
+
+export interface ListTransactionsRequestInput {
+  /**
+   * Of `__transaction_state`.
+   */
+  partition?: number | undefined;
+  /**
+   * Lists ids after this one; empty starts at the first.
+   */
+  after?: string | undefined;
+}
+
+export interface ListTransactionsRequest {
+  /**
+   * Of `__transaction_state`.
+   */
+  partition: number;
+  /**
+   * Lists ids after this one; empty starts at the first.
+   */
+  after: string;
+}
+
+export interface ListTransactionsResponseInput {
+  transactions?: readonly TransactionSummaryInput[] | undefined;
+  more?: boolean | undefined;
+}
+
+export interface ListTransactionsResponse {
+  transactions: readonly TransactionSummary[];
+  more: boolean;
+}
+
+export interface ProducerIdentityInput {
+  producerId?: number | undefined;
+  producerEpoch?: number | undefined;
+}
+
+export interface ProducerIdentity {
+  producerId: number;
+  producerEpoch: number;
+}
+
+export interface TransactionPartitionInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  topicName?: string | undefined;
+}
+
+export interface TransactionPartition {
+  topicId: Uint8Array;
+  partition: number;
+  topicName: string;
+}
+
+export interface TransactionSummaryInput {
+  transactionalId?: string | undefined;
+  producerId?: number | undefined;
+  /**
+   * Kafka's names, such as "Ongoing" or "CompleteCommit". Later versions may add states.
+   */
+  state?: string | undefined;
+  /**
+   * Absent unless a transaction is open or being completed.
+   */
+  startTimeMs?: number | undefined;
+  _startTimeMs?: "startTimeMs" | undefined;
+}
+
+export interface TransactionSummary {
+  transactionalId: string;
+  producerId: number;
+  /**
+   * Kafka's names, such as "Ongoing" or "CompleteCommit". Later versions may add states.
+   */
+  state: string;
+  /**
+   * Absent unless a transaction is open or being completed.
+   */
+  startTimeMs?: number | undefined;
+  _startTimeMs?: "startTimeMs" | undefined;
+}
+
+export interface TransactionsDefinition {
+  AbortTransaction: MethodDefinition<AbortTransactionRequestInput, AbortTransactionResponseInput, AbortTransactionRequest, AbortTransactionResponse>
+  CommitOffsetsInTransaction: MethodDefinition<CommitOffsetsInTransactionRequestInput, CommitOffsetsInTransactionResponseInput, CommitOffsetsInTransactionRequest, CommitOffsetsInTransactionResponse>
+  DescribeTransaction: MethodDefinition<DescribeTransactionRequestInput, DescribeTransactionResponseInput, DescribeTransactionRequest, DescribeTransactionResponse>
+  EndTransaction: MethodDefinition<EndTransactionRequestInput, EndTransactionResponseInput, EndTransactionRequest, EndTransactionResponse>
+  FindTransactionCoordinator: MethodDefinition<FindTransactionCoordinatorRequestInput, FindTransactionCoordinatorResponseInput, FindTransactionCoordinatorRequest, FindTransactionCoordinatorResponse>
+  InitTransactions: MethodDefinition<InitTransactionsRequestInput, InitTransactionsResponseInput, InitTransactionsRequest, InitTransactionsResponse>
+  ListTransactions: MethodDefinition<ListTransactionsRequestInput, ListTransactionsResponseInput, ListTransactionsRequest, ListTransactionsResponse>
 }
 
 export interface HealthDefinition {

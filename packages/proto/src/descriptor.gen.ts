@@ -577,6 +577,10 @@ export const descriptor: object = {
                   "options": {
                     "proto3_optional": true
                   }
+                },
+                "readCommitted": {
+                  "type": "bool",
+                  "id": 7
                 }
               }
             },
@@ -3038,58 +3042,127 @@ export const descriptor: object = {
                 }
               }
             },
-            "Data": {
+            "Coordination": {
               "methods": {
-                "Produce": {
-                  "requestType": "ProduceRequest",
-                  "requestStream": true,
-                  "responseType": "ProduceResponse",
-                  "responseStream": true
+                "VerifyTransactions": {
+                  "requestType": "CallerMessage",
+                  "responseType": "VerifyTransactionsResponse"
                 },
-                "Fetch": {
-                  "requestType": "FetchRequest",
-                  "requestStream": true,
-                  "responseType": "FetchResponse",
-                  "responseStream": true
+                "CheckTransactions": {
+                  "requestType": "CallerMessage",
+                  "responseType": "CheckTransactionsResponse"
+                },
+                "LoadQueueState": {
+                  "requestType": "CallerMessage",
+                  "responseType": "LoadQueueStateResponse"
+                },
+                "WriteQueueState": {
+                  "requestType": "CallerMessage",
+                  "responseType": "WriteQueueStateResponse"
+                },
+                "ListShardQueues": {
+                  "requestType": "CallerMessage",
+                  "responseType": "ListShardQueuesResponse"
+                },
+                "QueueHeartbeat": {
+                  "requestType": "CallerMessage",
+                  "responseType": "QueueHeartbeatResponse"
+                },
+                "DescribeQueueConfig": {
+                  "requestType": "CallerMessage",
+                  "responseType": "DescribeQueueConfigResponse"
+                },
+                "AlterQueueConfig": {
+                  "requestType": "CallerMessage",
+                  "responseType": "AlterQueueConfigResponse"
+                },
+                "DescribeQueue": {
+                  "requestType": "CallerMessage",
+                  "responseType": "DescribeQueueResponse"
+                },
+                "DeleteQueue": {
+                  "requestType": "CallerMessage",
+                  "responseType": "DeleteQueueResponse"
+                },
+                "WriteMarkers": {
+                  "requestType": "CallerMessage",
+                  "responseType": "WriteMarkersResponse"
+                },
+                "QueueStatus": {
+                  "requestType": "CallerMessage",
+                  "responseType": "QueueStatusResponse"
+                },
+                "AppendDeadLetters": {
+                  "requestType": "CallerMessage",
+                  "responseType": "AppendDeadLettersResponse"
                 }
               }
             },
-            "Acks": {
-              "values": {
-                "ACKS_ALL": 0,
-                "ACKS_LEADER": 1,
-                "ACKS_NONE": 2
+            "VerifyTransactionsRequest": {
+              "fields": {
+                "transactions": {
+                  "rule": "repeated",
+                  "type": "TransactionToVerify",
+                  "id": 1
+                }
               }
             },
-            "ProduceRequest": {
+            "TransactionToVerify": {
               "fields": {
-                "correlation": {
-                  "type": "uint32",
+                "transactionalId": {
+                  "type": "string",
                   "id": 1
                 },
-                "acks": {
-                  "type": "Acks",
+                "producer": {
+                  "type": "ProducerIdentity",
                   "id": 2
                 },
-                "timeoutMs": {
-                  "type": "uint32",
+                "protocol": {
+                  "type": "int32",
                   "id": 3
                 },
-                "entries": {
+                "partitions": {
                   "rule": "repeated",
-                  "type": "ProduceEntry",
+                  "type": "PartitionId",
                   "id": 4
                 }
               }
             },
-            "ProduceEntry": {
-              "oneofs": {
-                "_leaderEpoch": {
-                  "oneof": [
-                    "leaderEpoch"
-                  ]
+            "VerifyTransactionsResponse": {
+              "fields": {
+                "results": {
+                  "rule": "repeated",
+                  "type": "VerifiedTransaction",
+                  "id": 1
                 }
-              },
+              }
+            },
+            "VerifiedTransaction": {
+              "fields": {
+                "error": {
+                  "type": "Error",
+                  "id": 1
+                },
+                "transactionNumber": {
+                  "type": "int64",
+                  "id": 2
+                },
+                "coordinatorEpoch": {
+                  "type": "int32",
+                  "id": 3
+                }
+              }
+            },
+            "WriteMarkersRequest": {
+              "fields": {
+                "markers": {
+                  "rule": "repeated",
+                  "type": "TransactionMarker",
+                  "id": 1
+                }
+              }
+            },
+            "TransactionMarker": {
               "fields": {
                 "topicId": {
                   "type": "bytes",
@@ -3101,111 +3174,455 @@ export const descriptor: object = {
                 },
                 "leaderEpoch": {
                   "type": "int32",
-                  "id": 3,
-                  "options": {
-                    "proto3_optional": true
-                  }
+                  "id": 3
+                },
+                "producer": {
+                  "type": "ProducerIdentity",
+                  "id": 4
+                },
+                "outcome": {
+                  "type": "string",
+                  "id": 5
+                },
+                "coordinatorEpoch": {
+                  "type": "int32",
+                  "id": 6
+                },
+                "transactionNumber": {
+                  "type": "int64",
+                  "id": 7
+                }
+              }
+            },
+            "WriteMarkersResponse": {
+              "fields": {
+                "results": {
+                  "rule": "repeated",
+                  "type": "WrittenMarker",
+                  "id": 1
+                }
+              }
+            },
+            "WrittenMarker": {
+              "fields": {
+                "error": {
+                  "type": "Error",
+                  "id": 1
+                }
+              }
+            },
+            "CheckTransactionsRequest": {
+              "fields": {
+                "transactions": {
+                  "rule": "repeated",
+                  "type": "OpenTransaction",
+                  "id": 1
+                }
+              }
+            },
+            "OpenTransaction": {
+              "fields": {
+                "topicId": {
+                  "type": "bytes",
+                  "id": 1
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 2
+                },
+                "producer": {
+                  "type": "ProducerIdentity",
+                  "id": 3
+                }
+              }
+            },
+            "CheckTransactionsResponse": {
+              "fields": {
+                "results": {
+                  "rule": "repeated",
+                  "type": "CheckedTransaction",
+                  "id": 1
+                }
+              }
+            },
+            "CheckedTransaction": {
+              "fields": {
+                "error": {
+                  "type": "Error",
+                  "id": 1
+                },
+                "isOrphaned": {
+                  "type": "bool",
+                  "id": 2
+                }
+              }
+            },
+            "QueueStateBlock": {
+              "fields": {
+                "index": {
+                  "type": "int64",
+                  "id": 1
+                },
+                "content": {
+                  "type": "bytes",
+                  "id": 2
+                }
+              }
+            },
+            "LoadQueueStateRequest": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "topicId": {
+                  "type": "bytes",
+                  "id": 2
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 3
+                },
+                "leaderEpoch": {
+                  "type": "int32",
+                  "id": 4
+                },
+                "create": {
+                  "type": "bool",
+                  "id": 5
+                },
+                "resume": {
+                  "type": "QueueStateCursor",
+                  "id": 6
+                }
+              }
+            },
+            "QueueStateCursor": {
+              "fields": {
+                "stateEpoch": {
+                  "type": "int64",
+                  "id": 1
+                },
+                "afterIndex": {
+                  "type": "int64",
+                  "id": 2
+                }
+              }
+            },
+            "LoadQueueStateResponse": {
+              "fields": {
+                "stateEpoch": {
+                  "type": "int64",
+                  "id": 1
+                },
+                "config": {
+                  "keyType": "string",
+                  "type": "string",
+                  "id": 2
+                },
+                "isAddedPartition": {
+                  "type": "bool",
+                  "id": 3
+                },
+                "blocks": {
+                  "rule": "repeated",
+                  "type": "QueueStateBlock",
+                  "id": 4
+                },
+                "more": {
+                  "type": "bool",
+                  "id": 5
+                }
+              }
+            },
+            "WriteQueueStateRequest": {
+              "fields": {
+                "writes": {
+                  "rule": "repeated",
+                  "type": "QueueStateWrite",
+                  "id": 1
+                }
+              }
+            },
+            "QueueStateWrite": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "topicId": {
+                  "type": "bytes",
+                  "id": 2
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 3
+                },
+                "stateEpoch": {
+                  "type": "int64",
+                  "id": 4
+                },
+                "blocks": {
+                  "rule": "repeated",
+                  "type": "QueueStateBlock",
+                  "id": 5
+                }
+              }
+            },
+            "WriteQueueStateResponse": {
+              "fields": {
+                "results": {
+                  "rule": "repeated",
+                  "type": "WrittenQueueState",
+                  "id": 1
+                }
+              }
+            },
+            "WrittenQueueState": {
+              "fields": {
+                "error": {
+                  "type": "Error",
+                  "id": 1
+                },
+                "config": {
+                  "keyType": "string",
+                  "type": "string",
+                  "id": 2
+                }
+              }
+            },
+            "ListShardQueuesRequest": {
+              "fields": {
+                "partition": {
+                  "type": "int32",
+                  "id": 1
+                },
+                "after": {
+                  "type": "string",
+                  "id": 2
+                }
+              }
+            },
+            "ListShardQueuesResponse": {
+              "fields": {
+                "queues": {
+                  "rule": "repeated",
+                  "type": "QueueSummary",
+                  "id": 1
+                },
+                "more": {
+                  "type": "bool",
+                  "id": 2
+                }
+              }
+            },
+            "QueueStatusRequest": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "partitions": {
+                  "rule": "repeated",
+                  "type": "PartitionId",
+                  "id": 2
+                }
+              }
+            },
+            "QueueStatusResponse": {
+              "fields": {
+                "results": {
+                  "rule": "repeated",
+                  "type": "QueuePartitionStatus",
+                  "id": 1
+                }
+              }
+            },
+            "AppendDeadLettersRequest": {
+              "fields": {
+                "topicId": {
+                  "type": "bytes",
+                  "id": 1
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 2
                 },
                 "batch": {
                   "type": "bytes",
-                  "id": 4
+                  "id": 3
                 }
               }
             },
-            "ProduceResponse": {
+            "AppendDeadLettersResponse": {
+              "fields": {}
+            },
+            "Queues": {
+              "methods": {
+                "Acquire": {
+                  "requestType": "AcquireRequest",
+                  "responseType": "AcquireResponse"
+                },
+                "Acknowledge": {
+                  "requestType": "AcknowledgeRequest",
+                  "responseType": "AcknowledgeResponse"
+                },
+                "PeekQueue": {
+                  "requestType": "PeekQueueRequest",
+                  "responseType": "PeekQueueResponse"
+                },
+                "ResetQueue": {
+                  "requestType": "ResetQueueRequest",
+                  "responseType": "ResetQueueResponse"
+                },
+                "QueueHeartbeat": {
+                  "requestType": "QueueHeartbeatRequest",
+                  "responseType": "QueueHeartbeatResponse"
+                },
+                "DescribeQueueConfig": {
+                  "requestType": "DescribeQueueConfigRequest",
+                  "responseType": "DescribeQueueConfigResponse"
+                },
+                "AlterQueueConfig": {
+                  "requestType": "AlterQueueConfigRequest",
+                  "responseType": "AlterQueueConfigResponse"
+                },
+                "ListQueues": {
+                  "requestType": "ListQueuesRequest",
+                  "responseType": "ListQueuesResponse"
+                },
+                "DescribeQueue": {
+                  "requestType": "DescribeQueueRequest",
+                  "responseType": "DescribeQueueResponse"
+                },
+                "DeleteQueue": {
+                  "requestType": "DeleteQueueRequest",
+                  "responseType": "DeleteQueueResponse"
+                }
+              }
+            },
+            "PartitionId": {
               "fields": {
-                "answers": {
-                  "rule": "repeated",
-                  "type": "ProduceAnswer",
+                "topicId": {
+                  "type": "bytes",
                   "id": 1
                 },
-                "creditBytes": {
-                  "type": "uint64",
-                  "id": 2
-                }
-              }
-            },
-            "ProduceAnswer": {
-              "fields": {
-                "correlation": {
-                  "type": "uint32",
-                  "id": 1
-                },
-                "results": {
-                  "rule": "repeated",
-                  "type": "ProduceResult",
-                  "id": 2
-                }
-              }
-            },
-            "ProduceResult": {
-              "oneofs": {
-                "_appendTimeMs": {
-                  "oneof": [
-                    "appendTimeMs"
-                  ]
-                }
-              },
-              "fields": {
-                "errorCode": {
+                "partition": {
                   "type": "int32",
+                  "id": 2
+                }
+              }
+            },
+            "AcquireRequest": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
                   "id": 1
                 },
-                "errorMessage": {
+                "memberId": {
                   "type": "string",
                   "id": 2
                 },
-                "baseOffset": {
-                  "type": "int64",
+                "partitions": {
+                  "rule": "repeated",
+                  "type": "PartitionId",
                   "id": 3
                 },
-                "appendTimeMs": {
-                  "type": "int64",
-                  "id": 4,
-                  "options": {
-                    "proto3_optional": true
-                  }
+                "fromLatest": {
+                  "type": "bool",
+                  "id": 4
                 },
-                "logStartOffset": {
-                  "type": "int64",
+                "maxRecords": {
+                  "type": "uint32",
                   "id": 5
-                }
-              }
-            },
-            "FetchRequest": {
-              "fields": {
-                "correlation": {
-                  "type": "uint32",
-                  "id": 1
-                },
-                "maxWaitMs": {
-                  "type": "uint32",
-                  "id": 2
-                },
-                "minBytes": {
-                  "type": "uint32",
-                  "id": 3
                 },
                 "maxBytes": {
                   "type": "uint32",
-                  "id": 4
-                },
-                "entries": {
-                  "rule": "repeated",
-                  "type": "FetchEntry",
-                  "id": 5
-                },
-                "creditBytes": {
-                  "type": "uint64",
                   "id": 6
+                },
+                "maxWaitMs": {
+                  "type": "uint32",
+                  "id": 7
                 }
               }
             },
-            "FetchEntry": {
+            "AcquireResponse": {
+              "fields": {
+                "results": {
+                  "rule": "repeated",
+                  "type": "AcquireResult",
+                  "id": 1
+                }
+              }
+            },
+            "AcquireResult": {
+              "fields": {
+                "error": {
+                  "type": "Error",
+                  "id": 1
+                },
+                "ranges": {
+                  "rule": "repeated",
+                  "type": "AcquiredRange",
+                  "id": 2
+                },
+                "batches": {
+                  "type": "bytes",
+                  "id": 3
+                },
+                "lockMs": {
+                  "type": "uint32",
+                  "id": 4
+                },
+                "waitedMs": {
+                  "type": "uint32",
+                  "id": 5
+                }
+              }
+            },
+            "AcquiredRange": {
+              "fields": {
+                "firstOffset": {
+                  "type": "int64",
+                  "id": 1
+                },
+                "lastOffset": {
+                  "type": "int64",
+                  "id": 2
+                },
+                "deliveryCount": {
+                  "type": "int32",
+                  "id": 3
+                }
+              }
+            },
+            "AcknowledgeRequest": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "memberId": {
+                  "type": "string",
+                  "id": 2
+                },
+                "acknowledgements": {
+                  "rule": "repeated",
+                  "type": "Acknowledgement",
+                  "id": 3
+                }
+              }
+            },
+            "Acknowledgement": {
               "oneofs": {
-                "_leaderEpoch": {
+                "_deliveryCount": {
                   "oneof": [
-                    "leaderEpoch"
+                    "deliveryCount"
+                  ]
+                },
+                "_delayMs": {
+                  "oneof": [
+                    "delayMs"
                   ]
                 }
               },
@@ -3218,89 +3635,395 @@ export const descriptor: object = {
                   "type": "int32",
                   "id": 2
                 },
-                "fromOffset": {
+                "firstOffset": {
                   "type": "int64",
                   "id": 3
                 },
-                "maxBytes": {
-                  "type": "uint32",
+                "lastOffset": {
+                  "type": "int64",
                   "id": 4
                 },
-                "leaderEpoch": {
+                "action": {
+                  "type": "JobAction",
+                  "id": 5
+                },
+                "deliveryCount": {
                   "type": "int32",
-                  "id": 5,
+                  "id": 6,
                   "options": {
                     "proto3_optional": true
                   }
+                },
+                "delayMs": {
+                  "type": "int64",
+                  "id": 7,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "cause": {
+                  "type": "string",
+                  "id": 8
                 }
               }
             },
-            "FetchResponse": {
+            "JobAction": {
+              "values": {
+                "JOB_ACTION_UNSPECIFIED": 0,
+                "JOB_ACTION_ACCEPT": 1,
+                "JOB_ACTION_RELEASE": 2,
+                "JOB_ACTION_REJECT": 3,
+                "JOB_ACTION_RENEW": 4,
+                "JOB_ACTION_RETURN": 5
+              }
+            },
+            "AcknowledgeResponse": {
               "fields": {
-                "correlation": {
-                  "type": "uint32",
-                  "id": 1
-                },
                 "results": {
                   "rule": "repeated",
-                  "type": "FetchResult",
-                  "id": 2
+                  "type": "AcknowledgeResult",
+                  "id": 1
                 }
               }
             },
-            "FetchResult": {
+            "AcknowledgeResult": {
+              "fields": {
+                "error": {
+                  "type": "Error",
+                  "id": 1
+                }
+              }
+            },
+            "PeekQueueRequest": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "topicId": {
+                  "type": "bytes",
+                  "id": 2
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 3
+                },
+                "fromOffset": {
+                  "type": "int64",
+                  "id": 4
+                },
+                "limit": {
+                  "type": "uint32",
+                  "id": 5
+                }
+              }
+            },
+            "PeekQueueResponse": {
+              "fields": {
+                "jobs": {
+                  "rule": "repeated",
+                  "type": "JobSummary",
+                  "id": 1
+                }
+              }
+            },
+            "JobSummary": {
               "oneofs": {
-                "_highWatermark": {
+                "_dueTimeMs": {
                   "oneof": [
-                    "highWatermark"
-                  ]
-                },
-                "_logStartOffset": {
-                  "oneof": [
-                    "logStartOffset"
-                  ]
-                },
-                "_resumeAtOffset": {
-                  "oneof": [
-                    "resumeAtOffset"
+                    "dueTimeMs"
                   ]
                 }
               },
               "fields": {
-                "errorCode": {
-                  "type": "int32",
+                "offset": {
+                  "type": "int64",
                   "id": 1
                 },
-                "errorMessage": {
+                "state": {
                   "type": "string",
                   "id": 2
                 },
-                "highWatermark": {
-                  "type": "int64",
-                  "id": 3,
-                  "options": {
-                    "proto3_optional": true
-                  }
+                "deliveryCount": {
+                  "type": "int32",
+                  "id": 3
                 },
-                "logStartOffset": {
+                "dueTimeMs": {
                   "type": "int64",
                   "id": 4,
                   "options": {
                     "proto3_optional": true
                   }
+                }
+              }
+            },
+            "ResetQueueRequest": {
+              "oneofs": {
+                "position": {
+                  "oneof": [
+                    "offset",
+                    "latest"
+                  ]
+                }
+              },
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
                 },
-                "resumeAtOffset": {
-                  "type": "int64",
-                  "id": 5,
-                  "options": {
-                    "proto3_optional": true
-                  }
-                },
-                "batches": {
+                "topicId": {
                   "type": "bytes",
+                  "id": 2
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 3
+                },
+                "offset": {
+                  "type": "int64",
+                  "id": 4
+                },
+                "latest": {
+                  "type": "Latest",
+                  "id": 5
+                }
+              }
+            },
+            "ResetQueueResponse": {
+              "fields": {
+                "startOffset": {
+                  "type": "int64",
+                  "id": 1
+                }
+              }
+            },
+            "QueueMember": {
+              "fields": {
+                "memberId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "clientId": {
+                  "type": "string",
+                  "id": 2
+                },
+                "clientHost": {
+                  "type": "string",
+                  "id": 3
+                },
+                "topicNames": {
+                  "rule": "repeated",
+                  "type": "string",
+                  "id": 4
+                }
+              }
+            },
+            "QueueHeartbeatRequest": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "member": {
+                  "type": "QueueMember",
+                  "id": 2
+                },
+                "isLeaving": {
+                  "type": "bool",
+                  "id": 3
+                }
+              }
+            },
+            "QueueHeartbeatResponse": {
+              "fields": {
+                "heartbeatIntervalMs": {
+                  "type": "int32",
+                  "id": 1
+                },
+                "assignment": {
+                  "rule": "repeated",
+                  "type": "TopicPartitions",
+                  "id": 2
+                }
+              }
+            },
+            "DescribeQueueConfigRequest": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                }
+              }
+            },
+            "DescribeQueueConfigResponse": {
+              "fields": {
+                "config": {
+                  "keyType": "string",
+                  "type": "string",
+                  "id": 1
+                }
+              }
+            },
+            "AlterQueueConfigRequest": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "set": {
+                  "keyType": "string",
+                  "type": "string",
+                  "id": 2
+                },
+                "unset": {
+                  "rule": "repeated",
+                  "type": "string",
+                  "id": 3
+                },
+                "validateOnly": {
+                  "type": "bool",
+                  "id": 4
+                }
+              }
+            },
+            "AlterQueueConfigResponse": {
+              "fields": {}
+            },
+            "ListQueuesRequest": {
+              "fields": {
+                "after": {
+                  "type": "string",
+                  "id": 1
+                }
+              }
+            },
+            "ListQueuesResponse": {
+              "fields": {
+                "queues": {
+                  "rule": "repeated",
+                  "type": "QueueSummary",
+                  "id": 1
+                },
+                "more": {
+                  "type": "bool",
+                  "id": 2
+                }
+              }
+            },
+            "QueueSummary": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "memberCount": {
+                  "type": "int32",
+                  "id": 2
+                }
+              }
+            },
+            "DescribeQueueRequest": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                }
+              }
+            },
+            "DescribeQueueResponse": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "config": {
+                  "keyType": "string",
+                  "type": "string",
+                  "id": 2
+                },
+                "members": {
+                  "rule": "repeated",
+                  "type": "QueueMember",
+                  "id": 3
+                },
+                "partitions": {
+                  "rule": "repeated",
+                  "type": "QueuePartition",
+                  "id": 4
+                }
+              }
+            },
+            "QueuePartition": {
+              "fields": {
+                "topicId": {
+                  "type": "bytes",
+                  "id": 1
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 2
+                },
+                "topicName": {
+                  "type": "string",
+                  "id": 3
+                },
+                "status": {
+                  "type": "QueuePartitionStatus",
+                  "id": 4
+                }
+              }
+            },
+            "QueuePartitionStatus": {
+              "fields": {
+                "error": {
+                  "type": "Error",
+                  "id": 1
+                },
+                "startOffset": {
+                  "type": "int64",
+                  "id": 2
+                },
+                "depth": {
+                  "type": "int64",
+                  "id": 3
+                },
+                "locked": {
+                  "type": "int64",
+                  "id": 4
+                },
+                "delayed": {
+                  "type": "int64",
+                  "id": 5
+                },
+                "oldestAgeMs": {
+                  "type": "int64",
                   "id": 6
                 }
               }
+            },
+            "DeleteQueueRequest": {
+              "fields": {
+                "groupId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "topics": {
+                  "type": "TopicIdSet",
+                  "id": 2
+                }
+              }
+            },
+            "TopicIdSet": {
+              "fields": {
+                "topicIds": {
+                  "rule": "repeated",
+                  "type": "bytes",
+                  "id": 1
+                }
+              }
+            },
+            "DeleteQueueResponse": {
+              "fields": {}
             },
             "Groups": {
               "methods": {
@@ -3898,6 +4621,579 @@ export const descriptor: object = {
             },
             "DeleteGroupResponse": {
               "fields": {}
+            },
+            "Transactions": {
+              "methods": {
+                "FindTransactionCoordinator": {
+                  "requestType": "FindTransactionCoordinatorRequest",
+                  "responseType": "FindTransactionCoordinatorResponse"
+                },
+                "InitTransactions": {
+                  "requestType": "InitTransactionsRequest",
+                  "responseType": "InitTransactionsResponse"
+                },
+                "CommitOffsetsInTransaction": {
+                  "requestType": "CommitOffsetsInTransactionRequest",
+                  "responseType": "CommitOffsetsInTransactionResponse"
+                },
+                "EndTransaction": {
+                  "requestType": "EndTransactionRequest",
+                  "responseType": "EndTransactionResponse"
+                },
+                "ListTransactions": {
+                  "requestType": "ListTransactionsRequest",
+                  "responseType": "ListTransactionsResponse"
+                },
+                "DescribeTransaction": {
+                  "requestType": "DescribeTransactionRequest",
+                  "responseType": "DescribeTransactionResponse"
+                },
+                "AbortTransaction": {
+                  "requestType": "AbortTransactionRequest",
+                  "responseType": "AbortTransactionResponse"
+                }
+              }
+            },
+            "ProducerIdentity": {
+              "fields": {
+                "producerId": {
+                  "type": "int64",
+                  "id": 1
+                },
+                "producerEpoch": {
+                  "type": "int32",
+                  "id": 2
+                }
+              }
+            },
+            "FindTransactionCoordinatorRequest": {
+              "fields": {
+                "transactionalId": {
+                  "type": "string",
+                  "id": 1
+                }
+              }
+            },
+            "FindTransactionCoordinatorResponse": {
+              "fields": {
+                "nodeId": {
+                  "type": "int32",
+                  "id": 1
+                },
+                "address": {
+                  "type": "string",
+                  "id": 2
+                }
+              }
+            },
+            "InitTransactionsRequest": {
+              "fields": {
+                "transactionalId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "timeoutMs": {
+                  "type": "int32",
+                  "id": 2
+                },
+                "current": {
+                  "type": "ProducerIdentity",
+                  "id": 3
+                }
+              }
+            },
+            "InitTransactionsResponse": {
+              "fields": {
+                "producer": {
+                  "type": "ProducerIdentity",
+                  "id": 1
+                }
+              }
+            },
+            "CommitOffsetsInTransactionRequest": {
+              "fields": {
+                "transactionalId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "producer": {
+                  "type": "ProducerIdentity",
+                  "id": 2
+                },
+                "commit": {
+                  "type": "CommitOffsetsRequest",
+                  "id": 3
+                }
+              }
+            },
+            "CommitOffsetsInTransactionResponse": {
+              "fields": {
+                "results": {
+                  "rule": "repeated",
+                  "type": "OffsetCommitResult",
+                  "id": 1
+                }
+              }
+            },
+            "EndTransactionRequest": {
+              "fields": {
+                "transactionalId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "producer": {
+                  "type": "ProducerIdentity",
+                  "id": 2
+                },
+                "outcome": {
+                  "type": "string",
+                  "id": 3
+                },
+                "protocol": {
+                  "type": "int32",
+                  "id": 4
+                }
+              }
+            },
+            "EndTransactionResponse": {
+              "fields": {
+                "producer": {
+                  "type": "ProducerIdentity",
+                  "id": 1
+                }
+              }
+            },
+            "ListTransactionsRequest": {
+              "fields": {
+                "partition": {
+                  "type": "int32",
+                  "id": 1
+                },
+                "after": {
+                  "type": "string",
+                  "id": 2
+                }
+              }
+            },
+            "ListTransactionsResponse": {
+              "fields": {
+                "transactions": {
+                  "rule": "repeated",
+                  "type": "TransactionSummary",
+                  "id": 1
+                },
+                "more": {
+                  "type": "bool",
+                  "id": 2
+                }
+              }
+            },
+            "TransactionSummary": {
+              "oneofs": {
+                "_startTimeMs": {
+                  "oneof": [
+                    "startTimeMs"
+                  ]
+                }
+              },
+              "fields": {
+                "transactionalId": {
+                  "type": "string",
+                  "id": 1
+                },
+                "producerId": {
+                  "type": "int64",
+                  "id": 2
+                },
+                "state": {
+                  "type": "string",
+                  "id": 3
+                },
+                "startTimeMs": {
+                  "type": "int64",
+                  "id": 4,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                }
+              }
+            },
+            "DescribeTransactionRequest": {
+              "fields": {
+                "transactionalId": {
+                  "type": "string",
+                  "id": 1
+                }
+              }
+            },
+            "DescribeTransactionResponse": {
+              "fields": {
+                "summary": {
+                  "type": "TransactionSummary",
+                  "id": 1
+                },
+                "producerEpoch": {
+                  "type": "int32",
+                  "id": 2
+                },
+                "timeoutMs": {
+                  "type": "int32",
+                  "id": 3
+                },
+                "partitions": {
+                  "rule": "repeated",
+                  "type": "TransactionPartition",
+                  "id": 4
+                }
+              }
+            },
+            "TransactionPartition": {
+              "fields": {
+                "topicId": {
+                  "type": "bytes",
+                  "id": 1
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 2
+                },
+                "topicName": {
+                  "type": "string",
+                  "id": 3
+                }
+              }
+            },
+            "AbortTransactionRequest": {
+              "fields": {
+                "transactionalId": {
+                  "type": "string",
+                  "id": 1
+                }
+              }
+            },
+            "AbortTransactionResponse": {
+              "fields": {
+                "aborted": {
+                  "type": "bool",
+                  "id": 1
+                }
+              }
+            },
+            "Data": {
+              "methods": {
+                "Produce": {
+                  "requestType": "ProduceRequest",
+                  "requestStream": true,
+                  "responseType": "ProduceResponse",
+                  "responseStream": true
+                },
+                "Fetch": {
+                  "requestType": "FetchRequest",
+                  "requestStream": true,
+                  "responseType": "FetchResponse",
+                  "responseStream": true
+                }
+              }
+            },
+            "Acks": {
+              "values": {
+                "ACKS_ALL": 0,
+                "ACKS_LEADER": 1,
+                "ACKS_NONE": 2,
+                "ACKS_TRANSACTIONAL": 3
+              }
+            },
+            "ProduceRequest": {
+              "oneofs": {
+                "_transactionalId": {
+                  "oneof": [
+                    "transactionalId"
+                  ]
+                }
+              },
+              "fields": {
+                "correlation": {
+                  "type": "uint32",
+                  "id": 1
+                },
+                "acks": {
+                  "type": "Acks",
+                  "id": 2
+                },
+                "timeoutMs": {
+                  "type": "uint32",
+                  "id": 3
+                },
+                "entries": {
+                  "rule": "repeated",
+                  "type": "ProduceEntry",
+                  "id": 4
+                },
+                "transactionalId": {
+                  "type": "string",
+                  "id": 5,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "transactionProtocol": {
+                  "type": "uint32",
+                  "id": 6
+                }
+              }
+            },
+            "ProduceEntry": {
+              "oneofs": {
+                "_leaderEpoch": {
+                  "oneof": [
+                    "leaderEpoch"
+                  ]
+                }
+              },
+              "fields": {
+                "topicId": {
+                  "type": "bytes",
+                  "id": 1
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 2
+                },
+                "leaderEpoch": {
+                  "type": "int32",
+                  "id": 3,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "batch": {
+                  "type": "bytes",
+                  "id": 4
+                }
+              }
+            },
+            "ProduceResponse": {
+              "fields": {
+                "answers": {
+                  "rule": "repeated",
+                  "type": "ProduceAnswer",
+                  "id": 1
+                },
+                "creditBytes": {
+                  "type": "uint64",
+                  "id": 2
+                }
+              }
+            },
+            "ProduceAnswer": {
+              "fields": {
+                "correlation": {
+                  "type": "uint32",
+                  "id": 1
+                },
+                "results": {
+                  "rule": "repeated",
+                  "type": "ProduceResult",
+                  "id": 2
+                }
+              }
+            },
+            "ProduceResult": {
+              "oneofs": {
+                "_appendTimeMs": {
+                  "oneof": [
+                    "appendTimeMs"
+                  ]
+                }
+              },
+              "fields": {
+                "errorCode": {
+                  "type": "int32",
+                  "id": 1
+                },
+                "errorMessage": {
+                  "type": "string",
+                  "id": 2
+                },
+                "baseOffset": {
+                  "type": "int64",
+                  "id": 3
+                },
+                "appendTimeMs": {
+                  "type": "int64",
+                  "id": 4,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "logStartOffset": {
+                  "type": "int64",
+                  "id": 5
+                }
+              }
+            },
+            "FetchRequest": {
+              "fields": {
+                "correlation": {
+                  "type": "uint32",
+                  "id": 1
+                },
+                "maxWaitMs": {
+                  "type": "uint32",
+                  "id": 2
+                },
+                "minBytes": {
+                  "type": "uint32",
+                  "id": 3
+                },
+                "maxBytes": {
+                  "type": "uint32",
+                  "id": 4
+                },
+                "entries": {
+                  "rule": "repeated",
+                  "type": "FetchEntry",
+                  "id": 5
+                },
+                "creditBytes": {
+                  "type": "uint64",
+                  "id": 6
+                },
+                "readCommitted": {
+                  "type": "bool",
+                  "id": 7
+                }
+              }
+            },
+            "FetchEntry": {
+              "oneofs": {
+                "_leaderEpoch": {
+                  "oneof": [
+                    "leaderEpoch"
+                  ]
+                }
+              },
+              "fields": {
+                "topicId": {
+                  "type": "bytes",
+                  "id": 1
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 2
+                },
+                "fromOffset": {
+                  "type": "int64",
+                  "id": 3
+                },
+                "maxBytes": {
+                  "type": "uint32",
+                  "id": 4
+                },
+                "leaderEpoch": {
+                  "type": "int32",
+                  "id": 5,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                }
+              }
+            },
+            "FetchResponse": {
+              "fields": {
+                "correlation": {
+                  "type": "uint32",
+                  "id": 1
+                },
+                "results": {
+                  "rule": "repeated",
+                  "type": "FetchResult",
+                  "id": 2
+                }
+              }
+            },
+            "FetchResult": {
+              "oneofs": {
+                "_highWatermark": {
+                  "oneof": [
+                    "highWatermark"
+                  ]
+                },
+                "_logStartOffset": {
+                  "oneof": [
+                    "logStartOffset"
+                  ]
+                },
+                "_resumeAtOffset": {
+                  "oneof": [
+                    "resumeAtOffset"
+                  ]
+                },
+                "_lastStableOffset": {
+                  "oneof": [
+                    "lastStableOffset"
+                  ]
+                }
+              },
+              "fields": {
+                "errorCode": {
+                  "type": "int32",
+                  "id": 1
+                },
+                "errorMessage": {
+                  "type": "string",
+                  "id": 2
+                },
+                "highWatermark": {
+                  "type": "int64",
+                  "id": 3,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "logStartOffset": {
+                  "type": "int64",
+                  "id": 4,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "resumeAtOffset": {
+                  "type": "int64",
+                  "id": 5,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "batches": {
+                  "type": "bytes",
+                  "id": 6
+                },
+                "lastStableOffset": {
+                  "type": "int64",
+                  "id": 7,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "aborted": {
+                  "rule": "repeated",
+                  "type": "AbortedTransaction",
+                  "id": 8
+                }
+              }
+            },
+            "AbortedTransaction": {
+              "fields": {
+                "producerId": {
+                  "type": "int64",
+                  "id": 1
+                },
+                "firstOffset": {
+                  "type": "int64",
+                  "id": 2
+                }
+              }
             }
           }
         }

@@ -3,7 +3,8 @@
 export * from "./cluster-methods.ts";
 export * from "./codec.ts";
 export type * as contract from "./contract.gen.ts";
-export { HealthCheckResponse_ServingStatus as servingStatus } from "./contract.gen.ts";
+export { HealthCheckResponse_ServingStatus as servingStatus, JobAction as jobActions } from "./contract.gen.ts";
+export * from "./coordination-methods.ts";
 export * from "./metadata-record.ts";
 export * from "./methods.ts";
 export * from "./package-definition.ts";

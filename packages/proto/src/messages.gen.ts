@@ -3550,6 +3550,7 @@ ListOffsetsEntry.prototype.earliest = null;
 ListOffsetsEntry.prototype.latest = null;
 ListOffsetsEntry.prototype.timestampMs = null;
 ListOffsetsEntry.prototype.leaderEpoch = null;
+ListOffsetsEntry.prototype.readCommitted = false;
 var $oneOfFields;
 Object.defineProperty(ListOffsetsEntry.prototype, "position", {
 get: $util.oneOfGetter($oneOfFields = ["earliest", "latest", "timestampMs"]),
@@ -3579,6 +3580,8 @@ if (m.timestampMs != null && Object.hasOwnProperty.call(m, "timestampMs"))
 w.uint32(40).int64(m.timestampMs);
 if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
 w.uint32(48).int32(m.leaderEpoch);
+if (m.readCommitted != null && Object.hasOwnProperty.call(m, "readCommitted"))
+w.uint32(56).bool(m.readCommitted);
 return w;
 };
 ListOffsetsEntry.decode = function decode(r, l, e, n) {
@@ -3616,6 +3619,10 @@ break;
 }
 case 6: {
 m.leaderEpoch = r.int32();
+break;
+}
+case 7: {
+m.readCommitted = r.bool();
 break;
 }
 default:
@@ -3667,6 +3674,9 @@ m.timestampMs = new $util.LongBits(d.timestampMs.low >>> 0, d.timestampMs.high >
 if (d.leaderEpoch != null) {
 m.leaderEpoch = d.leaderEpoch | 0;
 }
+if (d.readCommitted != null) {
+m.readCommitted = Boolean(d.readCommitted);
+}
 return m;
 };
 ListOffsetsEntry.toObject = function toObject(m, o, q) {
@@ -3686,6 +3696,7 @@ if (o.bytes !== Array)
 d.topicId = $util.newBuffer(d.topicId);
 }
 d.partition = 0;
+d.readCommitted = false;
 }
 if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
 d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
@@ -3717,6 +3728,9 @@ if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
 d.leaderEpoch = m.leaderEpoch;
 if (o.oneofs)
 d._leaderEpoch = "leaderEpoch";
+}
+if (m.readCommitted != null && Object.hasOwnProperty.call(m, "readCommitted")) {
+d.readCommitted = m.readCommitted;
 }
 return d;
 };
@@ -19387,6 +19401,6872 @@ return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return TestAccessResponse;
 })();
+v1.VerifyTransactionsRequest = (function() {
+function VerifyTransactionsRequest(p) {
+this.transactions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+VerifyTransactionsRequest.prototype.transactions = $util.emptyArray;
+VerifyTransactionsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.transactions != null && m.transactions.length) {
+for (var i = 0; i < m.transactions.length; ++i)
+$root.varve.v1.TransactionToVerify.encode(m.transactions[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+VerifyTransactionsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.VerifyTransactionsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.transactions && m.transactions.length))
+m.transactions = [];
+m.transactions.push($root.varve.v1.TransactionToVerify.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+VerifyTransactionsRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.VerifyTransactionsRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.VerifyTransactionsRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.VerifyTransactionsRequest();
+if (d.transactions) {
+if (!Array.isArray(d.transactions))
+throw TypeError(".varve.v1.VerifyTransactionsRequest.transactions: array expected");
+m.transactions = [];
+for (var i = 0; i < d.transactions.length; ++i) {
+if (!$util.isObject(d.transactions[i]))
+throw TypeError(".varve.v1.VerifyTransactionsRequest.transactions: object expected");
+m.transactions[i] = $root.varve.v1.TransactionToVerify.fromObject(d.transactions[i], n + 1);
+}
+}
+return m;
+};
+VerifyTransactionsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.transactions = [];
+}
+if (m.transactions && m.transactions.length) {
+d.transactions = [];
+for (var j = 0; j < m.transactions.length; ++j) {
+d.transactions[j] = $root.varve.v1.TransactionToVerify.toObject(m.transactions[j], o, q + 1);
+}
+}
+return d;
+};
+VerifyTransactionsRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return VerifyTransactionsRequest;
+})();
+v1.TransactionToVerify = (function() {
+function TransactionToVerify(p) {
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TransactionToVerify.prototype.transactionalId = "";
+TransactionToVerify.prototype.producer = null;
+TransactionToVerify.prototype.protocol = 0;
+TransactionToVerify.prototype.partitions = $util.emptyArray;
+TransactionToVerify.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId"))
+w.uint32(10).string(m.transactionalId);
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer"))
+$root.varve.v1.ProducerIdentity.encode(m.producer, w.uint32(18).fork(), q + 1).ldelim();
+if (m.protocol != null && Object.hasOwnProperty.call(m, "protocol"))
+w.uint32(24).int32(m.protocol);
+if (m.partitions != null && m.partitions.length) {
+for (var i = 0; i < m.partitions.length; ++i)
+$root.varve.v1.PartitionId.encode(m.partitions[i], w.uint32(34).fork(), q + 1).ldelim();
+}
+return w;
+};
+TransactionToVerify.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TransactionToVerify();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.transactionalId = r.string();
+break;
+}
+case 2: {
+m.producer = $root.varve.v1.ProducerIdentity.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 3: {
+m.protocol = r.int32();
+break;
+}
+case 4: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+m.partitions.push($root.varve.v1.PartitionId.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TransactionToVerify.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.TransactionToVerify)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.TransactionToVerify: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.TransactionToVerify();
+if (d.transactionalId != null) {
+m.transactionalId = String(d.transactionalId);
+}
+if (d.producer != null) {
+if (!$util.isObject(d.producer))
+throw TypeError(".varve.v1.TransactionToVerify.producer: object expected");
+m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
+}
+if (d.protocol != null) {
+m.protocol = d.protocol | 0;
+}
+if (d.partitions) {
+if (!Array.isArray(d.partitions))
+throw TypeError(".varve.v1.TransactionToVerify.partitions: array expected");
+m.partitions = [];
+for (var i = 0; i < d.partitions.length; ++i) {
+if (!$util.isObject(d.partitions[i]))
+throw TypeError(".varve.v1.TransactionToVerify.partitions: object expected");
+m.partitions[i] = $root.varve.v1.PartitionId.fromObject(d.partitions[i], n + 1);
+}
+}
+return m;
+};
+TransactionToVerify.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.partitions = [];
+}
+if (o.defaults) {
+d.transactionalId = "";
+d.producer = null;
+d.protocol = 0;
+}
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId")) {
+d.transactionalId = m.transactionalId;
+}
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer")) {
+d.producer = $root.varve.v1.ProducerIdentity.toObject(m.producer, o, q + 1);
+}
+if (m.protocol != null && Object.hasOwnProperty.call(m, "protocol")) {
+d.protocol = m.protocol;
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = $root.varve.v1.PartitionId.toObject(m.partitions[j], o, q + 1);
+}
+}
+return d;
+};
+TransactionToVerify.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return TransactionToVerify;
+})();
+v1.VerifyTransactionsResponse = (function() {
+function VerifyTransactionsResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+VerifyTransactionsResponse.prototype.results = $util.emptyArray;
+VerifyTransactionsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.VerifiedTransaction.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+VerifyTransactionsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.VerifyTransactionsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.VerifiedTransaction.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+VerifyTransactionsResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.VerifyTransactionsResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.VerifyTransactionsResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.VerifyTransactionsResponse();
+if (d.results) {
+if (!Array.isArray(d.results))
+throw TypeError(".varve.v1.VerifyTransactionsResponse.results: array expected");
+m.results = [];
+for (var i = 0; i < d.results.length; ++i) {
+if (!$util.isObject(d.results[i]))
+throw TypeError(".varve.v1.VerifyTransactionsResponse.results: object expected");
+m.results[i] = $root.varve.v1.VerifiedTransaction.fromObject(d.results[i], n + 1);
+}
+}
+return m;
+};
+VerifyTransactionsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.VerifiedTransaction.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+VerifyTransactionsResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return VerifyTransactionsResponse;
+})();
+v1.VerifiedTransaction = (function() {
+function VerifiedTransaction(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+VerifiedTransaction.prototype.error = null;
+VerifiedTransaction.prototype.transactionNumber = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+VerifiedTransaction.prototype.coordinatorEpoch = 0;
+VerifiedTransaction.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+if (m.transactionNumber != null && Object.hasOwnProperty.call(m, "transactionNumber"))
+w.uint32(16).int64(m.transactionNumber);
+if (m.coordinatorEpoch != null && Object.hasOwnProperty.call(m, "coordinatorEpoch"))
+w.uint32(24).int32(m.coordinatorEpoch);
+return w;
+};
+VerifiedTransaction.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.VerifiedTransaction();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.transactionNumber = r.int64();
+break;
+}
+case 3: {
+m.coordinatorEpoch = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+VerifiedTransaction.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.VerifiedTransaction)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.VerifiedTransaction: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.VerifiedTransaction();
+if (d.error != null) {
+if (!$util.isObject(d.error))
+throw TypeError(".varve.v1.VerifiedTransaction.error: object expected");
+m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
+}
+if (d.transactionNumber != null) {
+if ($util.Long)
+m.transactionNumber = $util.Long.fromValue(d.transactionNumber, false);
+else if (typeof d.transactionNumber === "string")
+m.transactionNumber = parseInt(d.transactionNumber, 10);
+else if (typeof d.transactionNumber === "number")
+m.transactionNumber = d.transactionNumber;
+else if (typeof d.transactionNumber === "object")
+m.transactionNumber = new $util.LongBits(d.transactionNumber.low >>> 0, d.transactionNumber.high >>> 0).toNumber();
+}
+if (d.coordinatorEpoch != null) {
+m.coordinatorEpoch = d.coordinatorEpoch | 0;
+}
+return m;
+};
+VerifiedTransaction.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.transactionNumber = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.transactionNumber = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.coordinatorEpoch = 0;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+if (m.transactionNumber != null && Object.hasOwnProperty.call(m, "transactionNumber")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.transactionNumber = typeof m.transactionNumber === "number" ? BigInt(m.transactionNumber) : $util.Long.fromBits(m.transactionNumber.low >>> 0, m.transactionNumber.high >>> 0, false).toBigInt();
+else if (typeof m.transactionNumber === "number")
+d.transactionNumber = o.longs === String ? String(m.transactionNumber) : m.transactionNumber;
+else
+d.transactionNumber = o.longs === String ? $util.Long.prototype.toString.call(m.transactionNumber) : o.longs === Number ? new $util.LongBits(m.transactionNumber.low >>> 0, m.transactionNumber.high >>> 0).toNumber() : m.transactionNumber;
+}
+if (m.coordinatorEpoch != null && Object.hasOwnProperty.call(m, "coordinatorEpoch")) {
+d.coordinatorEpoch = m.coordinatorEpoch;
+}
+return d;
+};
+VerifiedTransaction.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return VerifiedTransaction;
+})();
+v1.WriteMarkersRequest = (function() {
+function WriteMarkersRequest(p) {
+this.markers = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+WriteMarkersRequest.prototype.markers = $util.emptyArray;
+WriteMarkersRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.markers != null && m.markers.length) {
+for (var i = 0; i < m.markers.length; ++i)
+$root.varve.v1.TransactionMarker.encode(m.markers[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+WriteMarkersRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WriteMarkersRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.markers && m.markers.length))
+m.markers = [];
+m.markers.push($root.varve.v1.TransactionMarker.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+WriteMarkersRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.WriteMarkersRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.WriteMarkersRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.WriteMarkersRequest();
+if (d.markers) {
+if (!Array.isArray(d.markers))
+throw TypeError(".varve.v1.WriteMarkersRequest.markers: array expected");
+m.markers = [];
+for (var i = 0; i < d.markers.length; ++i) {
+if (!$util.isObject(d.markers[i]))
+throw TypeError(".varve.v1.WriteMarkersRequest.markers: object expected");
+m.markers[i] = $root.varve.v1.TransactionMarker.fromObject(d.markers[i], n + 1);
+}
+}
+return m;
+};
+WriteMarkersRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.markers = [];
+}
+if (m.markers && m.markers.length) {
+d.markers = [];
+for (var j = 0; j < m.markers.length; ++j) {
+d.markers[j] = $root.varve.v1.TransactionMarker.toObject(m.markers[j], o, q + 1);
+}
+}
+return d;
+};
+WriteMarkersRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return WriteMarkersRequest;
+})();
+v1.TransactionMarker = (function() {
+function TransactionMarker(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TransactionMarker.prototype.topicId = $util.newBuffer([]);
+TransactionMarker.prototype.partition = 0;
+TransactionMarker.prototype.leaderEpoch = 0;
+TransactionMarker.prototype.producer = null;
+TransactionMarker.prototype.outcome = "";
+TransactionMarker.prototype.coordinatorEpoch = 0;
+TransactionMarker.prototype.transactionNumber = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+TransactionMarker.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
+w.uint32(24).int32(m.leaderEpoch);
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer"))
+$root.varve.v1.ProducerIdentity.encode(m.producer, w.uint32(34).fork(), q + 1).ldelim();
+if (m.outcome != null && Object.hasOwnProperty.call(m, "outcome"))
+w.uint32(42).string(m.outcome);
+if (m.coordinatorEpoch != null && Object.hasOwnProperty.call(m, "coordinatorEpoch"))
+w.uint32(48).int32(m.coordinatorEpoch);
+if (m.transactionNumber != null && Object.hasOwnProperty.call(m, "transactionNumber"))
+w.uint32(56).int64(m.transactionNumber);
+return w;
+};
+TransactionMarker.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TransactionMarker();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.leaderEpoch = r.int32();
+break;
+}
+case 4: {
+m.producer = $root.varve.v1.ProducerIdentity.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 5: {
+m.outcome = r.string();
+break;
+}
+case 6: {
+m.coordinatorEpoch = r.int32();
+break;
+}
+case 7: {
+m.transactionNumber = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TransactionMarker.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.TransactionMarker)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.TransactionMarker: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.TransactionMarker();
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.leaderEpoch != null) {
+m.leaderEpoch = d.leaderEpoch | 0;
+}
+if (d.producer != null) {
+if (!$util.isObject(d.producer))
+throw TypeError(".varve.v1.TransactionMarker.producer: object expected");
+m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
+}
+if (d.outcome != null) {
+m.outcome = String(d.outcome);
+}
+if (d.coordinatorEpoch != null) {
+m.coordinatorEpoch = d.coordinatorEpoch | 0;
+}
+if (d.transactionNumber != null) {
+if ($util.Long)
+m.transactionNumber = $util.Long.fromValue(d.transactionNumber, false);
+else if (typeof d.transactionNumber === "string")
+m.transactionNumber = parseInt(d.transactionNumber, 10);
+else if (typeof d.transactionNumber === "number")
+m.transactionNumber = d.transactionNumber;
+else if (typeof d.transactionNumber === "object")
+m.transactionNumber = new $util.LongBits(d.transactionNumber.low >>> 0, d.transactionNumber.high >>> 0).toNumber();
+}
+return m;
+};
+TransactionMarker.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.leaderEpoch = 0;
+d.producer = null;
+d.outcome = "";
+d.coordinatorEpoch = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.transactionNumber = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.transactionNumber = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
+d.leaderEpoch = m.leaderEpoch;
+}
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer")) {
+d.producer = $root.varve.v1.ProducerIdentity.toObject(m.producer, o, q + 1);
+}
+if (m.outcome != null && Object.hasOwnProperty.call(m, "outcome")) {
+d.outcome = m.outcome;
+}
+if (m.coordinatorEpoch != null && Object.hasOwnProperty.call(m, "coordinatorEpoch")) {
+d.coordinatorEpoch = m.coordinatorEpoch;
+}
+if (m.transactionNumber != null && Object.hasOwnProperty.call(m, "transactionNumber")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.transactionNumber = typeof m.transactionNumber === "number" ? BigInt(m.transactionNumber) : $util.Long.fromBits(m.transactionNumber.low >>> 0, m.transactionNumber.high >>> 0, false).toBigInt();
+else if (typeof m.transactionNumber === "number")
+d.transactionNumber = o.longs === String ? String(m.transactionNumber) : m.transactionNumber;
+else
+d.transactionNumber = o.longs === String ? $util.Long.prototype.toString.call(m.transactionNumber) : o.longs === Number ? new $util.LongBits(m.transactionNumber.low >>> 0, m.transactionNumber.high >>> 0).toNumber() : m.transactionNumber;
+}
+return d;
+};
+TransactionMarker.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return TransactionMarker;
+})();
+v1.WriteMarkersResponse = (function() {
+function WriteMarkersResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+WriteMarkersResponse.prototype.results = $util.emptyArray;
+WriteMarkersResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.WrittenMarker.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+WriteMarkersResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WriteMarkersResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.WrittenMarker.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+WriteMarkersResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.WriteMarkersResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.WriteMarkersResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.WriteMarkersResponse();
+if (d.results) {
+if (!Array.isArray(d.results))
+throw TypeError(".varve.v1.WriteMarkersResponse.results: array expected");
+m.results = [];
+for (var i = 0; i < d.results.length; ++i) {
+if (!$util.isObject(d.results[i]))
+throw TypeError(".varve.v1.WriteMarkersResponse.results: object expected");
+m.results[i] = $root.varve.v1.WrittenMarker.fromObject(d.results[i], n + 1);
+}
+}
+return m;
+};
+WriteMarkersResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.WrittenMarker.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+WriteMarkersResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return WriteMarkersResponse;
+})();
+v1.WrittenMarker = (function() {
+function WrittenMarker(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+WrittenMarker.prototype.error = null;
+WrittenMarker.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+return w;
+};
+WrittenMarker.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WrittenMarker();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+WrittenMarker.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.WrittenMarker)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.WrittenMarker: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.WrittenMarker();
+if (d.error != null) {
+if (!$util.isObject(d.error))
+throw TypeError(".varve.v1.WrittenMarker.error: object expected");
+m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
+}
+return m;
+};
+WrittenMarker.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+return d;
+};
+WrittenMarker.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return WrittenMarker;
+})();
+v1.CheckTransactionsRequest = (function() {
+function CheckTransactionsRequest(p) {
+this.transactions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CheckTransactionsRequest.prototype.transactions = $util.emptyArray;
+CheckTransactionsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.transactions != null && m.transactions.length) {
+for (var i = 0; i < m.transactions.length; ++i)
+$root.varve.v1.OpenTransaction.encode(m.transactions[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+CheckTransactionsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CheckTransactionsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.transactions && m.transactions.length))
+m.transactions = [];
+m.transactions.push($root.varve.v1.OpenTransaction.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CheckTransactionsRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.CheckTransactionsRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.CheckTransactionsRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.CheckTransactionsRequest();
+if (d.transactions) {
+if (!Array.isArray(d.transactions))
+throw TypeError(".varve.v1.CheckTransactionsRequest.transactions: array expected");
+m.transactions = [];
+for (var i = 0; i < d.transactions.length; ++i) {
+if (!$util.isObject(d.transactions[i]))
+throw TypeError(".varve.v1.CheckTransactionsRequest.transactions: object expected");
+m.transactions[i] = $root.varve.v1.OpenTransaction.fromObject(d.transactions[i], n + 1);
+}
+}
+return m;
+};
+CheckTransactionsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.transactions = [];
+}
+if (m.transactions && m.transactions.length) {
+d.transactions = [];
+for (var j = 0; j < m.transactions.length; ++j) {
+d.transactions[j] = $root.varve.v1.OpenTransaction.toObject(m.transactions[j], o, q + 1);
+}
+}
+return d;
+};
+CheckTransactionsRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return CheckTransactionsRequest;
+})();
+v1.OpenTransaction = (function() {
+function OpenTransaction(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+OpenTransaction.prototype.topicId = $util.newBuffer([]);
+OpenTransaction.prototype.partition = 0;
+OpenTransaction.prototype.producer = null;
+OpenTransaction.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer"))
+$root.varve.v1.ProducerIdentity.encode(m.producer, w.uint32(26).fork(), q + 1).ldelim();
+return w;
+};
+OpenTransaction.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.OpenTransaction();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.producer = $root.varve.v1.ProducerIdentity.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+OpenTransaction.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.OpenTransaction)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.OpenTransaction: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.OpenTransaction();
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.producer != null) {
+if (!$util.isObject(d.producer))
+throw TypeError(".varve.v1.OpenTransaction.producer: object expected");
+m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
+}
+return m;
+};
+OpenTransaction.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.producer = null;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer")) {
+d.producer = $root.varve.v1.ProducerIdentity.toObject(m.producer, o, q + 1);
+}
+return d;
+};
+OpenTransaction.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return OpenTransaction;
+})();
+v1.CheckTransactionsResponse = (function() {
+function CheckTransactionsResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CheckTransactionsResponse.prototype.results = $util.emptyArray;
+CheckTransactionsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.CheckedTransaction.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+CheckTransactionsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CheckTransactionsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.CheckedTransaction.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CheckTransactionsResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.CheckTransactionsResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.CheckTransactionsResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.CheckTransactionsResponse();
+if (d.results) {
+if (!Array.isArray(d.results))
+throw TypeError(".varve.v1.CheckTransactionsResponse.results: array expected");
+m.results = [];
+for (var i = 0; i < d.results.length; ++i) {
+if (!$util.isObject(d.results[i]))
+throw TypeError(".varve.v1.CheckTransactionsResponse.results: object expected");
+m.results[i] = $root.varve.v1.CheckedTransaction.fromObject(d.results[i], n + 1);
+}
+}
+return m;
+};
+CheckTransactionsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.CheckedTransaction.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+CheckTransactionsResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return CheckTransactionsResponse;
+})();
+v1.CheckedTransaction = (function() {
+function CheckedTransaction(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CheckedTransaction.prototype.error = null;
+CheckedTransaction.prototype.isOrphaned = false;
+CheckedTransaction.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+if (m.isOrphaned != null && Object.hasOwnProperty.call(m, "isOrphaned"))
+w.uint32(16).bool(m.isOrphaned);
+return w;
+};
+CheckedTransaction.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CheckedTransaction();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.isOrphaned = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CheckedTransaction.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.CheckedTransaction)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.CheckedTransaction: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.CheckedTransaction();
+if (d.error != null) {
+if (!$util.isObject(d.error))
+throw TypeError(".varve.v1.CheckedTransaction.error: object expected");
+m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
+}
+if (d.isOrphaned != null) {
+m.isOrphaned = Boolean(d.isOrphaned);
+}
+return m;
+};
+CheckedTransaction.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+d.isOrphaned = false;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+if (m.isOrphaned != null && Object.hasOwnProperty.call(m, "isOrphaned")) {
+d.isOrphaned = m.isOrphaned;
+}
+return d;
+};
+CheckedTransaction.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return CheckedTransaction;
+})();
+v1.QueueStateBlock = (function() {
+function QueueStateBlock(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueStateBlock.prototype.index = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueueStateBlock.prototype.content = $util.newBuffer([]);
+QueueStateBlock.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.index != null && Object.hasOwnProperty.call(m, "index"))
+w.uint32(8).int64(m.index);
+if (m.content != null && Object.hasOwnProperty.call(m, "content"))
+w.uint32(18).bytes(m.content);
+return w;
+};
+QueueStateBlock.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueStateBlock();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.index = r.int64();
+break;
+}
+case 2: {
+m.content = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueStateBlock.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueStateBlock)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueStateBlock: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueStateBlock();
+if (d.index != null) {
+if ($util.Long)
+m.index = $util.Long.fromValue(d.index, false);
+else if (typeof d.index === "string")
+m.index = parseInt(d.index, 10);
+else if (typeof d.index === "number")
+m.index = d.index;
+else if (typeof d.index === "object")
+m.index = new $util.LongBits(d.index.low >>> 0, d.index.high >>> 0).toNumber();
+}
+if (d.content != null) {
+if (typeof d.content === "string")
+$util.base64.decode(d.content, m.content = $util.newBuffer($util.base64.length(d.content)), 0);
+else if (d.content.length >= 0)
+m.content = d.content;
+}
+return m;
+};
+QueueStateBlock.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.index = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.index = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if (o.bytes === String)
+d.content = "";
+else {
+d.content = [];
+if (o.bytes !== Array)
+d.content = $util.newBuffer(d.content);
+}
+}
+if (m.index != null && Object.hasOwnProperty.call(m, "index")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.index = typeof m.index === "number" ? BigInt(m.index) : $util.Long.fromBits(m.index.low >>> 0, m.index.high >>> 0, false).toBigInt();
+else if (typeof m.index === "number")
+d.index = o.longs === String ? String(m.index) : m.index;
+else
+d.index = o.longs === String ? $util.Long.prototype.toString.call(m.index) : o.longs === Number ? new $util.LongBits(m.index.low >>> 0, m.index.high >>> 0).toNumber() : m.index;
+}
+if (m.content != null && Object.hasOwnProperty.call(m, "content")) {
+d.content = o.bytes === String ? $util.base64.encode(m.content, 0, m.content.length) : o.bytes === Array ? Array.prototype.slice.call(m.content) : m.content;
+}
+return d;
+};
+QueueStateBlock.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueStateBlock;
+})();
+v1.LoadQueueStateRequest = (function() {
+function LoadQueueStateRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+LoadQueueStateRequest.prototype.groupId = "";
+LoadQueueStateRequest.prototype.topicId = $util.newBuffer([]);
+LoadQueueStateRequest.prototype.partition = 0;
+LoadQueueStateRequest.prototype.leaderEpoch = 0;
+LoadQueueStateRequest.prototype.create = false;
+LoadQueueStateRequest.prototype.resume = null;
+LoadQueueStateRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
+w.uint32(32).int32(m.leaderEpoch);
+if (m.create != null && Object.hasOwnProperty.call(m, "create"))
+w.uint32(40).bool(m.create);
+if (m.resume != null && Object.hasOwnProperty.call(m, "resume"))
+$root.varve.v1.QueueStateCursor.encode(m.resume, w.uint32(50).fork(), q + 1).ldelim();
+return w;
+};
+LoadQueueStateRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LoadQueueStateRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+m.leaderEpoch = r.int32();
+break;
+}
+case 5: {
+m.create = r.bool();
+break;
+}
+case 6: {
+m.resume = $root.varve.v1.QueueStateCursor.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+LoadQueueStateRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.LoadQueueStateRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.LoadQueueStateRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.LoadQueueStateRequest();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.leaderEpoch != null) {
+m.leaderEpoch = d.leaderEpoch | 0;
+}
+if (d.create != null) {
+m.create = Boolean(d.create);
+}
+if (d.resume != null) {
+if (!$util.isObject(d.resume))
+throw TypeError(".varve.v1.LoadQueueStateRequest.resume: object expected");
+m.resume = $root.varve.v1.QueueStateCursor.fromObject(d.resume, n + 1);
+}
+return m;
+};
+LoadQueueStateRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.leaderEpoch = 0;
+d.create = false;
+d.resume = null;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
+d.leaderEpoch = m.leaderEpoch;
+}
+if (m.create != null && Object.hasOwnProperty.call(m, "create")) {
+d.create = m.create;
+}
+if (m.resume != null && Object.hasOwnProperty.call(m, "resume")) {
+d.resume = $root.varve.v1.QueueStateCursor.toObject(m.resume, o, q + 1);
+}
+return d;
+};
+LoadQueueStateRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return LoadQueueStateRequest;
+})();
+v1.QueueStateCursor = (function() {
+function QueueStateCursor(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueStateCursor.prototype.stateEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueueStateCursor.prototype.afterIndex = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueueStateCursor.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.stateEpoch != null && Object.hasOwnProperty.call(m, "stateEpoch"))
+w.uint32(8).int64(m.stateEpoch);
+if (m.afterIndex != null && Object.hasOwnProperty.call(m, "afterIndex"))
+w.uint32(16).int64(m.afterIndex);
+return w;
+};
+QueueStateCursor.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueStateCursor();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.stateEpoch = r.int64();
+break;
+}
+case 2: {
+m.afterIndex = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueStateCursor.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueStateCursor)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueStateCursor: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueStateCursor();
+if (d.stateEpoch != null) {
+if ($util.Long)
+m.stateEpoch = $util.Long.fromValue(d.stateEpoch, false);
+else if (typeof d.stateEpoch === "string")
+m.stateEpoch = parseInt(d.stateEpoch, 10);
+else if (typeof d.stateEpoch === "number")
+m.stateEpoch = d.stateEpoch;
+else if (typeof d.stateEpoch === "object")
+m.stateEpoch = new $util.LongBits(d.stateEpoch.low >>> 0, d.stateEpoch.high >>> 0).toNumber();
+}
+if (d.afterIndex != null) {
+if ($util.Long)
+m.afterIndex = $util.Long.fromValue(d.afterIndex, false);
+else if (typeof d.afterIndex === "string")
+m.afterIndex = parseInt(d.afterIndex, 10);
+else if (typeof d.afterIndex === "number")
+m.afterIndex = d.afterIndex;
+else if (typeof d.afterIndex === "object")
+m.afterIndex = new $util.LongBits(d.afterIndex.low >>> 0, d.afterIndex.high >>> 0).toNumber();
+}
+return m;
+};
+QueueStateCursor.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.stateEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.stateEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.afterIndex = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.afterIndex = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.stateEpoch != null && Object.hasOwnProperty.call(m, "stateEpoch")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.stateEpoch = typeof m.stateEpoch === "number" ? BigInt(m.stateEpoch) : $util.Long.fromBits(m.stateEpoch.low >>> 0, m.stateEpoch.high >>> 0, false).toBigInt();
+else if (typeof m.stateEpoch === "number")
+d.stateEpoch = o.longs === String ? String(m.stateEpoch) : m.stateEpoch;
+else
+d.stateEpoch = o.longs === String ? $util.Long.prototype.toString.call(m.stateEpoch) : o.longs === Number ? new $util.LongBits(m.stateEpoch.low >>> 0, m.stateEpoch.high >>> 0).toNumber() : m.stateEpoch;
+}
+if (m.afterIndex != null && Object.hasOwnProperty.call(m, "afterIndex")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.afterIndex = typeof m.afterIndex === "number" ? BigInt(m.afterIndex) : $util.Long.fromBits(m.afterIndex.low >>> 0, m.afterIndex.high >>> 0, false).toBigInt();
+else if (typeof m.afterIndex === "number")
+d.afterIndex = o.longs === String ? String(m.afterIndex) : m.afterIndex;
+else
+d.afterIndex = o.longs === String ? $util.Long.prototype.toString.call(m.afterIndex) : o.longs === Number ? new $util.LongBits(m.afterIndex.low >>> 0, m.afterIndex.high >>> 0).toNumber() : m.afterIndex;
+}
+return d;
+};
+QueueStateCursor.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueStateCursor;
+})();
+v1.LoadQueueStateResponse = (function() {
+function LoadQueueStateResponse(p) {
+this.config = {};
+this.blocks = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+LoadQueueStateResponse.prototype.stateEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+LoadQueueStateResponse.prototype.config = $util.emptyObject;
+LoadQueueStateResponse.prototype.isAddedPartition = false;
+LoadQueueStateResponse.prototype.blocks = $util.emptyArray;
+LoadQueueStateResponse.prototype.more = false;
+LoadQueueStateResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.stateEpoch != null && Object.hasOwnProperty.call(m, "stateEpoch"))
+w.uint32(8).int64(m.stateEpoch);
+if (m.config != null && Object.hasOwnProperty.call(m, "config")) {
+for (var ks = Object.keys(m.config), i = 0; i < ks.length; ++i) {
+w.uint32(18).fork().uint32(10).string(ks[i]).uint32(18).string(m.config[ks[i]]).ldelim();
+}
+}
+if (m.isAddedPartition != null && Object.hasOwnProperty.call(m, "isAddedPartition"))
+w.uint32(24).bool(m.isAddedPartition);
+if (m.blocks != null && m.blocks.length) {
+for (var i = 0; i < m.blocks.length; ++i)
+$root.varve.v1.QueueStateBlock.encode(m.blocks[i], w.uint32(34).fork(), q + 1).ldelim();
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more"))
+w.uint32(40).bool(m.more);
+return w;
+};
+LoadQueueStateResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.LoadQueueStateResponse(), k, value;
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.stateEpoch = r.int64();
+break;
+}
+case 2: {
+if (m.config === $util.emptyObject)
+m.config = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.config, k);
+m.config[k] = value;
+break;
+}
+case 3: {
+m.isAddedPartition = r.bool();
+break;
+}
+case 4: {
+if (!(m.blocks && m.blocks.length))
+m.blocks = [];
+m.blocks.push($root.varve.v1.QueueStateBlock.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 5: {
+m.more = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+LoadQueueStateResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.LoadQueueStateResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.LoadQueueStateResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.LoadQueueStateResponse();
+if (d.stateEpoch != null) {
+if ($util.Long)
+m.stateEpoch = $util.Long.fromValue(d.stateEpoch, false);
+else if (typeof d.stateEpoch === "string")
+m.stateEpoch = parseInt(d.stateEpoch, 10);
+else if (typeof d.stateEpoch === "number")
+m.stateEpoch = d.stateEpoch;
+else if (typeof d.stateEpoch === "object")
+m.stateEpoch = new $util.LongBits(d.stateEpoch.low >>> 0, d.stateEpoch.high >>> 0).toNumber();
+}
+if (d.config) {
+if (!$util.isObject(d.config))
+throw TypeError(".varve.v1.LoadQueueStateResponse.config: object expected");
+m.config = {};
+for (var ks = Object.keys(d.config), i = 0; i < ks.length; ++i) {
+if (ks[i] === "__proto__")
+$util.makeProp(m.config, ks[i]);
+m.config[ks[i]] = String(d.config[ks[i]]);
+}
+}
+if (d.isAddedPartition != null) {
+m.isAddedPartition = Boolean(d.isAddedPartition);
+}
+if (d.blocks) {
+if (!Array.isArray(d.blocks))
+throw TypeError(".varve.v1.LoadQueueStateResponse.blocks: array expected");
+m.blocks = [];
+for (var i = 0; i < d.blocks.length; ++i) {
+if (!$util.isObject(d.blocks[i]))
+throw TypeError(".varve.v1.LoadQueueStateResponse.blocks: object expected");
+m.blocks[i] = $root.varve.v1.QueueStateBlock.fromObject(d.blocks[i], n + 1);
+}
+}
+if (d.more != null) {
+m.more = Boolean(d.more);
+}
+return m;
+};
+LoadQueueStateResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.blocks = [];
+}
+if (o.objects || o.defaults) {
+d.config = {};
+}
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.stateEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.stateEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.isAddedPartition = false;
+d.more = false;
+}
+if (m.stateEpoch != null && Object.hasOwnProperty.call(m, "stateEpoch")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.stateEpoch = typeof m.stateEpoch === "number" ? BigInt(m.stateEpoch) : $util.Long.fromBits(m.stateEpoch.low >>> 0, m.stateEpoch.high >>> 0, false).toBigInt();
+else if (typeof m.stateEpoch === "number")
+d.stateEpoch = o.longs === String ? String(m.stateEpoch) : m.stateEpoch;
+else
+d.stateEpoch = o.longs === String ? $util.Long.prototype.toString.call(m.stateEpoch) : o.longs === Number ? new $util.LongBits(m.stateEpoch.low >>> 0, m.stateEpoch.high >>> 0).toNumber() : m.stateEpoch;
+}
+var ks2;
+if (m.config && (ks2 = Object.keys(m.config)).length) {
+d.config = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.config, ks2[j]);
+d.config[ks2[j]] = m.config[ks2[j]];
+}
+}
+if (m.isAddedPartition != null && Object.hasOwnProperty.call(m, "isAddedPartition")) {
+d.isAddedPartition = m.isAddedPartition;
+}
+if (m.blocks && m.blocks.length) {
+d.blocks = [];
+for (var j = 0; j < m.blocks.length; ++j) {
+d.blocks[j] = $root.varve.v1.QueueStateBlock.toObject(m.blocks[j], o, q + 1);
+}
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
+d.more = m.more;
+}
+return d;
+};
+LoadQueueStateResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return LoadQueueStateResponse;
+})();
+v1.WriteQueueStateRequest = (function() {
+function WriteQueueStateRequest(p) {
+this.writes = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+WriteQueueStateRequest.prototype.writes = $util.emptyArray;
+WriteQueueStateRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.writes != null && m.writes.length) {
+for (var i = 0; i < m.writes.length; ++i)
+$root.varve.v1.QueueStateWrite.encode(m.writes[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+WriteQueueStateRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WriteQueueStateRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.writes && m.writes.length))
+m.writes = [];
+m.writes.push($root.varve.v1.QueueStateWrite.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+WriteQueueStateRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.WriteQueueStateRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.WriteQueueStateRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.WriteQueueStateRequest();
+if (d.writes) {
+if (!Array.isArray(d.writes))
+throw TypeError(".varve.v1.WriteQueueStateRequest.writes: array expected");
+m.writes = [];
+for (var i = 0; i < d.writes.length; ++i) {
+if (!$util.isObject(d.writes[i]))
+throw TypeError(".varve.v1.WriteQueueStateRequest.writes: object expected");
+m.writes[i] = $root.varve.v1.QueueStateWrite.fromObject(d.writes[i], n + 1);
+}
+}
+return m;
+};
+WriteQueueStateRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.writes = [];
+}
+if (m.writes && m.writes.length) {
+d.writes = [];
+for (var j = 0; j < m.writes.length; ++j) {
+d.writes[j] = $root.varve.v1.QueueStateWrite.toObject(m.writes[j], o, q + 1);
+}
+}
+return d;
+};
+WriteQueueStateRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return WriteQueueStateRequest;
+})();
+v1.QueueStateWrite = (function() {
+function QueueStateWrite(p) {
+this.blocks = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueStateWrite.prototype.groupId = "";
+QueueStateWrite.prototype.topicId = $util.newBuffer([]);
+QueueStateWrite.prototype.partition = 0;
+QueueStateWrite.prototype.stateEpoch = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueueStateWrite.prototype.blocks = $util.emptyArray;
+QueueStateWrite.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.stateEpoch != null && Object.hasOwnProperty.call(m, "stateEpoch"))
+w.uint32(32).int64(m.stateEpoch);
+if (m.blocks != null && m.blocks.length) {
+for (var i = 0; i < m.blocks.length; ++i)
+$root.varve.v1.QueueStateBlock.encode(m.blocks[i], w.uint32(42).fork(), q + 1).ldelim();
+}
+return w;
+};
+QueueStateWrite.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueStateWrite();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+m.stateEpoch = r.int64();
+break;
+}
+case 5: {
+if (!(m.blocks && m.blocks.length))
+m.blocks = [];
+m.blocks.push($root.varve.v1.QueueStateBlock.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueStateWrite.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueStateWrite)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueStateWrite: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueStateWrite();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.stateEpoch != null) {
+if ($util.Long)
+m.stateEpoch = $util.Long.fromValue(d.stateEpoch, false);
+else if (typeof d.stateEpoch === "string")
+m.stateEpoch = parseInt(d.stateEpoch, 10);
+else if (typeof d.stateEpoch === "number")
+m.stateEpoch = d.stateEpoch;
+else if (typeof d.stateEpoch === "object")
+m.stateEpoch = new $util.LongBits(d.stateEpoch.low >>> 0, d.stateEpoch.high >>> 0).toNumber();
+}
+if (d.blocks) {
+if (!Array.isArray(d.blocks))
+throw TypeError(".varve.v1.QueueStateWrite.blocks: array expected");
+m.blocks = [];
+for (var i = 0; i < d.blocks.length; ++i) {
+if (!$util.isObject(d.blocks[i]))
+throw TypeError(".varve.v1.QueueStateWrite.blocks: object expected");
+m.blocks[i] = $root.varve.v1.QueueStateBlock.fromObject(d.blocks[i], n + 1);
+}
+}
+return m;
+};
+QueueStateWrite.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.blocks = [];
+}
+if (o.defaults) {
+d.groupId = "";
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.stateEpoch = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.stateEpoch = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.stateEpoch != null && Object.hasOwnProperty.call(m, "stateEpoch")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.stateEpoch = typeof m.stateEpoch === "number" ? BigInt(m.stateEpoch) : $util.Long.fromBits(m.stateEpoch.low >>> 0, m.stateEpoch.high >>> 0, false).toBigInt();
+else if (typeof m.stateEpoch === "number")
+d.stateEpoch = o.longs === String ? String(m.stateEpoch) : m.stateEpoch;
+else
+d.stateEpoch = o.longs === String ? $util.Long.prototype.toString.call(m.stateEpoch) : o.longs === Number ? new $util.LongBits(m.stateEpoch.low >>> 0, m.stateEpoch.high >>> 0).toNumber() : m.stateEpoch;
+}
+if (m.blocks && m.blocks.length) {
+d.blocks = [];
+for (var j = 0; j < m.blocks.length; ++j) {
+d.blocks[j] = $root.varve.v1.QueueStateBlock.toObject(m.blocks[j], o, q + 1);
+}
+}
+return d;
+};
+QueueStateWrite.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueStateWrite;
+})();
+v1.WriteQueueStateResponse = (function() {
+function WriteQueueStateResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+WriteQueueStateResponse.prototype.results = $util.emptyArray;
+WriteQueueStateResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.WrittenQueueState.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+WriteQueueStateResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WriteQueueStateResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.WrittenQueueState.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+WriteQueueStateResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.WriteQueueStateResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.WriteQueueStateResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.WriteQueueStateResponse();
+if (d.results) {
+if (!Array.isArray(d.results))
+throw TypeError(".varve.v1.WriteQueueStateResponse.results: array expected");
+m.results = [];
+for (var i = 0; i < d.results.length; ++i) {
+if (!$util.isObject(d.results[i]))
+throw TypeError(".varve.v1.WriteQueueStateResponse.results: object expected");
+m.results[i] = $root.varve.v1.WrittenQueueState.fromObject(d.results[i], n + 1);
+}
+}
+return m;
+};
+WriteQueueStateResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.WrittenQueueState.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+WriteQueueStateResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return WriteQueueStateResponse;
+})();
+v1.WrittenQueueState = (function() {
+function WrittenQueueState(p) {
+this.config = {};
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+WrittenQueueState.prototype.error = null;
+WrittenQueueState.prototype.config = $util.emptyObject;
+WrittenQueueState.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+if (m.config != null && Object.hasOwnProperty.call(m, "config")) {
+for (var ks = Object.keys(m.config), i = 0; i < ks.length; ++i) {
+w.uint32(18).fork().uint32(10).string(ks[i]).uint32(18).string(m.config[ks[i]]).ldelim();
+}
+}
+return w;
+};
+WrittenQueueState.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.WrittenQueueState(), k, value;
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+if (m.config === $util.emptyObject)
+m.config = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.config, k);
+m.config[k] = value;
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+WrittenQueueState.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.WrittenQueueState)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.WrittenQueueState: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.WrittenQueueState();
+if (d.error != null) {
+if (!$util.isObject(d.error))
+throw TypeError(".varve.v1.WrittenQueueState.error: object expected");
+m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
+}
+if (d.config) {
+if (!$util.isObject(d.config))
+throw TypeError(".varve.v1.WrittenQueueState.config: object expected");
+m.config = {};
+for (var ks = Object.keys(d.config), i = 0; i < ks.length; ++i) {
+if (ks[i] === "__proto__")
+$util.makeProp(m.config, ks[i]);
+m.config[ks[i]] = String(d.config[ks[i]]);
+}
+}
+return m;
+};
+WrittenQueueState.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.objects || o.defaults) {
+d.config = {};
+}
+if (o.defaults) {
+d.error = null;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+var ks2;
+if (m.config && (ks2 = Object.keys(m.config)).length) {
+d.config = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.config, ks2[j]);
+d.config[ks2[j]] = m.config[ks2[j]];
+}
+}
+return d;
+};
+WrittenQueueState.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return WrittenQueueState;
+})();
+v1.ListShardQueuesRequest = (function() {
+function ListShardQueuesRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListShardQueuesRequest.prototype.partition = 0;
+ListShardQueuesRequest.prototype.after = "";
+ListShardQueuesRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(8).int32(m.partition);
+if (m.after != null && Object.hasOwnProperty.call(m, "after"))
+w.uint32(18).string(m.after);
+return w;
+};
+ListShardQueuesRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListShardQueuesRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.partition = r.int32();
+break;
+}
+case 2: {
+m.after = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListShardQueuesRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ListShardQueuesRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ListShardQueuesRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ListShardQueuesRequest();
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.after != null) {
+m.after = String(d.after);
+}
+return m;
+};
+ListShardQueuesRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.partition = 0;
+d.after = "";
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
+d.after = m.after;
+}
+return d;
+};
+ListShardQueuesRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ListShardQueuesRequest;
+})();
+v1.ListShardQueuesResponse = (function() {
+function ListShardQueuesResponse(p) {
+this.queues = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListShardQueuesResponse.prototype.queues = $util.emptyArray;
+ListShardQueuesResponse.prototype.more = false;
+ListShardQueuesResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.queues != null && m.queues.length) {
+for (var i = 0; i < m.queues.length; ++i)
+$root.varve.v1.QueueSummary.encode(m.queues[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more"))
+w.uint32(16).bool(m.more);
+return w;
+};
+ListShardQueuesResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListShardQueuesResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.queues && m.queues.length))
+m.queues = [];
+m.queues.push($root.varve.v1.QueueSummary.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 2: {
+m.more = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListShardQueuesResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ListShardQueuesResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ListShardQueuesResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ListShardQueuesResponse();
+if (d.queues) {
+if (!Array.isArray(d.queues))
+throw TypeError(".varve.v1.ListShardQueuesResponse.queues: array expected");
+m.queues = [];
+for (var i = 0; i < d.queues.length; ++i) {
+if (!$util.isObject(d.queues[i]))
+throw TypeError(".varve.v1.ListShardQueuesResponse.queues: object expected");
+m.queues[i] = $root.varve.v1.QueueSummary.fromObject(d.queues[i], n + 1);
+}
+}
+if (d.more != null) {
+m.more = Boolean(d.more);
+}
+return m;
+};
+ListShardQueuesResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.queues = [];
+}
+if (o.defaults) {
+d.more = false;
+}
+if (m.queues && m.queues.length) {
+d.queues = [];
+for (var j = 0; j < m.queues.length; ++j) {
+d.queues[j] = $root.varve.v1.QueueSummary.toObject(m.queues[j], o, q + 1);
+}
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
+d.more = m.more;
+}
+return d;
+};
+ListShardQueuesResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ListShardQueuesResponse;
+})();
+v1.QueueStatusRequest = (function() {
+function QueueStatusRequest(p) {
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueStatusRequest.prototype.groupId = "";
+QueueStatusRequest.prototype.partitions = $util.emptyArray;
+QueueStatusRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.partitions != null && m.partitions.length) {
+for (var i = 0; i < m.partitions.length; ++i)
+$root.varve.v1.PartitionId.encode(m.partitions[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+QueueStatusRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueStatusRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+m.partitions.push($root.varve.v1.PartitionId.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueStatusRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueStatusRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueStatusRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueStatusRequest();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.partitions) {
+if (!Array.isArray(d.partitions))
+throw TypeError(".varve.v1.QueueStatusRequest.partitions: array expected");
+m.partitions = [];
+for (var i = 0; i < d.partitions.length; ++i) {
+if (!$util.isObject(d.partitions[i]))
+throw TypeError(".varve.v1.QueueStatusRequest.partitions: object expected");
+m.partitions[i] = $root.varve.v1.PartitionId.fromObject(d.partitions[i], n + 1);
+}
+}
+return m;
+};
+QueueStatusRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.partitions = [];
+}
+if (o.defaults) {
+d.groupId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = $root.varve.v1.PartitionId.toObject(m.partitions[j], o, q + 1);
+}
+}
+return d;
+};
+QueueStatusRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueStatusRequest;
+})();
+v1.QueueStatusResponse = (function() {
+function QueueStatusResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueStatusResponse.prototype.results = $util.emptyArray;
+QueueStatusResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.QueuePartitionStatus.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+QueueStatusResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueStatusResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.QueuePartitionStatus.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueStatusResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueStatusResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueStatusResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueStatusResponse();
+if (d.results) {
+if (!Array.isArray(d.results))
+throw TypeError(".varve.v1.QueueStatusResponse.results: array expected");
+m.results = [];
+for (var i = 0; i < d.results.length; ++i) {
+if (!$util.isObject(d.results[i]))
+throw TypeError(".varve.v1.QueueStatusResponse.results: object expected");
+m.results[i] = $root.varve.v1.QueuePartitionStatus.fromObject(d.results[i], n + 1);
+}
+}
+return m;
+};
+QueueStatusResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.QueuePartitionStatus.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+QueueStatusResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueStatusResponse;
+})();
+v1.AppendDeadLettersRequest = (function() {
+function AppendDeadLettersRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AppendDeadLettersRequest.prototype.topicId = $util.newBuffer([]);
+AppendDeadLettersRequest.prototype.partition = 0;
+AppendDeadLettersRequest.prototype.batch = $util.newBuffer([]);
+AppendDeadLettersRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.batch != null && Object.hasOwnProperty.call(m, "batch"))
+w.uint32(26).bytes(m.batch);
+return w;
+};
+AppendDeadLettersRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AppendDeadLettersRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.batch = r.bytes();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AppendDeadLettersRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AppendDeadLettersRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AppendDeadLettersRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AppendDeadLettersRequest();
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.batch != null) {
+if (typeof d.batch === "string")
+$util.base64.decode(d.batch, m.batch = $util.newBuffer($util.base64.length(d.batch)), 0);
+else if (d.batch.length >= 0)
+m.batch = d.batch;
+}
+return m;
+};
+AppendDeadLettersRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if (o.bytes === String)
+d.batch = "";
+else {
+d.batch = [];
+if (o.bytes !== Array)
+d.batch = $util.newBuffer(d.batch);
+}
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.batch != null && Object.hasOwnProperty.call(m, "batch")) {
+d.batch = o.bytes === String ? $util.base64.encode(m.batch, 0, m.batch.length) : o.bytes === Array ? Array.prototype.slice.call(m.batch) : m.batch;
+}
+return d;
+};
+AppendDeadLettersRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AppendDeadLettersRequest;
+})();
+v1.AppendDeadLettersResponse = (function() {
+function AppendDeadLettersResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AppendDeadLettersResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+AppendDeadLettersResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AppendDeadLettersResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AppendDeadLettersResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AppendDeadLettersResponse)
+return d;
+return new $root.varve.v1.AppendDeadLettersResponse();
+};
+AppendDeadLettersResponse.toObject = function toObject() {
+return {};
+};
+AppendDeadLettersResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AppendDeadLettersResponse;
+})();
+v1.PartitionId = (function() {
+function PartitionId(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PartitionId.prototype.topicId = $util.newBuffer([]);
+PartitionId.prototype.partition = 0;
+PartitionId.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+return w;
+};
+PartitionId.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PartitionId();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PartitionId.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.PartitionId)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.PartitionId: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.PartitionId();
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+return m;
+};
+PartitionId.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+return d;
+};
+PartitionId.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return PartitionId;
+})();
+v1.AcquireRequest = (function() {
+function AcquireRequest(p) {
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AcquireRequest.prototype.groupId = "";
+AcquireRequest.prototype.memberId = "";
+AcquireRequest.prototype.partitions = $util.emptyArray;
+AcquireRequest.prototype.fromLatest = false;
+AcquireRequest.prototype.maxRecords = 0;
+AcquireRequest.prototype.maxBytes = 0;
+AcquireRequest.prototype.maxWaitMs = 0;
+AcquireRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId"))
+w.uint32(18).string(m.memberId);
+if (m.partitions != null && m.partitions.length) {
+for (var i = 0; i < m.partitions.length; ++i)
+$root.varve.v1.PartitionId.encode(m.partitions[i], w.uint32(26).fork(), q + 1).ldelim();
+}
+if (m.fromLatest != null && Object.hasOwnProperty.call(m, "fromLatest"))
+w.uint32(32).bool(m.fromLatest);
+if (m.maxRecords != null && Object.hasOwnProperty.call(m, "maxRecords"))
+w.uint32(40).uint32(m.maxRecords);
+if (m.maxBytes != null && Object.hasOwnProperty.call(m, "maxBytes"))
+w.uint32(48).uint32(m.maxBytes);
+if (m.maxWaitMs != null && Object.hasOwnProperty.call(m, "maxWaitMs"))
+w.uint32(56).uint32(m.maxWaitMs);
+return w;
+};
+AcquireRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcquireRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.memberId = r.string();
+break;
+}
+case 3: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+m.partitions.push($root.varve.v1.PartitionId.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 4: {
+m.fromLatest = r.bool();
+break;
+}
+case 5: {
+m.maxRecords = r.uint32();
+break;
+}
+case 6: {
+m.maxBytes = r.uint32();
+break;
+}
+case 7: {
+m.maxWaitMs = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AcquireRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AcquireRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AcquireRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AcquireRequest();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.memberId != null) {
+m.memberId = String(d.memberId);
+}
+if (d.partitions) {
+if (!Array.isArray(d.partitions))
+throw TypeError(".varve.v1.AcquireRequest.partitions: array expected");
+m.partitions = [];
+for (var i = 0; i < d.partitions.length; ++i) {
+if (!$util.isObject(d.partitions[i]))
+throw TypeError(".varve.v1.AcquireRequest.partitions: object expected");
+m.partitions[i] = $root.varve.v1.PartitionId.fromObject(d.partitions[i], n + 1);
+}
+}
+if (d.fromLatest != null) {
+m.fromLatest = Boolean(d.fromLatest);
+}
+if (d.maxRecords != null) {
+m.maxRecords = d.maxRecords >>> 0;
+}
+if (d.maxBytes != null) {
+m.maxBytes = d.maxBytes >>> 0;
+}
+if (d.maxWaitMs != null) {
+m.maxWaitMs = d.maxWaitMs >>> 0;
+}
+return m;
+};
+AcquireRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.partitions = [];
+}
+if (o.defaults) {
+d.groupId = "";
+d.memberId = "";
+d.fromLatest = false;
+d.maxRecords = 0;
+d.maxBytes = 0;
+d.maxWaitMs = 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId")) {
+d.memberId = m.memberId;
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = $root.varve.v1.PartitionId.toObject(m.partitions[j], o, q + 1);
+}
+}
+if (m.fromLatest != null && Object.hasOwnProperty.call(m, "fromLatest")) {
+d.fromLatest = m.fromLatest;
+}
+if (m.maxRecords != null && Object.hasOwnProperty.call(m, "maxRecords")) {
+d.maxRecords = m.maxRecords;
+}
+if (m.maxBytes != null && Object.hasOwnProperty.call(m, "maxBytes")) {
+d.maxBytes = m.maxBytes;
+}
+if (m.maxWaitMs != null && Object.hasOwnProperty.call(m, "maxWaitMs")) {
+d.maxWaitMs = m.maxWaitMs;
+}
+return d;
+};
+AcquireRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AcquireRequest;
+})();
+v1.AcquireResponse = (function() {
+function AcquireResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AcquireResponse.prototype.results = $util.emptyArray;
+AcquireResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.AcquireResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+AcquireResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcquireResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.AcquireResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AcquireResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AcquireResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AcquireResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AcquireResponse();
+if (d.results) {
+if (!Array.isArray(d.results))
+throw TypeError(".varve.v1.AcquireResponse.results: array expected");
+m.results = [];
+for (var i = 0; i < d.results.length; ++i) {
+if (!$util.isObject(d.results[i]))
+throw TypeError(".varve.v1.AcquireResponse.results: object expected");
+m.results[i] = $root.varve.v1.AcquireResult.fromObject(d.results[i], n + 1);
+}
+}
+return m;
+};
+AcquireResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.AcquireResult.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+AcquireResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AcquireResponse;
+})();
+v1.AcquireResult = (function() {
+function AcquireResult(p) {
+this.ranges = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AcquireResult.prototype.error = null;
+AcquireResult.prototype.ranges = $util.emptyArray;
+AcquireResult.prototype.batches = $util.newBuffer([]);
+AcquireResult.prototype.lockMs = 0;
+AcquireResult.prototype.waitedMs = 0;
+AcquireResult.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+if (m.ranges != null && m.ranges.length) {
+for (var i = 0; i < m.ranges.length; ++i)
+$root.varve.v1.AcquiredRange.encode(m.ranges[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+if (m.batches != null && Object.hasOwnProperty.call(m, "batches"))
+w.uint32(26).bytes(m.batches);
+if (m.lockMs != null && Object.hasOwnProperty.call(m, "lockMs"))
+w.uint32(32).uint32(m.lockMs);
+if (m.waitedMs != null && Object.hasOwnProperty.call(m, "waitedMs"))
+w.uint32(40).uint32(m.waitedMs);
+return w;
+};
+AcquireResult.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcquireResult();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+if (!(m.ranges && m.ranges.length))
+m.ranges = [];
+m.ranges.push($root.varve.v1.AcquiredRange.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 3: {
+m.batches = r.bytes();
+break;
+}
+case 4: {
+m.lockMs = r.uint32();
+break;
+}
+case 5: {
+m.waitedMs = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AcquireResult.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AcquireResult)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AcquireResult: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AcquireResult();
+if (d.error != null) {
+if (!$util.isObject(d.error))
+throw TypeError(".varve.v1.AcquireResult.error: object expected");
+m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
+}
+if (d.ranges) {
+if (!Array.isArray(d.ranges))
+throw TypeError(".varve.v1.AcquireResult.ranges: array expected");
+m.ranges = [];
+for (var i = 0; i < d.ranges.length; ++i) {
+if (!$util.isObject(d.ranges[i]))
+throw TypeError(".varve.v1.AcquireResult.ranges: object expected");
+m.ranges[i] = $root.varve.v1.AcquiredRange.fromObject(d.ranges[i], n + 1);
+}
+}
+if (d.batches != null) {
+if (typeof d.batches === "string")
+$util.base64.decode(d.batches, m.batches = $util.newBuffer($util.base64.length(d.batches)), 0);
+else if (d.batches.length >= 0)
+m.batches = d.batches;
+}
+if (d.lockMs != null) {
+m.lockMs = d.lockMs >>> 0;
+}
+if (d.waitedMs != null) {
+m.waitedMs = d.waitedMs >>> 0;
+}
+return m;
+};
+AcquireResult.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.ranges = [];
+}
+if (o.defaults) {
+d.error = null;
+if (o.bytes === String)
+d.batches = "";
+else {
+d.batches = [];
+if (o.bytes !== Array)
+d.batches = $util.newBuffer(d.batches);
+}
+d.lockMs = 0;
+d.waitedMs = 0;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+if (m.ranges && m.ranges.length) {
+d.ranges = [];
+for (var j = 0; j < m.ranges.length; ++j) {
+d.ranges[j] = $root.varve.v1.AcquiredRange.toObject(m.ranges[j], o, q + 1);
+}
+}
+if (m.batches != null && Object.hasOwnProperty.call(m, "batches")) {
+d.batches = o.bytes === String ? $util.base64.encode(m.batches, 0, m.batches.length) : o.bytes === Array ? Array.prototype.slice.call(m.batches) : m.batches;
+}
+if (m.lockMs != null && Object.hasOwnProperty.call(m, "lockMs")) {
+d.lockMs = m.lockMs;
+}
+if (m.waitedMs != null && Object.hasOwnProperty.call(m, "waitedMs")) {
+d.waitedMs = m.waitedMs;
+}
+return d;
+};
+AcquireResult.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AcquireResult;
+})();
+v1.AcquiredRange = (function() {
+function AcquiredRange(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AcquiredRange.prototype.firstOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+AcquiredRange.prototype.lastOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+AcquiredRange.prototype.deliveryCount = 0;
+AcquiredRange.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.firstOffset != null && Object.hasOwnProperty.call(m, "firstOffset"))
+w.uint32(8).int64(m.firstOffset);
+if (m.lastOffset != null && Object.hasOwnProperty.call(m, "lastOffset"))
+w.uint32(16).int64(m.lastOffset);
+if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount"))
+w.uint32(24).int32(m.deliveryCount);
+return w;
+};
+AcquiredRange.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcquiredRange();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.firstOffset = r.int64();
+break;
+}
+case 2: {
+m.lastOffset = r.int64();
+break;
+}
+case 3: {
+m.deliveryCount = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AcquiredRange.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AcquiredRange)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AcquiredRange: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AcquiredRange();
+if (d.firstOffset != null) {
+if ($util.Long)
+m.firstOffset = $util.Long.fromValue(d.firstOffset, false);
+else if (typeof d.firstOffset === "string")
+m.firstOffset = parseInt(d.firstOffset, 10);
+else if (typeof d.firstOffset === "number")
+m.firstOffset = d.firstOffset;
+else if (typeof d.firstOffset === "object")
+m.firstOffset = new $util.LongBits(d.firstOffset.low >>> 0, d.firstOffset.high >>> 0).toNumber();
+}
+if (d.lastOffset != null) {
+if ($util.Long)
+m.lastOffset = $util.Long.fromValue(d.lastOffset, false);
+else if (typeof d.lastOffset === "string")
+m.lastOffset = parseInt(d.lastOffset, 10);
+else if (typeof d.lastOffset === "number")
+m.lastOffset = d.lastOffset;
+else if (typeof d.lastOffset === "object")
+m.lastOffset = new $util.LongBits(d.lastOffset.low >>> 0, d.lastOffset.high >>> 0).toNumber();
+}
+if (d.deliveryCount != null) {
+m.deliveryCount = d.deliveryCount | 0;
+}
+return m;
+};
+AcquiredRange.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.firstOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.firstOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.lastOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.lastOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.deliveryCount = 0;
+}
+if (m.firstOffset != null && Object.hasOwnProperty.call(m, "firstOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.firstOffset = typeof m.firstOffset === "number" ? BigInt(m.firstOffset) : $util.Long.fromBits(m.firstOffset.low >>> 0, m.firstOffset.high >>> 0, false).toBigInt();
+else if (typeof m.firstOffset === "number")
+d.firstOffset = o.longs === String ? String(m.firstOffset) : m.firstOffset;
+else
+d.firstOffset = o.longs === String ? $util.Long.prototype.toString.call(m.firstOffset) : o.longs === Number ? new $util.LongBits(m.firstOffset.low >>> 0, m.firstOffset.high >>> 0).toNumber() : m.firstOffset;
+}
+if (m.lastOffset != null && Object.hasOwnProperty.call(m, "lastOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.lastOffset = typeof m.lastOffset === "number" ? BigInt(m.lastOffset) : $util.Long.fromBits(m.lastOffset.low >>> 0, m.lastOffset.high >>> 0, false).toBigInt();
+else if (typeof m.lastOffset === "number")
+d.lastOffset = o.longs === String ? String(m.lastOffset) : m.lastOffset;
+else
+d.lastOffset = o.longs === String ? $util.Long.prototype.toString.call(m.lastOffset) : o.longs === Number ? new $util.LongBits(m.lastOffset.low >>> 0, m.lastOffset.high >>> 0).toNumber() : m.lastOffset;
+}
+if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount")) {
+d.deliveryCount = m.deliveryCount;
+}
+return d;
+};
+AcquiredRange.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AcquiredRange;
+})();
+v1.AcknowledgeRequest = (function() {
+function AcknowledgeRequest(p) {
+this.acknowledgements = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AcknowledgeRequest.prototype.groupId = "";
+AcknowledgeRequest.prototype.memberId = "";
+AcknowledgeRequest.prototype.acknowledgements = $util.emptyArray;
+AcknowledgeRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId"))
+w.uint32(18).string(m.memberId);
+if (m.acknowledgements != null && m.acknowledgements.length) {
+for (var i = 0; i < m.acknowledgements.length; ++i)
+$root.varve.v1.Acknowledgement.encode(m.acknowledgements[i], w.uint32(26).fork(), q + 1).ldelim();
+}
+return w;
+};
+AcknowledgeRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcknowledgeRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.memberId = r.string();
+break;
+}
+case 3: {
+if (!(m.acknowledgements && m.acknowledgements.length))
+m.acknowledgements = [];
+m.acknowledgements.push($root.varve.v1.Acknowledgement.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AcknowledgeRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AcknowledgeRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AcknowledgeRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AcknowledgeRequest();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.memberId != null) {
+m.memberId = String(d.memberId);
+}
+if (d.acknowledgements) {
+if (!Array.isArray(d.acknowledgements))
+throw TypeError(".varve.v1.AcknowledgeRequest.acknowledgements: array expected");
+m.acknowledgements = [];
+for (var i = 0; i < d.acknowledgements.length; ++i) {
+if (!$util.isObject(d.acknowledgements[i]))
+throw TypeError(".varve.v1.AcknowledgeRequest.acknowledgements: object expected");
+m.acknowledgements[i] = $root.varve.v1.Acknowledgement.fromObject(d.acknowledgements[i], n + 1);
+}
+}
+return m;
+};
+AcknowledgeRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.acknowledgements = [];
+}
+if (o.defaults) {
+d.groupId = "";
+d.memberId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId")) {
+d.memberId = m.memberId;
+}
+if (m.acknowledgements && m.acknowledgements.length) {
+d.acknowledgements = [];
+for (var j = 0; j < m.acknowledgements.length; ++j) {
+d.acknowledgements[j] = $root.varve.v1.Acknowledgement.toObject(m.acknowledgements[j], o, q + 1);
+}
+}
+return d;
+};
+AcknowledgeRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AcknowledgeRequest;
+})();
+v1.Acknowledgement = (function() {
+function Acknowledgement(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+Acknowledgement.prototype.topicId = $util.newBuffer([]);
+Acknowledgement.prototype.partition = 0;
+Acknowledgement.prototype.firstOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+Acknowledgement.prototype.lastOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+Acknowledgement.prototype.action = 0;
+Acknowledgement.prototype.deliveryCount = null;
+Acknowledgement.prototype.delayMs = null;
+Acknowledgement.prototype.cause = "";
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(Acknowledgement.prototype, "_deliveryCount", {
+get: $util.oneOfGetter($oneOfFields = ["deliveryCount"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(Acknowledgement.prototype, "_delayMs", {
+get: $util.oneOfGetter($oneOfFields = ["delayMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+Acknowledgement.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.firstOffset != null && Object.hasOwnProperty.call(m, "firstOffset"))
+w.uint32(24).int64(m.firstOffset);
+if (m.lastOffset != null && Object.hasOwnProperty.call(m, "lastOffset"))
+w.uint32(32).int64(m.lastOffset);
+if (m.action != null && Object.hasOwnProperty.call(m, "action"))
+w.uint32(40).int32(m.action);
+if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount"))
+w.uint32(48).int32(m.deliveryCount);
+if (m.delayMs != null && Object.hasOwnProperty.call(m, "delayMs"))
+w.uint32(56).int64(m.delayMs);
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
+w.uint32(66).string(m.cause);
+return w;
+};
+Acknowledgement.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.Acknowledgement();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.firstOffset = r.int64();
+break;
+}
+case 4: {
+m.lastOffset = r.int64();
+break;
+}
+case 5: {
+m.action = r.int32();
+break;
+}
+case 6: {
+m.deliveryCount = r.int32();
+break;
+}
+case 7: {
+m.delayMs = r.int64();
+break;
+}
+case 8: {
+m.cause = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+Acknowledgement.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.Acknowledgement)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.Acknowledgement: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.Acknowledgement();
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.firstOffset != null) {
+if ($util.Long)
+m.firstOffset = $util.Long.fromValue(d.firstOffset, false);
+else if (typeof d.firstOffset === "string")
+m.firstOffset = parseInt(d.firstOffset, 10);
+else if (typeof d.firstOffset === "number")
+m.firstOffset = d.firstOffset;
+else if (typeof d.firstOffset === "object")
+m.firstOffset = new $util.LongBits(d.firstOffset.low >>> 0, d.firstOffset.high >>> 0).toNumber();
+}
+if (d.lastOffset != null) {
+if ($util.Long)
+m.lastOffset = $util.Long.fromValue(d.lastOffset, false);
+else if (typeof d.lastOffset === "string")
+m.lastOffset = parseInt(d.lastOffset, 10);
+else if (typeof d.lastOffset === "number")
+m.lastOffset = d.lastOffset;
+else if (typeof d.lastOffset === "object")
+m.lastOffset = new $util.LongBits(d.lastOffset.low >>> 0, d.lastOffset.high >>> 0).toNumber();
+}
+switch (d.action) {
+default:
+if (typeof d.action === "number") {
+m.action = d.action;
+break;
+}
+break;
+case "JOB_ACTION_UNSPECIFIED":
+case 0:
+m.action = 0;
+break;
+case "JOB_ACTION_ACCEPT":
+case 1:
+m.action = 1;
+break;
+case "JOB_ACTION_RELEASE":
+case 2:
+m.action = 2;
+break;
+case "JOB_ACTION_REJECT":
+case 3:
+m.action = 3;
+break;
+case "JOB_ACTION_RENEW":
+case 4:
+m.action = 4;
+break;
+case "JOB_ACTION_RETURN":
+case 5:
+m.action = 5;
+break;
+}
+if (d.deliveryCount != null) {
+m.deliveryCount = d.deliveryCount | 0;
+}
+if (d.delayMs != null) {
+if ($util.Long)
+m.delayMs = $util.Long.fromValue(d.delayMs, false);
+else if (typeof d.delayMs === "string")
+m.delayMs = parseInt(d.delayMs, 10);
+else if (typeof d.delayMs === "number")
+m.delayMs = d.delayMs;
+else if (typeof d.delayMs === "object")
+m.delayMs = new $util.LongBits(d.delayMs.low >>> 0, d.delayMs.high >>> 0).toNumber();
+}
+if (d.cause != null) {
+m.cause = String(d.cause);
+}
+return m;
+};
+Acknowledgement.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.firstOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.firstOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.lastOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.lastOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.action = o.enums === String ? "JOB_ACTION_UNSPECIFIED" : 0;
+d.cause = "";
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.firstOffset != null && Object.hasOwnProperty.call(m, "firstOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.firstOffset = typeof m.firstOffset === "number" ? BigInt(m.firstOffset) : $util.Long.fromBits(m.firstOffset.low >>> 0, m.firstOffset.high >>> 0, false).toBigInt();
+else if (typeof m.firstOffset === "number")
+d.firstOffset = o.longs === String ? String(m.firstOffset) : m.firstOffset;
+else
+d.firstOffset = o.longs === String ? $util.Long.prototype.toString.call(m.firstOffset) : o.longs === Number ? new $util.LongBits(m.firstOffset.low >>> 0, m.firstOffset.high >>> 0).toNumber() : m.firstOffset;
+}
+if (m.lastOffset != null && Object.hasOwnProperty.call(m, "lastOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.lastOffset = typeof m.lastOffset === "number" ? BigInt(m.lastOffset) : $util.Long.fromBits(m.lastOffset.low >>> 0, m.lastOffset.high >>> 0, false).toBigInt();
+else if (typeof m.lastOffset === "number")
+d.lastOffset = o.longs === String ? String(m.lastOffset) : m.lastOffset;
+else
+d.lastOffset = o.longs === String ? $util.Long.prototype.toString.call(m.lastOffset) : o.longs === Number ? new $util.LongBits(m.lastOffset.low >>> 0, m.lastOffset.high >>> 0).toNumber() : m.lastOffset;
+}
+if (m.action != null && Object.hasOwnProperty.call(m, "action")) {
+d.action = o.enums === String ? $root.varve.v1.JobAction[m.action] === undefined ? m.action : $root.varve.v1.JobAction[m.action] : m.action;
+}
+if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount")) {
+d.deliveryCount = m.deliveryCount;
+if (o.oneofs)
+d._deliveryCount = "deliveryCount";
+}
+if (m.delayMs != null && Object.hasOwnProperty.call(m, "delayMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.delayMs = typeof m.delayMs === "number" ? BigInt(m.delayMs) : $util.Long.fromBits(m.delayMs.low >>> 0, m.delayMs.high >>> 0, false).toBigInt();
+else if (typeof m.delayMs === "number")
+d.delayMs = o.longs === String ? String(m.delayMs) : m.delayMs;
+else
+d.delayMs = o.longs === String ? $util.Long.prototype.toString.call(m.delayMs) : o.longs === Number ? new $util.LongBits(m.delayMs.low >>> 0, m.delayMs.high >>> 0).toNumber() : m.delayMs;
+if (o.oneofs)
+d._delayMs = "delayMs";
+}
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause")) {
+d.cause = m.cause;
+}
+return d;
+};
+Acknowledgement.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return Acknowledgement;
+})();
+v1.JobAction = (function() {
+var valuesById = {}, values = Object.create(valuesById);
+values[valuesById[0] = "JOB_ACTION_UNSPECIFIED"] = 0;
+values[valuesById[1] = "JOB_ACTION_ACCEPT"] = 1;
+values[valuesById[2] = "JOB_ACTION_RELEASE"] = 2;
+values[valuesById[3] = "JOB_ACTION_REJECT"] = 3;
+values[valuesById[4] = "JOB_ACTION_RENEW"] = 4;
+values[valuesById[5] = "JOB_ACTION_RETURN"] = 5;
+return values;
+})();
+v1.AcknowledgeResponse = (function() {
+function AcknowledgeResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AcknowledgeResponse.prototype.results = $util.emptyArray;
+AcknowledgeResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.AcknowledgeResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+AcknowledgeResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcknowledgeResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.AcknowledgeResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AcknowledgeResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AcknowledgeResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AcknowledgeResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AcknowledgeResponse();
+if (d.results) {
+if (!Array.isArray(d.results))
+throw TypeError(".varve.v1.AcknowledgeResponse.results: array expected");
+m.results = [];
+for (var i = 0; i < d.results.length; ++i) {
+if (!$util.isObject(d.results[i]))
+throw TypeError(".varve.v1.AcknowledgeResponse.results: object expected");
+m.results[i] = $root.varve.v1.AcknowledgeResult.fromObject(d.results[i], n + 1);
+}
+}
+return m;
+};
+AcknowledgeResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.AcknowledgeResult.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+AcknowledgeResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AcknowledgeResponse;
+})();
+v1.AcknowledgeResult = (function() {
+function AcknowledgeResult(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AcknowledgeResult.prototype.error = null;
+AcknowledgeResult.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+return w;
+};
+AcknowledgeResult.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AcknowledgeResult();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AcknowledgeResult.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AcknowledgeResult)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AcknowledgeResult: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AcknowledgeResult();
+if (d.error != null) {
+if (!$util.isObject(d.error))
+throw TypeError(".varve.v1.AcknowledgeResult.error: object expected");
+m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
+}
+return m;
+};
+AcknowledgeResult.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+return d;
+};
+AcknowledgeResult.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AcknowledgeResult;
+})();
+v1.PeekQueueRequest = (function() {
+function PeekQueueRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PeekQueueRequest.prototype.groupId = "";
+PeekQueueRequest.prototype.topicId = $util.newBuffer([]);
+PeekQueueRequest.prototype.partition = 0;
+PeekQueueRequest.prototype.fromOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+PeekQueueRequest.prototype.limit = 0;
+PeekQueueRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset"))
+w.uint32(32).int64(m.fromOffset);
+if (m.limit != null && Object.hasOwnProperty.call(m, "limit"))
+w.uint32(40).uint32(m.limit);
+return w;
+};
+PeekQueueRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PeekQueueRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+m.fromOffset = r.int64();
+break;
+}
+case 5: {
+m.limit = r.uint32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PeekQueueRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.PeekQueueRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.PeekQueueRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.PeekQueueRequest();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.fromOffset != null) {
+if ($util.Long)
+m.fromOffset = $util.Long.fromValue(d.fromOffset, false);
+else if (typeof d.fromOffset === "string")
+m.fromOffset = parseInt(d.fromOffset, 10);
+else if (typeof d.fromOffset === "number")
+m.fromOffset = d.fromOffset;
+else if (typeof d.fromOffset === "object")
+m.fromOffset = new $util.LongBits(d.fromOffset.low >>> 0, d.fromOffset.high >>> 0).toNumber();
+}
+if (d.limit != null) {
+m.limit = d.limit >>> 0;
+}
+return m;
+};
+PeekQueueRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.fromOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.fromOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.limit = 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.fromOffset != null && Object.hasOwnProperty.call(m, "fromOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.fromOffset = typeof m.fromOffset === "number" ? BigInt(m.fromOffset) : $util.Long.fromBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0, false).toBigInt();
+else if (typeof m.fromOffset === "number")
+d.fromOffset = o.longs === String ? String(m.fromOffset) : m.fromOffset;
+else
+d.fromOffset = o.longs === String ? $util.Long.prototype.toString.call(m.fromOffset) : o.longs === Number ? new $util.LongBits(m.fromOffset.low >>> 0, m.fromOffset.high >>> 0).toNumber() : m.fromOffset;
+}
+if (m.limit != null && Object.hasOwnProperty.call(m, "limit")) {
+d.limit = m.limit;
+}
+return d;
+};
+PeekQueueRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return PeekQueueRequest;
+})();
+v1.PeekQueueResponse = (function() {
+function PeekQueueResponse(p) {
+this.jobs = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+PeekQueueResponse.prototype.jobs = $util.emptyArray;
+PeekQueueResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.jobs != null && m.jobs.length) {
+for (var i = 0; i < m.jobs.length; ++i)
+$root.varve.v1.JobSummary.encode(m.jobs[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+PeekQueueResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.PeekQueueResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.jobs && m.jobs.length))
+m.jobs = [];
+m.jobs.push($root.varve.v1.JobSummary.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+PeekQueueResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.PeekQueueResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.PeekQueueResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.PeekQueueResponse();
+if (d.jobs) {
+if (!Array.isArray(d.jobs))
+throw TypeError(".varve.v1.PeekQueueResponse.jobs: array expected");
+m.jobs = [];
+for (var i = 0; i < d.jobs.length; ++i) {
+if (!$util.isObject(d.jobs[i]))
+throw TypeError(".varve.v1.PeekQueueResponse.jobs: object expected");
+m.jobs[i] = $root.varve.v1.JobSummary.fromObject(d.jobs[i], n + 1);
+}
+}
+return m;
+};
+PeekQueueResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.jobs = [];
+}
+if (m.jobs && m.jobs.length) {
+d.jobs = [];
+for (var j = 0; j < m.jobs.length; ++j) {
+d.jobs[j] = $root.varve.v1.JobSummary.toObject(m.jobs[j], o, q + 1);
+}
+}
+return d;
+};
+PeekQueueResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return PeekQueueResponse;
+})();
+v1.JobSummary = (function() {
+function JobSummary(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+JobSummary.prototype.offset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+JobSummary.prototype.state = "";
+JobSummary.prototype.deliveryCount = 0;
+JobSummary.prototype.dueTimeMs = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobSummary.prototype, "_dueTimeMs", {
+get: $util.oneOfGetter($oneOfFields = ["dueTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+JobSummary.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(8).int64(m.offset);
+if (m.state != null && Object.hasOwnProperty.call(m, "state"))
+w.uint32(18).string(m.state);
+if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount"))
+w.uint32(24).int32(m.deliveryCount);
+if (m.dueTimeMs != null && Object.hasOwnProperty.call(m, "dueTimeMs"))
+w.uint32(32).int64(m.dueTimeMs);
+return w;
+};
+JobSummary.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.JobSummary();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.offset = r.int64();
+break;
+}
+case 2: {
+m.state = r.string();
+break;
+}
+case 3: {
+m.deliveryCount = r.int32();
+break;
+}
+case 4: {
+m.dueTimeMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+JobSummary.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.JobSummary)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.JobSummary: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.JobSummary();
+if (d.offset != null) {
+if ($util.Long)
+m.offset = $util.Long.fromValue(d.offset, false);
+else if (typeof d.offset === "string")
+m.offset = parseInt(d.offset, 10);
+else if (typeof d.offset === "number")
+m.offset = d.offset;
+else if (typeof d.offset === "object")
+m.offset = new $util.LongBits(d.offset.low >>> 0, d.offset.high >>> 0).toNumber();
+}
+if (d.state != null) {
+m.state = String(d.state);
+}
+if (d.deliveryCount != null) {
+m.deliveryCount = d.deliveryCount | 0;
+}
+if (d.dueTimeMs != null) {
+if ($util.Long)
+m.dueTimeMs = $util.Long.fromValue(d.dueTimeMs, false);
+else if (typeof d.dueTimeMs === "string")
+m.dueTimeMs = parseInt(d.dueTimeMs, 10);
+else if (typeof d.dueTimeMs === "number")
+m.dueTimeMs = d.dueTimeMs;
+else if (typeof d.dueTimeMs === "object")
+m.dueTimeMs = new $util.LongBits(d.dueTimeMs.low >>> 0, d.dueTimeMs.high >>> 0).toNumber();
+}
+return m;
+};
+JobSummary.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.offset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.offset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.state = "";
+d.deliveryCount = 0;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+}
+if (m.state != null && Object.hasOwnProperty.call(m, "state")) {
+d.state = m.state;
+}
+if (m.deliveryCount != null && Object.hasOwnProperty.call(m, "deliveryCount")) {
+d.deliveryCount = m.deliveryCount;
+}
+if (m.dueTimeMs != null && Object.hasOwnProperty.call(m, "dueTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.dueTimeMs = typeof m.dueTimeMs === "number" ? BigInt(m.dueTimeMs) : $util.Long.fromBits(m.dueTimeMs.low >>> 0, m.dueTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.dueTimeMs === "number")
+d.dueTimeMs = o.longs === String ? String(m.dueTimeMs) : m.dueTimeMs;
+else
+d.dueTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.dueTimeMs) : o.longs === Number ? new $util.LongBits(m.dueTimeMs.low >>> 0, m.dueTimeMs.high >>> 0).toNumber() : m.dueTimeMs;
+if (o.oneofs)
+d._dueTimeMs = "dueTimeMs";
+}
+return d;
+};
+JobSummary.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return JobSummary;
+})();
+v1.ResetQueueRequest = (function() {
+function ResetQueueRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ResetQueueRequest.prototype.groupId = "";
+ResetQueueRequest.prototype.topicId = $util.newBuffer([]);
+ResetQueueRequest.prototype.partition = 0;
+ResetQueueRequest.prototype.offset = null;
+ResetQueueRequest.prototype.latest = null;
+var $oneOfFields;
+Object.defineProperty(ResetQueueRequest.prototype, "position", {
+get: $util.oneOfGetter($oneOfFields = ["offset", "latest"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+ResetQueueRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(18).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(24).int32(m.partition);
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset"))
+w.uint32(32).int64(m.offset);
+if (m.latest != null && Object.hasOwnProperty.call(m, "latest"))
+$root.varve.v1.Latest.encode(m.latest, w.uint32(42).fork(), q + 1).ldelim();
+return w;
+};
+ResetQueueRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ResetQueueRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topicId = r.bytes();
+break;
+}
+case 3: {
+m.partition = r.int32();
+break;
+}
+case 4: {
+m.offset = r.int64();
+break;
+}
+case 5: {
+m.latest = $root.varve.v1.Latest.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ResetQueueRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ResetQueueRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ResetQueueRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ResetQueueRequest();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.offset != null) {
+if ($util.Long)
+m.offset = $util.Long.fromValue(d.offset, false);
+else if (typeof d.offset === "string")
+m.offset = parseInt(d.offset, 10);
+else if (typeof d.offset === "number")
+m.offset = d.offset;
+else if (typeof d.offset === "object")
+m.offset = new $util.LongBits(d.offset.low >>> 0, d.offset.high >>> 0).toNumber();
+}
+if (d.latest != null) {
+if (!$util.isObject(d.latest))
+throw TypeError(".varve.v1.ResetQueueRequest.latest: object expected");
+m.latest = $root.varve.v1.Latest.fromObject(d.latest, n + 1);
+}
+return m;
+};
+ResetQueueRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.offset != null && Object.hasOwnProperty.call(m, "offset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.offset = typeof m.offset === "number" ? BigInt(m.offset) : $util.Long.fromBits(m.offset.low >>> 0, m.offset.high >>> 0, false).toBigInt();
+else if (typeof m.offset === "number")
+d.offset = o.longs === String ? String(m.offset) : m.offset;
+else
+d.offset = o.longs === String ? $util.Long.prototype.toString.call(m.offset) : o.longs === Number ? new $util.LongBits(m.offset.low >>> 0, m.offset.high >>> 0).toNumber() : m.offset;
+if (o.oneofs)
+d.position = "offset";
+}
+if (m.latest != null && Object.hasOwnProperty.call(m, "latest")) {
+d.latest = $root.varve.v1.Latest.toObject(m.latest, o, q + 1);
+if (o.oneofs)
+d.position = "latest";
+}
+return d;
+};
+ResetQueueRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ResetQueueRequest;
+})();
+v1.ResetQueueResponse = (function() {
+function ResetQueueResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ResetQueueResponse.prototype.startOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ResetQueueResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.startOffset != null && Object.hasOwnProperty.call(m, "startOffset"))
+w.uint32(8).int64(m.startOffset);
+return w;
+};
+ResetQueueResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ResetQueueResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.startOffset = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ResetQueueResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ResetQueueResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ResetQueueResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ResetQueueResponse();
+if (d.startOffset != null) {
+if ($util.Long)
+m.startOffset = $util.Long.fromValue(d.startOffset, false);
+else if (typeof d.startOffset === "string")
+m.startOffset = parseInt(d.startOffset, 10);
+else if (typeof d.startOffset === "number")
+m.startOffset = d.startOffset;
+else if (typeof d.startOffset === "object")
+m.startOffset = new $util.LongBits(d.startOffset.low >>> 0, d.startOffset.high >>> 0).toNumber();
+}
+return m;
+};
+ResetQueueResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.startOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.startOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.startOffset != null && Object.hasOwnProperty.call(m, "startOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.startOffset = typeof m.startOffset === "number" ? BigInt(m.startOffset) : $util.Long.fromBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0, false).toBigInt();
+else if (typeof m.startOffset === "number")
+d.startOffset = o.longs === String ? String(m.startOffset) : m.startOffset;
+else
+d.startOffset = o.longs === String ? $util.Long.prototype.toString.call(m.startOffset) : o.longs === Number ? new $util.LongBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0).toNumber() : m.startOffset;
+}
+return d;
+};
+ResetQueueResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ResetQueueResponse;
+})();
+v1.QueueMember = (function() {
+function QueueMember(p) {
+this.topicNames = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueMember.prototype.memberId = "";
+QueueMember.prototype.clientId = "";
+QueueMember.prototype.clientHost = "";
+QueueMember.prototype.topicNames = $util.emptyArray;
+QueueMember.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId"))
+w.uint32(10).string(m.memberId);
+if (m.clientId != null && Object.hasOwnProperty.call(m, "clientId"))
+w.uint32(18).string(m.clientId);
+if (m.clientHost != null && Object.hasOwnProperty.call(m, "clientHost"))
+w.uint32(26).string(m.clientHost);
+if (m.topicNames != null && m.topicNames.length) {
+for (var i = 0; i < m.topicNames.length; ++i)
+w.uint32(34).string(m.topicNames[i]);
+}
+return w;
+};
+QueueMember.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueMember();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.memberId = r.string();
+break;
+}
+case 2: {
+m.clientId = r.string();
+break;
+}
+case 3: {
+m.clientHost = r.string();
+break;
+}
+case 4: {
+if (!(m.topicNames && m.topicNames.length))
+m.topicNames = [];
+m.topicNames.push(r.string());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueMember.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueMember)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueMember: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueMember();
+if (d.memberId != null) {
+m.memberId = String(d.memberId);
+}
+if (d.clientId != null) {
+m.clientId = String(d.clientId);
+}
+if (d.clientHost != null) {
+m.clientHost = String(d.clientHost);
+}
+if (d.topicNames) {
+if (!Array.isArray(d.topicNames))
+throw TypeError(".varve.v1.QueueMember.topicNames: array expected");
+m.topicNames = [];
+for (var i = 0; i < d.topicNames.length; ++i) {
+m.topicNames[i] = String(d.topicNames[i]);
+}
+}
+return m;
+};
+QueueMember.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.topicNames = [];
+}
+if (o.defaults) {
+d.memberId = "";
+d.clientId = "";
+d.clientHost = "";
+}
+if (m.memberId != null && Object.hasOwnProperty.call(m, "memberId")) {
+d.memberId = m.memberId;
+}
+if (m.clientId != null && Object.hasOwnProperty.call(m, "clientId")) {
+d.clientId = m.clientId;
+}
+if (m.clientHost != null && Object.hasOwnProperty.call(m, "clientHost")) {
+d.clientHost = m.clientHost;
+}
+if (m.topicNames && m.topicNames.length) {
+d.topicNames = [];
+for (var j = 0; j < m.topicNames.length; ++j) {
+d.topicNames[j] = m.topicNames[j];
+}
+}
+return d;
+};
+QueueMember.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueMember;
+})();
+v1.QueueHeartbeatRequest = (function() {
+function QueueHeartbeatRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueHeartbeatRequest.prototype.groupId = "";
+QueueHeartbeatRequest.prototype.member = null;
+QueueHeartbeatRequest.prototype.isLeaving = false;
+QueueHeartbeatRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.member != null && Object.hasOwnProperty.call(m, "member"))
+$root.varve.v1.QueueMember.encode(m.member, w.uint32(18).fork(), q + 1).ldelim();
+if (m.isLeaving != null && Object.hasOwnProperty.call(m, "isLeaving"))
+w.uint32(24).bool(m.isLeaving);
+return w;
+};
+QueueHeartbeatRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueHeartbeatRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.member = $root.varve.v1.QueueMember.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 3: {
+m.isLeaving = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueHeartbeatRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueHeartbeatRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueHeartbeatRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueHeartbeatRequest();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.member != null) {
+if (!$util.isObject(d.member))
+throw TypeError(".varve.v1.QueueHeartbeatRequest.member: object expected");
+m.member = $root.varve.v1.QueueMember.fromObject(d.member, n + 1);
+}
+if (d.isLeaving != null) {
+m.isLeaving = Boolean(d.isLeaving);
+}
+return m;
+};
+QueueHeartbeatRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+d.member = null;
+d.isLeaving = false;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.member != null && Object.hasOwnProperty.call(m, "member")) {
+d.member = $root.varve.v1.QueueMember.toObject(m.member, o, q + 1);
+}
+if (m.isLeaving != null && Object.hasOwnProperty.call(m, "isLeaving")) {
+d.isLeaving = m.isLeaving;
+}
+return d;
+};
+QueueHeartbeatRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueHeartbeatRequest;
+})();
+v1.QueueHeartbeatResponse = (function() {
+function QueueHeartbeatResponse(p) {
+this.assignment = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueHeartbeatResponse.prototype.heartbeatIntervalMs = 0;
+QueueHeartbeatResponse.prototype.assignment = $util.emptyArray;
+QueueHeartbeatResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.heartbeatIntervalMs != null && Object.hasOwnProperty.call(m, "heartbeatIntervalMs"))
+w.uint32(8).int32(m.heartbeatIntervalMs);
+if (m.assignment != null && m.assignment.length) {
+for (var i = 0; i < m.assignment.length; ++i)
+$root.varve.v1.TopicPartitions.encode(m.assignment[i], w.uint32(18).fork(), q + 1).ldelim();
+}
+return w;
+};
+QueueHeartbeatResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueHeartbeatResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.heartbeatIntervalMs = r.int32();
+break;
+}
+case 2: {
+if (!(m.assignment && m.assignment.length))
+m.assignment = [];
+m.assignment.push($root.varve.v1.TopicPartitions.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueHeartbeatResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueHeartbeatResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueHeartbeatResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueHeartbeatResponse();
+if (d.heartbeatIntervalMs != null) {
+m.heartbeatIntervalMs = d.heartbeatIntervalMs | 0;
+}
+if (d.assignment) {
+if (!Array.isArray(d.assignment))
+throw TypeError(".varve.v1.QueueHeartbeatResponse.assignment: array expected");
+m.assignment = [];
+for (var i = 0; i < d.assignment.length; ++i) {
+if (!$util.isObject(d.assignment[i]))
+throw TypeError(".varve.v1.QueueHeartbeatResponse.assignment: object expected");
+m.assignment[i] = $root.varve.v1.TopicPartitions.fromObject(d.assignment[i], n + 1);
+}
+}
+return m;
+};
+QueueHeartbeatResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.assignment = [];
+}
+if (o.defaults) {
+d.heartbeatIntervalMs = 0;
+}
+if (m.heartbeatIntervalMs != null && Object.hasOwnProperty.call(m, "heartbeatIntervalMs")) {
+d.heartbeatIntervalMs = m.heartbeatIntervalMs;
+}
+if (m.assignment && m.assignment.length) {
+d.assignment = [];
+for (var j = 0; j < m.assignment.length; ++j) {
+d.assignment[j] = $root.varve.v1.TopicPartitions.toObject(m.assignment[j], o, q + 1);
+}
+}
+return d;
+};
+QueueHeartbeatResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueHeartbeatResponse;
+})();
+v1.DescribeQueueConfigRequest = (function() {
+function DescribeQueueConfigRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeQueueConfigRequest.prototype.groupId = "";
+DescribeQueueConfigRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+return w;
+};
+DescribeQueueConfigRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeQueueConfigRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeQueueConfigRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DescribeQueueConfigRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DescribeQueueConfigRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DescribeQueueConfigRequest();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+return m;
+};
+DescribeQueueConfigRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+return d;
+};
+DescribeQueueConfigRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DescribeQueueConfigRequest;
+})();
+v1.DescribeQueueConfigResponse = (function() {
+function DescribeQueueConfigResponse(p) {
+this.config = {};
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeQueueConfigResponse.prototype.config = $util.emptyObject;
+DescribeQueueConfigResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.config != null && Object.hasOwnProperty.call(m, "config")) {
+for (var ks = Object.keys(m.config), i = 0; i < ks.length; ++i) {
+w.uint32(10).fork().uint32(10).string(ks[i]).uint32(18).string(m.config[ks[i]]).ldelim();
+}
+}
+return w;
+};
+DescribeQueueConfigResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeQueueConfigResponse(), k, value;
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (m.config === $util.emptyObject)
+m.config = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.config, k);
+m.config[k] = value;
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeQueueConfigResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DescribeQueueConfigResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DescribeQueueConfigResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DescribeQueueConfigResponse();
+if (d.config) {
+if (!$util.isObject(d.config))
+throw TypeError(".varve.v1.DescribeQueueConfigResponse.config: object expected");
+m.config = {};
+for (var ks = Object.keys(d.config), i = 0; i < ks.length; ++i) {
+if (ks[i] === "__proto__")
+$util.makeProp(m.config, ks[i]);
+m.config[ks[i]] = String(d.config[ks[i]]);
+}
+}
+return m;
+};
+DescribeQueueConfigResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.objects || o.defaults) {
+d.config = {};
+}
+var ks2;
+if (m.config && (ks2 = Object.keys(m.config)).length) {
+d.config = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.config, ks2[j]);
+d.config[ks2[j]] = m.config[ks2[j]];
+}
+}
+return d;
+};
+DescribeQueueConfigResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DescribeQueueConfigResponse;
+})();
+v1.AlterQueueConfigRequest = (function() {
+function AlterQueueConfigRequest(p) {
+this.set = {};
+this.unset = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AlterQueueConfigRequest.prototype.groupId = "";
+AlterQueueConfigRequest.prototype.set = $util.emptyObject;
+AlterQueueConfigRequest.prototype.unset = $util.emptyArray;
+AlterQueueConfigRequest.prototype.validateOnly = false;
+AlterQueueConfigRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.set != null && Object.hasOwnProperty.call(m, "set")) {
+for (var ks = Object.keys(m.set), i = 0; i < ks.length; ++i) {
+w.uint32(18).fork().uint32(10).string(ks[i]).uint32(18).string(m.set[ks[i]]).ldelim();
+}
+}
+if (m.unset != null && m.unset.length) {
+for (var i = 0; i < m.unset.length; ++i)
+w.uint32(26).string(m.unset[i]);
+}
+if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly"))
+w.uint32(32).bool(m.validateOnly);
+return w;
+};
+AlterQueueConfigRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterQueueConfigRequest(), k, value;
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+if (m.set === $util.emptyObject)
+m.set = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.set, k);
+m.set[k] = value;
+break;
+}
+case 3: {
+if (!(m.unset && m.unset.length))
+m.unset = [];
+m.unset.push(r.string());
+break;
+}
+case 4: {
+m.validateOnly = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AlterQueueConfigRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AlterQueueConfigRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AlterQueueConfigRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AlterQueueConfigRequest();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.set) {
+if (!$util.isObject(d.set))
+throw TypeError(".varve.v1.AlterQueueConfigRequest.set: object expected");
+m.set = {};
+for (var ks = Object.keys(d.set), i = 0; i < ks.length; ++i) {
+if (ks[i] === "__proto__")
+$util.makeProp(m.set, ks[i]);
+m.set[ks[i]] = String(d.set[ks[i]]);
+}
+}
+if (d.unset) {
+if (!Array.isArray(d.unset))
+throw TypeError(".varve.v1.AlterQueueConfigRequest.unset: array expected");
+m.unset = [];
+for (var i = 0; i < d.unset.length; ++i) {
+m.unset[i] = String(d.unset[i]);
+}
+}
+if (d.validateOnly != null) {
+m.validateOnly = Boolean(d.validateOnly);
+}
+return m;
+};
+AlterQueueConfigRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.unset = [];
+}
+if (o.objects || o.defaults) {
+d.set = {};
+}
+if (o.defaults) {
+d.groupId = "";
+d.validateOnly = false;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+var ks2;
+if (m.set && (ks2 = Object.keys(m.set)).length) {
+d.set = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.set, ks2[j]);
+d.set[ks2[j]] = m.set[ks2[j]];
+}
+}
+if (m.unset && m.unset.length) {
+d.unset = [];
+for (var j = 0; j < m.unset.length; ++j) {
+d.unset[j] = m.unset[j];
+}
+}
+if (m.validateOnly != null && Object.hasOwnProperty.call(m, "validateOnly")) {
+d.validateOnly = m.validateOnly;
+}
+return d;
+};
+AlterQueueConfigRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AlterQueueConfigRequest;
+})();
+v1.AlterQueueConfigResponse = (function() {
+function AlterQueueConfigResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AlterQueueConfigResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+AlterQueueConfigResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AlterQueueConfigResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AlterQueueConfigResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AlterQueueConfigResponse)
+return d;
+return new $root.varve.v1.AlterQueueConfigResponse();
+};
+AlterQueueConfigResponse.toObject = function toObject() {
+return {};
+};
+AlterQueueConfigResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AlterQueueConfigResponse;
+})();
+v1.ListQueuesRequest = (function() {
+function ListQueuesRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListQueuesRequest.prototype.after = "";
+ListQueuesRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.after != null && Object.hasOwnProperty.call(m, "after"))
+w.uint32(10).string(m.after);
+return w;
+};
+ListQueuesRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListQueuesRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.after = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListQueuesRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ListQueuesRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ListQueuesRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ListQueuesRequest();
+if (d.after != null) {
+m.after = String(d.after);
+}
+return m;
+};
+ListQueuesRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.after = "";
+}
+if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
+d.after = m.after;
+}
+return d;
+};
+ListQueuesRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ListQueuesRequest;
+})();
+v1.ListQueuesResponse = (function() {
+function ListQueuesResponse(p) {
+this.queues = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListQueuesResponse.prototype.queues = $util.emptyArray;
+ListQueuesResponse.prototype.more = false;
+ListQueuesResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.queues != null && m.queues.length) {
+for (var i = 0; i < m.queues.length; ++i)
+$root.varve.v1.QueueSummary.encode(m.queues[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more"))
+w.uint32(16).bool(m.more);
+return w;
+};
+ListQueuesResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListQueuesResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.queues && m.queues.length))
+m.queues = [];
+m.queues.push($root.varve.v1.QueueSummary.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 2: {
+m.more = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListQueuesResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ListQueuesResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ListQueuesResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ListQueuesResponse();
+if (d.queues) {
+if (!Array.isArray(d.queues))
+throw TypeError(".varve.v1.ListQueuesResponse.queues: array expected");
+m.queues = [];
+for (var i = 0; i < d.queues.length; ++i) {
+if (!$util.isObject(d.queues[i]))
+throw TypeError(".varve.v1.ListQueuesResponse.queues: object expected");
+m.queues[i] = $root.varve.v1.QueueSummary.fromObject(d.queues[i], n + 1);
+}
+}
+if (d.more != null) {
+m.more = Boolean(d.more);
+}
+return m;
+};
+ListQueuesResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.queues = [];
+}
+if (o.defaults) {
+d.more = false;
+}
+if (m.queues && m.queues.length) {
+d.queues = [];
+for (var j = 0; j < m.queues.length; ++j) {
+d.queues[j] = $root.varve.v1.QueueSummary.toObject(m.queues[j], o, q + 1);
+}
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
+d.more = m.more;
+}
+return d;
+};
+ListQueuesResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ListQueuesResponse;
+})();
+v1.QueueSummary = (function() {
+function QueueSummary(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueueSummary.prototype.groupId = "";
+QueueSummary.prototype.memberCount = 0;
+QueueSummary.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.memberCount != null && Object.hasOwnProperty.call(m, "memberCount"))
+w.uint32(16).int32(m.memberCount);
+return w;
+};
+QueueSummary.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueueSummary();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.memberCount = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueueSummary.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueueSummary)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueueSummary: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueueSummary();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.memberCount != null) {
+m.memberCount = d.memberCount | 0;
+}
+return m;
+};
+QueueSummary.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+d.memberCount = 0;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.memberCount != null && Object.hasOwnProperty.call(m, "memberCount")) {
+d.memberCount = m.memberCount;
+}
+return d;
+};
+QueueSummary.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueueSummary;
+})();
+v1.DescribeQueueRequest = (function() {
+function DescribeQueueRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeQueueRequest.prototype.groupId = "";
+DescribeQueueRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+return w;
+};
+DescribeQueueRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeQueueRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeQueueRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DescribeQueueRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DescribeQueueRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DescribeQueueRequest();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+return m;
+};
+DescribeQueueRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+return d;
+};
+DescribeQueueRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DescribeQueueRequest;
+})();
+v1.DescribeQueueResponse = (function() {
+function DescribeQueueResponse(p) {
+this.config = {};
+this.members = [];
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeQueueResponse.prototype.groupId = "";
+DescribeQueueResponse.prototype.config = $util.emptyObject;
+DescribeQueueResponse.prototype.members = $util.emptyArray;
+DescribeQueueResponse.prototype.partitions = $util.emptyArray;
+DescribeQueueResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.config != null && Object.hasOwnProperty.call(m, "config")) {
+for (var ks = Object.keys(m.config), i = 0; i < ks.length; ++i) {
+w.uint32(18).fork().uint32(10).string(ks[i]).uint32(18).string(m.config[ks[i]]).ldelim();
+}
+}
+if (m.members != null && m.members.length) {
+for (var i = 0; i < m.members.length; ++i)
+$root.varve.v1.QueueMember.encode(m.members[i], w.uint32(26).fork(), q + 1).ldelim();
+}
+if (m.partitions != null && m.partitions.length) {
+for (var i = 0; i < m.partitions.length; ++i)
+$root.varve.v1.QueuePartition.encode(m.partitions[i], w.uint32(34).fork(), q + 1).ldelim();
+}
+return w;
+};
+DescribeQueueResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeQueueResponse(), k, value;
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+if (m.config === $util.emptyObject)
+m.config = {};
+var c2 = r.uint32() + r.pos;
+k = "";
+value = "";
+while (r.pos < c2) {
+var tag2 = r.uint32();
+switch (tag2 >>> 3) {
+case 1:
+k = r.string();
+break;
+case 2:
+value = r.string();
+break;
+default:
+r.skipType(tag2 & 7, n);
+break;
+}
+}
+if (k === "__proto__")
+$util.makeProp(m.config, k);
+m.config[k] = value;
+break;
+}
+case 3: {
+if (!(m.members && m.members.length))
+m.members = [];
+m.members.push($root.varve.v1.QueueMember.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 4: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+m.partitions.push($root.varve.v1.QueuePartition.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeQueueResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DescribeQueueResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DescribeQueueResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DescribeQueueResponse();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.config) {
+if (!$util.isObject(d.config))
+throw TypeError(".varve.v1.DescribeQueueResponse.config: object expected");
+m.config = {};
+for (var ks = Object.keys(d.config), i = 0; i < ks.length; ++i) {
+if (ks[i] === "__proto__")
+$util.makeProp(m.config, ks[i]);
+m.config[ks[i]] = String(d.config[ks[i]]);
+}
+}
+if (d.members) {
+if (!Array.isArray(d.members))
+throw TypeError(".varve.v1.DescribeQueueResponse.members: array expected");
+m.members = [];
+for (var i = 0; i < d.members.length; ++i) {
+if (!$util.isObject(d.members[i]))
+throw TypeError(".varve.v1.DescribeQueueResponse.members: object expected");
+m.members[i] = $root.varve.v1.QueueMember.fromObject(d.members[i], n + 1);
+}
+}
+if (d.partitions) {
+if (!Array.isArray(d.partitions))
+throw TypeError(".varve.v1.DescribeQueueResponse.partitions: array expected");
+m.partitions = [];
+for (var i = 0; i < d.partitions.length; ++i) {
+if (!$util.isObject(d.partitions[i]))
+throw TypeError(".varve.v1.DescribeQueueResponse.partitions: object expected");
+m.partitions[i] = $root.varve.v1.QueuePartition.fromObject(d.partitions[i], n + 1);
+}
+}
+return m;
+};
+DescribeQueueResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.members = [];
+d.partitions = [];
+}
+if (o.objects || o.defaults) {
+d.config = {};
+}
+if (o.defaults) {
+d.groupId = "";
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+var ks2;
+if (m.config && (ks2 = Object.keys(m.config)).length) {
+d.config = {};
+for (var j = 0; j < ks2.length; ++j) {
+if (ks2[j] === "__proto__")
+$util.makeProp(d.config, ks2[j]);
+d.config[ks2[j]] = m.config[ks2[j]];
+}
+}
+if (m.members && m.members.length) {
+d.members = [];
+for (var j = 0; j < m.members.length; ++j) {
+d.members[j] = $root.varve.v1.QueueMember.toObject(m.members[j], o, q + 1);
+}
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = $root.varve.v1.QueuePartition.toObject(m.partitions[j], o, q + 1);
+}
+}
+return d;
+};
+DescribeQueueResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DescribeQueueResponse;
+})();
+v1.QueuePartition = (function() {
+function QueuePartition(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueuePartition.prototype.topicId = $util.newBuffer([]);
+QueuePartition.prototype.partition = 0;
+QueuePartition.prototype.topicName = "";
+QueuePartition.prototype.status = null;
+QueuePartition.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
+w.uint32(26).string(m.topicName);
+if (m.status != null && Object.hasOwnProperty.call(m, "status"))
+$root.varve.v1.QueuePartitionStatus.encode(m.status, w.uint32(34).fork(), q + 1).ldelim();
+return w;
+};
+QueuePartition.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueuePartition();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.topicName = r.string();
+break;
+}
+case 4: {
+m.status = $root.varve.v1.QueuePartitionStatus.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueuePartition.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueuePartition)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueuePartition: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueuePartition();
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.topicName != null) {
+m.topicName = String(d.topicName);
+}
+if (d.status != null) {
+if (!$util.isObject(d.status))
+throw TypeError(".varve.v1.QueuePartition.status: object expected");
+m.status = $root.varve.v1.QueuePartitionStatus.fromObject(d.status, n + 1);
+}
+return m;
+};
+QueuePartition.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.topicName = "";
+d.status = null;
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
+d.topicName = m.topicName;
+}
+if (m.status != null && Object.hasOwnProperty.call(m, "status")) {
+d.status = $root.varve.v1.QueuePartitionStatus.toObject(m.status, o, q + 1);
+}
+return d;
+};
+QueuePartition.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueuePartition;
+})();
+v1.QueuePartitionStatus = (function() {
+function QueuePartitionStatus(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+QueuePartitionStatus.prototype.error = null;
+QueuePartitionStatus.prototype.startOffset = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.depth = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.locked = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.delayed = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.prototype.oldestAgeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+QueuePartitionStatus.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.error != null && Object.hasOwnProperty.call(m, "error"))
+$root.varve.v1.Error.encode(m.error, w.uint32(10).fork(), q + 1).ldelim();
+if (m.startOffset != null && Object.hasOwnProperty.call(m, "startOffset"))
+w.uint32(16).int64(m.startOffset);
+if (m.depth != null && Object.hasOwnProperty.call(m, "depth"))
+w.uint32(24).int64(m.depth);
+if (m.locked != null && Object.hasOwnProperty.call(m, "locked"))
+w.uint32(32).int64(m.locked);
+if (m.delayed != null && Object.hasOwnProperty.call(m, "delayed"))
+w.uint32(40).int64(m.delayed);
+if (m.oldestAgeMs != null && Object.hasOwnProperty.call(m, "oldestAgeMs"))
+w.uint32(48).int64(m.oldestAgeMs);
+return w;
+};
+QueuePartitionStatus.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.QueuePartitionStatus();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.error = $root.varve.v1.Error.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.startOffset = r.int64();
+break;
+}
+case 3: {
+m.depth = r.int64();
+break;
+}
+case 4: {
+m.locked = r.int64();
+break;
+}
+case 5: {
+m.delayed = r.int64();
+break;
+}
+case 6: {
+m.oldestAgeMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+QueuePartitionStatus.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.QueuePartitionStatus)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.QueuePartitionStatus: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.QueuePartitionStatus();
+if (d.error != null) {
+if (!$util.isObject(d.error))
+throw TypeError(".varve.v1.QueuePartitionStatus.error: object expected");
+m.error = $root.varve.v1.Error.fromObject(d.error, n + 1);
+}
+if (d.startOffset != null) {
+if ($util.Long)
+m.startOffset = $util.Long.fromValue(d.startOffset, false);
+else if (typeof d.startOffset === "string")
+m.startOffset = parseInt(d.startOffset, 10);
+else if (typeof d.startOffset === "number")
+m.startOffset = d.startOffset;
+else if (typeof d.startOffset === "object")
+m.startOffset = new $util.LongBits(d.startOffset.low >>> 0, d.startOffset.high >>> 0).toNumber();
+}
+if (d.depth != null) {
+if ($util.Long)
+m.depth = $util.Long.fromValue(d.depth, false);
+else if (typeof d.depth === "string")
+m.depth = parseInt(d.depth, 10);
+else if (typeof d.depth === "number")
+m.depth = d.depth;
+else if (typeof d.depth === "object")
+m.depth = new $util.LongBits(d.depth.low >>> 0, d.depth.high >>> 0).toNumber();
+}
+if (d.locked != null) {
+if ($util.Long)
+m.locked = $util.Long.fromValue(d.locked, false);
+else if (typeof d.locked === "string")
+m.locked = parseInt(d.locked, 10);
+else if (typeof d.locked === "number")
+m.locked = d.locked;
+else if (typeof d.locked === "object")
+m.locked = new $util.LongBits(d.locked.low >>> 0, d.locked.high >>> 0).toNumber();
+}
+if (d.delayed != null) {
+if ($util.Long)
+m.delayed = $util.Long.fromValue(d.delayed, false);
+else if (typeof d.delayed === "string")
+m.delayed = parseInt(d.delayed, 10);
+else if (typeof d.delayed === "number")
+m.delayed = d.delayed;
+else if (typeof d.delayed === "object")
+m.delayed = new $util.LongBits(d.delayed.low >>> 0, d.delayed.high >>> 0).toNumber();
+}
+if (d.oldestAgeMs != null) {
+if ($util.Long)
+m.oldestAgeMs = $util.Long.fromValue(d.oldestAgeMs, false);
+else if (typeof d.oldestAgeMs === "string")
+m.oldestAgeMs = parseInt(d.oldestAgeMs, 10);
+else if (typeof d.oldestAgeMs === "number")
+m.oldestAgeMs = d.oldestAgeMs;
+else if (typeof d.oldestAgeMs === "object")
+m.oldestAgeMs = new $util.LongBits(d.oldestAgeMs.low >>> 0, d.oldestAgeMs.high >>> 0).toNumber();
+}
+return m;
+};
+QueuePartitionStatus.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.error = null;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.startOffset = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.startOffset = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.depth = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.depth = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.locked = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.locked = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.delayed = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.delayed = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.oldestAgeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.oldestAgeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.error != null && Object.hasOwnProperty.call(m, "error")) {
+d.error = $root.varve.v1.Error.toObject(m.error, o, q + 1);
+}
+if (m.startOffset != null && Object.hasOwnProperty.call(m, "startOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.startOffset = typeof m.startOffset === "number" ? BigInt(m.startOffset) : $util.Long.fromBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0, false).toBigInt();
+else if (typeof m.startOffset === "number")
+d.startOffset = o.longs === String ? String(m.startOffset) : m.startOffset;
+else
+d.startOffset = o.longs === String ? $util.Long.prototype.toString.call(m.startOffset) : o.longs === Number ? new $util.LongBits(m.startOffset.low >>> 0, m.startOffset.high >>> 0).toNumber() : m.startOffset;
+}
+if (m.depth != null && Object.hasOwnProperty.call(m, "depth")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.depth = typeof m.depth === "number" ? BigInt(m.depth) : $util.Long.fromBits(m.depth.low >>> 0, m.depth.high >>> 0, false).toBigInt();
+else if (typeof m.depth === "number")
+d.depth = o.longs === String ? String(m.depth) : m.depth;
+else
+d.depth = o.longs === String ? $util.Long.prototype.toString.call(m.depth) : o.longs === Number ? new $util.LongBits(m.depth.low >>> 0, m.depth.high >>> 0).toNumber() : m.depth;
+}
+if (m.locked != null && Object.hasOwnProperty.call(m, "locked")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.locked = typeof m.locked === "number" ? BigInt(m.locked) : $util.Long.fromBits(m.locked.low >>> 0, m.locked.high >>> 0, false).toBigInt();
+else if (typeof m.locked === "number")
+d.locked = o.longs === String ? String(m.locked) : m.locked;
+else
+d.locked = o.longs === String ? $util.Long.prototype.toString.call(m.locked) : o.longs === Number ? new $util.LongBits(m.locked.low >>> 0, m.locked.high >>> 0).toNumber() : m.locked;
+}
+if (m.delayed != null && Object.hasOwnProperty.call(m, "delayed")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.delayed = typeof m.delayed === "number" ? BigInt(m.delayed) : $util.Long.fromBits(m.delayed.low >>> 0, m.delayed.high >>> 0, false).toBigInt();
+else if (typeof m.delayed === "number")
+d.delayed = o.longs === String ? String(m.delayed) : m.delayed;
+else
+d.delayed = o.longs === String ? $util.Long.prototype.toString.call(m.delayed) : o.longs === Number ? new $util.LongBits(m.delayed.low >>> 0, m.delayed.high >>> 0).toNumber() : m.delayed;
+}
+if (m.oldestAgeMs != null && Object.hasOwnProperty.call(m, "oldestAgeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.oldestAgeMs = typeof m.oldestAgeMs === "number" ? BigInt(m.oldestAgeMs) : $util.Long.fromBits(m.oldestAgeMs.low >>> 0, m.oldestAgeMs.high >>> 0, false).toBigInt();
+else if (typeof m.oldestAgeMs === "number")
+d.oldestAgeMs = o.longs === String ? String(m.oldestAgeMs) : m.oldestAgeMs;
+else
+d.oldestAgeMs = o.longs === String ? $util.Long.prototype.toString.call(m.oldestAgeMs) : o.longs === Number ? new $util.LongBits(m.oldestAgeMs.low >>> 0, m.oldestAgeMs.high >>> 0).toNumber() : m.oldestAgeMs;
+}
+return d;
+};
+QueuePartitionStatus.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return QueuePartitionStatus;
+})();
+v1.DeleteQueueRequest = (function() {
+function DeleteQueueRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DeleteQueueRequest.prototype.groupId = "";
+DeleteQueueRequest.prototype.topics = null;
+DeleteQueueRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId"))
+w.uint32(10).string(m.groupId);
+if (m.topics != null && Object.hasOwnProperty.call(m, "topics"))
+$root.varve.v1.TopicIdSet.encode(m.topics, w.uint32(18).fork(), q + 1).ldelim();
+return w;
+};
+DeleteQueueRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteQueueRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.groupId = r.string();
+break;
+}
+case 2: {
+m.topics = $root.varve.v1.TopicIdSet.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DeleteQueueRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DeleteQueueRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DeleteQueueRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DeleteQueueRequest();
+if (d.groupId != null) {
+m.groupId = String(d.groupId);
+}
+if (d.topics != null) {
+if (!$util.isObject(d.topics))
+throw TypeError(".varve.v1.DeleteQueueRequest.topics: object expected");
+m.topics = $root.varve.v1.TopicIdSet.fromObject(d.topics, n + 1);
+}
+return m;
+};
+DeleteQueueRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.groupId = "";
+d.topics = null;
+}
+if (m.groupId != null && Object.hasOwnProperty.call(m, "groupId")) {
+d.groupId = m.groupId;
+}
+if (m.topics != null && Object.hasOwnProperty.call(m, "topics")) {
+d.topics = $root.varve.v1.TopicIdSet.toObject(m.topics, o, q + 1);
+}
+return d;
+};
+DeleteQueueRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DeleteQueueRequest;
+})();
+v1.TopicIdSet = (function() {
+function TopicIdSet(p) {
+this.topicIds = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TopicIdSet.prototype.topicIds = $util.emptyArray;
+TopicIdSet.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicIds != null && m.topicIds.length) {
+for (var i = 0; i < m.topicIds.length; ++i)
+w.uint32(10).bytes(m.topicIds[i]);
+}
+return w;
+};
+TopicIdSet.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TopicIdSet();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.topicIds && m.topicIds.length))
+m.topicIds = [];
+m.topicIds.push(r.bytes());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TopicIdSet.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.TopicIdSet)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.TopicIdSet: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.TopicIdSet();
+if (d.topicIds) {
+if (!Array.isArray(d.topicIds))
+throw TypeError(".varve.v1.TopicIdSet.topicIds: array expected");
+m.topicIds = [];
+for (var i = 0; i < d.topicIds.length; ++i) {
+if (typeof d.topicIds[i] === "string")
+$util.base64.decode(d.topicIds[i], m.topicIds[i] = $util.newBuffer($util.base64.length(d.topicIds[i])), 0);
+else if (d.topicIds[i].length >= 0)
+m.topicIds[i] = d.topicIds[i];
+}
+}
+return m;
+};
+TopicIdSet.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.topicIds = [];
+}
+if (m.topicIds && m.topicIds.length) {
+d.topicIds = [];
+for (var j = 0; j < m.topicIds.length; ++j) {
+d.topicIds[j] = o.bytes === String ? $util.base64.encode(m.topicIds[j], 0, m.topicIds[j].length) : o.bytes === Array ? Array.prototype.slice.call(m.topicIds[j]) : m.topicIds[j];
+}
+}
+return d;
+};
+TopicIdSet.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return TopicIdSet;
+})();
+v1.DeleteQueueResponse = (function() {
+function DeleteQueueResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DeleteQueueResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+DeleteQueueResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DeleteQueueResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DeleteQueueResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DeleteQueueResponse)
+return d;
+return new $root.varve.v1.DeleteQueueResponse();
+};
+DeleteQueueResponse.toObject = function toObject() {
+return {};
+};
+DeleteQueueResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DeleteQueueResponse;
+})();
 v1.FindCoordinatorRequest = (function() {
 function FindCoordinatorRequest(p) {
 if (p)
@@ -23015,6 +29895,1738 @@ DeleteGroupResponse.prototype.toJSON = function toJSON() {
 return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DeleteGroupResponse;
+})();
+v1.ProducerIdentity = (function() {
+function ProducerIdentity(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ProducerIdentity.prototype.producerId = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+ProducerIdentity.prototype.producerEpoch = 0;
+ProducerIdentity.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.producerId != null && Object.hasOwnProperty.call(m, "producerId"))
+w.uint32(8).int64(m.producerId);
+if (m.producerEpoch != null && Object.hasOwnProperty.call(m, "producerEpoch"))
+w.uint32(16).int32(m.producerEpoch);
+return w;
+};
+ProducerIdentity.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ProducerIdentity();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.producerId = r.int64();
+break;
+}
+case 2: {
+m.producerEpoch = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ProducerIdentity.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ProducerIdentity)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ProducerIdentity: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ProducerIdentity();
+if (d.producerId != null) {
+if ($util.Long)
+m.producerId = $util.Long.fromValue(d.producerId, false);
+else if (typeof d.producerId === "string")
+m.producerId = parseInt(d.producerId, 10);
+else if (typeof d.producerId === "number")
+m.producerId = d.producerId;
+else if (typeof d.producerId === "object")
+m.producerId = new $util.LongBits(d.producerId.low >>> 0, d.producerId.high >>> 0).toNumber();
+}
+if (d.producerEpoch != null) {
+m.producerEpoch = d.producerEpoch | 0;
+}
+return m;
+};
+ProducerIdentity.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.producerId = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.producerId = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.producerEpoch = 0;
+}
+if (m.producerId != null && Object.hasOwnProperty.call(m, "producerId")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.producerId = typeof m.producerId === "number" ? BigInt(m.producerId) : $util.Long.fromBits(m.producerId.low >>> 0, m.producerId.high >>> 0, false).toBigInt();
+else if (typeof m.producerId === "number")
+d.producerId = o.longs === String ? String(m.producerId) : m.producerId;
+else
+d.producerId = o.longs === String ? $util.Long.prototype.toString.call(m.producerId) : o.longs === Number ? new $util.LongBits(m.producerId.low >>> 0, m.producerId.high >>> 0).toNumber() : m.producerId;
+}
+if (m.producerEpoch != null && Object.hasOwnProperty.call(m, "producerEpoch")) {
+d.producerEpoch = m.producerEpoch;
+}
+return d;
+};
+ProducerIdentity.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ProducerIdentity;
+})();
+v1.FindTransactionCoordinatorRequest = (function() {
+function FindTransactionCoordinatorRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+FindTransactionCoordinatorRequest.prototype.transactionalId = "";
+FindTransactionCoordinatorRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId"))
+w.uint32(10).string(m.transactionalId);
+return w;
+};
+FindTransactionCoordinatorRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FindTransactionCoordinatorRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.transactionalId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+FindTransactionCoordinatorRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.FindTransactionCoordinatorRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.FindTransactionCoordinatorRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.FindTransactionCoordinatorRequest();
+if (d.transactionalId != null) {
+m.transactionalId = String(d.transactionalId);
+}
+return m;
+};
+FindTransactionCoordinatorRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.transactionalId = "";
+}
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId")) {
+d.transactionalId = m.transactionalId;
+}
+return d;
+};
+FindTransactionCoordinatorRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return FindTransactionCoordinatorRequest;
+})();
+v1.FindTransactionCoordinatorResponse = (function() {
+function FindTransactionCoordinatorResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+FindTransactionCoordinatorResponse.prototype.nodeId = 0;
+FindTransactionCoordinatorResponse.prototype.address = "";
+FindTransactionCoordinatorResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId"))
+w.uint32(8).int32(m.nodeId);
+if (m.address != null && Object.hasOwnProperty.call(m, "address"))
+w.uint32(18).string(m.address);
+return w;
+};
+FindTransactionCoordinatorResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.FindTransactionCoordinatorResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.nodeId = r.int32();
+break;
+}
+case 2: {
+m.address = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+FindTransactionCoordinatorResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.FindTransactionCoordinatorResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.FindTransactionCoordinatorResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.FindTransactionCoordinatorResponse();
+if (d.nodeId != null) {
+m.nodeId = d.nodeId | 0;
+}
+if (d.address != null) {
+m.address = String(d.address);
+}
+return m;
+};
+FindTransactionCoordinatorResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.nodeId = 0;
+d.address = "";
+}
+if (m.nodeId != null && Object.hasOwnProperty.call(m, "nodeId")) {
+d.nodeId = m.nodeId;
+}
+if (m.address != null && Object.hasOwnProperty.call(m, "address")) {
+d.address = m.address;
+}
+return d;
+};
+FindTransactionCoordinatorResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return FindTransactionCoordinatorResponse;
+})();
+v1.InitTransactionsRequest = (function() {
+function InitTransactionsRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+InitTransactionsRequest.prototype.transactionalId = "";
+InitTransactionsRequest.prototype.timeoutMs = 0;
+InitTransactionsRequest.prototype.current = null;
+InitTransactionsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId"))
+w.uint32(10).string(m.transactionalId);
+if (m.timeoutMs != null && Object.hasOwnProperty.call(m, "timeoutMs"))
+w.uint32(16).int32(m.timeoutMs);
+if (m.current != null && Object.hasOwnProperty.call(m, "current"))
+$root.varve.v1.ProducerIdentity.encode(m.current, w.uint32(26).fork(), q + 1).ldelim();
+return w;
+};
+InitTransactionsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InitTransactionsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.transactionalId = r.string();
+break;
+}
+case 2: {
+m.timeoutMs = r.int32();
+break;
+}
+case 3: {
+m.current = $root.varve.v1.ProducerIdentity.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+InitTransactionsRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.InitTransactionsRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.InitTransactionsRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.InitTransactionsRequest();
+if (d.transactionalId != null) {
+m.transactionalId = String(d.transactionalId);
+}
+if (d.timeoutMs != null) {
+m.timeoutMs = d.timeoutMs | 0;
+}
+if (d.current != null) {
+if (!$util.isObject(d.current))
+throw TypeError(".varve.v1.InitTransactionsRequest.current: object expected");
+m.current = $root.varve.v1.ProducerIdentity.fromObject(d.current, n + 1);
+}
+return m;
+};
+InitTransactionsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.transactionalId = "";
+d.timeoutMs = 0;
+d.current = null;
+}
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId")) {
+d.transactionalId = m.transactionalId;
+}
+if (m.timeoutMs != null && Object.hasOwnProperty.call(m, "timeoutMs")) {
+d.timeoutMs = m.timeoutMs;
+}
+if (m.current != null && Object.hasOwnProperty.call(m, "current")) {
+d.current = $root.varve.v1.ProducerIdentity.toObject(m.current, o, q + 1);
+}
+return d;
+};
+InitTransactionsRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return InitTransactionsRequest;
+})();
+v1.InitTransactionsResponse = (function() {
+function InitTransactionsResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+InitTransactionsResponse.prototype.producer = null;
+InitTransactionsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer"))
+$root.varve.v1.ProducerIdentity.encode(m.producer, w.uint32(10).fork(), q + 1).ldelim();
+return w;
+};
+InitTransactionsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.InitTransactionsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.producer = $root.varve.v1.ProducerIdentity.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+InitTransactionsResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.InitTransactionsResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.InitTransactionsResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.InitTransactionsResponse();
+if (d.producer != null) {
+if (!$util.isObject(d.producer))
+throw TypeError(".varve.v1.InitTransactionsResponse.producer: object expected");
+m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
+}
+return m;
+};
+InitTransactionsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.producer = null;
+}
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer")) {
+d.producer = $root.varve.v1.ProducerIdentity.toObject(m.producer, o, q + 1);
+}
+return d;
+};
+InitTransactionsResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return InitTransactionsResponse;
+})();
+v1.CommitOffsetsInTransactionRequest = (function() {
+function CommitOffsetsInTransactionRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CommitOffsetsInTransactionRequest.prototype.transactionalId = "";
+CommitOffsetsInTransactionRequest.prototype.producer = null;
+CommitOffsetsInTransactionRequest.prototype.commit = null;
+CommitOffsetsInTransactionRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId"))
+w.uint32(10).string(m.transactionalId);
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer"))
+$root.varve.v1.ProducerIdentity.encode(m.producer, w.uint32(18).fork(), q + 1).ldelim();
+if (m.commit != null && Object.hasOwnProperty.call(m, "commit"))
+$root.varve.v1.CommitOffsetsRequest.encode(m.commit, w.uint32(26).fork(), q + 1).ldelim();
+return w;
+};
+CommitOffsetsInTransactionRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommitOffsetsInTransactionRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.transactionalId = r.string();
+break;
+}
+case 2: {
+m.producer = $root.varve.v1.ProducerIdentity.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 3: {
+m.commit = $root.varve.v1.CommitOffsetsRequest.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CommitOffsetsInTransactionRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.CommitOffsetsInTransactionRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.CommitOffsetsInTransactionRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.CommitOffsetsInTransactionRequest();
+if (d.transactionalId != null) {
+m.transactionalId = String(d.transactionalId);
+}
+if (d.producer != null) {
+if (!$util.isObject(d.producer))
+throw TypeError(".varve.v1.CommitOffsetsInTransactionRequest.producer: object expected");
+m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
+}
+if (d.commit != null) {
+if (!$util.isObject(d.commit))
+throw TypeError(".varve.v1.CommitOffsetsInTransactionRequest.commit: object expected");
+m.commit = $root.varve.v1.CommitOffsetsRequest.fromObject(d.commit, n + 1);
+}
+return m;
+};
+CommitOffsetsInTransactionRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.transactionalId = "";
+d.producer = null;
+d.commit = null;
+}
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId")) {
+d.transactionalId = m.transactionalId;
+}
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer")) {
+d.producer = $root.varve.v1.ProducerIdentity.toObject(m.producer, o, q + 1);
+}
+if (m.commit != null && Object.hasOwnProperty.call(m, "commit")) {
+d.commit = $root.varve.v1.CommitOffsetsRequest.toObject(m.commit, o, q + 1);
+}
+return d;
+};
+CommitOffsetsInTransactionRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return CommitOffsetsInTransactionRequest;
+})();
+v1.CommitOffsetsInTransactionResponse = (function() {
+function CommitOffsetsInTransactionResponse(p) {
+this.results = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+CommitOffsetsInTransactionResponse.prototype.results = $util.emptyArray;
+CommitOffsetsInTransactionResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.results != null && m.results.length) {
+for (var i = 0; i < m.results.length; ++i)
+$root.varve.v1.OffsetCommitResult.encode(m.results[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+CommitOffsetsInTransactionResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.CommitOffsetsInTransactionResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.results && m.results.length))
+m.results = [];
+m.results.push($root.varve.v1.OffsetCommitResult.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+CommitOffsetsInTransactionResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.CommitOffsetsInTransactionResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.CommitOffsetsInTransactionResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.CommitOffsetsInTransactionResponse();
+if (d.results) {
+if (!Array.isArray(d.results))
+throw TypeError(".varve.v1.CommitOffsetsInTransactionResponse.results: array expected");
+m.results = [];
+for (var i = 0; i < d.results.length; ++i) {
+if (!$util.isObject(d.results[i]))
+throw TypeError(".varve.v1.CommitOffsetsInTransactionResponse.results: object expected");
+m.results[i] = $root.varve.v1.OffsetCommitResult.fromObject(d.results[i], n + 1);
+}
+}
+return m;
+};
+CommitOffsetsInTransactionResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.results = [];
+}
+if (m.results && m.results.length) {
+d.results = [];
+for (var j = 0; j < m.results.length; ++j) {
+d.results[j] = $root.varve.v1.OffsetCommitResult.toObject(m.results[j], o, q + 1);
+}
+}
+return d;
+};
+CommitOffsetsInTransactionResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return CommitOffsetsInTransactionResponse;
+})();
+v1.EndTransactionRequest = (function() {
+function EndTransactionRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+EndTransactionRequest.prototype.transactionalId = "";
+EndTransactionRequest.prototype.producer = null;
+EndTransactionRequest.prototype.outcome = "";
+EndTransactionRequest.prototype.protocol = 0;
+EndTransactionRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId"))
+w.uint32(10).string(m.transactionalId);
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer"))
+$root.varve.v1.ProducerIdentity.encode(m.producer, w.uint32(18).fork(), q + 1).ldelim();
+if (m.outcome != null && Object.hasOwnProperty.call(m, "outcome"))
+w.uint32(26).string(m.outcome);
+if (m.protocol != null && Object.hasOwnProperty.call(m, "protocol"))
+w.uint32(32).int32(m.protocol);
+return w;
+};
+EndTransactionRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.EndTransactionRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.transactionalId = r.string();
+break;
+}
+case 2: {
+m.producer = $root.varve.v1.ProducerIdentity.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 3: {
+m.outcome = r.string();
+break;
+}
+case 4: {
+m.protocol = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+EndTransactionRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.EndTransactionRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.EndTransactionRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.EndTransactionRequest();
+if (d.transactionalId != null) {
+m.transactionalId = String(d.transactionalId);
+}
+if (d.producer != null) {
+if (!$util.isObject(d.producer))
+throw TypeError(".varve.v1.EndTransactionRequest.producer: object expected");
+m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
+}
+if (d.outcome != null) {
+m.outcome = String(d.outcome);
+}
+if (d.protocol != null) {
+m.protocol = d.protocol | 0;
+}
+return m;
+};
+EndTransactionRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.transactionalId = "";
+d.producer = null;
+d.outcome = "";
+d.protocol = 0;
+}
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId")) {
+d.transactionalId = m.transactionalId;
+}
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer")) {
+d.producer = $root.varve.v1.ProducerIdentity.toObject(m.producer, o, q + 1);
+}
+if (m.outcome != null && Object.hasOwnProperty.call(m, "outcome")) {
+d.outcome = m.outcome;
+}
+if (m.protocol != null && Object.hasOwnProperty.call(m, "protocol")) {
+d.protocol = m.protocol;
+}
+return d;
+};
+EndTransactionRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return EndTransactionRequest;
+})();
+v1.EndTransactionResponse = (function() {
+function EndTransactionResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+EndTransactionResponse.prototype.producer = null;
+EndTransactionResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer"))
+$root.varve.v1.ProducerIdentity.encode(m.producer, w.uint32(10).fork(), q + 1).ldelim();
+return w;
+};
+EndTransactionResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.EndTransactionResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.producer = $root.varve.v1.ProducerIdentity.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+EndTransactionResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.EndTransactionResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.EndTransactionResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.EndTransactionResponse();
+if (d.producer != null) {
+if (!$util.isObject(d.producer))
+throw TypeError(".varve.v1.EndTransactionResponse.producer: object expected");
+m.producer = $root.varve.v1.ProducerIdentity.fromObject(d.producer, n + 1);
+}
+return m;
+};
+EndTransactionResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.producer = null;
+}
+if (m.producer != null && Object.hasOwnProperty.call(m, "producer")) {
+d.producer = $root.varve.v1.ProducerIdentity.toObject(m.producer, o, q + 1);
+}
+return d;
+};
+EndTransactionResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return EndTransactionResponse;
+})();
+v1.ListTransactionsRequest = (function() {
+function ListTransactionsRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListTransactionsRequest.prototype.partition = 0;
+ListTransactionsRequest.prototype.after = "";
+ListTransactionsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(8).int32(m.partition);
+if (m.after != null && Object.hasOwnProperty.call(m, "after"))
+w.uint32(18).string(m.after);
+return w;
+};
+ListTransactionsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListTransactionsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.partition = r.int32();
+break;
+}
+case 2: {
+m.after = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListTransactionsRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ListTransactionsRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ListTransactionsRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ListTransactionsRequest();
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.after != null) {
+m.after = String(d.after);
+}
+return m;
+};
+ListTransactionsRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.partition = 0;
+d.after = "";
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.after != null && Object.hasOwnProperty.call(m, "after")) {
+d.after = m.after;
+}
+return d;
+};
+ListTransactionsRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ListTransactionsRequest;
+})();
+v1.ListTransactionsResponse = (function() {
+function ListTransactionsResponse(p) {
+this.transactions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+ListTransactionsResponse.prototype.transactions = $util.emptyArray;
+ListTransactionsResponse.prototype.more = false;
+ListTransactionsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.transactions != null && m.transactions.length) {
+for (var i = 0; i < m.transactions.length; ++i)
+$root.varve.v1.TransactionSummary.encode(m.transactions[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more"))
+w.uint32(16).bool(m.more);
+return w;
+};
+ListTransactionsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.ListTransactionsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.transactions && m.transactions.length))
+m.transactions = [];
+m.transactions.push($root.varve.v1.TransactionSummary.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+case 2: {
+m.more = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+ListTransactionsResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.ListTransactionsResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.ListTransactionsResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.ListTransactionsResponse();
+if (d.transactions) {
+if (!Array.isArray(d.transactions))
+throw TypeError(".varve.v1.ListTransactionsResponse.transactions: array expected");
+m.transactions = [];
+for (var i = 0; i < d.transactions.length; ++i) {
+if (!$util.isObject(d.transactions[i]))
+throw TypeError(".varve.v1.ListTransactionsResponse.transactions: object expected");
+m.transactions[i] = $root.varve.v1.TransactionSummary.fromObject(d.transactions[i], n + 1);
+}
+}
+if (d.more != null) {
+m.more = Boolean(d.more);
+}
+return m;
+};
+ListTransactionsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.transactions = [];
+}
+if (o.defaults) {
+d.more = false;
+}
+if (m.transactions && m.transactions.length) {
+d.transactions = [];
+for (var j = 0; j < m.transactions.length; ++j) {
+d.transactions[j] = $root.varve.v1.TransactionSummary.toObject(m.transactions[j], o, q + 1);
+}
+}
+if (m.more != null && Object.hasOwnProperty.call(m, "more")) {
+d.more = m.more;
+}
+return d;
+};
+ListTransactionsResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return ListTransactionsResponse;
+})();
+v1.TransactionSummary = (function() {
+function TransactionSummary(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TransactionSummary.prototype.transactionalId = "";
+TransactionSummary.prototype.producerId = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+TransactionSummary.prototype.state = "";
+TransactionSummary.prototype.startTimeMs = null;
+var $oneOfFields;
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(TransactionSummary.prototype, "_startTimeMs", {
+get: $util.oneOfGetter($oneOfFields = ["startTimeMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+TransactionSummary.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId"))
+w.uint32(10).string(m.transactionalId);
+if (m.producerId != null && Object.hasOwnProperty.call(m, "producerId"))
+w.uint32(16).int64(m.producerId);
+if (m.state != null && Object.hasOwnProperty.call(m, "state"))
+w.uint32(26).string(m.state);
+if (m.startTimeMs != null && Object.hasOwnProperty.call(m, "startTimeMs"))
+w.uint32(32).int64(m.startTimeMs);
+return w;
+};
+TransactionSummary.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TransactionSummary();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.transactionalId = r.string();
+break;
+}
+case 2: {
+m.producerId = r.int64();
+break;
+}
+case 3: {
+m.state = r.string();
+break;
+}
+case 4: {
+m.startTimeMs = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TransactionSummary.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.TransactionSummary)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.TransactionSummary: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.TransactionSummary();
+if (d.transactionalId != null) {
+m.transactionalId = String(d.transactionalId);
+}
+if (d.producerId != null) {
+if ($util.Long)
+m.producerId = $util.Long.fromValue(d.producerId, false);
+else if (typeof d.producerId === "string")
+m.producerId = parseInt(d.producerId, 10);
+else if (typeof d.producerId === "number")
+m.producerId = d.producerId;
+else if (typeof d.producerId === "object")
+m.producerId = new $util.LongBits(d.producerId.low >>> 0, d.producerId.high >>> 0).toNumber();
+}
+if (d.state != null) {
+m.state = String(d.state);
+}
+if (d.startTimeMs != null) {
+if ($util.Long)
+m.startTimeMs = $util.Long.fromValue(d.startTimeMs, false);
+else if (typeof d.startTimeMs === "string")
+m.startTimeMs = parseInt(d.startTimeMs, 10);
+else if (typeof d.startTimeMs === "number")
+m.startTimeMs = d.startTimeMs;
+else if (typeof d.startTimeMs === "object")
+m.startTimeMs = new $util.LongBits(d.startTimeMs.low >>> 0, d.startTimeMs.high >>> 0).toNumber();
+}
+return m;
+};
+TransactionSummary.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.transactionalId = "";
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.producerId = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.producerId = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+d.state = "";
+}
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId")) {
+d.transactionalId = m.transactionalId;
+}
+if (m.producerId != null && Object.hasOwnProperty.call(m, "producerId")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.producerId = typeof m.producerId === "number" ? BigInt(m.producerId) : $util.Long.fromBits(m.producerId.low >>> 0, m.producerId.high >>> 0, false).toBigInt();
+else if (typeof m.producerId === "number")
+d.producerId = o.longs === String ? String(m.producerId) : m.producerId;
+else
+d.producerId = o.longs === String ? $util.Long.prototype.toString.call(m.producerId) : o.longs === Number ? new $util.LongBits(m.producerId.low >>> 0, m.producerId.high >>> 0).toNumber() : m.producerId;
+}
+if (m.state != null && Object.hasOwnProperty.call(m, "state")) {
+d.state = m.state;
+}
+if (m.startTimeMs != null && Object.hasOwnProperty.call(m, "startTimeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.startTimeMs = typeof m.startTimeMs === "number" ? BigInt(m.startTimeMs) : $util.Long.fromBits(m.startTimeMs.low >>> 0, m.startTimeMs.high >>> 0, false).toBigInt();
+else if (typeof m.startTimeMs === "number")
+d.startTimeMs = o.longs === String ? String(m.startTimeMs) : m.startTimeMs;
+else
+d.startTimeMs = o.longs === String ? $util.Long.prototype.toString.call(m.startTimeMs) : o.longs === Number ? new $util.LongBits(m.startTimeMs.low >>> 0, m.startTimeMs.high >>> 0).toNumber() : m.startTimeMs;
+if (o.oneofs)
+d._startTimeMs = "startTimeMs";
+}
+return d;
+};
+TransactionSummary.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return TransactionSummary;
+})();
+v1.DescribeTransactionRequest = (function() {
+function DescribeTransactionRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeTransactionRequest.prototype.transactionalId = "";
+DescribeTransactionRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId"))
+w.uint32(10).string(m.transactionalId);
+return w;
+};
+DescribeTransactionRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeTransactionRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.transactionalId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeTransactionRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DescribeTransactionRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DescribeTransactionRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DescribeTransactionRequest();
+if (d.transactionalId != null) {
+m.transactionalId = String(d.transactionalId);
+}
+return m;
+};
+DescribeTransactionRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.transactionalId = "";
+}
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId")) {
+d.transactionalId = m.transactionalId;
+}
+return d;
+};
+DescribeTransactionRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DescribeTransactionRequest;
+})();
+v1.DescribeTransactionResponse = (function() {
+function DescribeTransactionResponse(p) {
+this.partitions = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeTransactionResponse.prototype.summary = null;
+DescribeTransactionResponse.prototype.producerEpoch = 0;
+DescribeTransactionResponse.prototype.timeoutMs = 0;
+DescribeTransactionResponse.prototype.partitions = $util.emptyArray;
+DescribeTransactionResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.summary != null && Object.hasOwnProperty.call(m, "summary"))
+$root.varve.v1.TransactionSummary.encode(m.summary, w.uint32(10).fork(), q + 1).ldelim();
+if (m.producerEpoch != null && Object.hasOwnProperty.call(m, "producerEpoch"))
+w.uint32(16).int32(m.producerEpoch);
+if (m.timeoutMs != null && Object.hasOwnProperty.call(m, "timeoutMs"))
+w.uint32(24).int32(m.timeoutMs);
+if (m.partitions != null && m.partitions.length) {
+for (var i = 0; i < m.partitions.length; ++i)
+$root.varve.v1.TransactionPartition.encode(m.partitions[i], w.uint32(34).fork(), q + 1).ldelim();
+}
+return w;
+};
+DescribeTransactionResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeTransactionResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.summary = $root.varve.v1.TransactionSummary.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 2: {
+m.producerEpoch = r.int32();
+break;
+}
+case 3: {
+m.timeoutMs = r.int32();
+break;
+}
+case 4: {
+if (!(m.partitions && m.partitions.length))
+m.partitions = [];
+m.partitions.push($root.varve.v1.TransactionPartition.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeTransactionResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DescribeTransactionResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DescribeTransactionResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DescribeTransactionResponse();
+if (d.summary != null) {
+if (!$util.isObject(d.summary))
+throw TypeError(".varve.v1.DescribeTransactionResponse.summary: object expected");
+m.summary = $root.varve.v1.TransactionSummary.fromObject(d.summary, n + 1);
+}
+if (d.producerEpoch != null) {
+m.producerEpoch = d.producerEpoch | 0;
+}
+if (d.timeoutMs != null) {
+m.timeoutMs = d.timeoutMs | 0;
+}
+if (d.partitions) {
+if (!Array.isArray(d.partitions))
+throw TypeError(".varve.v1.DescribeTransactionResponse.partitions: array expected");
+m.partitions = [];
+for (var i = 0; i < d.partitions.length; ++i) {
+if (!$util.isObject(d.partitions[i]))
+throw TypeError(".varve.v1.DescribeTransactionResponse.partitions: object expected");
+m.partitions[i] = $root.varve.v1.TransactionPartition.fromObject(d.partitions[i], n + 1);
+}
+}
+return m;
+};
+DescribeTransactionResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.partitions = [];
+}
+if (o.defaults) {
+d.summary = null;
+d.producerEpoch = 0;
+d.timeoutMs = 0;
+}
+if (m.summary != null && Object.hasOwnProperty.call(m, "summary")) {
+d.summary = $root.varve.v1.TransactionSummary.toObject(m.summary, o, q + 1);
+}
+if (m.producerEpoch != null && Object.hasOwnProperty.call(m, "producerEpoch")) {
+d.producerEpoch = m.producerEpoch;
+}
+if (m.timeoutMs != null && Object.hasOwnProperty.call(m, "timeoutMs")) {
+d.timeoutMs = m.timeoutMs;
+}
+if (m.partitions && m.partitions.length) {
+d.partitions = [];
+for (var j = 0; j < m.partitions.length; ++j) {
+d.partitions[j] = $root.varve.v1.TransactionPartition.toObject(m.partitions[j], o, q + 1);
+}
+}
+return d;
+};
+DescribeTransactionResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DescribeTransactionResponse;
+})();
+v1.TransactionPartition = (function() {
+function TransactionPartition(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+TransactionPartition.prototype.topicId = $util.newBuffer([]);
+TransactionPartition.prototype.partition = 0;
+TransactionPartition.prototype.topicName = "";
+TransactionPartition.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId"))
+w.uint32(10).bytes(m.topicId);
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition"))
+w.uint32(16).int32(m.partition);
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName"))
+w.uint32(26).string(m.topicName);
+return w;
+};
+TransactionPartition.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.TransactionPartition();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.topicId = r.bytes();
+break;
+}
+case 2: {
+m.partition = r.int32();
+break;
+}
+case 3: {
+m.topicName = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+TransactionPartition.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.TransactionPartition)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.TransactionPartition: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.TransactionPartition();
+if (d.topicId != null) {
+if (typeof d.topicId === "string")
+$util.base64.decode(d.topicId, m.topicId = $util.newBuffer($util.base64.length(d.topicId)), 0);
+else if (d.topicId.length >= 0)
+m.topicId = d.topicId;
+}
+if (d.partition != null) {
+m.partition = d.partition | 0;
+}
+if (d.topicName != null) {
+m.topicName = String(d.topicName);
+}
+return m;
+};
+TransactionPartition.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if (o.bytes === String)
+d.topicId = "";
+else {
+d.topicId = [];
+if (o.bytes !== Array)
+d.topicId = $util.newBuffer(d.topicId);
+}
+d.partition = 0;
+d.topicName = "";
+}
+if (m.topicId != null && Object.hasOwnProperty.call(m, "topicId")) {
+d.topicId = o.bytes === String ? $util.base64.encode(m.topicId, 0, m.topicId.length) : o.bytes === Array ? Array.prototype.slice.call(m.topicId) : m.topicId;
+}
+if (m.partition != null && Object.hasOwnProperty.call(m, "partition")) {
+d.partition = m.partition;
+}
+if (m.topicName != null && Object.hasOwnProperty.call(m, "topicName")) {
+d.topicName = m.topicName;
+}
+return d;
+};
+TransactionPartition.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return TransactionPartition;
+})();
+v1.AbortTransactionRequest = (function() {
+function AbortTransactionRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AbortTransactionRequest.prototype.transactionalId = "";
+AbortTransactionRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId"))
+w.uint32(10).string(m.transactionalId);
+return w;
+};
+AbortTransactionRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AbortTransactionRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.transactionalId = r.string();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AbortTransactionRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AbortTransactionRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AbortTransactionRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AbortTransactionRequest();
+if (d.transactionalId != null) {
+m.transactionalId = String(d.transactionalId);
+}
+return m;
+};
+AbortTransactionRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.transactionalId = "";
+}
+if (m.transactionalId != null && Object.hasOwnProperty.call(m, "transactionalId")) {
+d.transactionalId = m.transactionalId;
+}
+return d;
+};
+AbortTransactionRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AbortTransactionRequest;
+})();
+v1.AbortTransactionResponse = (function() {
+function AbortTransactionResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+AbortTransactionResponse.prototype.aborted = false;
+AbortTransactionResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.aborted != null && Object.hasOwnProperty.call(m, "aborted"))
+w.uint32(8).bool(m.aborted);
+return w;
+};
+AbortTransactionResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.AbortTransactionResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.aborted = r.bool();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+AbortTransactionResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.AbortTransactionResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.AbortTransactionResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.AbortTransactionResponse();
+if (d.aborted != null) {
+m.aborted = Boolean(d.aborted);
+}
+return m;
+};
+AbortTransactionResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.aborted = false;
+}
+if (m.aborted != null && Object.hasOwnProperty.call(m, "aborted")) {
+d.aborted = m.aborted;
+}
+return d;
+};
+AbortTransactionResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return AbortTransactionResponse;
 })();
 return v1;
 })();

@@ -3,7 +3,14 @@
 
 import type { MethodDefinition } from "@grpc/proto-loader";
 import { type MessageCodec, messageCodec } from "./codec.ts";
-import type { AdminDefinition, GroupsDefinition, HealthDefinition, SecurityDefinition } from "./contract.gen.ts";
+import type {
+  AdminDefinition,
+  GroupsDefinition,
+  HealthDefinition,
+  QueuesDefinition,
+  SecurityDefinition,
+  TransactionsDefinition,
+} from "./contract.gen.ts";
 import { healthMessages, varveMessages } from "./messages.gen.ts";
 
 /** A method whose messages go through protobufjs. */
@@ -30,24 +37,24 @@ export const produceMethod = "/varve.v1.Data/Produce";
 export const fetchMethod = "/varve.v1.Data/Fetch";
 
 export const adminMethods: Codecs<AdminDefinition> = {
-  DescribeCluster: adminMethod("DescribeCluster"),
-  ListTopics: adminMethod("ListTopics"),
-  DescribeTopics: adminMethod("DescribeTopics"),
-  CreateTopics: adminMethod("CreateTopics"),
-  DeleteTopics: adminMethod("DeleteTopics"),
-  CreatePartitions: adminMethod("CreatePartitions"),
-  DescribeConfigs: adminMethod("DescribeConfigs"),
-  AlterConfigs: adminMethod("AlterConfigs"),
-  DeleteRecords: adminMethod("DeleteRecords"),
-  ListOffsets: adminMethod("ListOffsets"),
-  InitProducerId: adminMethod("InitProducerId"),
-  DescribeHealth: adminMethod("DescribeHealth"),
-  ElectLeaders: adminMethod("ElectLeaders"),
-  ReassignPartitions: adminMethod("ReassignPartitions"),
-  SetDraining: adminMethod("SetDraining"),
-  RemoveBroker: adminMethod("RemoveBroker"),
-  AddController: adminMethod("AddController"),
-  ChecksumRecords: adminMethod("ChecksumRecords"),
+  DescribeCluster: serviceMethod("Admin", "DescribeCluster"),
+  ListTopics: serviceMethod("Admin", "ListTopics"),
+  DescribeTopics: serviceMethod("Admin", "DescribeTopics"),
+  CreateTopics: serviceMethod("Admin", "CreateTopics"),
+  DeleteTopics: serviceMethod("Admin", "DeleteTopics"),
+  CreatePartitions: serviceMethod("Admin", "CreatePartitions"),
+  DescribeConfigs: serviceMethod("Admin", "DescribeConfigs"),
+  AlterConfigs: serviceMethod("Admin", "AlterConfigs"),
+  DeleteRecords: serviceMethod("Admin", "DeleteRecords"),
+  ListOffsets: serviceMethod("Admin", "ListOffsets"),
+  InitProducerId: serviceMethod("Admin", "InitProducerId"),
+  DescribeHealth: serviceMethod("Admin", "DescribeHealth"),
+  ElectLeaders: serviceMethod("Admin", "ElectLeaders"),
+  ReassignPartitions: serviceMethod("Admin", "ReassignPartitions"),
+  SetDraining: serviceMethod("Admin", "SetDraining"),
+  RemoveBroker: serviceMethod("Admin", "RemoveBroker"),
+  AddController: serviceMethod("Admin", "AddController"),
+  ChecksumRecords: serviceMethod("Admin", "ChecksumRecords"),
 };
 
 export const groupMethods: Codecs<GroupsDefinition> = {
@@ -61,19 +68,42 @@ export const groupMethods: Codecs<GroupsDefinition> = {
   DeleteGroup: groupMethod("DeleteGroup"),
 };
 
+export const transactionMethods: Codecs<TransactionsDefinition> = {
+  FindTransactionCoordinator: serviceMethod("Transactions", "FindTransactionCoordinator"),
+  InitTransactions: serviceMethod("Transactions", "InitTransactions"),
+  CommitOffsetsInTransaction: serviceMethod("Transactions", "CommitOffsetsInTransaction"),
+  EndTransaction: serviceMethod("Transactions", "EndTransaction"),
+  ListTransactions: serviceMethod("Transactions", "ListTransactions"),
+  DescribeTransaction: serviceMethod("Transactions", "DescribeTransaction"),
+  AbortTransaction: serviceMethod("Transactions", "AbortTransaction"),
+};
+
+export const queueMethods: Codecs<QueuesDefinition> = {
+  Acquire: serviceMethod("Queues", "Acquire"),
+  Acknowledge: serviceMethod("Queues", "Acknowledge"),
+  PeekQueue: serviceMethod("Queues", "PeekQueue"),
+  ResetQueue: serviceMethod("Queues", "ResetQueue"),
+  QueueHeartbeat: serviceMethod("Queues", "QueueHeartbeat"),
+  DescribeQueueConfig: serviceMethod("Queues", "DescribeQueueConfig"),
+  AlterQueueConfig: serviceMethod("Queues", "AlterQueueConfig"),
+  ListQueues: serviceMethod("Queues", "ListQueues"),
+  DescribeQueue: serviceMethod("Queues", "DescribeQueue"),
+  DeleteQueue: serviceMethod("Queues", "DeleteQueue"),
+};
+
 /** Login is a stream in both directions; the others are unary. */
 export const securityMethods: Codecs<SecurityDefinition> = {
-  Login: securityMethod("Login"),
-  DescribeCaller: securityMethod("DescribeCaller"),
-  ListUsers: securityMethod("ListUsers"),
-  AlterUsers: securityMethod("AlterUsers"),
-  ListAcls: securityMethod("ListAcls"),
-  CreateAcls: securityMethod("CreateAcls"),
-  DeleteAcls: securityMethod("DeleteAcls"),
-  ListQuotas: securityMethod("ListQuotas"),
-  AlterQuotas: securityMethod("AlterQuotas"),
-  SyncAccess: securityMethod("SyncAccess"),
-  TestAccess: securityMethod("TestAccess"),
+  Login: serviceMethod("Security", "Login"),
+  DescribeCaller: serviceMethod("Security", "DescribeCaller"),
+  ListUsers: serviceMethod("Security", "ListUsers"),
+  AlterUsers: serviceMethod("Security", "AlterUsers"),
+  ListAcls: serviceMethod("Security", "ListAcls"),
+  CreateAcls: serviceMethod("Security", "CreateAcls"),
+  DeleteAcls: serviceMethod("Security", "DeleteAcls"),
+  ListQuotas: serviceMethod("Security", "ListQuotas"),
+  AlterQuotas: serviceMethod("Security", "AlterQuotas"),
+  SyncAccess: serviceMethod("Security", "SyncAccess"),
+  TestAccess: serviceMethod("Security", "TestAccess"),
 };
 
 /** Watch streams the same response message that Check returns. */
@@ -82,11 +112,13 @@ export const healthMethods: Codecs<HealthDefinition> = {
   Watch: healthMethod("Watch"),
 };
 
-function adminMethod<A extends object, B extends object, C extends object, D extends object>(
-  name: keyof AdminDefinition,
+/** A method whose messages are named after it. */
+export function serviceMethod<A extends object, B extends object, C extends object, D extends object>(
+  service: string,
+  name: string,
 ): MethodCodec<A, B, C, D> {
   return {
-    path: `/varve.v1.Admin/${name}`,
+    path: `/varve.v1.${service}/${name}`,
     request: messageCodec(varveMessages[`${name}Request`], `${name}Request`),
     response: messageCodec(varveMessages[`${name}Response`], `${name}Response`),
   };
@@ -101,16 +133,6 @@ function groupMethod<A extends object, B extends object, C extends object, D ext
     path: `/varve.v1.Groups/${name}`,
     request: messageCodec(varveMessages[`${prefix}Request`], `${prefix}Request`),
     response: messageCodec(varveMessages[`${prefix}Response`], `${prefix}Response`),
-  };
-}
-
-function securityMethod<A extends object, B extends object, C extends object, D extends object>(
-  name: keyof SecurityDefinition,
-): MethodCodec<A, B, C, D> {
-  return {
-    path: `/varve.v1.Security/${name}`,
-    request: messageCodec(varveMessages[`${name}Request`], `${name}Request`),
-    response: messageCodec(varveMessages[`${name}Response`], `${name}Response`),
   };
 }
 

@@ -65,6 +65,12 @@ async function listenForKafka(config: ServerConfig, ports: ServerPorts, served: 
 }
 
 function endpointOf(address: string, listener: ListenerId, { security }: ServerPorts, { broker, access }: Served) {
-  const services = { api: broker.api(listener), groups: broker.groupApi(listener), security: broker.security };
+  const services = {
+    api: broker.api(listener),
+    groups: broker.groupApi(listener),
+    transactions: broker.transactionApi(listener),
+    queues: broker.queueApi,
+    security: broker.security,
+  };
   return { address, gatekeeper: access.gatekeeper(services), tls: security?.tls?.clients };
 }

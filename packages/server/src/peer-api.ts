@@ -18,6 +18,12 @@ export function peerApi({ quorum, controller, broker }: NodeRoles, description: 
       describeNode: async () => description,
       logBounds: async (ids) => requireRole(broker, "broker").logBounds(ids),
       logPositions: async (queries) => requireRole(broker, "broker").logPositions(queries),
+      get transactions() {
+        return requireRole(broker, "broker").transactionPeerApi;
+      },
+      get queues() {
+        return requireRole(broker, "broker").queuePeerApi;
+      },
     },
     acceptQuorum: (from, stream) => requireRole(quorum, "controller").acceptQuorum(from, stream),
     acceptSnapshot: (from, stream) => requireRole(quorum, "controller").acceptSnapshot(from, stream),

@@ -2,6 +2,7 @@
 
 import { ClusterError, type ErrorCode } from "@varve/model";
 import type { Clock, MessageConnection } from "@varve/runtime";
+import type { Operation } from "./admin/operation.ts";
 import { fromStatus } from "./status.ts";
 
 export interface UnaryCalls {
@@ -10,6 +11,18 @@ export interface UnaryCalls {
   readonly timeoutMs: number;
   /** The error code for a call that times out. */
   readonly timeoutCode: ErrorCode;
+}
+
+/** Rejects as `callUnary` does. */
+export type CallOperation = <Api, Request, Result>(
+  operation: Operation<Api, Request, Result>,
+  request: Request,
+  signal: AbortSignal,
+) => Promise<Result>;
+
+export function operationCaller(calls: UnaryCalls): CallOperation {
+  return async (operation, request, signal) =>
+    operation.decodeResult(await callUnary(calls, operation.path, operation.encodeRequest(request), signal));
 }
 
 /**

@@ -1,7 +1,7 @@
-// gRPC client for one broker: admin, group and security calls, produce and fetch streams. It
+// gRPC client for one broker: unary calls, and produce and fetch streams. It
 // connects on first use and after a lost connection, but never retries a request.
 
-import type { ClusterApi, GroupApi, SecurityApi } from "@varve/api";
+import type { ClusterApi, GroupApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
 import { healthMethods, servingStatus } from "@varve/proto";
 import type { Clock, MessageNetwork } from "@varve/runtime";
 import { checksumRecords } from "./admin/checksums.ts";
@@ -9,16 +9,17 @@ import { describeCluster, initProducerId } from "./admin/cluster.ts";
 import { alterConfigs, describeConfigs } from "./admin/configs.ts";
 import { addController, describeHealth, removeBroker, setDraining } from "./admin/health.ts";
 import { deleteRecords, listOffsets } from "./admin/offsets.ts";
-import type { AdminOperation } from "./admin/operation.ts";
 import { electLeaders, reassignPartitions } from "./admin/partitions.ts";
 import { createPartitions, createTopics, deleteTopics, describeTopics, inRequestOrder, listTopics } from "./admin/topics.ts";
-import { callUnary, type UnaryCalls } from "./call-unary.ts";
+import { callUnary, operationCaller, type UnaryCalls } from "./call-unary.ts";
 import { type FetchCall, type FetchCallEvents, openFetchCall } from "./fetch-call.ts";
 import { groupCaller } from "./groups/caller.ts";
 import { callerCallMsDefault, fetchWindowBytesDefault, messageBytesMax } from "./limits.ts";
 import { openProduceCall, type ProduceCall, type ProduceCallEvents } from "./produce-call.ts";
+import { queueCaller } from "./queues/caller.ts";
 import { securityCaller } from "./security/caller.ts";
 import { TopicIds } from "./topic-ids.ts";
+import { transactionCaller } from "./transactions/caller.ts";
 
 export interface GrpcCallerOptions {
   readonly network: MessageNetwork;
@@ -43,6 +44,10 @@ export interface GrpcCaller {
    * aborted. Heartbeats have no timeout of their own.
    */
   readonly groups: GroupApi;
+  /** Rejects as `admin` does. */
+  readonly transactions: TransactionApi;
+  /** Rejects as `admin` does. The timeout of `acquire` starts after its `maxWaitMs`. */
+  readonly queues: QueueApi;
   /** Rejects as `admin` does. */
   readonly security: SecurityApi;
   /** See `MessageConnection`. */
@@ -69,6 +74,8 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
     address,
     admin: adminCaller(calls),
     groups: groupCaller(calls),
+    transactions: transactionCaller(calls),
+    queues: queueCaller(calls),
     security: securityCaller(calls),
     receivedBytes: () => connection.receivedBytes ?? 0,
     openProduce: (events) => openProduceCall(connection, clock, topicIds, events),
@@ -83,9 +90,7 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
 }
 
 function adminCaller(calls: UnaryCalls): Omit<ClusterApi, "produce" | "fetch"> {
-  async function call<Request, Result>(operation: AdminOperation<Request, Result>, request: Request, signal: AbortSignal): Promise<Result> {
-    return operation.decodeResult(await callUnary(calls, operation.path, operation.encodeRequest(request), signal));
-  }
+  const call = operationCaller(calls);
   return {
     describeCluster: (signal) => call(describeCluster, {}, signal),
     listTopics: (after, limit, signal) => call(listTopics, { after, limit }, signal),

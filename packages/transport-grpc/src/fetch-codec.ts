@@ -1,6 +1,6 @@
 // Custom protobuf codecs for the fetch messages of data.proto. They avoid copying batches.
 
-import type { FetchEntry, FetchRequest, FetchResult } from "@varve/api";
+import type { AbortedTransaction, FetchEntry, FetchRequest, FetchResult } from "@varve/api";
 import { ClusterError, errorName, errorTable, type Failure, type Offset, type TopicId } from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
 import { entriesMax, fetchBytesMax, fetchWaitMsMax } from "./limits.ts";
@@ -31,10 +31,20 @@ const invalidTopicId = "" as TopicId;
 const noBytes = new Uint8Array(0);
 
 /** Protobuf tags: field number * 8 + wire type. */
-const requestTag = { correlation: 8, maxWaitMs: 16, minBytes: 24, maxBytes: 32, entries: 42, creditBytes: 48 } as const;
+const requestTag = { correlation: 8, maxWaitMs: 16, minBytes: 24, maxBytes: 32, entries: 42, creditBytes: 48, readCommitted: 56 } as const;
 const entryTag = { topicId: 10, partition: 16, from: 24, maxBytes: 32, leaderEpoch: 40 } as const;
 const responseTag = { correlation: 8, results: 18 } as const;
-const resultTag = { errorCode: 8, errorMessage: 18, highWatermark: 24, logStart: 32, resumeAt: 40, batches: 50 } as const;
+const resultTag = {
+  errorCode: 8,
+  errorMessage: 18,
+  highWatermark: 24,
+  logStart: 32,
+  resumeAt: 40,
+  batches: 50,
+  lastStableOffset: 56,
+  aborted: 66,
+} as const;
+const abortedTag = { producerId: 8, firstOffset: 16 } as const;
 
 /** @throws {ClusterError} INVALID_REQUEST if malformed or over `entriesMax` entries. */
 export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): DecodedFetch {
@@ -45,6 +55,7 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
   let minBytes = 0;
   let maxBytes = 0;
   let creditBytes = 0;
+  let isReadCommitted = false;
   let failure: Failure | undefined;
   while (reader.more) {
     const tag = reader.tag();
@@ -60,6 +71,9 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
         break;
       case requestTag.maxBytes:
         maxBytes = reader.uint32();
+        break;
+      case requestTag.readCommitted:
+        isReadCommitted = reader.uint64() !== 0;
         break;
       case requestTag.entries: {
         if (entries.length === entriesMax) throw new ClusterError("INVALID_REQUEST", `more than ${entriesMax} entries in a fetch request`);
@@ -85,7 +99,7 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
   failure ??= repeatedPartition(entries);
   if (failure !== undefined) return { kind: "invalid", correlation, creditBytes, entryCount: entries.length, failure };
   const request = { maxWaitMs: Math.min(maxWaitMs, fetchWaitMsMax), minBytes, maxBytes: Math.min(maxBytes, fetchBytesMax), entries };
-  return { kind: "request", correlation, creditBytes, request };
+  return { kind: "request", correlation, creditBytes, request: isReadCommitted ? { ...request, isolation: "read-committed" } : request };
 }
 
 function decodeEntry(reader: WireReader, topicIds: TopicIds): FetchEntry {
@@ -125,6 +139,7 @@ export function encodeFetchRequest(correlation: number, request: FetchRequest, c
   size += 1 + uint32Size(request.maxBytes);
   for (const entry of request.entries) size += 1 + lengthSize(entrySize(entry));
   if (creditBytes > 0) size += 1 + int64Size(creditBytes);
+  if (request.isolation === "read-committed") size += 1 + 1;
   const writer = new WireWriter(size);
   writer.tag(requestTag.correlation);
   writer.uint32(correlation);
@@ -153,6 +168,10 @@ export function encodeFetchRequest(correlation: number, request: FetchRequest, c
   if (creditBytes > 0) {
     writer.tag(requestTag.creditBytes);
     writer.int64(creditBytes);
+  }
+  if (request.isolation === "read-committed") {
+    writer.tag(requestTag.readCommitted);
+    writer.uint32(1);
   }
   return writer.finish();
 }
@@ -184,9 +203,17 @@ export function encodeFetchResponse(response: FetchResponse): { readonly message
 
 function resultSize(result: FetchResult): number {
   const offsetsSize = offsetFieldSize(result.highWatermark) + offsetFieldSize(result.logStart);
-  if (result.kind === "batches") return offsetsSize + 1 + lengthSize(result.byteLength);
+  if (result.kind === "batches") {
+    let size = offsetsSize + offsetFieldSize(result.lastStableOffset) + 1 + lengthSize(result.byteLength);
+    for (const aborted of result.aborted ?? []) size += 1 + lengthSize(abortedSize(aborted));
+    return size;
+  }
   const text = lengthSize(utf8Bytes(result.failure.message).length);
   return 1 + int32Size(errorTable[result.failure.code].code) + 1 + text + offsetsSize + offsetFieldSize(result.resumeAt);
+}
+
+function abortedSize({ producerId, firstOffset }: AbortedTransaction): number {
+  return 1 + int64Size(producerId) + 1 + int64Size(firstOffset);
 }
 
 function offsetFieldSize(offset: Offset | undefined): number {
@@ -205,6 +232,14 @@ function encodeResult(writer: WireWriter, result: FetchResult): void {
   if (result.kind === "failed") {
     writeOffsetField(writer, resultTag.resumeAt, result.resumeAt);
     return;
+  }
+  writeOffsetField(writer, resultTag.lastStableOffset, result.lastStableOffset);
+  for (const aborted of result.aborted ?? []) {
+    writer.tag(resultTag.aborted);
+    writer.uint32(abortedSize(aborted));
+    writer.tag(abortedTag.producerId);
+    writer.int64(aborted.producerId);
+    writeOffsetField(writer, abortedTag.firstOffset, aborted.firstOffset);
   }
   writer.tag(resultTag.batches);
   writer.uint32(result.byteLength);
@@ -250,6 +285,8 @@ function decodeResult(reader: WireReader): FetchResult {
   let highWatermark: Offset | undefined;
   let logStart: Offset | undefined;
   let resumeAt: Offset | undefined;
+  let lastStableOffset: Offset | undefined;
+  let aborted: AbortedTransaction[] | undefined;
   let batches: Uint8Array = noBytes;
   while (reader.more) {
     const tag = reader.tag();
@@ -269,6 +306,13 @@ function decodeResult(reader: WireReader): FetchResult {
       case resultTag.resumeAt:
         resumeAt = readOffset(reader, "resume_at_offset");
         break;
+      case resultTag.lastStableOffset:
+        lastStableOffset = readOffset(reader, "last_stable_offset");
+        break;
+      case resultTag.aborted:
+        aborted ??= [];
+        aborted.push(decodeAborted(reader));
+        break;
       case resultTag.batches:
         batches = reader.bytes();
         break;
@@ -279,7 +323,15 @@ function decodeResult(reader: WireReader): FetchResult {
   const zero = 0 as Offset;
   if (errorCode === 0) {
     const chunks = batches.length === 0 ? [] : [batches];
-    return { kind: "batches", highWatermark: highWatermark ?? zero, logStart: logStart ?? zero, chunks, byteLength: batches.length };
+    return {
+      kind: "batches",
+      highWatermark: highWatermark ?? zero,
+      logStart: logStart ?? zero,
+      chunks,
+      byteLength: batches.length,
+      ...(lastStableOffset === undefined ? {} : { lastStableOffset }),
+      ...(aborted === undefined ? {} : { aborted }),
+    };
   }
   return {
     kind: "failed",
@@ -288,6 +340,20 @@ function decodeResult(reader: WireReader): FetchResult {
     ...(logStart === undefined ? {} : { logStart }),
     ...(resumeAt === undefined ? {} : { resumeAt }),
   };
+}
+
+function decodeAborted(reader: WireReader): AbortedTransaction {
+  const outer = reader.enter();
+  let producerId = 0;
+  let firstOffset = 0 as Offset;
+  while (reader.more) {
+    const tag = reader.tag();
+    if (tag === abortedTag.producerId) producerId = readOffset(reader, "producer_id");
+    else if (tag === abortedTag.firstOffset) firstOffset = readOffset(reader, "first_offset");
+    else reader.skip(tag);
+  }
+  reader.leave(outer);
+  return { producerId, firstOffset };
 }
 
 function readOffset(reader: WireReader, field: string): Offset {

@@ -6,15 +6,8 @@ import type { ClusterApi, FetchRequest } from "@varve/api";
 import { ClusterError, type ErrorCode, invariant } from "@varve/model";
 import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
 import { type DecodedFetch, decodeFetchRequest, encodeFetchResponse, type FetchResponse } from "./fetch-codec.ts";
-import { batchBytes, failures, withoutBatches } from "./fetch-responses.ts";
-import {
-  fetchBytesMax,
-  fetchBytesUnderPressureMax,
-  fetchCreditBytesMax,
-  fetchInFlightMax,
-  initialCreditBytes,
-  throttledFetchMsMax,
-} from "./limits.ts";
+import { batchBytes, failures, fetchBytesMaxNow, withoutBatches } from "./fetch-responses.ts";
+import { fetchCreditBytesMax, fetchInFlightMax, initialCreditBytes, throttledFetchMsMax } from "./limits.ts";
 import { drainingStatus, type GrpcSession, type ServedContext, type ServedStream } from "./served-stream.ts";
 import { failedStatus, okStatus, toClusterError } from "./status.ts";
 import type { Throttle } from "./throttle.ts";
@@ -229,11 +222,7 @@ export class FetchStream implements ServedStream {
     );
   }
 
-  readonly #bytesMaxNow = (): number => {
-    const { fetches, limits } = this.#context;
-    const bytesMax = fetches.unsentBytes > limits.fetchUnsentBytesMax ? fetchBytesUnderPressureMax : fetchBytesMax;
-    return Math.min(bytesMax, Math.ceil(this.#throttle.quota.bytesPerSecond));
-  };
+  readonly #bytesMaxNow = (): number => fetchBytesMaxNow(this.#context, this.#throttle.quota);
 
   #respond(response: FetchResponse, pending: PendingFetch | undefined): void {
     if (this.#state === "finished") return;

@@ -53,6 +53,13 @@ export const heartbeatsInProcessMax = 262_144;
 /** Encoded bytes of the pending heartbeats of all streams, with the same error. */
 export const heartbeatBytesInProcessMax = 67_108_864;
 
+// Queues. Acquire also has the fetch limits on response size, pending requests and unsent bytes.
+
+/** Longer waits for jobs are clamped to this, which leaves time to respond within `unaryCallMsMax`. */
+export const acquireWaitMsMax = 30_000;
+/** Characters in the id of a queue's member. */
+export const queueMemberIdLengthMax = 255;
+
 // Unary calls
 
 /** Server-side deadline, after which the call ends with DEADLINE_EXCEEDED. */
@@ -137,7 +144,7 @@ export const replicationMessageBytesMax = 12_582_912;
 export const replicationEntriesMax = 1_000;
 /** A leader's error message for a partition is truncated to this length. */
 export const replicationErrorCharactersMax = 1_000;
-/** Size of one Raft message, snapshot chunk or metadata update. */
+/** Size of one Raft message, snapshot chunk, metadata update or coordination request. */
 export const peerContentBytesMax = 16_711_680;
 
 /** Size of a controller request. It must fit the largest client request plus forwarding overhead. */
@@ -156,6 +163,8 @@ export const peerCloseMsMax = 30_000;
 export const peerDisconnectMsMax = 500;
 /** Timeout of a node's own calls to the controller and to other nodes. */
 export const controllerCallMsMax = 5_000;
+/** Timeout of calls between coordinators and partition leaders, which wait for replication. */
+export const coordinationCallMsMax = 30_000;
 /** Timeout of calls forwarded for clients, which can be large. */
 export const forwardedCallMsMax = 30_000;
 /** Pending forwarded calls per connection. The cap leaves capacity for the node's own calls. */
@@ -163,7 +172,7 @@ export const forwardedCallsMax = 200;
 
 /** Limits of the cluster listener, independent of client traffic. */
 export interface PeerLimits {
-  /** Connections that have an open stream; each node has one or two. */
+  /** Connections that have an open stream; each node has up to three. */
   readonly connectionsMax: number;
   readonly streamsPerConnectionMax: number;
 }

@@ -1,5 +1,7 @@
 // Routes a stream that has a session to its method's handler.
 
+import type { QueueGroupApi } from "@varve/api";
+import { hostOf } from "@varve/model";
 import { fetchMethod, groupMethods, produceMethod } from "@varve/proto";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import type { Operation } from "./admin/operation.ts";
@@ -8,9 +10,13 @@ import { FetchStream } from "./fetch-stream.ts";
 import { HeartbeatStream } from "./groups/heartbeat-stream.ts";
 import { groupOperations } from "./groups/operations.ts";
 import { ProduceStream } from "./produce-stream.ts";
+import { AcquireCall } from "./queues/acquire-call.ts";
+import { queueGroupOperations } from "./queues/group-operations.ts";
+import { acquire, queueOperations } from "./queues/operations.ts";
 import { securityOperations } from "./security/operations.ts";
 import { UnaryCall } from "./serve-unary.ts";
 import type { GrpcSession, ServedContext, ServedStream } from "./served-stream.ts";
+import { transactionOperations } from "./transactions/operations.ts";
 import type { ServedMethod } from "./transport-metrics.ts";
 
 /** Returns undefined if the session lacks the method's service. */
@@ -34,6 +40,14 @@ function routeTable(): ReadonlyMap<string, Route> {
     ],
     ...unaryRoutes(operations.values(), "admin", ({ services }) => services.api),
     ...unaryRoutes(groupOperations, "groups", ({ services }) => services.groups),
+    ...unaryRoutes(transactionOperations, "transactions", ({ services }) => services.transactions),
+    [
+      acquire.path,
+      (stream, context, { services: { queues }, fetchQuota }, onClosed) =>
+        queues && new AcquireCall(stream, context, onClosed, queues, context.throttles.of(fetchQuota)),
+    ],
+    ...unaryRoutes(queueOperations, "queues", ({ services }) => services.queues),
+    ...unaryRoutes(queueGroupOperations, "queues", ({ services: { queues } }, stream) => queues && withClientHost(queues, stream)),
     ...unaryRoutes(securityOperations, "security", ({ services }) => services.security),
   ]);
   return routes;
@@ -58,15 +72,27 @@ export function serveMethod(
   return served ?? { status: "UNIMPLEMENTED", message: `unknown method ${stream.method.slice(0, 100)}` };
 }
 
+/** A member's host comes from its connection, whatever the request claims. */
+function withClientHost(queues: QueueGroupApi, { connection }: IncomingStream): QueueGroupApi {
+  const clientHost = hostOf(connection.address) ?? "";
+  return {
+    queueHeartbeat: (request, signal) => queues.queueHeartbeat({ ...request, clientHost }, signal),
+    describeQueueConfig: (groupId, signal) => queues.describeQueueConfig(groupId, signal),
+    alterQueueConfig: (change, signal) => queues.alterQueueConfig(change, signal),
+    describeQueue: (groupId, signal) => queues.describeQueue(groupId, signal),
+    deleteQueue: (groupId, topicIds, signal) => queues.deleteQueue(groupId, topicIds, signal),
+  };
+}
+
 function unaryRoutes<Api>(
   served: Iterable<Operation<Api, unknown, unknown>>,
   label: ServedMethod,
-  apiOf: (session: GrpcSession) => Api | undefined,
+  apiOf: (session: GrpcSession, stream: IncomingStream) => Api | undefined,
 ): readonly (readonly [string, Route])[] {
   return Array.from(served, (operation) => [
     operation.path,
     (stream, context, session, onClosed) => {
-      const api = apiOf(session);
+      const api = apiOf(session, stream);
       if (api === undefined) return undefined;
       return new UnaryCall(stream, context, onClosed, label, async (bytes, signal) =>
         operation.encodeResult(await operation.call(api, operation.decodeRequest(bytes), signal)),

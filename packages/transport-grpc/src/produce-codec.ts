@@ -1,12 +1,13 @@
 // Custom protobuf codecs for the produce messages of data.proto. They avoid copying batches, and
 // leave topic-level validation to the API.
 
-import type { Acks, ProduceEntry, ProduceRequest, ProduceResult } from "@varve/api";
-import { ClusterError, errorName, errorTable, type Failure, type Offset, type TopicId } from "@varve/model";
+import type { Acks, ProduceEntry, ProduceRequest, ProduceResult, TransactionalWrite } from "@varve/api";
+import { ClusterError, errorName, errorTable, type Failure, type Offset, type TopicId, toFailure } from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
 import { entriesMax, produceTimeoutMsDefault, produceTimeoutMsMax } from "./limits.ts";
 import { invalid, repeatedPartition } from "./request-validation.ts";
 import type { TopicIds } from "./topic-ids.ts";
+import { toProtocol, toTransactionalId } from "./transactions/values.ts";
 import { WireReader } from "./wire-reader.ts";
 import { copiedSize, int32Size, int64Size, lengthSize, uint32Size, utf8Bytes, WireWriter } from "./wire-writer.ts";
 
@@ -28,12 +29,14 @@ export interface ProduceResponse {
 }
 
 const acksNames: readonly Acks[] = ["all", "leader", "none"];
+/** "all" in a transaction. Older brokers reject it; they would ignore the transaction's own fields. */
+const transactionalAcks = 3;
 const acksNumbers: Readonly<Record<Acks, number>> = { all: 0, leader: 1, none: 2 };
 const invalidTopicId = "" as TopicId;
 const noBytes = new Uint8Array(0);
 
 /** Protobuf tags: field number * 8 + wire type. */
-const requestTag = { correlation: 8, acks: 16, timeoutMs: 24, entries: 34 } as const;
+const requestTag = { correlation: 8, acks: 16, timeoutMs: 24, entries: 34, transactionalId: 42, transactionProtocol: 48 } as const;
 const entryTag = { topicId: 10, partition: 16, leaderEpoch: 24, batch: 34 } as const;
 const responseTag = { answers: 10, creditBytes: 16 } as const;
 const answerTag = { correlation: 8, results: 18 } as const;
@@ -49,6 +52,8 @@ export function decodeProduceRequest(message: Uint8Array, topicIds: TopicIds): D
   let correlation = 0;
   let acksNumber = 0;
   let timeoutMs = 0;
+  let transactionalId: string | undefined;
+  let protocol = 0;
   let failure: Failure | undefined;
   while (reader.more) {
     const tag = reader.tag();
@@ -61,6 +66,12 @@ export function decodeProduceRequest(message: Uint8Array, topicIds: TopicIds): D
         break;
       case requestTag.timeoutMs:
         timeoutMs = reader.uint32();
+        break;
+      case requestTag.transactionalId:
+        transactionalId = reader.text();
+        break;
+      case requestTag.transactionProtocol:
+        protocol = reader.uint32();
         break;
       case requestTag.entries: {
         if (entries.length === entriesMax)
@@ -76,13 +87,21 @@ export function decodeProduceRequest(message: Uint8Array, topicIds: TopicIds): D
         reader.skip(tag);
     }
   }
-  const acks = acksNames[acksNumber];
+  const acks = acksNumber === transactionalAcks && transactionalId !== undefined ? "all" : acksNames[acksNumber];
   if (acks === undefined)
     failure ??= { code: "INVALID_REQUIRED_ACKS", message: `acks ${acksNumber} is not one of ${acksNames.join(", ")}` };
   failure ??= repeatedPartition(entries);
+  let transaction: TransactionalWrite | undefined;
+  try {
+    if (transactionalId !== undefined)
+      transaction = { transactionalId: toTransactionalId(transactionalId), protocol: toProtocol(protocol) };
+  } catch (error) {
+    failure ??= toFailure(error);
+  }
   if (failure !== undefined) return { kind: "invalid", correlation, acks: acks ?? "all", entryCount: entries.length, failure };
   const limitedMs = timeoutMs === 0 ? produceTimeoutMsDefault : Math.min(timeoutMs, produceTimeoutMsMax);
-  return { kind: "request", correlation, request: { acks: acks ?? "all", timeoutMs: limitedMs, entries } };
+  const request = { acks: acks ?? "all", timeoutMs: limitedMs, entries };
+  return { kind: "request", correlation, request: transaction === undefined ? request : { ...request, transaction } };
 }
 
 function decodeEntry(reader: WireReader, topicIds: TopicIds): ProduceEntry {
@@ -123,6 +142,8 @@ export function encodeProduceRequest(
 ): { readonly message: OutgoingMessage; readonly byteLength: number } {
   const expectsResponse = request.acks !== "none";
   let byteLength = 1 + uint32Size(correlation) + 1 + 1 + 1 + uint32Size(request.timeoutMs);
+  const transaction = request.transaction && { id: utf8Bytes(request.transaction.transactionalId), protocol: request.transaction.protocol };
+  if (transaction !== undefined) byteLength += 1 + lengthSize(transaction.id.length) + 1 + 1;
   let attached = 0;
   for (const entry of request.entries) {
     byteLength += 1 + lengthSize(entrySize(entry));
@@ -132,9 +153,15 @@ export function encodeProduceRequest(
   writer.tag(requestTag.correlation);
   writer.uint32(correlation);
   writer.tag(requestTag.acks);
-  writer.uint32(acksNumbers[request.acks]);
+  writer.uint32(transaction !== undefined && request.acks === "all" ? transactionalAcks : acksNumbers[request.acks]);
   writer.tag(requestTag.timeoutMs);
   writer.uint32(request.timeoutMs);
+  if (transaction !== undefined) {
+    writer.tag(requestTag.transactionalId);
+    writer.bytes(transaction.id);
+    writer.tag(requestTag.transactionProtocol);
+    writer.uint32(transaction.protocol);
+  }
   for (const entry of request.entries) {
     writer.tag(requestTag.entries);
     writer.uint32(entrySize(entry));

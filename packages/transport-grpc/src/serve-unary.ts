@@ -36,7 +36,7 @@ export class UnaryCall implements ServedStream {
     this.#labels = { method };
     this.#handler = handler;
     this.#deadline = context.clock.setTimer(unaryCallMsMax, () => {
-      this.#finish(failedStatus("REQUEST_TIMED_OUT", `no response within ${unaryCallMsMax} ms; whether the call took effect is unknown`));
+      this.finish(failedStatus("REQUEST_TIMED_OUT", `no response within ${unaryCallMsMax} ms; whether the call took effect is unknown`));
     });
   }
 
@@ -73,7 +73,7 @@ export class UnaryCall implements ServedStream {
 
   /** A running call completes. One still awaiting its request is safe to close. */
   drain(status: StreamStatus = drainingStatus): void {
-    if (this.#state === "open") this.#finish(status);
+    if (this.#state === "open") this.finish(status);
   }
 
   /** The deadline already covers idle and stalled calls. */
@@ -85,23 +85,23 @@ export class UnaryCall implements ServedStream {
       const response = await this.#handler(request, this.#abort.signal);
       if (this.#state !== "running") return;
       if (!(response instanceof Uint8Array)) {
-        this.#finish(response);
+        this.finish(response);
         return;
       }
       this.#context.metrics.sentBytes.add(response.length, this.#labels);
       this.#stream.write(response);
-      this.#finish(okStatus);
+      this.finish(okStatus);
     } catch (error) {
-      this.#finish(errorStatus(error));
+      this.finish(errorStatus(error));
     }
   }
 
   #reject(message: string): void {
     this.#context.metrics.rejections.add(1, { reason: "malformed" });
-    this.#finish(failedStatus("INVALID_REQUEST", message));
+    this.finish(failedStatus("INVALID_REQUEST", message));
   }
 
-  #finish(status: StreamStatus): void {
+  protected finish(status: StreamStatus): void {
     if (this.#state === "finished") return;
     this.#end();
     this.#stream.finish(status);

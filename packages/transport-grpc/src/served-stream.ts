@@ -1,6 +1,6 @@
 // The interface between the listener and its stream handlers.
 
-import type { ClusterApi, GroupApi, SecurityApi } from "@varve/api";
+import type { ClusterApi, GroupApi, QueueApi, SecurityApi, TransactionApi } from "@varve/api";
 import type { Clock, MemoryPool, StreamEvents, StreamStatus } from "@varve/runtime";
 import type { Session } from "@varve/security";
 import type { GrpcLimits } from "./limits.ts";
@@ -22,6 +22,8 @@ export interface ServedStream extends StreamEvents {
 export interface GrpcServices {
   readonly api: ClusterApi;
   readonly groups?: GroupApi | undefined;
+  readonly transactions?: TransactionApi | undefined;
+  readonly queues?: QueueApi | undefined;
   readonly security?: SecurityApi | undefined;
 }
 
@@ -37,7 +39,7 @@ export interface ServedContext {
   readonly metrics: TransportMetrics;
   /** Maximum encoded size of a unary request. */
   readonly callBytesMax: number;
-  /** Pending requests and unsent response bytes across all fetch streams. */
+  /** Pending requests and unsent response bytes across all fetch streams and acquire calls. */
   readonly fetches: { count: number; unsentBytes: number };
   /** Pending heartbeats of all streams, and their encoded size. */
   readonly heartbeats: { count: number; bytes: number };

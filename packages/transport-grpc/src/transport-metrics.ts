@@ -2,8 +2,20 @@
 
 import type { Counter, Metrics } from "@varve/runtime";
 
-export type PeerMethod = "controller" | "quorum" | "snapshot" | "metadata" | "replicate" | "presence";
-export type ServedMethod = "produce" | "fetch" | "admin" | "groups" | "heartbeat" | "health" | "login" | "security" | PeerMethod;
+export type PeerMethod = "controller" | "coordination" | "quorum" | "snapshot" | "metadata" | "replicate" | "presence";
+export type ServedMethod =
+  | "produce"
+  | "fetch"
+  | "admin"
+  | "groups"
+  | "heartbeat"
+  | "transactions"
+  | "acquire"
+  | "queues"
+  | "health"
+  | "login"
+  | "security"
+  | PeerMethod;
 export type RejectionReason = "malformed" | "credit" | "memory" | "in-flight" | "streams" | "idle" | "stalled" | "stranger";
 
 export interface TransportMetrics {

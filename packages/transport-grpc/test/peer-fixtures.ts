@@ -109,7 +109,13 @@ export class PlayedNode {
     const controller = new Proxy({} as ControllerApi, { get: (_, name) => Reflect.get(this.controller, name) });
     return {
       controller,
-      node: { describeNode: () => Promise.reject(new Error("not played")), logBounds: async () => [], logPositions: async () => [] },
+      node: {
+        describeNode: () => Promise.reject(new Error("not played")),
+        logBounds: async () => [],
+        logPositions: async () => [],
+        transactions: {} as never,
+        queues: {} as never,
+      },
       acceptQuorum: take("quorum"),
       acceptSnapshot: take("snapshot"),
       acceptMetadata: take("metadata"),

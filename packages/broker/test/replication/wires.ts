@@ -96,7 +96,7 @@ export class Wires {
         openSnapshot: unused,
         openMetadata: unused,
         openPresence: unused,
-        node: { describeNode: unused, logBounds: unused, logPositions: unused },
+        node: { describeNode: unused, logBounds: unused, logPositions: unused, transactions: {} as never, queues: {} as never },
         openReplication: (events) => {
           const stream = this.#openStream(from, nodeId, events);
           opened.push(stream);

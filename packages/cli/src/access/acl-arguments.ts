@@ -6,6 +6,7 @@ import {
   type AclOperation,
   type AclResourceType,
   aclOperations,
+  aclOperationsByType,
   anonymousUser,
   canonicalIp,
   clusterResource,
@@ -18,18 +19,10 @@ import type { FilterFlags, prefixFlags, resourceFlags } from "./flags.ts";
 
 export type Pattern = Pick<Acl, "resourceType" | "resourceName" | "patternType">;
 
-/** The operations that some request checks on each type of resource. */
-const operationsByType: Readonly<Record<AclResourceType, readonly AclOperation[]>> = {
-  topic: ["read", "write", "create", "delete", "alter", "describe", "describe-configs", "alter-configs"],
-  group: ["read", "delete", "describe"],
-  cluster: ["create", "alter", "describe", "describe-configs", "alter-configs", "idempotent-write", "cluster-action"],
-  "transactional-id": ["write", "describe"],
-};
-
 /** Undefined if the operation applies to the type. */
 export function mismatchOf(operation: AclOperation, type: AclResourceType): string | undefined {
-  if (operation === "all" || operationsByType[type].includes(operation)) return undefined;
-  return `${operation} has no meaning for ${type === "cluster" ? "the" : "a"} ${type}, which has ${operationsByType[type].join(", ")}`;
+  if (operation === "all" || aclOperationsByType[type].includes(operation)) return undefined;
+  return `${operation} has no meaning for ${type === "cluster" ? "the" : "a"} ${type}, which has ${aclOperationsByType[type].join(", ")}`;
 }
 
 /** @throws {UsageError} */

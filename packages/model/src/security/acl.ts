@@ -21,6 +21,14 @@ export const aclOperations = [
 ] as const;
 export type AclOperation = (typeof aclOperations)[number];
 
+/** The operations that some request checks on each type of resource. */
+export const aclOperationsByType: Readonly<Record<AclResourceType, readonly AclOperation[]>> = {
+  topic: ["read", "write", "create", "delete", "alter", "describe", "describe-configs", "alter-configs"],
+  group: ["read", "delete", "describe", "describe-configs", "alter-configs"],
+  cluster: ["create", "alter", "describe", "describe-configs", "alter-configs", "idempotent-write", "cluster-action"],
+  "transactional-id": ["write", "describe"],
+};
+
 export interface AclResource {
   readonly type: AclResourceType;
   readonly name: string;

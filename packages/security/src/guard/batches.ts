@@ -1,6 +1,6 @@
 // Authorizes and audits calls item by item.
 
-import type { Outcome } from "@varve/api";
+import type { ConfigChange, Outcome } from "@varve/api";
 import { type Failure, toFailure } from "@varve/model";
 import type { Caller } from "../acl/caller.ts";
 
@@ -22,6 +22,11 @@ export function runAllowed<Item, Result>(
     let next = 0;
     return denials.map((failure) => (failure === undefined ? results[next++]! : { kind: "failed", failure }));
   });
+}
+
+/** A change of settings, for an audit record. */
+export function describeSettings({ set, unset }: Pick<ConfigChange, "set" | "unset">): string {
+  return [...Array.from(set, ([key, value]) => `${key}=${value}`), ...unset.map((key) => `unset ${key}`)].join(", ");
 }
 
 /** Longer descriptions are shortened, since they hold text from the client. */

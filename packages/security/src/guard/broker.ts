@@ -1,11 +1,14 @@
 // The permission that each topic and cluster operation needs. The rules are Kafka's (KIP-11).
 
 import type { AffectedPartitions, BrokerApi, FetchResult, TopicPage, TopicReference, TopicSummary } from "@varve/api";
-import { type AclOperation, clusterResource, offsetsTopicName, type PartitionId } from "@varve/model";
+import { type AclOperation, clusterResource, offsetsTopicName, type PartitionId, transactionTopicName } from "@varve/model";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
-import { auditEach, auditOne, runAllowed } from "./batches.ts";
+import { auditEach, auditOne, describeSettings, runAllowed } from "./batches.ts";
 import { guardInspection } from "./inspection.ts";
 import type { TopicAccess } from "./topic-access.ts";
+
+/** Clients list groups and transactions through the leaders of these topics, so anyone may describe them. */
+const coordinatorTopics: readonly string[] = [offsetsTopicName, transactionTopicName];
 
 export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess): BrokerApi {
   const onPartition = (operation: AclOperation) => (entry: { readonly id: PartitionId }) => topics.check(operation, entry.id);
@@ -23,8 +26,11 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
   };
 
   const operations: Omit<BrokerApi, keyof ReturnType<typeof guardInspection>> = {
-    produce: (request, signal) =>
-      runAllowed(request.entries, onPartition("write"), (entries) => api.produce({ ...request, entries }, signal)),
+    produce(request, signal) {
+      const denial = request.transaction && caller.check("write", { type: "transactional-id", name: request.transaction.transactionalId });
+      const check = denial === undefined ? onPartition("write") : () => denial;
+      return runAllowed(request.entries, check, (entries) => api.produce({ ...request, entries }, signal));
+    },
     fetch: (request, signal) =>
       runAllowed(request.entries, onPartition("read"), async (entries, hasDenials) => {
         const results = await api.fetch({ ...request, entries, maxWaitMs: hasDenials ? 0 : request.maxWaitMs }, signal);
@@ -58,8 +64,7 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
     describeTopics: (references, signal) =>
       runAllowed(
         references,
-        // Clients find the group coordinators through the leaders of the offsets topic.
-        (topic) => (topicLabel(topic) === offsetsTopicName ? undefined : topics.check("describe", topic)),
+        (topic) => (coordinatorTopics.includes(topicLabel(topic)) ? undefined : topics.check("describe", topic)),
         (allowed) => api.describeTopics(allowed, signal),
       ),
     async describeConfigs(name, signal) {
@@ -95,11 +100,10 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
       return validateOnly ? change : auditOne(caller, "create-partitions", name, change);
     },
     async alterConfigs(request, signal) {
-      const { topicName, set, unset, validateOnly } = request;
+      const { topicName, validateOnly } = request;
       requireTopic("alter-configs", topicName);
-      const settings = [...Array.from(set, ([key, value]) => `${key}=${value}`), ...unset.map((key) => `unset ${key}`)];
       const change = api.alterConfigs(request, signal);
-      return validateOnly ? change : auditOne(caller, "alter-configs", `${topicName}: ${settings.join(", ")}`, change);
+      return validateOnly ? change : auditOne(caller, "alter-configs", `${topicName}: ${describeSettings(request)}`, change);
     },
     deleteRecords: (entries, signal) =>
       runAllowed(entries, onPartition("delete"), (allowed) => {

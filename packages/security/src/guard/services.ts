@@ -1,17 +1,21 @@
 // Wraps a broker's APIs for one session. Every method is spelled out in the guards, so a new
 // operation does not compile until it has a rule.
 
-import type { BrokerApi, CoordinatorApi, SecurityApi, SecurityStore } from "@varve/api";
+import type { BrokerApi, BrokerQueueApi, BrokerTransactionApi, CoordinatorApi, SecurityApi, SecurityStore } from "@varve/api";
 import type { Caller } from "../acl/caller.ts";
 import { guardBroker } from "./broker.ts";
 import { guardGroups } from "./groups.ts";
+import { guardQueues } from "./queues.ts";
 import { guardSecurity } from "./security.ts";
 import { TopicAccess } from "./topic-access.ts";
+import { guardTransactions } from "./transactions.ts";
 
 /** Unchecked. */
 export interface BrokerServices {
   readonly api: BrokerApi;
   readonly groups: CoordinatorApi;
+  readonly transactions: BrokerTransactionApi;
+  readonly queues: BrokerQueueApi;
   readonly security: SecurityStore;
 }
 
@@ -19,8 +23,14 @@ export interface ClientServices extends BrokerServices {
   readonly security: SecurityApi;
 }
 
-export function guardServices({ api, groups, security }: BrokerServices, caller: Caller): ClientServices {
-  if (caller.policy.mode === "off") return { api, groups, security: guardSecurity(security, caller) };
+export function guardServices({ api, groups, transactions, queues, security }: BrokerServices, caller: Caller): ClientServices {
+  if (caller.policy.mode === "off") return { api, groups, transactions, queues, security: guardSecurity(security, caller) };
   const topics = new TopicAccess(api, caller);
-  return { api: guardBroker(api, caller, topics), groups: guardGroups(groups, caller, topics), security: guardSecurity(security, caller) };
+  return {
+    api: guardBroker(api, caller, topics),
+    groups: guardGroups(groups, caller, topics),
+    transactions: guardTransactions(transactions, caller, topics),
+    queues: guardQueues(queues, caller, topics),
+    security: guardSecurity(security, caller),
+  };
 }

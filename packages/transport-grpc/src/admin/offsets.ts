@@ -30,9 +30,15 @@ export const listOffsets: AdminOperation<readonly ListOffsetsEntry[], readonly O
         id: toPartitionId(entry),
         position: toPosition(entry),
         leaderEpoch: entry.leaderEpoch,
+        ...(entry.readCommitted ? ({ isolation: "read-committed" } as const) : {}),
       })),
     fromRequest: (entries) => ({
-      entries: entries.map(({ id, position, leaderEpoch }) => ({ ...fromPartitionId(id), ...fromPosition(position), leaderEpoch })),
+      entries: entries.map(({ id, position, leaderEpoch, isolation }) => ({
+        ...fromPartitionId(id),
+        ...fromPosition(position),
+        leaderEpoch,
+        readCommitted: isolation === "read-committed" || undefined,
+      })),
     }),
     toResult: (message) =>
       message.results.map((result) =>

@@ -150,7 +150,7 @@ export const createPartitions: AdminOperation<CreatePartitionsRequest, void> = o
 export function toConfig(config: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
   const entries = Object.entries(config);
   if (entries.length > topicConfigEntriesMax) {
-    throw invalidRequest(`a topic's config has ${entries.length} keys, the limit is ${topicConfigEntriesMax}`);
+    throw invalidRequest(`the config has ${entries.length} keys, the limit is ${topicConfigEntriesMax}`);
   }
   return new Map(entries);
 }

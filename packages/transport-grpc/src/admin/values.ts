@@ -59,6 +59,12 @@ export function bounded<T>(items: readonly T[], field: string, max: number = ent
   return items;
 }
 
+/** @throws {ClusterError} INVALID_REQUEST unless a response has one result per item of its request. */
+export function onePerItem<Result>(items: readonly unknown[], results: readonly Result[]): readonly Result[] {
+  if (results.length !== items.length) throw invalidRequest(`the response has ${results.length} results for ${items.length} items`);
+  return results;
+}
+
 /** The `error` field of a failed item. */
 export function fromFailure(failure: Failure): contract.ErrorInput {
   return { code: errorTable[failure.code].code, message: failure.message };

@@ -2,24 +2,13 @@
 
 import type { GroupApi } from "@varve/api";
 import { invalidRequest } from "../admin/values.ts";
-import { callUnary, type UnaryCalls } from "../call-unary.ts";
+import { operationCaller, type UnaryCalls } from "../call-unary.ts";
 import { HeartbeatCall } from "./heartbeat-call.ts";
-import {
-  commitOffsets,
-  deleteGroup,
-  deleteOffsets,
-  describeGroup,
-  fetchOffsets,
-  findCoordinator,
-  type GroupOperation,
-  listGroups,
-} from "./operations.ts";
+import { commitOffsets, deleteGroup, deleteOffsets, describeGroup, fetchOffsets, findCoordinator, listGroups } from "./operations.ts";
 
 export function groupCaller(calls: UnaryCalls): GroupApi {
   let heartbeats: HeartbeatCall | undefined;
-  async function call<Request, Result>(operation: GroupOperation<Request, Result>, request: Request, signal: AbortSignal): Promise<Result> {
-    return operation.decodeResult(await callUnary(calls, operation.path, operation.encodeRequest(request), signal));
-  }
+  const call = operationCaller(calls);
   return {
     findCoordinator: (groupId, signal) => call(findCoordinator, groupId, signal),
     heartbeat(request, signal) {

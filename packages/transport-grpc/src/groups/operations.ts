@@ -40,13 +40,8 @@ export const findCoordinator: GroupOperation<string, CoordinatorAddress> = opera
 });
 
 export const commitOffsets: GroupOperation<CommitOffsetsRequest, readonly Outcome<void>[]> = operation(groupMethods.CommitOffsets, {
-  toRequest: ({ groupId, member, offsets, sequence }) => ({
-    groupId,
-    member: member === null ? undefined : { memberId: member.memberId, memberEpoch: atLeast(0, member.memberEpoch, "member_epoch") },
-    offsets: bounded(offsets, "offsets", commitOffsetsMax).map(toOffsetCommit),
-    sequence: sequence === undefined ? undefined : toSafeInteger(sequence, "sequence"),
-  }),
-  fromRequest: (request) => ({ ...request, offsets: request.offsets.map(fromOffsetCommit) }),
+  toRequest: toCommitRequest,
+  fromRequest: fromCommitRequest,
   toResult: ({ results }) => results.map((result) => toOutcome(result, () => undefined)),
   fromResult: (outcomes) => ({ results: outcomes.map((outcome) => fromOutcome(outcome, () => ({}))) }),
   call: (api, request, signal) => api.commitOffsets(request, signal),
@@ -125,6 +120,19 @@ export const groupOperations: readonly GroupOperation<unknown, unknown>[] = [
   describeGroup,
   deleteGroup,
 ];
+
+export function toCommitRequest({ groupId, member, offsets, sequence }: contract.CommitOffsetsRequest): CommitOffsetsRequest {
+  return {
+    groupId,
+    member: member === null ? undefined : { memberId: member.memberId, memberEpoch: atLeast(0, member.memberEpoch, "member_epoch") },
+    offsets: bounded(offsets, "offsets", commitOffsetsMax).map(toOffsetCommit),
+    sequence: sequence === undefined ? undefined : toSafeInteger(sequence, "sequence"),
+  };
+}
+
+export function fromCommitRequest(request: CommitOffsetsRequest): contract.CommitOffsetsRequestInput {
+  return { ...request, offsets: request.offsets.map(fromOffsetCommit) };
+}
 
 function toOffsetCommit({ topicId, partition, offset, leaderEpoch, metadata }: contract.OffsetCommit): OffsetCommit {
   return {

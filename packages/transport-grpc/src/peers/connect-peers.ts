@@ -1,5 +1,5 @@
-// Client for other nodes. Calls and streams to one node share a connection. Replication has a second
-// one, so that Raft messages and heartbeats do not queue behind batches.
+// Client for other nodes. Calls and streams to one node share a connection. Replication and the
+// calls of coordinators each have their own, so that Raft messages and heartbeats do not queue behind them.
 
 import type {
   ConnectPeer,
@@ -19,7 +19,7 @@ import type { ClientTls, Clock, ConnectOptions, Logger, MessageConnection, Messa
 import { peerMessageBytesMax, peerSilenceMsMax } from "../limits.ts";
 import { helloTo } from "./handshake.ts";
 import { OpenedStream } from "./opened-stream.ts";
-import { peerCalls } from "./peer-calls.ts";
+import { type CallConnections, peerCalls } from "./peer-calls.ts";
 import { diallerTls, retryingTlsFailures, TlsFailureLog } from "./peer-tls.ts";
 import { type StreamKind, type StreamKinds, streamKinds } from "./stream-kinds.ts";
 
@@ -51,8 +51,7 @@ export function connectPeers(options: ConnectPeersOptions): Peers {
 const connectOptions: ConnectOptions = { messageBytesMax: peerMessageBytesMax, silenceMsMax: peerSilenceMsMax };
 
 /** The reference-counted connections to one node. Each connects on first use. */
-interface SharedConnections {
-  readonly control: MessageConnection;
+interface SharedConnections extends CallConnections {
   readonly data: MessageConnection;
   users: number;
 }
@@ -76,6 +75,7 @@ class ConnectedPeers implements Peers {
     const shared = this.#shared.get(key) ?? {
       control: this.#connect(address, nodeId, connectOptions),
       data: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
+      coordination: this.#connect(address, nodeId, { ...connectOptions, isData: true }),
       users: 0,
     };
     this.#shared.set(key, shared);
@@ -85,7 +85,7 @@ class ConnectedPeers implements Peers {
       shared.users -= 1;
       if (shared.users > 0) return;
       this.#shared.delete(key);
-      await Promise.all([shared.control.close(), shared.data.close()]);
+      await Promise.all([shared.control.close(), shared.data.close(), shared.coordination.close()]);
     });
     this.#peers.add(peer);
     if (this.#isClosed) void peer.close();
@@ -131,7 +131,7 @@ class Peer implements PeerConnection {
   ) {
     const hello = helloTo(nodeId, identity);
     this.address = connections.control.address;
-    const calls = peerCalls(connections.control, clock, hello, this.#closing.signal);
+    const calls = peerCalls(connections, clock, hello, this.#closing.signal);
     this.controller = calls.controller;
     this.node = calls.node;
     this.#connections = connections;

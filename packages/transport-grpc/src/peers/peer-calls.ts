@@ -7,9 +7,10 @@ import { callerMessage, type contract } from "@varve/proto";
 import type { Clock, MessageConnection } from "@varve/runtime";
 import type { Operation } from "../admin/operation.ts";
 import { inRequestOrder } from "../admin/topics.ts";
-import { callUnary } from "../call-unary.ts";
-import { controllerCallMsMax, entriesMax, forwardedCallMsMax, forwardedCallsMax } from "../limits.ts";
+import { type CallOperation, callUnary } from "../call-unary.ts";
+import { controllerCallMsMax, coordinationCallMsMax, entriesMax, forwardedCallMsMax, forwardedCallsMax } from "../limits.ts";
 import * as operations from "./controller-operations.ts";
+import { queuePeerCaller, transactionPeerCaller } from "./coordination-calls.ts";
 import { describeNode, logBounds, logPositions } from "./node-operations.ts";
 
 type CallController = <Request, Result>(
@@ -20,9 +21,15 @@ type CallController = <Request, Result>(
 
 const forwardedPaths: ReadonlySet<string> = new Set(operations.forwardedOperations.map(({ path }) => path));
 
+export interface CallConnections {
+  readonly control: MessageConnection;
+  /** Keeps the many calls of transactions and queues from delaying Raft and heartbeats. */
+  readonly coordination: MessageConnection;
+}
+
 /** @param closing aborts all pending calls with its reason. */
 export function peerCalls(
-  connection: MessageConnection,
+  { control, coordination }: CallConnections,
   clock: Clock,
   hello: contract.HelloInput,
   closing: AbortSignal,
@@ -34,13 +41,17 @@ export function peerCalls(
     request: Request,
     signal: AbortSignal,
     timeoutMs: number,
+    connection: MessageConnection = control,
   ): Promise<Result> {
     const bytes = callerMessage.encode({ hello, content: operation.encodeRequest(request) });
     const calls = { connection, clock, timeoutMs, timeoutCode: "NETWORK_EXCEPTION" } as const;
     return operation.decodeResult(await callUnary(calls, operation.path, bytes, AbortSignal.any([signal, closing])));
   }
 
+  const coordinate: CallOperation = (operation, request, signal) => call(operation, request, signal, coordinationCallMsMax, coordination);
   const node: NodeApi = {
+    transactions: transactionPeerCaller(coordinate),
+    queues: queuePeerCaller(coordinate, (operation, request, signal) => call(operation, request, signal, coordinationCallMsMax)),
     describeNode: (signal) => call(describeNode, {}, signal, controllerCallMsMax),
     async logBounds(partitions, signal) {
       const bounds = [];

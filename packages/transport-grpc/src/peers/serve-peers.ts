@@ -17,17 +17,19 @@ import type {
   StreamStatus,
 } from "@varve/runtime";
 import type { Operation } from "../admin/operation.ts";
-import { controllerRequestBytesMax, defaultPeerLimits, type PeerLimits, peerMessageBytesMax } from "../limits.ts";
-import { UnaryCall, type UnaryHandler } from "../serve-unary.ts";
+import { controllerRequestBytesMax, defaultPeerLimits, type PeerLimits, peerContentBytesMax, peerMessageBytesMax } from "../limits.ts";
+import { type CallContext, UnaryCall, type UnaryHandler } from "../serve-unary.ts";
 import { drainingMessage } from "../served-stream.ts";
 import { failedStatus } from "../status.ts";
-import { transportMetrics } from "../transport-metrics.ts";
+import { type PeerMethod, transportMetrics } from "../transport-metrics.ts";
 import { AcceptedStream, type AcceptedStreamContext, type AcceptPeerStream } from "./accepted-stream.ts";
 import { alterInSync, confirmRemoval, controllerOperations, heartbeat, registerBroker, reportDamage } from "./controller-operations.ts";
 import { verifyHello } from "./handshake.ts";
 import { describeNode, logBounds, logPositions } from "./node-operations.ts";
 import { checkCaller, listenerTls, TlsFailureLog } from "./peer-tls.ts";
+import { appendDeadLetters, queuePeerOperations, writeQueueState } from "./queue-operations.ts";
 import { type StreamKind, streamKinds } from "./stream-kinds.ts";
+import { transactionPeerOperations } from "./transaction-operations.ts";
 
 export interface ServePeersOptions {
   readonly network: MessageNetwork;
@@ -117,6 +119,8 @@ class PeerServer implements PeerListener {
       this.#unary(describeNode, api.node),
       this.#unary(logBounds, api.node),
       this.#unary(logPositions, api.node),
+      ...transactionPeerOperations.map((operation) => this.#coordination(operation, () => api.node.transactions)),
+      ...queuePeerOperations.map((operation) => this.#coordination(operation, () => api.node.queues)),
       this.#stream(kinds.quorum, (from, stream) => api.acceptQuorum(from, stream)),
       this.#stream(kinds.snapshot, (from, stream) => api.acceptSnapshot(from, stream)),
       this.#stream(kinds.metadata, (from, stream) => api.acceptMetadata(from, stream)),
@@ -139,7 +143,7 @@ class PeerServer implements PeerListener {
         messageBytesMax: peerMessageBytesMax,
         streamsPerConnectionMax,
         methods,
-        bulkMethods: [quorumMethod, snapshotMethod],
+        bulkMethods: [quorumMethod, snapshotMethod, writeQueueState.path, appendDeadLetters.path],
         tls: tls && listenerTls(tls, identity.clusterId),
       },
       (stream) => this.#accept(stream),
@@ -208,7 +212,18 @@ class PeerServer implements PeerListener {
     return [kind.method, serve];
   }
 
-  #unary<Api, Request, Result>(operation: Operation<Api, Request, Result>, api: Api): readonly [string, Serve] {
+  /** @param apiOf throws on a node that is not a broker. */
+  #coordination<Api>(operation: Operation<Api, unknown, unknown>, apiOf: () => Api): readonly [string, Serve] {
+    const call = (_: undefined, request: unknown, signal: AbortSignal) => operation.call(apiOf(), request, signal);
+    return this.#unary({ ...operation, call }, undefined, "coordination", { ...this.#context, callBytesMax: peerContentBytesMax });
+  }
+
+  #unary<Api, Request, Result>(
+    operation: Operation<Api, Request, Result>,
+    api: Api,
+    label: PeerMethod = "controller",
+    context: CallContext = this.#context,
+  ): readonly [string, Serve] {
     const isOwnCall = ownCalls.has(operation.path);
     const handler =
       (connection: IncomingConnection): UnaryHandler =>
@@ -220,7 +235,7 @@ class PeerServer implements PeerListener {
         return operation.encodeResult(await operation.call(api, request, signal));
       };
     const serve: Serve = (stream) =>
-      new UnaryCall(stream, this.#context, (ended) => this.#ended(ended, stream.peer), "controller", handler(stream.connection));
+      new UnaryCall(stream, context, (ended) => this.#ended(ended, stream.peer), label, handler(stream.connection));
     return [operation.path, serve];
   }
 }

@@ -1,0 +1,119 @@
+// The permission that each queue operation needs. A share group is a `group` resource (KIP-932).
+
+import type { AcquiredJobs, AcquireRequest, BrokerQueueApi, Outcome, QueueSummary } from "@varve/api";
+import { type AclOperation, clusterResource, type PartitionId, type QueueConfigKey } from "@varve/model";
+import { type Caller, throwIfFailed } from "../acl/caller.ts";
+import { auditOne, describeSettings, runAllowed } from "./batches.ts";
+import type { TopicAccess } from "./topic-access.ts";
+
+const deadLetterTopicKey: QueueConfigKey = "errors.deadletterqueue.topic.name";
+
+export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: TopicAccess): BrokerQueueApi {
+  const requireGroup = (operation: AclOperation, name: string) => caller.require(operation, { type: "group", name });
+  const isListed = ({ groupId: name }: QueueSummary) =>
+    caller.allows("describe", clusterResource) || caller.allows("describe", { type: "group", name });
+
+  async function requireReader(groupId: string, id: PartitionId, signal: AbortSignal): Promise<void> {
+    requireGroup("read", groupId);
+    await topics.learn([id], signal);
+    throwIfFailed(topics.check("read", id));
+  }
+
+  /** A permission may have been revoked during the long poll. Its jobs then go back to the queue. */
+  async function acquireIfStillAllowed(request: AcquireRequest, signal: AbortSignal): Promise<readonly Outcome<AcquiredJobs>[]> {
+    const { groupId, memberId, partitions } = request;
+    const outcomes = [...(await queues.acquire(request, signal))];
+    if (caller.isUnrestricted) return outcomes;
+    for (const [at, outcome] of outcomes.entries()) {
+      if (outcome.kind === "failed" || outcome.value.ranges.length === 0) continue;
+      const id = partitions[at]!;
+      const failure = caller.check("read", { type: "group", name: groupId }) ?? topics.check("read", id);
+      if (failure === undefined) continue;
+      outcomes[at] = { kind: "failed", failure };
+      const acknowledgements = outcome.value.ranges.map((range) => ({ ...range, id, action: { kind: "return" } as const }));
+      await queues.acknowledge({ groupId, memberId, acknowledgements }, signal);
+    }
+    return outcomes;
+  }
+
+  return {
+    async acquire(request, signal) {
+      requireGroup("read", request.groupId);
+      return runAllowed(
+        request.partitions,
+        (id) => topics.check("read", id),
+        (partitions, hasDenials) =>
+          acquireIfStillAllowed({ ...request, partitions, maxWaitMs: hasDenials ? 0 : request.maxWaitMs }, signal),
+      );
+    },
+    async acknowledge(request, signal) {
+      requireGroup("read", request.groupId);
+      return runAllowed(
+        request.acknowledgements,
+        ({ id }) => topics.check("read", id),
+        (acknowledgements) => queues.acknowledge({ ...request, acknowledgements }, signal),
+      );
+    },
+    releaseMember(groupId, memberId) {
+      if (caller.allows("read", { type: "group", name: groupId })) queues.releaseMember(groupId, memberId);
+    },
+    async queueHeartbeat(request, signal) {
+      requireGroup("read", request.groupId);
+      for (const name of request.topicNames) caller.require("describe", { type: "topic", name });
+      const response = await queues.queueHeartbeat(request, signal);
+      return { ...response, assignment: response.assignment.filter(({ topicId }) => topics.isIdVisible(topicId)) };
+    },
+    async peekQueue(groupId, id, from, limit, signal) {
+      await requireReader(groupId, id, signal);
+      return queues.peekQueue(groupId, id, from, limit, signal);
+    },
+    async resetQueue(groupId, id, to, signal) {
+      await requireReader(groupId, id, signal);
+      const target = `${groupId}: ${topics.nameOf(id.topicId) ?? id.topicId}-${id.partition} to ${to}`;
+      return auditOne(caller, "reset-queue", target, queues.resetQueue(groupId, id, to, signal));
+    },
+
+    async describeQueueConfig(groupId, signal) {
+      if (!caller.isGranted("describe-configs", { type: "group", name: groupId })) requireGroup("describe", groupId);
+      return queues.describeQueueConfig(groupId, signal);
+    },
+    async alterQueueConfig(request, signal) {
+      requireGroup("alter-configs", request.groupId);
+      // The broker writes dead letters with its own authority.
+      const deadLetterTopic = request.set.get(deadLetterTopicKey)?.trim();
+      if (deadLetterTopic) caller.require("write", { type: "topic", name: deadLetterTopic });
+      const change = queues.alterQueueConfig(request, signal);
+      return request.validateOnly
+        ? change
+        : auditOne(caller, "alter-queue-configs", `${request.groupId}: ${describeSettings(request)}`, change);
+    },
+
+    /** Reads on until it has found a visible group, because a client continues after the last id of a page. */
+    async listQueues(after, signal) {
+      for (let from = after; ; ) {
+        const page = await queues.listQueues(from, signal);
+        const listed = page.queues.filter(isListed);
+        if (listed.length > 0 || !page.more) return { queues: listed, more: page.more };
+        from = page.queues.at(-1)!.groupId;
+      }
+    },
+    listLocalQueues: async (signal) => (await queues.listLocalQueues(signal)).filter(isListed),
+    async describeQueue(groupId, signal) {
+      requireGroup("describe", groupId);
+      const queue = await queues.describeQueue(groupId, signal);
+      return {
+        ...queue,
+        members: queue.members.map((member) => ({ ...member, topicNames: member.topicNames.filter((name) => topics.isVisible(name)) })),
+        partitions: queue.partitions.filter(({ topicName }) => topics.isVisible(topicName)),
+      };
+    },
+    async deleteQueue(groupId, topicIds, signal) {
+      requireGroup("delete", groupId);
+      const references = (topicIds ?? []).map((topicId) => ({ topicId }));
+      await topics.learn(references, signal);
+      for (const topic of references) throwIfFailed(topics.check("read", topic));
+      const target = topicIds === undefined ? groupId : `${groupId}: ${topicIds.map((id) => topics.nameOf(id) ?? id).join(", ")}`;
+      return auditOne(caller, "delete-queue", target, queues.deleteQueue(groupId, topicIds, signal));
+    },
+  };
+}

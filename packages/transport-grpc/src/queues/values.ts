@@ -1,0 +1,38 @@
+// Converts and validates the values that several queue messages share.
+
+import type { Outcome, QueueMember, QueuePartitionStatus } from "@varve/api";
+import { validateGroupId } from "@varve/model";
+import type { contract } from "@varve/proto";
+import { bounded, fromOutcome, invalidRequest, toOffset, toOutcome, toSafeInteger } from "../admin/values.ts";
+import { groupTopicsMax, queueMemberIdLengthMax } from "../limits.ts";
+
+export function toGroupId(groupId: string): string {
+  validateGroupId(groupId);
+  return groupId;
+}
+
+export function toMemberId(memberId: string): string {
+  if (memberId.length > 0 && memberId.length <= queueMemberIdLengthMax) return memberId;
+  throw invalidRequest(`member_id must have 1 to ${queueMemberIdLengthMax} characters, not ${memberId.length}`);
+}
+
+export function toMember(message: contract.QueueMember | null): QueueMember {
+  if (message === null) throw invalidRequest("member is required");
+  const { memberId, clientId, clientHost, topicNames } = message;
+  return { memberId, clientId, clientHost, topicNames: bounded(topicNames, "topic_names", groupTopicsMax) };
+}
+
+export function toStatus(message: contract.QueuePartitionStatus | null): Outcome<QueuePartitionStatus> {
+  if (message === null) throw invalidRequest("status is required");
+  return toOutcome(message, ({ startOffset, depth, locked, delayed, oldestAgeMs }) => ({
+    startOffset: toOffset(startOffset, "start_offset"),
+    depth: toSafeInteger(depth, "depth"),
+    locked: toSafeInteger(locked, "locked"),
+    delayed: toSafeInteger(delayed, "delayed"),
+    oldestAgeMs: toSafeInteger(oldestAgeMs, "oldest_age_ms"),
+  }));
+}
+
+export function fromStatus(outcome: Outcome<QueuePartitionStatus>): contract.QueuePartitionStatusInput {
+  return fromOutcome(outcome, (status) => status);
+}
