@@ -1,7 +1,7 @@
 // What brokers ask of each other for queues. The coordinator stores a partition's state as numbered
 // blocks, which only the partition's leader interprets.
 
-import type { PartitionId } from "@varve/model";
+import type { Offset, PartitionId } from "@varve/model";
 import type { Outcome } from "./admin.ts";
 import type { QueueConfig, QueueGroupApi, QueuePage, QueuePartitionStatus } from "./queues.ts";
 
@@ -50,6 +50,8 @@ export interface QueuePeerApi extends QueueGroupApi {
   listShardQueues(partition: number, after: string, signal: AbortSignal): Promise<QueuePage>;
   /** Goes to the partitions' leader. One outcome per partition. */
   queueStatus(groupId: string, partitions: readonly PartitionId[], signal: AbortSignal): Promise<readonly Outcome<QueuePartitionStatus>[]>;
+  /** `QueueApi.resetQueue`, forwarded to the partition's leader. */
+  resetQueue(groupId: string, id: PartitionId, to: Offset | "latest", signal: AbortSignal): Promise<Offset>;
   /**
    * Appends one batch without a producer id, with acks=all. Goes to the partition's leader.
    * @throws {ClusterError} the errors of a produce request

@@ -180,6 +180,7 @@ export interface QueueApi extends QueueGroupApi {
   peekQueue(groupId: string, id: PartitionId, from: Offset, limit: number, signal: AbortSignal): Promise<readonly JobSummary[]>;
   /**
    * Drops all state of the partition, including locks, and continues at `to`. "latest" is a purge.
+   * Any broker forwards it to the leader.
    * @returns the new start offset.
    */
   resetQueue(groupId: string, id: PartitionId, to: Offset | "latest", signal: AbortSignal): Promise<Offset>;

@@ -1,3 +1,8 @@
 // Share groups: the state of a queue partition, and the coordinator that stores it.
 
-export {};
+export { QueueShard, type QueueShardOptions, type StoredQueue } from "./coordinator/queue-shard.ts";
+export { blockCost, takeBlocks } from "./coordinator/state.ts";
+export * from "./limits.ts";
+export { deadLetterHeaders } from "./partition/dead-letter.ts";
+export { type Instant, type JobEvent, JobQueue, type JobQueueObserver } from "./partition/job-queue.ts";
+export { type NewJob, toJob } from "./partition/new-job.ts";

@@ -1,9 +1,21 @@
-// A broker's part in queues.
+// A broker's part in queues: it coordinates the groups of the queue topic's partitions that it
+// leads, and hands out the jobs of the other partitions that it leads.
 
 import type { BrokerQueueApi, QueuePeerApi } from "@varve/api";
+import { ClusterError, failureOf, queueTopicName } from "@varve/model";
 import type { Logger, Metrics } from "@varve/runtime";
+import { QueueShard } from "@varve/share";
 import type { BrokerContext } from "../context.ts";
+import { ShardHost } from "../coordinators/shard-host.ts";
 import type { AppliedMetadata } from "../metadata/applied-metadata.ts";
+import { queueApi } from "./queue-api.ts";
+import type { QueueContext } from "./queue-context.ts";
+import { exportQueueGauges, queueMetrics } from "./queue-metrics.ts";
+import { queuePeerApi } from "./queue-peer-api.ts";
+import { QueueRegistry } from "./queue-registry.ts";
+import { QueueRouter } from "./queue-router.ts";
+import { RecordCacheBudget } from "./record-cache.ts";
+import { StateWrites } from "./state-writes.ts";
 
 export interface Queues {
   readonly api: BrokerQueueApi;
@@ -12,6 +24,45 @@ export interface Queues {
   close(): void;
 }
 
-export function createQueues(_context: BrokerContext, _logger: Logger, _metrics: Metrics): Queues {
-  return { api: {} as never, peerApi: {} as never, start() {}, close() {} };
+export function createQueues(broker: BrokerContext, logger: Logger, metrics: Metrics): Queues {
+  const { clock, compression, settings } = broker;
+  const lifetime = new AbortController();
+  const { signal } = lifetime;
+  const host = new ShardHost<QueueShard>(broker, logger, {
+    topic: {
+      name: queueTopicName,
+      feature: "queues",
+      partitionCount: settings["share.coordinator.state.topic.num.partitions"],
+      replicationFactor: settings["share.coordinator.state.topic.replication.factor"],
+      segmentBytes: settings["share.coordinator.state.topic.segment.bytes"],
+    },
+    entries: "queues",
+    count: (shard) => shard.groupCount,
+    load: (log) => QueueShard.load(log, { clock, compression, image: () => broker.metadata.image }),
+  });
+  const router = new QueueRouter(broker, () => peerApi);
+  const writes = new StateWrites(clock, router, signal);
+  const context: QueueContext = {
+    broker,
+    logger,
+    metrics: queueMetrics(metrics),
+    router,
+    writes,
+    cacheBudget: new RecordCacheBudget(),
+    signal,
+  };
+  const registry = new QueueRegistry(context);
+  const peerApi: QueuePeerApi = queuePeerApi(context, host, registry);
+  return {
+    api: queueApi(context, host, registry),
+    peerApi,
+    start(metadata) {
+      host.start(metadata);
+      exportQueueGauges(context, metrics, () => host.shards().flatMap((shard) => shard.queues())).catch(failureOf);
+    },
+    close() {
+      lifetime.abort(new ClusterError("NOT_LEADER_OR_FOLLOWER", "the broker is shutting down"));
+      host.close();
+    },
+  };
 }

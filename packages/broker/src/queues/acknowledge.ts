@@ -1,0 +1,49 @@
+// Handles Acknowledge: applies each action, and responds once its partition's state is durable.
+
+import type { Acknowledgement, AcknowledgeRequest, Outcome } from "@varve/api";
+import { acknowledgementsMax, ClusterError, type Failure, failureOf, partitionKey } from "@varve/model";
+import { acknowledgedOffsetsMax } from "./limits.ts";
+import type { LoadedQueue } from "./loaded-queue.ts";
+import { failed } from "./queue-context.ts";
+import type { QueueRegistry } from "./queue-registry.ts";
+
+const done: Outcome<void> = { kind: "ok", value: undefined };
+
+/** @throws {ClusterError} INVALID_REQUEST if the request is too large. */
+export async function acknowledge(registry: QueueRegistry, request: AcknowledgeRequest): Promise<Outcome<void>[]> {
+  const { groupId, memberId, acknowledgements } = request;
+  const offsets = acknowledgements.reduce((sum, { firstOffset, lastOffset }) => sum + Math.max(0, lastOffset - firstOffset) + 1, 0);
+  if (acknowledgements.length > acknowledgementsMax || offsets > acknowledgedOffsetsMax) {
+    const limit = `${acknowledgementsMax} ranges with ${acknowledgedOffsetsMax} offsets`;
+    throw new ClusterError("INVALID_REQUEST", `a request may acknowledge at most ${limit}`);
+  }
+  const byPartition = new Map<string, number[]>();
+  for (const [at, { id }] of acknowledgements.entries()) {
+    const key = partitionKey(id);
+    if (byPartition.get(key)?.push(at) === undefined) byPartition.set(key, [at]);
+  }
+  const outcomes = new Array<Outcome<void>>(acknowledgements.length);
+  const acknowledgeAll = async (positions: readonly number[]) => {
+    const apply = (queue: LoadedQueue) => {
+      const now = queue.advance();
+      return positions.map((at) => check(queue, acknowledgements[at]!) ?? queue.jobs.acknowledge(memberId, acknowledgements[at]!, now));
+    };
+    const failures = await registry.use(groupId, acknowledgements[positions[0]!]!.id, undefined, apply).catch((error) => {
+      const { code, message } = failureOf(error);
+      return positions.map((): Failure => ({ code: code === "GROUP_ID_NOT_FOUND" ? "INVALID_RECORD_STATE" : code, message }));
+    });
+    for (const [at, failure] of failures.entries()) outcomes[positions[at]!] = failure === undefined ? done : failed(failure);
+  };
+  await Promise.all([...byPartition.values()].map(acknowledgeAll));
+  return outcomes;
+}
+
+function check({ source }: LoadedQueue, { firstOffset, lastOffset, action }: Acknowledgement): Failure | undefined {
+  const invalid = (message: string): Failure => ({ code: "INVALID_REQUEST", message });
+  if (!(firstOffset >= 0 && firstOffset <= lastOffset)) return invalid(`offsets ${firstOffset} to ${lastOffset} are not a range`);
+  if (action.kind !== "release" || action.delayMs === undefined) return undefined;
+  const { delayMs } = action;
+  if (!(delayMs >= 0 && delayMs <= Number.MAX_SAFE_INTEGER)) return invalid(`the delay is ${delayMs} ms; it must be 0 or more`);
+  if (delayMs <= source.retentionMs) return undefined;
+  return invalid(`the delay of ${delayMs} ms exceeds the topic's retention of ${source.retentionMs} ms`);
+}

@@ -1,0 +1,142 @@
+// Handles Acquire: locks jobs from the requested partitions in turn, waits if there are none, and
+// responds once the locks are durable.
+
+import type { AcquiredJobs, AcquiredRange, AcquireRequest, Outcome } from "@varve/api";
+import { acquireRecordsMax, failureOf, type Offset, type QueueSettings } from "@varve/model";
+import { type Clock, turn } from "@varve/runtime";
+import { RecordEncoder } from "./committed-records.ts";
+import { acquireBytesMax, acquireWaitMsMax } from "./limits.ts";
+import type { Allowance, LoadedQueue, TakenJob } from "./loaded-queue.ts";
+import { failed, instant, type QueueContext } from "./queue-context.ts";
+import { isStale, type QueueRegistry } from "./queue-registry.ts";
+
+/** One partition's part of a request. */
+interface Claim {
+  readonly queue: LoadedQueue | undefined;
+  readonly taken: TakenJob[];
+  /** Those under which the jobs were chosen. */
+  settings: QueueSettings | undefined;
+  error: unknown;
+}
+
+export class Acquirer {
+  readonly #clock: Clock;
+  readonly #registry: QueueRegistry;
+  readonly #encoder: RecordEncoder;
+
+  constructor({ broker }: QueueContext, registry: QueueRegistry) {
+    this.#clock = broker.clock;
+    this.#registry = registry;
+    this.#encoder = new RecordEncoder(broker.compression);
+  }
+
+  async acquire(request: AcquireRequest, receivedMs: number, signal: AbortSignal): Promise<Outcome<AcquiredJobs>[]> {
+    const deadlineMs = receivedMs + Math.min(request.maxWaitMs, acquireWaitMsMax);
+    for (let isRetry = false; ; isRetry = true) {
+      const claims = await Promise.all(request.partitions.map((id) => this.#claim(request, id)));
+      const chosenMs = await this.#choose(request, claims, deadlineMs, signal);
+      await Promise.all(claims.map(commit));
+      // Settings arrive with a write. Jobs chosen under older ones could violate a new share.order.
+      const isOutdated = claims.some(({ queue, settings, error }) => isStale(error) || (settings && queue!.jobs.settings !== settings));
+      if (signal.aborted || (isOutdated && !isRetry)) {
+        for (const claim of claims) this.#giveBack(request.memberId, claim);
+        signal.throwIfAborted();
+        continue;
+      }
+      return claims.map((claim) => this.#outcome(claim, Math.floor(chosenMs - receivedMs)));
+    }
+  }
+
+  async #claim({ groupId, from }: AcquireRequest, id: AcquireRequest["partitions"][number]): Promise<Claim> {
+    const claim = { queue: undefined, taken: [], settings: undefined, error: undefined };
+    return this.#registry.get(groupId, id, from).then(
+      (queue) => ({ ...claim, queue }),
+      (error) => ({ ...claim, error }),
+    );
+  }
+
+  /** Returns once a partition has yielded a job or an error. @returns a time before the first lock. */
+  async #choose(request: AcquireRequest, claims: readonly Claim[], deadlineMs: number, signal: AbortSignal): Promise<number> {
+    const records = Math.min(request.maxRecords, acquireRecordsMax);
+    const allowance: Allowance = { records, bytes: Math.min(request.maxBytes, acquireBytesMax), isEmpty: true };
+    const queues = claims.flatMap(({ queue }) => queue ?? []);
+    for (;;) {
+      const startMs = this.#clock.monotonicMs();
+      if (signal.aborted) return startMs;
+      // The second pass spends what partitions with few jobs left of their share.
+      await takeShares(request.memberId, claims, allowance);
+      if (!allowance.isEmpty) await takeShares(request.memberId, claims, allowance);
+      const isOver = claims.length === 0 || this.#clock.monotonicMs() >= deadlineMs;
+      if (!allowance.isEmpty || isOver || claims.some(({ error }) => error !== undefined)) return startMs;
+      for (const queue of queues) queue.changed();
+      await (queues.some((queue) => queue.hasWork) ? turn(this.#clock) : this.#wait(queues, deadlineMs, signal));
+    }
+  }
+
+  #wait(queues: readonly LoadedQueue[], deadlineMs: number, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      if (signal.aborted) return resolve();
+      const wake = () => {
+        timer.cancel();
+        signal.removeEventListener("abort", wake);
+        for (const { waiters } of queues) waiters.delete(wake);
+        resolve();
+      };
+      const timer = this.#clock.setTimer(deadlineMs - this.#clock.monotonicMs(), wake);
+      signal.addEventListener("abort", wake);
+      for (const { waiters } of queues) waiters.add(wake);
+    });
+  }
+
+  #giveBack(memberId: string, { queue, taken }: Claim): void {
+    if (queue === undefined || queue.place.signal.aborted || taken.length === 0) return;
+    const now = instant(this.#clock);
+    for (const range of rangesOf(taken)) queue.jobs.acknowledge(memberId, { ...range, action: { kind: "return" } }, now);
+    queue.commit().catch(failureOf);
+  }
+
+  #outcome({ queue, taken, settings, error }: Claim, waitedMs: number): Outcome<AcquiredJobs> {
+    if (error !== undefined) return failed(failureOf(error));
+    taken.sort((one, other) => one.record.offset - other.record.offset);
+    const records = taken.map(({ record }) => record);
+    const batches = this.#encoder.encode(records, queue!.place.leadership.leaderEpoch);
+    const lockMs = Math.min(...[settings ?? queue!.jobs.settings, queue!.jobs.settings].map((of) => of["share.record.lock.duration.ms"]));
+    return { kind: "ok", value: { ranges: rangesOf(taken), batches, lockMs, waitedMs } };
+  }
+}
+
+/** Offers each partition with work an equal share, beginning with the one that was served longest ago. */
+async function takeShares(memberId: string, claims: readonly Claim[], allowance: Allowance): Promise<void> {
+  const open = claims.filter(({ queue, error }) => error === undefined && (queue!.place.signal.aborted || queue!.hasWork));
+  open.sort((one, other) => one.queue!.lastServedMs - other.queue!.lastServedMs);
+  for (const [at, claim] of open.entries()) {
+    if (allowance.records <= 0) return;
+    const queue = claim.queue!;
+    claim.settings ??= queue.jobs.settings;
+    try {
+      await queue.take(memberId, Math.ceil(allowance.records / (open.length - at)), allowance, claim.taken);
+    } catch (error) {
+      // Jobs that were locked before a failed read are delivered; the next request meets the error.
+      if (claim.taken.length === 0) claim.error = error;
+    }
+  }
+}
+
+async function commit(claim: Claim): Promise<void> {
+  try {
+    await claim.queue?.commit();
+  } catch (error) {
+    claim.error = error;
+  }
+}
+
+function rangesOf(taken: readonly TakenJob[]): AcquiredRange[] {
+  const ranges: { firstOffset: Offset; lastOffset: Offset; deliveryCount: number }[] = [];
+  for (const { record, deliveryCount } of taken) {
+    const offset = record.offset as Offset;
+    const last = ranges.at(-1);
+    if (last?.lastOffset === offset - 1 && last.deliveryCount === deliveryCount) last.lastOffset = offset;
+    else ranges.push({ firstOffset: offset, lastOffset: offset, deliveryCount });
+  }
+  return ranges;
+}

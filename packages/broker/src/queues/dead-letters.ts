@@ -1,0 +1,140 @@
+// Copies a partition's dead jobs to the group's dead-letter topic, and only then finishes them. A
+// crash in between writes the dead letter again.
+
+import { type TopicImage, topicByName } from "@varve/metadata";
+import { ClusterError, failureOf } from "@varve/model";
+import { BatchBuilder, type LogRecord } from "@varve/record";
+import { sleep } from "@varve/runtime";
+import { deadLetterHeaders, type JobQueue } from "@varve/share";
+import type { QueueContext } from "./queue-context.ts";
+import type { QueuePlace, QueueSource } from "./queue-source.ts";
+
+type DeadJob = ReturnType<JobQueue["deadJobs"]>[number];
+
+const batchJobsMax = 1_000;
+const batchBytesTarget = 524_288;
+const retryBackoffMs = 1_000;
+const warningIntervalMs = 60_000;
+
+export class DeadLetters {
+  readonly #context: QueueContext;
+  readonly #place: QueuePlace;
+  readonly #jobs: JobQueue;
+  readonly #source: QueueSource;
+  readonly #commit: () => Promise<void>;
+  #isRunning = false;
+  /** Since the last success. */
+  #failures = 0;
+  #nextWarningMs = Number.NEGATIVE_INFINITY;
+
+  /** @param commit stores the queue's state and refreshes its settings. */
+  constructor(context: QueueContext, place: QueuePlace, jobs: JobQueue, source: QueueSource, commit: () => Promise<void>) {
+    this.#context = context;
+    this.#place = place;
+    this.#jobs = jobs;
+    this.#source = source;
+    this.#commit = commit;
+  }
+
+  /** Works in the background until no dead job is left, or the queue is unloaded. */
+  start(): void {
+    if (this.#isRunning || this.#jobs.counts.dead === 0) return;
+    this.#isRunning = true;
+    this.#run().catch(failureOf);
+  }
+
+  async #run(): Promise<void> {
+    for (;;) {
+      // After a failure, jobs go one at a time, in case a single record is to blame.
+      const dead = this.#jobs.deadJobs(this.#failures > 0 ? 1 : batchJobsMax);
+      this.#isRunning = dead.length > 0;
+      // Stores what the last round finished, and keeps a deposed leader from writing dead letters.
+      await this.#commit();
+      if (dead.length === 0) return;
+      try {
+        await this.#write(dead);
+        this.#failures = 0;
+      } catch (error) {
+        this.#place.signal.throwIfAborted();
+        this.#reportFailure(failureOf(error).message);
+        this.#jobs.postponeDead(dead[0]!.offset);
+        await sleep(this.#context.broker.clock, retryBackoffMs, this.#place.signal);
+      }
+    }
+  }
+
+  /** Finishes a prefix of `dead`. */
+  async #write(dead: readonly DeadJob[]): Promise<void> {
+    const { broker, router, metrics } = this.#context;
+    const { partition, signal } = this.#place;
+    const name = this.#jobs.settings["errors.deadletterqueue.topic.name"];
+    if (name === "") return this.#drop(dead, "the group has no dead-letter topic");
+    if (name === partition.topicName) return this.#drop(dead, "they are in the group's dead-letter topic already");
+    const topic = topicByName(broker.metadata.image, name);
+    if (topic === undefined)
+      throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `the dead-letter topic ${name} does not exist; create it`);
+    const { builder, offsets } = await this.#build(dead, topic);
+    if (offsets.length === 0) return;
+    // A retry tries the next partition, in case this one is offline.
+    const id = { topicId: topic.topicId, partition: (partition.id.partition + this.#failures) % topic.partitions.size };
+    await router.toLeader(id, signal, (peer, within) => peer.appendDeadLetters(id, builder.finish(), within));
+    for (const offset of offsets) this.#jobs.finishDead(offset);
+    metrics.jobs.add(offsets.length, { event: "dead-lettered" });
+  }
+
+  async #build(dead: readonly DeadJob[], { config }: TopicImage): Promise<{ builder: BatchBuilder; offsets: number[] }> {
+    const { clock, compression } = this.#context.broker;
+    const { groupId: group, partition } = this.#place;
+    const bytesMax = config["max.message.bytes"];
+    const builder = new BatchBuilder({ bytesTarget: Math.min(batchBytesTarget, bytesMax), bytesMax }, compression);
+    const offsets: number[] = [];
+    for (const job of dead) {
+      const record = await this.#recordOf(job.offset);
+      if (record === undefined) continue;
+      const origin = { topic: partition.topicName, partition: partition.id.partition, group };
+      const headers = deadLetterHeaders(record, { ...origin, attempts: job.deliveryCount, error: job.cause });
+      if (headers === undefined) this.#drop([job], "the dead-letter topics form a loop");
+      else if (this.#append(builder, clock.wallMs(), record, headers)) offsets.push(job.offset);
+      else break;
+    }
+    return { builder, offsets };
+  }
+
+  #append(builder: BatchBuilder, nowMs: number, record: LogRecord, headers: Parameters<BatchBuilder["append"]>[3]): boolean {
+    try {
+      return builder.append(nowMs, record.key, record.value, headers);
+    } catch (error) {
+      const { code } = failureOf(error);
+      throw new ClusterError(code, `the dead letter of offset ${record.offset} exceeds the dead-letter topic's max.message.bytes`);
+    }
+  }
+
+  /** Undefined if the job is gone. */
+  async #recordOf(offset: number): Promise<LogRecord | undefined> {
+    for (let reads = 0; reads < 3 && this.#jobs.has(offset); reads += 1) {
+      const record = this.#source.cached(offset);
+      if (record !== undefined) return record;
+      await this.#source.fetch(offset);
+    }
+    return undefined;
+  }
+
+  #drop(dead: readonly DeadJob[], reason: string): void {
+    const jobs = dead.filter(({ offset }) => this.#jobs.finishDead(offset)).length;
+    this.#context.metrics.jobs.add(jobs, { event: "dropped" });
+    this.#warn("dropped failed jobs", { jobs, offset: dead[0]!.offset, cause: dead[0]!.cause, reason });
+  }
+
+  #reportFailure(reason: string): void {
+    this.#failures += 1;
+    this.#context.metrics.deadLetterFailures.add(1);
+    this.#warn("cannot store dead letters; their jobs wait", { jobs: this.#jobs.counts.dead, reason });
+  }
+
+  #warn(message: string, fields: Record<string, string | number>): void {
+    const nowMs = this.#context.broker.clock.monotonicMs();
+    if (nowMs < this.#nextWarningMs) return;
+    this.#nextWarningMs = nowMs + warningIntervalMs;
+    this.#place.logger.warn(message, fields);
+  }
+}

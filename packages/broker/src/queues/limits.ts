@@ -1,0 +1,14 @@
+// Bounds on queue requests and on what a broker keeps for them.
+
+/** Decoded records of all queue partitions that a broker leads. */
+export const recordCacheBytesMax = 33_554_432;
+/** Record bytes in one acquire response. The first record may exceed it. */
+export const acquireBytesMax = 4_194_304;
+export const acquireWaitMsMax = 60_000;
+/** Offsets that the ranges of one acknowledge request cover. */
+export const acknowledgedOffsetsMax = 250_000;
+export const peekJobsMax = 10_000;
+/** How long a request waits for a coordinator or a queue partition to load. */
+export const queueLoadWaitMsMax = 5_000;
+/** A queue partition without requests, locks or dead jobs is unloaded after this long. */
+export const queueIdleMsMax = 60_000;

@@ -1,0 +1,131 @@
+// Serves the queue calls of clients: checks them, and runs them here or at the group's coordinator.
+
+import type { BrokerQueueApi, QueuePage, QueuePeerApi, QueueSummary } from "@varve/api";
+import { partitionForId } from "@varve/coordinator";
+import { offsetsTopicOf } from "@varve/group";
+import { ClusterError, type Failure, failureOf, partitionKey, validateGroupId } from "@varve/model";
+import { type QueueShard, queueMemberIdLengthMax, queuesPerPageMax } from "@varve/share";
+import type { ShardHost } from "../coordinators/shard-host.ts";
+import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
+import { acknowledge } from "./acknowledge.ts";
+import { Acquirer } from "./acquire.ts";
+import { peekJobsMax } from "./limits.ts";
+import { instant, type QueueContext } from "./queue-context.ts";
+import type { QueueRegistry } from "./queue-registry.ts";
+import { unavailable } from "./queue-router.ts";
+
+export function queueApi(context: QueueContext, host: ShardHost<QueueShard>, registry: QueueRegistry): BrokerQueueApi {
+  const { broker, router } = context;
+  const acquirer = new Acquirer(context, registry);
+
+  /** Another broker may be creating the topic at the same time. */
+  async function ensureTopic(signal: AbortSignal): Promise<void> {
+    const isTransient = ({ code }: Failure) => code === "COORDINATOR_NOT_AVAILABLE";
+    if (host.topic === undefined) await router.retrying(isTransient, signal, async () => host.ensureTopic());
+  }
+
+  /** Never creates it. */
+  async function hasTopic(signal: AbortSignal): Promise<boolean> {
+    const failure = host.topic === undefined ? await awaitCurrentMetadata(broker, signal) : undefined;
+    if (failure !== undefined) throw unavailable(failure);
+    return host.topic !== undefined;
+  }
+
+  async function requireTopic(groupId: string, signal: AbortSignal): Promise<void> {
+    validateGroupId(groupId);
+    if (!(await hasTopic(signal))) throw new ClusterError("GROUP_ID_NOT_FOUND", `queue group ${groupId} does not exist`);
+  }
+
+  function forward<T>(groupId: string, signal: AbortSignal, call: (peer: QueuePeerApi, signal: AbortSignal) => Promise<T>): Promise<T> {
+    return router.toShard(router.shardOf(groupId), signal, call);
+  }
+
+  async function listQueues(after: string, signal: AbortSignal): Promise<QueuePage> {
+    const shards = (await hasTopic(signal)) ? [...host.topic!.partitions.keys()] : [];
+    const list = (shard: number) => router.toShard(shard, signal, (peer, within) => peer.listShardQueues(shard, after, within));
+    const pages = await Promise.all(shards.map(list));
+    const all = pages.flatMap(({ queues }) => queues).sort((one, other) => (one.groupId < other.groupId ? -1 : 1));
+    return { queues: all.slice(0, queuesPerPageMax), more: all.length > queuesPerPageMax || pages.some(({ more }) => more) };
+  }
+
+  return {
+    async acquire(request, signal) {
+      const receivedMs = broker.clock.monotonicMs();
+      validateMember(request);
+      const { maxRecords, maxBytes, maxWaitMs, partitions } = request;
+      if (!(Number.isInteger(maxRecords) && maxRecords >= 0 && maxBytes >= 0 && maxWaitMs >= 0)) {
+        throw new ClusterError("INVALID_REQUEST", "maxRecords, maxBytes and maxWaitMs must be whole numbers, 0 or more");
+      }
+      if (new Set(partitions.map(partitionKey)).size < partitions.length) {
+        throw new ClusterError("INVALID_REQUEST", "the request lists a partition twice");
+      }
+      await ensureTopic(signal);
+      return acquirer.acquire(maxRecords === 0 ? { ...request, maxWaitMs: 0 } : request, receivedMs, signal);
+    },
+    async acknowledge(request, signal) {
+      validateMember(request);
+      await ensureTopic(signal);
+      return acknowledge(registry, request);
+    },
+    releaseMember(groupId, memberId) {
+      for (const queue of registry.ofGroup(groupId)) {
+        queue.jobs.releaseMember(memberId, instant(broker.clock));
+        if (queue.jobs.hasChanges) queue.commit().catch(failureOf);
+      }
+    },
+    async peekQueue(groupId, id, from, limit, signal) {
+      await requireTopic(groupId, signal);
+      return registry.use(groupId, id, undefined, (queue) => queue.peek(from, Math.max(0, Math.min(limit, peekJobsMax))));
+    },
+    async resetQueue(groupId, id, to, signal) {
+      validateGroupId(groupId);
+      await ensureTopic(signal);
+      return router.toLeader(id, signal, (peer, within) => peer.resetQueue(groupId, id, to, within));
+    },
+
+    async queueHeartbeat(request, signal) {
+      validateMember(request);
+      await ensureTopic(signal);
+      return forward(request.groupId, signal, (peer, within) => peer.queueHeartbeat(request, within));
+    },
+    async describeQueueConfig(groupId, signal) {
+      validateGroupId(groupId);
+      return (await hasTopic(signal)) ? forward(groupId, signal, (peer, within) => peer.describeQueueConfig(groupId, within)) : new Map();
+    },
+    async alterQueueConfig(change, signal) {
+      validateGroupId(change.groupId);
+      await ensureTopic(signal);
+      return forward(change.groupId, signal, (peer, within) => peer.alterQueueConfig(change, within));
+    },
+    async describeQueue(groupId, signal) {
+      await requireTopic(groupId, signal);
+      return forward(groupId, signal, (peer, within) => peer.describeQueue(groupId, within));
+    },
+    async deleteQueue(groupId, topicIds, signal) {
+      await requireTopic(groupId, signal);
+      return forward(groupId, signal, (peer, within) => peer.deleteQueue(groupId, topicIds, within));
+    },
+    listQueues,
+    async listLocalQueues(signal) {
+      // Without the offsets topic no broker coordinates consumer groups, so the queue coordinators list theirs.
+      const partitions = (offsetsTopicOf(broker.metadata.image) ?? host.topic)?.partitions;
+      const local: QueueSummary[] = [];
+      for (let after = "", more = host.topic !== undefined; more; ) {
+        const page = await listQueues(after, signal);
+        local.push(
+          ...page.queues.filter(({ groupId }) => partitions?.get(partitionForId(groupId, partitions.size))?.leader === broker.nodeId),
+        );
+        after = page.queues.at(-1)?.groupId ?? after;
+        more = page.more && page.queues.length > 0;
+      }
+      return local;
+    },
+  };
+}
+
+function validateMember({ groupId, memberId }: { readonly groupId: string; readonly memberId: string }): void {
+  validateGroupId(groupId);
+  if (memberId.length === 0 || memberId.length > queueMemberIdLengthMax) {
+    throw new ClusterError("INVALID_REQUEST", `a member id has 1 to ${queueMemberIdLengthMax} characters, not ${memberId.length}`);
+  }
+}

@@ -1,0 +1,61 @@
+// Serves the queue calls of other brokers, and this broker's own.
+
+import type { QueuePeerApi } from "@varve/api";
+import { ClusterError } from "@varve/model";
+import type { QueueShard } from "@varve/share";
+import type { ShardHost } from "../coordinators/shard-host.ts";
+import { produce } from "../handlers/produce.ts";
+import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
+import { outcomeOf, type QueueContext } from "./queue-context.ts";
+import type { QueueRegistry } from "./queue-registry.ts";
+import { unavailable } from "./queue-router.ts";
+import { queueStatuses } from "./queue-statuses.ts";
+
+const deadLetterTimeoutMs = 15_000;
+
+export function queuePeerApi(context: QueueContext, host: ShardHost<QueueShard>, registry: QueueRegistry): QueuePeerApi {
+  const { broker, router } = context;
+  const shardOf = (groupId: string) => host.shard(router.shardOf(groupId));
+
+  /** For requests that may respond without writing, which a deposed coordinator would still do. */
+  async function confirmed(shard: QueueShard, signal: AbortSignal): Promise<QueueShard> {
+    const failure = await awaitCurrentMetadata(broker, signal);
+    if (failure !== undefined) throw unavailable(failure);
+    return shard;
+  }
+
+  return {
+    queueHeartbeat: async (request) => shardOf(request.groupId).heartbeat(request),
+    describeQueueConfig: async (groupId, signal) => (await confirmed(shardOf(groupId), signal)).config(groupId),
+    alterQueueConfig: async (change) => shardOf(change.groupId).alterConfig(change),
+    async describeQueue(groupId, signal) {
+      const { config, members, topicIds } = await (await confirmed(shardOf(groupId), signal)).describe(groupId);
+      return { groupId, config, members, partitions: await queueStatuses(context, { groupId, topicIds }, signal) };
+    },
+    deleteQueue: async (groupId, topicIds, signal) => (await confirmed(shardOf(groupId), signal)).delete(groupId, topicIds),
+    listShardQueues: async (partition, after) => host.shard(partition).list(after),
+
+    async loadQueueState(query, signal) {
+      const shard = shardOf(query.groupId);
+      // The leader may have learned of a new partition before this broker.
+      if (!broker.metadata.image.topics.get(query.id.topicId)?.partitions.has(query.id.partition)) await confirmed(shard, signal);
+      return shard.loadState(query).catch(async (error) => {
+        if (!(error instanceof ClusterError) || error.code !== "GROUP_ID_NOT_FOUND") throw error;
+        return (await confirmed(shard, signal)).loadState(query);
+      });
+    },
+    writeQueueState: (writes) => Promise.all(writes.map((write) => outcomeOf((async () => shardOf(write.groupId).writeState(write))()))),
+
+    queueStatus: (groupId, partitions) =>
+      Promise.all(partitions.map((id) => outcomeOf(registry.use(groupId, id, undefined, (queue) => queue.status())))),
+    resetQueue: (groupId, id, to) => registry.use(groupId, id, "latest", (queue) => queue.reset(to)),
+    async appendDeadLetters(id, batch) {
+      const [result] = await produce(broker, {
+        acks: "all",
+        timeoutMs: deadLetterTimeoutMs,
+        entries: [{ id, leaderEpoch: undefined, batch }],
+      });
+      if (result!.kind === "failed") throw new ClusterError(result!.failure.code, result!.failure.message);
+    },
+  };
+}

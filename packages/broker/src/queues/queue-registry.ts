@@ -1,0 +1,186 @@
+// The queue partitions that this broker serves. Loads each on demand from its coordinator, and
+// unloads it when the leadership ends or a write fails.
+
+import type { QueueStart, QueueStatePage, QueueStateQuery } from "@varve/api";
+import { ClusterError, type Failure, failureOf, type PartitionId, partitionKey } from "@varve/model";
+import { TimeSlicer } from "@varve/runtime";
+import { guaranteedBlocks } from "@varve/share";
+import { attempt } from "../attempt.ts";
+import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
+import { queueLoadWaitMsMax } from "./limits.ts";
+import { LoadedQueue } from "./loaded-queue.ts";
+import { instant, type QueueContext } from "./queue-context.ts";
+import { unavailable } from "./queue-router.ts";
+import type { QueuePlace } from "./queue-source.ts";
+
+interface Entry {
+  readonly loading: Promise<LoadedQueue>;
+  readonly from: QueueStart | undefined;
+  readonly unload: (reason: unknown) => void;
+  queue: LoadedQueue | undefined;
+}
+
+/** After a full coordinator rejected a write, its group reads little ahead for this long. */
+const throttleMs = 60_000;
+
+/** The reason with which a queue is unloaded if loading it again may succeed at once. */
+class StaleQueueError extends ClusterError {}
+
+export function isStale(error: unknown): boolean {
+  return error instanceof StaleQueueError;
+}
+
+export class QueueRegistry {
+  readonly #context: QueueContext;
+  readonly #entries = new Map<string, Entry>();
+  readonly #byGroup = new Map<string, Set<Entry>>();
+  /** By shard. */
+  readonly #throttledUntilMs = new Map<number, number>();
+
+  constructor(context: QueueContext) {
+    this.#context = context;
+    context.signal.addEventListener("abort", () => {
+      for (const { unload } of this.#entries.values()) unload(context.signal.reason);
+    });
+  }
+
+  ofGroup(groupId: string): LoadedQueue[] {
+    return [...(this.#byGroup.get(groupId) ?? [])].flatMap(({ queue }) => queue ?? []);
+  }
+
+  /**
+   * @param from where a new group starts; undefined if the group must have read the partition before.
+   * @throws {ClusterError} the errors of a fetch, COORDINATOR_NOT_AVAILABLE or GROUP_ID_NOT_FOUND.
+   */
+  async get(groupId: string, id: PartitionId, from: QueueStart | undefined): Promise<LoadedQueue> {
+    const { broker, signal } = this.#context;
+    signal.throwIfAborted();
+    const key = `${partitionKey(id)} ${groupId}`;
+    const entry = this.#entries.get(key) ?? this.#open(key, groupId, id, from);
+    try {
+      const queue = entry.queue ?? (await attempt(broker.clock, queueLoadWaitMsMax, signal, () => entry.loading));
+      queue.markUsed();
+      return queue;
+    } catch (error) {
+      const { code } = failureOf(error);
+      if (code === "GROUP_ID_NOT_FOUND" && entry.from === undefined && from !== undefined) return this.get(groupId, id, from);
+      throw code === "REQUEST_TIMED_OUT" ? unavailable({ message: "it is still loading" }) : error;
+    }
+  }
+
+  /** Runs `work` and commits. Runs it once more if the loaded state proves stale, as after a deletion. */
+  async use<T>(groupId: string, id: PartitionId, from: QueueStart | undefined, work: (queue: LoadedQueue) => T | Promise<T>): Promise<T> {
+    const once = async () => {
+      const queue = await this.get(groupId, id, from);
+      const result = await work(queue);
+      await queue.commit();
+      return result;
+    };
+    return once().catch((error) => (isStale(error) ? once() : Promise.reject(error)));
+  }
+
+  #open(key: string, groupId: string, id: PartitionId, from: QueueStart | undefined): Entry {
+    const { broker } = this.#context;
+    const led = broker.partitions.led(id, undefined);
+    if (led.kind === "failed") throw errorOf(led.failure);
+    const { partition, leadership } = led;
+    if (isInternal(broker.metadata.image, partition.topicName)) throw errorOf(internalTopicFailure(partition.topicName));
+    const lifetime = new AbortController();
+    const logger = this.#context.logger.with({ group: groupId, topic: partition.topicName, partition: id.partition });
+    const place: QueuePlace = { groupId, partition, leadership, logger, signal: lifetime.signal };
+    const group = this.#byGroup.get(groupId) ?? new Set();
+    const unload = (reason: unknown) => {
+      if (lifetime.signal.aborted) return;
+      stopListening();
+      this.#entries.delete(key);
+      group.delete(entry);
+      if (group.size === 0) this.#byGroup.delete(groupId);
+      lifetime.abort(this.#unloadError(place, failureOf(reason), entry.queue !== undefined));
+    };
+    const ended = () => unload(new ClusterError("NOT_LEADER_OR_FOLLOWER", `broker ${broker.nodeId} no longer leads the partition`));
+    const stopListening = leadership.listen({ appended() {}, watermarksMoved() {}, ended });
+    const loading = this.#load(place, from, unload).then(
+      (queue) => (entry.queue = queue),
+      (error) => {
+        unload(error);
+        throw lifetime.signal.reason;
+      },
+    );
+    loading.catch(failureOf);
+    const entry: Entry = { loading, from, unload, queue: undefined };
+    this.#entries.set(key, entry);
+    this.#byGroup.set(groupId, group.add(entry));
+    return entry;
+  }
+
+  /** The error for the requests that are pending when a queue is unloaded. */
+  #unloadError({ groupId, logger }: QueuePlace, failure: Failure, wasLoaded: boolean): ClusterError {
+    const { broker, router } = this.#context;
+    if (failure.code === "FENCED_STATE_EPOCH") return new StaleQueueError("COORDINATOR_NOT_AVAILABLE", failure.message);
+    if (failure.code === "FENCED_LEADER_EPOCH") return new ClusterError("NOT_LEADER_OR_FOLLOWER", failure.message);
+    if (failure.code === "INVALID_RECORD") logger.error("cannot load a queue's state", { reason: failure.message });
+    if (failure.code !== "POLICY_VIOLATION") return errorOf(failure);
+    const shard = router.shardOf(groupId);
+    const nowMs = broker.clock.monotonicMs();
+    if (!this.#isThrottled(shard)) logger.warn("the queue coordinator is full", { reason: failure.message });
+    this.#throttledUntilMs.set(shard, nowMs + throttleMs);
+    return wasLoaded ? unavailable(failure) : errorOf(failure);
+  }
+
+  #isThrottled(shard: number): boolean {
+    return this.#throttledUntilMs.has(shard) && this.#context.broker.clock.monotonicMs() < this.#throttledUntilMs.get(shard)!;
+  }
+
+  async #load(place: QueuePlace, from: QueueStart | undefined, unload: (reason: unknown) => void): Promise<LoadedQueue> {
+    const { router, broker } = this.#context;
+    const { groupId, partition, leadership, signal } = place;
+    // A new leader's high watermark can trail jobs that its predecessor delivered.
+    const failure = await new Promise<Failure | undefined>((resolve) => leadership.whenCommitted(leadership.epochStart, resolve));
+    if (failure !== undefined) throw errorOf(failure);
+    const shard = router.shardOf(groupId);
+    const query = { groupId, id: partition.id, leaderEpoch: leadership.leaderEpoch, create: from !== undefined };
+    const read = (resume: QueueStateQuery["resume"]) =>
+      router.toShard(shard, signal, (peer, within) => peer.loadQueueState({ ...query, resume }, within));
+    const first = await read(undefined);
+    const { stateEpoch, config } = first;
+    const blocksMax = () => (this.#isThrottled(shard) ? guaranteedBlocks / 2 : Number.POSITIVE_INFINITY);
+    const queue = new LoadedQueue(this.#context, place, { stateEpoch, config, blocksMax, unload });
+    const slicer = new TimeSlicer(broker.clock);
+    let truncation: string | undefined;
+    let voided = 0;
+    for (let page = first; ; page = await read({ stateEpoch, afterIndex: page.blocks.at(-1)!.index })) {
+      for (const block of page.blocks) {
+        voided += queue.jobs.restore(block, instant(broker.clock));
+        if (block === first.blocks[0]) truncation = followTruncation(queue);
+        if (slicer.shouldYield) await slicer.yieldNow();
+      }
+      if (!page.more || page.blocks.length === 0) break;
+    }
+    if (truncation !== undefined) queue.source.reportLoss(voided, "truncated", truncation);
+    if (!queue.jobs.isStarted) queue.reset(startsAtEarliest(queue, first, from) ? 0 : "latest");
+    queue.activate();
+    // Pins a new group's start before any request can observe it.
+    if (queue.jobs.hasChanges) await queue.commit();
+    queue.changed();
+    return queue;
+  }
+}
+
+function startsAtEarliest({ jobs }: LoadedQueue, { config, isAddedPartition }: QueueStatePage, from: QueueStart | undefined): boolean {
+  return isAddedPartition || (config.has("share.auto.offset.reset") ? jobs.settings["share.auto.offset.reset"] : from) !== "latest";
+}
+
+/** After an unclean election, offsets that the group has read may hold other records. They are new jobs. */
+function followTruncation({ jobs, place: { partition, leadership, logger } }: LoadedQueue): string | undefined {
+  const { readOffset, readEpoch } = jobs.head;
+  const { log } = partition;
+  const end = Math.min(log.endOfEpoch(readEpoch)?.endOffset ?? log.logStart, log.logEnd);
+  if (Math.max(end, log.logStart) >= readOffset) return undefined;
+  logger.warn("the log was truncated below a queue's read position; reading again from there", { readOffset, truncatedTo: end });
+  jobs.truncate(end, leadership.leaderEpoch);
+  return `the log was truncated to offset ${end}`;
+}
+
+function errorOf({ code, message }: Failure): ClusterError {
+  return new ClusterError(code, message);
+}

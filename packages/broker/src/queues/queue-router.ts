@@ -1,0 +1,97 @@
+// Sends peer calls to a group's coordinator or a partition's leader, in process if that is this broker.
+
+import type { QueuePeerApi } from "@varve/api";
+import { partitionForId } from "@varve/coordinator";
+import type { TopicImage } from "@varve/metadata";
+import { ClusterError, type Failure, failureOf, type NodeId, type PartitionId, queueTopicName } from "@varve/model";
+import { sleep } from "@varve/runtime";
+import { attempt } from "../attempt.ts";
+import type { BrokerContext } from "../context.ts";
+import { stateTopicOf } from "../coordinators/state-topic.ts";
+import { queueLoadWaitMsMax } from "./limits.ts";
+
+type Call<T> = (peer: QueuePeerApi, signal: AbortSignal) => Promise<T>;
+
+/** Longer than a stalled follower takes to leave the ISR by default, so such a commit still succeeds. */
+const callTimeoutMs = 15_000;
+const firstBackoffMs = 5;
+const backoffMsMax = 200;
+
+/** Whether the coordinator responded that it is moving or loading. It is then done with the request. */
+export function isCoordinatorMoving({ code }: Failure): boolean {
+  return code === "NOT_COORDINATOR" || code === "COORDINATOR_LOAD_IN_PROGRESS";
+}
+
+export class QueueRouter {
+  readonly #context: BrokerContext;
+  readonly #local: () => QueuePeerApi;
+
+  constructor(context: BrokerContext, local: () => QueuePeerApi) {
+    this.#context = context;
+    this.#local = local;
+  }
+
+  /** Undefined until it is created. */
+  get topic(): TopicImage | undefined {
+    return stateTopicOf(this.#context.metadata.image, queueTopicName);
+  }
+
+  /** @throws {ClusterError} NOT_COORDINATOR if this broker does not know the queue topic yet. */
+  shardOf(groupId: string): number {
+    const { topic } = this;
+    if (topic === undefined) throw new ClusterError("NOT_COORDINATOR", `broker ${this.#context.nodeId} does not know ${queueTopicName}`);
+    return partitionForId(groupId, topic.partitions.size);
+  }
+
+  /** @throws {ClusterError} NOT_COORDINATOR */
+  coordinatorOf(shard: number): NodeId {
+    const leader = this.topic?.partitions.get(shard)?.leader;
+    if (leader === undefined) throw new ClusterError("NOT_COORDINATOR", `${queueTopicName}-${shard} has no leader`);
+    return leader;
+  }
+
+  leaderOf({ topicId, partition }: PartitionId): NodeId | undefined {
+    return this.#context.metadata.image.topics.get(topicId)?.partitions.get(partition)?.leader;
+  }
+
+  /** One attempt, with a timeout. */
+  toNode<T>(nodeId: NodeId, signal: AbortSignal, call: Call<T>): Promise<T> {
+    const { clock, peers, nodeId: localId } = this.#context;
+    return attempt(clock, callTimeoutMs, signal, (within) => call(nodeId === localId ? this.#local() : peers.node(nodeId).queues, within));
+  }
+
+  /** One attempt. Without a known leader, the local call reports why. */
+  toLeader<T>(id: PartitionId, signal: AbortSignal, call: Call<T>): Promise<T> {
+    return this.toNode(this.leaderOf(id) ?? this.#context.nodeId, signal, call);
+  }
+
+  /** For calls that are safe to repeat. Retries briefly while the coordinator moves, loads or is unreachable. */
+  toShard<T>(shard: number, signal: AbortSignal, call: Call<T>): Promise<T> {
+    const isTransient = (failure: Failure) => isCoordinatorMoving(failure) || failure.code === "NETWORK_EXCEPTION";
+    return this.retrying(isTransient, signal, () => this.toNode(this.coordinatorOf(shard), signal, call));
+  }
+
+  /** @throws {ClusterError} COORDINATOR_NOT_AVAILABLE for any failure to reach a coordinator. */
+  async retrying<T>(isTransient: (failure: Failure) => boolean, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    const { clock } = this.#context;
+    const deadlineMs = clock.monotonicMs() + queueLoadWaitMsMax;
+    for (let backoffMs = firstBackoffMs; ; backoffMs = Math.min(2 * backoffMs, backoffMsMax)) {
+      try {
+        return await work();
+      } catch (error) {
+        signal.throwIfAborted();
+        const failure = failureOf(error);
+        if (!isTransient(failure) || clock.monotonicMs() >= deadlineMs) throw isUnreachable(failure) ? unavailable(failure) : error;
+      }
+      await sleep(clock, backoffMs, signal);
+    }
+  }
+}
+
+function isUnreachable(failure: Failure): boolean {
+  return isCoordinatorMoving(failure) || ["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT", "BROKER_NOT_AVAILABLE"].includes(failure.code);
+}
+
+export function unavailable({ message }: Pick<Failure, "message">): ClusterError {
+  return new ClusterError("COORDINATOR_NOT_AVAILABLE", `the queue's state is not available: ${message}`);
+}

@@ -1,0 +1,139 @@
+// The log side of a queue partition: turns new records into jobs, finds the records of old ones, and
+// reports the jobs whose records are gone.
+
+import type { JobSummary } from "@varve/api";
+import type { Offset } from "@varve/model";
+import type { Leadership, Partition } from "@varve/partition";
+import type { LogRecord } from "@varve/record";
+import { type Logger, turn } from "@varve/runtime";
+import { type JobQueue, type NewJob, toJob } from "@varve/share";
+import { type CommittedRecords, readCommittedRecords } from "./committed-records.ts";
+import type { QueueContext } from "./queue-context.ts";
+import type { LossCause } from "./queue-metrics.ts";
+import type { RecordCache } from "./record-cache.ts";
+
+/** One group's view of a partition that this broker leads. */
+export interface QueuePlace {
+  readonly groupId: string;
+  readonly partition: Partition;
+  readonly leadership: Leadership;
+  /** Names the group and the partition. */
+  readonly logger: Logger;
+  /** Aborts with the error for pending requests when the queue partition is unloaded. */
+  readonly signal: AbortSignal;
+}
+
+const peekReadsMax = 256;
+
+export class QueueSource {
+  readonly #context: QueueContext;
+  readonly #place: QueuePlace;
+  readonly #jobs: JobQueue;
+  readonly #cache: RecordCache;
+  #reading: Promise<void> | undefined;
+
+  constructor(context: QueueContext, place: QueuePlace, jobs: JobQueue, cache: RecordCache) {
+    this.#context = context;
+    this.#place = place;
+    this.#jobs = jobs;
+    this.#cache = cache;
+  }
+
+  get hasUnread(): boolean {
+    return this.#jobs.head.readOffset < this.#place.leadership.lastStableOffset;
+  }
+
+  /** Infinity if the topic does not delete by age. */
+  get retentionMs(): number {
+    const { config } = this.#place.partition;
+    return config["cleanup.policy"].includes("delete") && config["retention.ms"] >= 0 ? config["retention.ms"] : Number.POSITIVE_INFINITY;
+  }
+
+  cached(offset: number): LogRecord | undefined {
+    return this.#cache.get(offset);
+  }
+
+  /** Drops the jobs that retention or DeleteRecords removed. */
+  followLogStart(): void {
+    const { partition, leadership } = this.#place;
+    const { logStart } = partition.log;
+    this.reportLoss(this.#jobs.dropBelow(logStart, leadership.leaderEpoch), "deleted", `the log now starts at offset ${logStart}`);
+  }
+
+  reportLoss(jobs: number, cause: LossCause, reason: string): void {
+    if (jobs === 0) return;
+    this.#context.metrics.lost.add(jobs, { cause });
+    // Compaction removes superseded records by design.
+    this.#place.logger[cause === "compacted" ? "debug" : "warn"]("queue lost unfinished jobs", { jobs, cause, reason });
+  }
+
+  /** Reads one step of new records, or waits for the read in progress. @throws {ClusterError} */
+  scan(): Promise<void> {
+    const from = this.#jobs.head.readOffset;
+    return this.#read(from, ({ records, nextOffset, leaderEpoch, bytes, corruption }) => {
+      if (this.#jobs.head.readOffset !== from || nextOffset <= from) return;
+      const jobs: NewJob[] = [];
+      const soon = records.filter((record) => {
+        const job = this.#toJob(record);
+        if (job !== undefined) jobs.push(job);
+        return job?.isDelayed === false;
+      });
+      this.#jobs.append(jobs, nextOffset, leaderEpoch);
+      this.#cache.add(soon, bytes);
+      if (corruption !== undefined) this.reportLoss(nextOffset - from, "corrupt", corruption);
+    });
+  }
+
+  /**
+   * Caches a job's record or finishes the job if it has none, or else waits for the read in progress.
+   * @throws {ClusterError}
+   */
+  fetch(offset: number): Promise<void> {
+    return this.#read(offset, ({ records, nextOffset, bytes, corruption }) => {
+      this.#cache.add(
+        records.filter((record) => this.#jobs.has(record.offset)),
+        bytes,
+      );
+      if (nextOffset <= offset || records[0]?.offset === offset) return;
+      const gone = this.#jobs.finishRange(offset, records[0]?.offset ?? nextOffset);
+      this.reportLoss(gone, corruption === undefined ? "compacted" : "corrupt", corruption ?? `offset ${offset} has no record`);
+    });
+  }
+
+  /** What the records at and above the read position would become. */
+  async peekUnread(from: number, limit: number): Promise<JobSummary[]> {
+    const { partition, leadership, signal } = this.#place;
+    const { clock, compression } = this.#context.broker;
+    const jobs: JobSummary[] = [];
+    let next = from;
+    for (let reads = 0; reads < peekReadsMax && jobs.length < limit && next < leadership.lastStableOffset; reads += 1) {
+      const { records, nextOffset } = await readCommittedRecords(partition, leadership, next, compression);
+      for (const { offset, isDelayed, dueMs, cause } of records.flatMap((record) => this.#toJob(record) ?? [])) {
+        const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
+        jobs.push({ offset: offset as Offset, state, deliveryCount: 0, dueTimeMs: isDelayed ? dueMs : undefined });
+      }
+      next = Math.max(nextOffset, partition.log.logStart);
+      await turn(clock);
+      signal.throwIfAborted();
+    }
+    return jobs.slice(0, limit);
+  }
+
+  #toJob(record: LogRecord): NewJob | undefined {
+    return toJob(record, this.#place.groupId, this.retentionMs, this.#context.broker.clock.wallMs());
+  }
+
+  #read(from: number, use: (read: CommittedRecords) => void): Promise<void> {
+    const { partition, leadership, signal } = this.#place;
+    this.#reading ??= readCommittedRecords(partition, leadership, from, this.#context.broker.compression)
+      .then((read) => {
+        signal.throwIfAborted();
+        this.followLogStart();
+        use(read);
+      })
+      .finally(() => {
+        this.#reading = undefined;
+      });
+    return this.#reading;
+  }
+}

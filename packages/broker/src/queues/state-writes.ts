@@ -1,0 +1,63 @@
+// Stores queue state. The writes of one event loop turn share a call to each coordinator.
+
+import type { Outcome, QueueConfig, QueueStateWrite } from "@varve/api";
+import { ClusterError, failureOf, type NodeId } from "@varve/model";
+import type { Clock } from "@varve/runtime";
+import { blockCost } from "@varve/share";
+import { failed } from "./queue-context.ts";
+import { isCoordinatorMoving, type QueueRouter } from "./queue-router.ts";
+
+/** The cost of the blocks in one write. Larger changes take several. */
+export const writeBytesMax = 1_048_576;
+const callBytesMax = 3 * writeBytesMax;
+const callWritesMax = 1_000;
+
+interface OpenCall {
+  readonly writes: QueueStateWrite[];
+  readonly outcomes: PromiseWithResolvers<readonly Outcome<QueueConfig>[]>;
+  bytes: number;
+}
+
+export class StateWrites {
+  readonly #clock: Clock;
+  readonly #router: QueueRouter;
+  readonly #signal: AbortSignal;
+  readonly #open = new Map<NodeId, OpenCall>();
+
+  constructor(clock: Clock, router: QueueRouter, signal: AbortSignal) {
+    this.#clock = clock;
+    this.#router = router;
+    this.#signal = signal;
+  }
+
+  /**
+   * A write without a response is never repeated: it could still arrive, after later ones.
+   * @returns the group's settings.
+   * @throws {ClusterError} the write may or may not be stored.
+   */
+  write(write: QueueStateWrite, signal: AbortSignal): Promise<QueueConfig> {
+    return this.#router.retrying(isCoordinatorMoving, signal, async () => {
+      const call = this.#callTo(this.#router.coordinatorOf(this.#router.shardOf(write.groupId)));
+      const at = call.writes.push(write) - 1;
+      for (const { bytes } of write.blocks) call.bytes += blockCost(bytes);
+      const outcome = (await call.outcomes.promise)[at] ?? failed({ code: "NETWORK_EXCEPTION", message: "the response is incomplete" });
+      if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
+      return outcome.value;
+    });
+  }
+
+  #callTo(nodeId: NodeId): OpenCall {
+    const open = this.#open.get(nodeId);
+    if (open !== undefined && open.bytes < callBytesMax && open.writes.length < callWritesMax) return open;
+    const call: OpenCall = { writes: [], outcomes: Promise.withResolvers(), bytes: 0 };
+    this.#open.set(nodeId, call);
+    this.#clock.defer(() => {
+      if (this.#open.get(nodeId) === call) this.#open.delete(nodeId);
+      void this.#router
+        .toNode(nodeId, this.#signal, (peer, signal) => peer.writeQueueState(call.writes, signal))
+        .catch((error) => call.writes.map(() => failed(failureOf(error))))
+        .then(call.outcomes.resolve);
+    });
+    return call;
+  }
+}

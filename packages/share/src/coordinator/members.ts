@@ -1,0 +1,51 @@
+// The members of a shard's groups. Soft state: only heartbeats keep it, and no job depends on it.
+
+import type { QueueMember } from "@varve/api";
+import { ClusterError } from "@varve/model";
+import { queueMemberBytesMax, queueSessionTimeoutMs } from "../limits.ts";
+
+interface Session {
+  readonly member: QueueMember;
+  readonly bytes: number;
+  readonly deadlineMs: number;
+}
+
+const sessionOverheadBytes = 512;
+const nameOverheadBytes = 32;
+
+export class Members {
+  readonly #groups = new Map<string, Map<string, Session>>();
+  #bytes = 0;
+
+  groupIds(): Iterable<string> {
+    return this.#groups.keys();
+  }
+
+  of(groupId: string): QueueMember[] {
+    return [...(this.#groups.get(groupId)?.values() ?? [])].map(({ member }) => member);
+  }
+
+  /** @throws {ClusterError} GROUP_MAX_SIZE_REACHED */
+  renew(groupId: string, member: QueueMember, nowMs: number): void {
+    const texts = [groupId, member.memberId, member.clientId, member.clientHost, ...member.topicNames];
+    const bytes = texts.reduce((sum, text) => sum + nameOverheadBytes + text.length, sessionOverheadBytes);
+    const sessions = this.#groups.get(groupId) ?? new Map<string, Session>();
+    const total = this.#bytes + bytes - (sessions.get(member.memberId)?.bytes ?? 0);
+    if (total > queueMemberBytesMax) throw new ClusterError("GROUP_MAX_SIZE_REACHED", `the coordinator of ${groupId} has too many members`);
+    this.#bytes = total;
+    this.#groups.set(groupId, sessions.set(member.memberId, { member, bytes, deadlineMs: nowMs + queueSessionTimeoutMs }));
+  }
+
+  remove(groupId: string, memberId: string): void {
+    const sessions = this.#groups.get(groupId);
+    this.#bytes -= sessions?.get(memberId)?.bytes ?? 0;
+    sessions?.delete(memberId);
+    if (sessions?.size === 0) this.#groups.delete(groupId);
+  }
+
+  expire(nowMs: number): void {
+    for (const [groupId, sessions] of this.#groups) {
+      for (const [memberId, { deadlineMs }] of sessions) if (deadlineMs <= nowMs) this.remove(groupId, memberId);
+    }
+  }
+}

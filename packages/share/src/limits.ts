@@ -1,0 +1,22 @@
+// Bounds on the state that queues keep. A shard is one partition of the queue topic.
+
+export const queuesPerShardMax = 10_000;
+/** Partitions that the groups of one shard read, in total. */
+export const queuePartitionsPerShardMax = 50_000;
+/** Stored state of one shard. Above it, only partitions within `guaranteedBlocks` may grow. */
+export const queueShardBytesMax = 67_108_864;
+/** Blocks that a partition may have even in a full shard, so that its queue keeps moving. */
+export const guaranteedBlocks = 64;
+export const queuesPerPageMax = 1_000;
+/** Approximate memory for the members of one shard. */
+export const queueMemberBytesMax = 8_388_608;
+export const queueMemberIdLengthMax = 255;
+/** A member is listed for this long after its last heartbeat. */
+export const queueSessionTimeoutMs = 15_000;
+
+/** Unfinished jobs that a leader tracks per group and partition. At the limit it stops reading ahead. */
+export const trackedJobsMax = 2_000_000;
+/** Characters of causes kept per partition for jobs that wait for their dead letter. */
+export const deadCauseCharactersMax = 1_000_000;
+/** How often a record can be dead-lettered from one topic to the next without a redrive. */
+export const deadLetterHopsMax = 8;

@@ -1,0 +1,131 @@
+// Encodes a partition's state as blocks: a head, and one block per range of offsets that has
+// unfinished jobs. Layout: docs/formats/queue-state.md.
+
+import type { JobState, QueueStateBlock } from "@varve/api";
+import { ClusterError, deadLetterCauseLengthMax } from "@varve/model";
+import { blockOffsets, type Job } from "./job-table.ts";
+
+export interface Head {
+  /** Jobs below it are finished even if a block still lists them. */
+  readonly floor: number;
+  /** Records below it are finished unless a block lists them. Entries at or above it are void. */
+  readonly readOffset: number;
+  /** No record below `readOffset` has a higher leader epoch. It reveals a truncated log. */
+  readonly readEpoch: number;
+}
+
+export interface StoredJob {
+  readonly job: Job;
+  /** Of a locked job: the hash of the member id. */
+  readonly owner: number;
+  /** Of a dead job. */
+  readonly cause: string;
+}
+
+export const headIndex = 0;
+
+const version = 0;
+const headBytes = 21;
+const states: readonly JobState[] = ["ready", "locked", "delayed", "dead"];
+const stateMask = 3;
+const hasCount = 4;
+const hasDueTime = 8;
+const hasKey = 16;
+const entryBytesMax = 20 + 3 * deadLetterCauseLengthMax;
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+let scratch: Uint8Array | undefined;
+
+export function encodeHead({ floor, readOffset, readEpoch }: Head): QueueStateBlock {
+  const view = new DataView(new ArrayBuffer(headBytes));
+  view.setUint8(0, version);
+  view.setFloat64(1, floor);
+  view.setFloat64(9, readOffset);
+  view.setInt32(17, readEpoch);
+  return { index: headIndex, bytes: new Uint8Array(view.buffer) };
+}
+
+/** @throws {ClusterError} INVALID_RECORD */
+export function decodeHead(block: QueueStateBlock): Head {
+  return decoding(block, (view) => ({ floor: view.getFloat64(1), readOffset: view.getFloat64(9), readEpoch: view.getInt32(17) }));
+}
+
+/** Empty bytes if there are no jobs, which deletes the block. */
+export function encodeJobs(
+  block: number,
+  jobs: readonly Job[],
+  ownerOf: (offset: number) => number,
+  causeOf: (offset: number) => string,
+): QueueStateBlock {
+  scratch ??= new Uint8Array(1 + blockOffsets * entryBytesMax);
+  const view = new DataView(scratch.buffer);
+  view.setUint8(0, version);
+  let at = 1;
+  let previousDueMs = 0;
+  for (const { offset, state, deliveryCount, dueMs, keyHash } of jobs) {
+    const fields = (deliveryCount > 0 ? hasCount : 0) | (dueMs !== previousDueMs ? hasDueTime : 0) | (keyHash !== 0 ? hasKey : 0);
+    view.setUint8(at, offset % blockOffsets);
+    view.setUint8(at + 1, fields | states.indexOf(state === "blocked" ? "ready" : state));
+    at += 2;
+    if (fields & hasCount) {
+      view.setUint16(at, deliveryCount);
+      at += 2;
+    }
+    if (fields & hasDueTime) {
+      view.setFloat64(at, dueMs);
+      at += 8;
+    }
+    if (fields & hasKey) {
+      view.setInt32(at, keyHash);
+      at += 4;
+    }
+    if (state === "locked") {
+      view.setInt32(at, ownerOf(offset));
+      at += 4;
+    } else if (state === "dead") {
+      const { written } = encoder.encodeInto(causeOf(offset), scratch.subarray(at + 2));
+      view.setUint16(at, written);
+      at += 2 + written;
+    }
+    previousDueMs = dueMs;
+  }
+  return { index: block + 1, bytes: scratch.slice(0, jobs.length === 0 ? 0 : at) };
+}
+
+/** @throws {ClusterError} INVALID_RECORD */
+export function decodeJobs(block: QueueStateBlock): StoredJob[] {
+  return decoding(block, (view) => {
+    const jobs: StoredJob[] = [];
+    let at = 1;
+    let dueMs = 0;
+    const advance = (bytes: number) => {
+      at += bytes;
+      if (at > view.byteLength) throw new RangeError("it ends inside an entry");
+      return at - bytes;
+    };
+    while (at < view.byteLength) {
+      const offset = (block.index - 1) * blockOffsets + view.getUint8(advance(1));
+      if (offset <= (jobs.at(-1)?.job.offset ?? -1)) throw new RangeError("its offsets do not ascend");
+      const flags = view.getUint8(advance(1));
+      const state = states[flags & stateMask]!;
+      const deliveryCount = flags & hasCount ? view.getUint16(advance(2)) : 0;
+      if (flags & hasDueTime) dueMs = view.getFloat64(advance(8));
+      const keyHash = flags & hasKey ? view.getInt32(advance(4)) : 0;
+      const owner = state === "locked" ? view.getInt32(advance(4)) : 0;
+      const cause = state === "dead" ? decoder.decode(block.bytes.subarray(advance(view.getUint16(advance(2))), at)) : "";
+      jobs.push({ job: { offset, state, deliveryCount, dueMs, keyHash }, owner, cause });
+    }
+    return jobs;
+  });
+}
+
+function decoding<T>({ index, bytes }: QueueStateBlock, decode: (view: DataView) => T): T {
+  try {
+    if (bytes[0] !== version) throw new RangeError(`its version is ${bytes[0]}; was it written by a newer release?`);
+    return decode(new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    throw new ClusterError("INVALID_RECORD", `block ${index} of the queue's state is malformed: ${error.message}`);
+  }
+}

@@ -1,0 +1,34 @@
+// The headers of a dead letter: the job's own, and where and why it failed.
+
+import { deadLetterHeaderPrefix, queueHeaders } from "@varve/model";
+import type { HeaderField, LogRecord } from "@varve/record";
+import { deadLetterHopsMax } from "../limits.ts";
+
+export interface DeadLetterOrigin {
+  readonly topic: string;
+  readonly partition: number;
+  readonly group: string;
+  readonly attempts: number;
+  readonly error: string;
+}
+
+const decoder = new TextDecoder();
+
+/**
+ * The queue headers are left out, so that any group can read the dead letter at once.
+ * @returns undefined if the record has been through so many dead-letter topics that they must form a loop.
+ */
+export function deadLetterHeaders({ offset, timestamp, headers }: LogRecord, origin: DeadLetterOrigin): HeaderField[] | undefined {
+  const field = (name: string) => headers.findLast(({ key }) => key === deadLetterHeaderPrefix + name)?.value;
+  const storedHops = field("hops");
+  const earlierHops = field("topic") ? Math.max(1, (storedHops && Number.parseInt(decoder.decode(storedHops), 10)) || 1) : 0;
+  if (earlierHops >= deadLetterHopsMax) return undefined;
+  const { topic, partition, group, attempts, error } = origin;
+  const fields = { topic, partition, offset, timestamp, group, attempts, error, ...(earlierHops > 0 && { hops: earlierHops + 1 }) };
+  const isOwn = (key: string) =>
+    !key.startsWith(deadLetterHeaderPrefix) && key !== queueHeaders.deliverAt && key !== queueHeaders.onlyGroup;
+  return [
+    ...headers.filter(({ key }) => isOwn(key)),
+    ...Object.entries(fields).map(([name, value]) => ({ key: deadLetterHeaderPrefix + name, value: String(value) })),
+  ];
+}

@@ -1,0 +1,15 @@
+// FNV-1a hashes of record keys and member ids. They are stored, so the function must never change.
+// The partitioner's murmur2 would not do: the keys of one partition agree in part of it.
+
+const encoder = new TextEncoder();
+
+/** A non-zero int32. */
+export function hashBytes(bytes: Uint8Array): number {
+  let hash = 0x811c_9dc5 | 0;
+  for (let at = 0; at < bytes.length; at += 1) hash = Math.imul(hash ^ bytes[at]!, 0x0100_0193);
+  return hash || 1;
+}
+
+export function hashText(text: string): number {
+  return hashBytes(encoder.encode(text));
+}

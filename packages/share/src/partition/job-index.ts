@@ -1,0 +1,132 @@
+// Keeps every unfinished job in the one index that its state calls for, so that finding the next
+// job to deliver, expire or dead-letter never scans the backlog.
+
+import { deadLetterCauseLengthMax } from "@varve/model";
+import { deadCauseCharactersMax } from "../limits.ts";
+import { type Job, JobTable } from "./job-table.ts";
+import { KeyOrder } from "./key-order.ts";
+import { Locks } from "./locks.ts";
+import { OffsetHeap } from "./offset-heap.ts";
+
+/** Jobs that one call moves between indexes, which bounds its duration. */
+const stepJobs = 4_096;
+const causeNotKept = "the cause was not kept, because too many dead letters were waiting";
+
+export class JobIndex {
+  readonly table: JobTable = new JobTable();
+  readonly locks: Locks = new Locks();
+  /** The causes of dead jobs, in the order in which their dead letters are to be written. */
+  readonly dead: Map<number, string> = new Map();
+  /** Both heaps may hold offsets of jobs that have been removed. */
+  readonly #ready = new OffsetHeap();
+  readonly #delayed = new OffsetHeap(true);
+  #order: KeyOrder | undefined;
+  #delayedCount = 0;
+  #causeCharacters = 0;
+
+  get delayedCount(): number {
+    return this.#delayedCount;
+  }
+
+  get hasReady(): boolean {
+    return this.#ready.size > 0;
+  }
+
+  /** Infinity if no job is delayed. */
+  get nextDueMs(): number {
+    return this.#delayed.firstRank;
+  }
+
+  /** Jobs that are locked stay locked, and each key waits for all of them. */
+  setOrdered(isOrdered: boolean): void {
+    if (isOrdered === (this.#order !== undefined)) return;
+    this.#order = isOrdered ? new KeyOrder(this.table, (job) => this.#makeReady(job)) : undefined;
+    for (const job of this.table.from(0)) {
+      if (job.state === "blocked") this.#makeReady(job);
+      this.#order?.adopt(job);
+    }
+  }
+
+  /** Adds a job above all others. The caller adds the lock of a locked job. */
+  add(job: Job, cause: string): void {
+    this.#place(job, cause);
+    this.#order?.adopt(job);
+  }
+
+  /** Makes delayed jobs ready, up to a step's worth. */
+  promote(nowMs: number): void {
+    for (let step = 0; step < stepJobs && this.#delayed.firstRank <= nowMs; step += 1) {
+      const job = this.table.get(this.#delayed.pop()!);
+      if (job === undefined) continue;
+      this.#delayedCount -= 1;
+      this.#makeReady(job);
+    }
+  }
+
+  /** The lowest job that may be locked. Undefined also after a step's worth of work without a result. */
+  next(nowMs: number): Job | undefined {
+    // A due job that is still to be promoted may precede the ready jobs of its key.
+    if (this.#order !== undefined && this.nextDueMs <= nowMs) return undefined;
+    for (let step = 0; step < stepJobs && this.hasReady; step += 1) {
+      const job = this.table.get(this.#ready.first!);
+      if (job !== undefined && (this.#order?.admit(job) ?? true)) return job;
+      this.#ready.pop();
+      if (job !== undefined) this.table.put({ ...job, state: "blocked" });
+    }
+    return undefined;
+  }
+
+  /** @param job what `next` has just returned. */
+  lock(job: Job, owner: number, durationMs: number, nowMs: number): void {
+    this.#ready.pop();
+    job.state = "locked";
+    job.deliveryCount += 1;
+    this.table.put(job);
+    this.locks.add(job.offset, owner, durationMs, nowMs);
+    this.#order?.locked(job);
+  }
+
+  /** @param job a locked job, with its new state. */
+  unlock(job: Job, cause: string): void {
+    this.locks.delete(job.offset);
+    this.#place(job, cause);
+    this.#order?.changed(job, true);
+  }
+
+  remove(offset: number): void {
+    const job = this.table.get(offset)!;
+    this.table.delete(offset);
+    if (job.state === "delayed") this.#delayedCount -= 1;
+    if (job.state === "dead") {
+      this.#causeCharacters -= this.dead.get(offset)!.length;
+      this.dead.delete(offset);
+    }
+    this.locks.delete(offset);
+    this.#order?.changed(job, job.state === "locked");
+  }
+
+  /** Frees the heap entries of jobs that were removed below `start`, once they are the majority. */
+  trim(start: number): void {
+    if (this.#delayed.size > 2 * this.#delayedCount) this.#delayed.dropBelow(start);
+    while ((this.#ready.first ?? start) < start) this.#ready.pop();
+  }
+
+  #place(job: Job, cause: string): void {
+    this.table.put(job);
+    if (job.state === "ready") this.#ready.push(job.offset);
+    if (job.state === "delayed") {
+      this.#delayed.push(job.offset, job.dueMs);
+      this.#delayedCount += 1;
+    }
+    if (job.state === "dead") {
+      const kept = this.#causeCharacters < deadCauseCharactersMax ? cause.slice(0, deadLetterCauseLengthMax) : causeNotKept;
+      this.#causeCharacters += kept.length;
+      this.dead.set(job.offset, kept);
+    }
+  }
+
+  #makeReady(job: Job): void {
+    job.state = "ready";
+    this.#place(job, "");
+  }
+}

@@ -1,0 +1,67 @@
+// Binary min-heaps of offsets. They hold plain numbers, which V8 stores unboxed.
+
+export class OffsetHeap {
+  #offsets: number[] = [];
+  /** Parallel to `#offsets`; undefined if the offsets are their own ranks. */
+  #ranks: number[] | undefined;
+
+  /** @param isRanked whether `push` gets a rank, such as a due time, to order by. */
+  constructor(isRanked = false) {
+    this.#ranks = isRanked ? [] : undefined;
+  }
+
+  get size(): number {
+    return this.#offsets.length;
+  }
+
+  get first(): number | undefined {
+    return this.#offsets[0];
+  }
+
+  /** Infinity if empty. */
+  get firstRank(): number {
+    return (this.#ranks ?? this.#offsets)[0] ?? Number.POSITIVE_INFINITY;
+  }
+
+  push(offset: number, rank = offset): void {
+    const offsets = this.#offsets;
+    const ranks = this.#ranks ?? offsets;
+    let at = offsets.length;
+    ranks[at] = rank;
+    offsets[at] = offset;
+    for (let parent = (at - 1) >> 1; at > 0 && ranks[parent]! > rank; at = parent, parent = (at - 1) >> 1) {
+      ranks[at] = ranks[parent]!;
+      offsets[at] = offsets[parent]!;
+    }
+    ranks[at] = rank;
+    offsets[at] = offset;
+  }
+
+  pop(): number | undefined {
+    const offsets = this.#offsets;
+    const ranks = this.#ranks ?? offsets;
+    const first = offsets[0];
+    const offset = offsets.pop()!;
+    const rank = this.#ranks?.pop() ?? offset;
+    if (offsets.length === 0) return first;
+    let at = 0;
+    for (let child = 1; child < offsets.length; at = child, child = 2 * at + 1) {
+      if (child + 1 < offsets.length && ranks[child + 1]! < ranks[child]!) child += 1;
+      if (ranks[child]! >= rank) break;
+      ranks[at] = ranks[child]!;
+      offsets[at] = offsets[child]!;
+    }
+    ranks[at] = rank;
+    offsets[at] = offset;
+    return first;
+  }
+
+  /** Removes the offsets below `start`. */
+  dropBelow(start: number): void {
+    const offsets = this.#offsets;
+    const ranks = this.#ranks ?? offsets;
+    this.#offsets = [];
+    this.#ranks &&= [];
+    for (let at = 0; at < offsets.length; at += 1) if (offsets[at]! >= start) this.push(offsets[at]!, ranks[at]!);
+  }
+}
