@@ -30,6 +30,8 @@ export interface AcquireRequest {
   readonly maxRecords: number;
   /** The first record may exceed it. */
   readonly maxBytes: number;
+  /** Lowers `maxBytes` to what the transport has memory for when the jobs are chosen. */
+  readonly bytesMaxNow?: () => number;
   /** How long to wait if no job is available. */
   readonly maxWaitMs: number;
 }

@@ -58,11 +58,12 @@ export class Acquirer {
   /** Returns once a partition has yielded a job or an error. @returns a time before the first lock. */
   async #choose(request: AcquireRequest, claims: readonly Claim[], deadlineMs: number, signal: AbortSignal): Promise<number> {
     const records = Math.min(request.maxRecords, acquireRecordsMax);
-    const allowance: Allowance = { records, bytes: Math.min(request.maxBytes, acquireBytesMax), isEmpty: true };
     const queues = claims.flatMap(({ queue }) => queue ?? []);
     for (;;) {
       const startMs = this.#clock.monotonicMs();
       if (signal.aborted) return startMs;
+      const bytes = Math.min(request.maxBytes, request.bytesMaxNow?.() ?? acquireBytesMax, acquireBytesMax);
+      const allowance: Allowance = { records, bytes, isEmpty: true };
       // The second pass spends what partitions with few jobs left of their share.
       await takeShares(request.memberId, claims, allowance);
       if (!allowance.isEmpty) await takeShares(request.memberId, claims, allowance);

@@ -7,7 +7,8 @@ import type { Leadership, Partition } from "@varve/partition";
 import type { LogRecord } from "@varve/record";
 import { type Logger, turn } from "@varve/runtime";
 import { type JobQueue, type NewJob, toJob } from "@varve/share";
-import { type CommittedRecords, readCommittedRecords } from "./committed-records.ts";
+import { type CommittedRecords, readCommittedRecords, recordBytes } from "./committed-records.ts";
+import { jobBytesMax } from "./limits.ts";
 import type { QueueContext } from "./queue-context.ts";
 import type { LossCause } from "./queue-metrics.ts";
 import type { RecordCache } from "./record-cache.ts";
@@ -120,7 +121,9 @@ export class QueueSource {
   }
 
   #toJob(record: LogRecord): NewJob | undefined {
-    return toJob(record, this.#place.groupId, this.retentionMs, this.#context.broker.clock.wallMs());
+    const job = toJob(record, this.#place.groupId, this.retentionMs, this.#context.broker.clock.wallMs());
+    if (job === undefined || recordBytes(record) <= jobBytesMax) return job;
+    return { ...job, isDelayed: false, cause: `the record exceeds ${jobBytesMax} bytes when it is decompressed` };
   }
 
   #read(from: number, use: (read: CommittedRecords) => void): Promise<void> {
