@@ -8,6 +8,7 @@ import type {
   DeletedTopic,
   DeleteRecordsEntry,
   ElectionKind,
+  Isolation,
   NewTopic,
   Outcome,
   RangeChecksum,
@@ -215,18 +216,19 @@ export class Admin {
 
   /**
    * Resolves a position to offsets.
-   * @param options `partitions` defaults to all.
+   * @param options `partitions` defaults to all. "latest" is the high watermark, or with the isolation
+   * "read-committed" the last stable offset.
    * @returns one result per partition, in request order.
    */
   async listOffsets(
     topic: string,
     position: Position,
-    options: CallOptions & { readonly partitions?: readonly number[] | undefined } = {},
+    options: CallOptions & { readonly partitions?: readonly number[] | undefined; readonly isolation?: Isolation | undefined } = {},
   ): Promise<readonly PartitionOffset[]> {
     const partitions = options.partitions ?? [...(await this.#context.metadata.resolveFresh(topic, options.signal)).partitions.keys()];
     return listPositions(
       this.#context,
-      partitions.map((partition) => ({ topic, partition, position })),
+      partitions.map((partition) => ({ topic, partition, position, isolation: options.isolation })),
       options.signal,
     );
   }
