@@ -15,7 +15,7 @@ export interface ReplayPlan {
   readonly target: string;
   readonly guarantee: Guarantee;
   readonly partitions: readonly (PartitionRange & { readonly next: number })[];
-  /** Offsets in the range. A filter or compaction leaves fewer records. */
+  /** Offsets in the range. A filter, compaction or transactions leave fewer records. */
   readonly total: number;
   readonly remaining: number;
   /** The directory of the checkpoint. */

@@ -1,6 +1,6 @@
 // Resolves a selection's bounds to offsets. It reads a group's offsets and never joins or commits.
 
-import type { TopicDescription, TopicId } from "@varve/client";
+import type { Isolation, TopicDescription, TopicId } from "@varve/client";
 import type { Context } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import type { Bound, Selection } from "./spec.ts";
@@ -18,6 +18,8 @@ export interface TopicRange {
   /** Of the whole topic, selected or not. */
   readonly partitionCount: number;
   readonly partitions: readonly PartitionRange[];
+  /** Default "read-committed". */
+  readonly isolation?: Isolation | undefined;
 }
 
 export function offsetCount(partitions: readonly PartitionRange[]): number {
@@ -30,8 +32,9 @@ export async function logBounds(
   topic: string,
   end: "earliest" | "latest",
   partitions: readonly number[],
+  isolation: Isolation = "read-uncommitted",
 ): Promise<number[]> {
-  return (await varve.admin.listOffsets(topic, end, { partitions, signal })).map(({ offset }) => offset!);
+  return (await varve.admin.listOffsets(topic, end, { partitions, isolation, signal })).map(({ offset }) => offset!);
 }
 
 /** An offset or a group's position may lie below the log start: see `withoutExpired`. */
@@ -41,12 +44,15 @@ export async function resolveRange(
   description: TopicDescription,
   nowMs: number,
 ): Promise<TopicRange> {
-  const { topic } = selection;
+  const { topic, isolation = "read-committed" } = selection;
+  if (isolation !== "read-committed" && isolation !== "read-uncommitted") {
+    throw new ReplayError("invalid", `isolation must be "read-committed" or "read-uncommitted", not ${JSON.stringify(isolation)}`);
+  }
   const partitions = selectPartitions(selection, description);
   const from = absolute("from", selection.from ?? "earliest", nowMs);
   const until = absolute("until", selection.until ?? "latest", nowMs);
   const starts = await logBounds(context, topic, "earliest", partitions);
-  const ends = await logBounds(context, topic, "latest", partitions);
+  const ends = await logBounds(context, topic, "latest", partitions, isolation);
   const log = { topic, partitions, starts, ends };
   const [froms, untils] = [await locate(context, log, from), await locate(context, log, until)];
   if (froms.every((offset, at) => offset > ends[at]!)) {
@@ -62,7 +68,7 @@ export async function resolveRange(
     throw new ReplayError("invalid", "the range ends before it starts; are from and until swapped?");
   }
   if (isEmpty && timeOf(from) > nowMs) throw new ReplayError("invalid", "the range starts in the future");
-  return { topic, topicId: description.topicId, partitionCount: description.partitions.length, partitions: ranges };
+  return { topic, topicId: description.topicId, partitionCount: description.partitions.length, partitions: ranges, isolation };
 }
 
 /**

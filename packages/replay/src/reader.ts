@@ -11,7 +11,7 @@ export interface Slice {
   readonly partition: number;
   /** May run past `nextOffset`; those records are outside the range. */
   readonly records: Iterable<ConsumerRecord>;
-  /** Where the partition continues, past any offset gap that compaction left. */
+  /** Where the partition continues, past any offset gap that compaction or transactions left. */
   readonly nextOffset: number;
 }
 
@@ -77,12 +77,12 @@ function endsOf({ partitions }: TopicRange): Map<number, number> {
   return new Map(partitions.filter(({ from, until }) => from < until).map(({ partition, until }) => [partition, until]));
 }
 
-function consume({ varve }: Context, { topic, partitions }: TopicRange, partitionMaxBytes?: number): Consumer {
+function consume({ varve }: Context, { topic, partitions, isolation }: TopicRange, partitionMaxBytes?: number): Consumer {
   const assignments = partitions.flatMap(({ partition, from, until }) =>
     from < until ? { topic, partition, from: { offset: from } } : [],
   );
   // The range is already committed, so a long poll would only delay a resumed partition.
-  return varve.consume(assignments, { partitionMaxBytes, maxWaitMs: 20 });
+  return varve.consume(assignments, { isolation, partitionMaxBytes, maxWaitMs: 20 });
 }
 
 /** A started consumer detects a recreated topic itself; this covers the time before it started. */

@@ -37,7 +37,10 @@ export async function identifyReplay(context: Context, spec: ReplaySpec, options
   const { clusterId } = await varve.admin.describeCluster({ signal });
   const partitions = spec.partitions?.toSorted((one, other) => one - other);
   // The bounds count as given, not as resolved: "two hours ago" names the same replay tomorrow.
-  const id = new Hash().text(JSON.stringify([clusterId, topic, from, until, partitions, where, target.identity])).value.toString(16);
+  const identity = [clusterId, topic, from, until, partitions, where, target.identity];
+  // The default adds nothing, so that checkpoints written without this option are still found.
+  if (spec.isolation !== undefined && spec.isolation !== "read-committed") identity.push(spec.isolation);
+  const id = new Hash().text(JSON.stringify(identity)).value.toString(16);
   const statePath = stateDirectory === undefined || "output" in spec.to ? undefined : `${stateDirectory}/${topic.slice(0, 100)}-${id}`;
   return { ...context, spec, ports, source, filter, target, statePath };
 }

@@ -1,6 +1,6 @@
 // What a caller asks of a replay, and the checks that need no cluster.
 
-import type { Codec, ConsumerRecord, Place } from "@varve/client";
+import type { Codec, ConsumerRecord, Isolation, Place } from "@varve/client";
 import { ReplayError } from "./error.ts";
 
 /** One end of a range. `agoMs` counts back from the first run; `group` is its committed offsets. */
@@ -17,6 +17,8 @@ export interface Selection {
   readonly partitions?: readonly number[] | undefined;
   /** A CEL filter. */
   readonly where?: string | undefined;
+  /** Default "read-committed": no aborted records, and "latest" is the last stable offset. */
+  readonly isolation?: Isolation | undefined;
   /** Skips offsets that retention has deleted instead of failing. */
   readonly skipExpired?: boolean | undefined;
 }

@@ -43,7 +43,9 @@ export async function verifyReplay(
   const ends = await logBounds(replay, topic, "latest", [...states.keys()]);
   const partitions = states.map(({ start }, partition) => ({ partition, from: start, until: ends[partition]! }));
   const source = { range: await readable(saved.range), filter: replay.filter };
-  const target = { range: await readable({ topic, topicId, partitionCount: states.length, partitions }), producerId };
+  // The replay's records are in no transaction, but may lie behind another writer's open one.
+  const written: TopicRange = { topic, topicId, partitionCount: states.length, partitions, isolation: "read-uncommitted" };
+  const target = { range: await readable(written), producerId };
   const report = await compare(replay, source, target, { ...options, timestamps: config["message.timestamp.type"] === "CreateTime" });
   return { ...report, notes: [...notes, ...report.notes] };
 }

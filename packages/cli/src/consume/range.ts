@@ -1,6 +1,6 @@
 // Checks --from and --until against the log, and splits the range into passes that each end.
 
-import { ClusterError, type Place, type Until, type Varve } from "@varve/client";
+import { ClusterError, type Isolation, type Place, type Until, type Varve } from "@varve/client";
 import { UsageError } from "../definition/command.ts";
 import type { connectionFlags, consumeFlags } from "../definition/flag-tables.ts";
 import type { FlagValues } from "../definition/flags.ts";
@@ -45,9 +45,9 @@ export async function planPasses(
   signal: AbortSignal,
 ): Promise<readonly Pass[]> {
   const { partitions } = range;
-  const listEnds = () => varve.admin.listOffsets(topic, "latest", { partitions, signal });
+  const listEnds = (isolation: Isolation) => varve.admin.listOffsets(topic, "latest", { partitions, isolation, signal });
   const fromOffset = offsetOf(range.from);
-  if (fromOffset !== undefined && (await listEnds()).every(({ offset }) => offset! < fromOffset)) {
+  if (fromOffset !== undefined && (await listEnds("read-uncommitted")).every(({ offset }) => offset! < fromOffset)) {
     throw new ClusterError(
       "OFFSET_OUT_OF_RANGE",
       `--from ${flags.from} is past the end: ${await describeLog(varve, topic, partitions, signal)}`,
@@ -59,7 +59,7 @@ export async function planPasses(
   const belowOffset = offsetOf(range.until);
   if (flags.follow || belowOffset === undefined) return [range];
   // A consumer would wait for an offset past the end, so shorter partitions stop at their end.
-  const { short, long } = Object.groupBy(await listEnds(), ({ offset }) => (offset! < belowOffset ? "short" : "long"));
+  const { short, long } = Object.groupBy(await listEnds(flags.isolation), ({ offset }) => (offset! < belowOffset ? "short" : "long"));
   if (short === undefined) return [range];
   const toEnd: Pass = { ...range, until: "end", belowOffset };
   if (long === undefined || flags.group !== undefined) return [toEnd];

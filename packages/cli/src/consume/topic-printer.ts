@@ -95,7 +95,7 @@ export class TopicPrinter {
       say(`varve: skipped: ${error.message}`);
       return "skip";
     };
-    const options = { from, until, signal, onDamaged };
+    const options = { from, until, signal, onDamaged, isolation: flags.isolation };
     if (flags.group !== undefined) {
       return varve.consume(topic, {
         ...options,

@@ -27,6 +27,7 @@ export function selectionOf({ args, flags }: Invocation<SelectionFlags>): Select
     until: parseBound("--until", flags.until),
     partitions: parsePartitions(flags.partition),
     where: flags.where,
+    isolation: flags.isolation,
     skipExpired: flags["skip-expired"],
   };
 }

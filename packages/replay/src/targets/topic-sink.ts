@@ -5,7 +5,7 @@
 import { type Codec, type ConsumerRecord, partitionOfKey, type RawBatch, type TopicId } from "@varve/client";
 import { BatchBuilder, baseSequenceOf, lastOffsetDeltaOf, lastOffsetOf, sequencePlus } from "@varve/record";
 import type { Context } from "../context.ts";
-import { logBounds, withoutExpired } from "../range.ts";
+import { logBounds, type TopicRange, withoutExpired } from "../range.ts";
 import { batchesOfProducer, readRange } from "../reader.ts";
 import { rejected, type Sink, type Step } from "./target.ts";
 
@@ -114,7 +114,9 @@ export class TopicSink implements Sink<TopicState> {
     for (const [index, partition] of touched.entries()) {
       const queue = queues.get(partition)!;
       const state = states[partition]!;
-      const tail = { topic, topicId, partitionCount: states.length, partitions: [{ partition, from: state.end, until: ends[index]! }] };
+      const partitions = [{ partition, from: state.end, until: ends[index]! }];
+      // Stored batches may lie behind another writer's open transaction.
+      const tail: TopicRange = { topic, topicId, partitionCount: states.length, partitions, isolation: "read-uncommitted" };
       for await (const { records } of readRange(this.#context, await withoutExpired(this.#context, tail, true))) {
         for (const at of batchesOfProducer(records.bytes, producerId)) {
           queue.splice(0, queue.findIndex(({ batch }) => baseSequenceOf(batch, 0) === baseSequenceOf(records.bytes, at)) + 1);
