@@ -175,6 +175,8 @@ export interface ListedOffset {
   readonly offset: Offset | undefined;
   readonly timestampMs: number | undefined;
   readonly leaderEpoch: number;
+  /** With "latest", if the log ends in transaction markers: the offset of the first of them. */
+  readonly recordsEnd?: Offset | undefined;
 }
 
 export interface ProducerIdentity {

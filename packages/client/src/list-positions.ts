@@ -11,6 +11,8 @@ export interface PartitionOffset extends TopicPartition {
   readonly offset: Offset | undefined;
   readonly timestamp: number | undefined;
   readonly leaderEpoch: number;
+  /** With "latest", if the log ends in transaction markers: the offset of the first of them. */
+  readonly recordsEnd?: Offset | undefined;
 }
 
 /** The log start offset, the end of the log, or the first record at or after a time in milliseconds. */
@@ -31,9 +33,9 @@ export async function listPositions(
     call: ({ admin }, entries, within) => admin.listOffsets(entries, within),
   };
   const listed = await callLeaders(context, operation, items, signal);
-  return listed.map(({ offset, timestampMs, leaderEpoch }, at) => {
+  return listed.map(({ offset, timestampMs, leaderEpoch, recordsEnd }, at) => {
     const { topic, partition } = items[at]!;
-    return { topic, partition, offset, timestamp: timestampMs, leaderEpoch };
+    return { topic, partition, offset, timestamp: timestampMs, leaderEpoch, ...(recordsEnd !== undefined && { recordsEnd }) };
   });
 }
 

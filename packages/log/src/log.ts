@@ -146,6 +146,8 @@ export interface PartitionLog {
    * [logStart, highWatermark].
    */
   lastStableOffset(highWatermark: Offset): Offset;
+  /** `highWatermark` less the transaction markers just below it. A consumer at this offset has no lag. */
+  recordsEnd(highWatermark: Offset): Offset;
 
   /**
    * Removes everything at and above `end`; a no-op at or above `logEnd`. Durable when it resolves.

@@ -122,6 +122,10 @@ export class LogInMemory implements PartitionLog {
     return highWatermark;
   }
 
+  recordsEnd(highWatermark: Offset): Offset {
+    return highWatermark;
+  }
+
   endOfEpoch(epoch: number): EpochEnd | undefined {
     const { epochs } = this;
     const past = epochs.findIndex((other) => other > epoch);

@@ -8,6 +8,8 @@ export function logBounds(partitions: Partitions, ids: readonly PartitionId[]): 
   return ids.flatMap((id) => {
     const led = partitions.led(id, undefined);
     if (led.kind === "failed" || led.leadership.endUnknown !== undefined) return [];
-    return { id, logStart: led.partition.log.logStart, highWatermark: led.leadership.highWatermark };
+    const { log } = led.partition;
+    // Trailing markers are no lag: many consumers commit the offset after their last record.
+    return { id, logStart: log.logStart, highWatermark: log.recordsEnd(led.leadership.highWatermark) };
   });
 }

@@ -49,9 +49,12 @@ async function listOne(context: BrokerContext, entry: OffsetLookup, signal: Abor
   switch (entry.position.kind) {
     case "earliest":
       return { kind: "ok", value: { offset: partition.log.logStart, timestampMs: undefined, leaderEpoch } };
-    case "latest":
+    case "latest": {
       if (endUnknown !== undefined) return { kind: "failed", failure: endUnknown };
-      return { kind: "ok", value: { offset: end, timestampMs: undefined, leaderEpoch } };
+      const value = { offset: end, timestampMs: undefined, leaderEpoch };
+      const recordsEnd = partition.log.recordsEnd(end);
+      return { kind: "ok", value: recordsEnd === end ? value : { ...value, recordsEnd } };
+    }
     case "timestamp":
       return byTime(context, scope, entry.position.timestampMs, signal);
     case "max-timestamp":

@@ -9,8 +9,9 @@ import { describeGroup, fetchOffsets } from "./queries.ts";
 export interface PartitionLag extends PartitionRange {
   readonly committed: Offset | undefined;
   /**
-   * Retained offsets at or after `committed`, or all of them without a commit. Never negative. On a
-   * compacted topic it is an upper bound on the number of records.
+   * Retained offsets at or after `committed`, or all of them without a commit. Never negative.
+   * Trailing markers do not count. With compaction or transactions it is an upper bound on the number
+   * of records.
    */
   readonly lag: number;
   /** The current owner, if any. */
@@ -42,7 +43,7 @@ export async function groupLag(context: ClientContext, groupId: string, signal: 
   const owners = byPartition(owned);
   const partitions = ranges.map((range) => {
     const committed = commits.get(keyOf(range))?.offset;
-    const lag = Math.max(0, range.end - Math.max(range.start, committed ?? 0));
+    const lag = Math.max(0, (range.recordsEnd ?? range.end) - Math.max(range.start, committed ?? 0));
     return { ...range, committed, lag, memberId: owners.get(keyOf(range))?.memberId };
   });
   return { groupId, state, lag: partitions.reduce((sum, { lag }) => sum + lag, 0), partitions };

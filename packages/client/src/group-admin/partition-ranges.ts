@@ -16,6 +16,8 @@ export interface PartitionRange extends IdentifiedPartition {
   readonly start: Offset;
   /** The high watermark. */
   readonly end: Offset;
+  /** If the log ends in transaction markers: the offset of the first of them. */
+  readonly recordsEnd?: Offset | undefined;
 }
 
 export function keyOf({ topic, partition }: TopicPartition): string {
@@ -68,5 +70,8 @@ export async function rangesOf(
   // Both only grow, so reading the start first keeps it at or below the end.
   const starts = await list("earliest");
   const ends = await list("latest");
-  return partitions.map((partition, at) => ({ ...partition, start: starts[at]!.offset!, end: ends[at]!.offset! }));
+  return partitions.map((partition, at) => {
+    const { offset, recordsEnd } = ends[at]!;
+    return { ...partition, start: starts[at]!.offset!, end: offset!, ...(recordsEnd !== undefined && { recordsEnd }) };
+  });
 }

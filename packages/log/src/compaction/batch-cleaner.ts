@@ -28,7 +28,7 @@ export interface CleaningRules {
   /** Expired tombstones and markers are removed below this offset only. */
   readonly expireBelow: number;
   /** Whether a replica needs this batch's header to rebuild the producer's state. */
-  readonly carriesProducerState: (producerId: number, lastOffset: number) => boolean;
+  readonly carriesProducerState: (batch: Uint8Array) => boolean;
 }
 
 /** Far in the future, and small enough that deltas to real timestamps are safe integers. */
@@ -69,7 +69,7 @@ export class BatchCleaner {
       const filtered = this.#reader.tryOpen(batch) ? this.#filterRecords(batch, attributes) : batch;
       if (filtered !== undefined) return filtered;
     }
-    return this.#rules.carriesProducerState(producerId, lastOffsetOf(batch, 0)) ? emptyBatch(batch, this.#compression) : undefined;
+    return this.#rules.carriesProducerState(batch) ? emptyBatch(batch, this.#compression) : undefined;
   }
 
   #filterRecords(batch: Uint8Array, attributes: number): Uint8Array | undefined {

@@ -2,7 +2,17 @@
 // first. Appends and reads continue throughout. Design: docs/decisions/0016-compaction.md.
 
 import { CorruptionError, type Offset } from "@varve/model";
-import { attributesOf, baseOffsetOf, batchSize, isControl, isTransactional, lastOffsetOf, RecordReader } from "@varve/record";
+import {
+  attributesOf,
+  baseOffsetOf,
+  batchSize,
+  isControl,
+  isTransactional,
+  lastOffsetOf,
+  producerEpochOf,
+  producerIdOf,
+  RecordReader,
+} from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
 import { createOrEmpty, temporarySuffix, unlinkIfExists } from "../io/files.ts";
 import { epochProblem } from "../segments/epoch-audit.ts";
@@ -143,8 +153,15 @@ class Pass {
   async #producerRule(): Promise<CleaningRules["carriesProducerState"]> {
     const state = this.#state;
     const snapshot = await newestSnapshot(state, state.cleaner.sealedOffset);
-    const oldest = new Map(snapshot.producers.map(({ id, lastOffsets }) => [id, lastOffsets[0] ?? 0]));
-    return (id, lastOffset) => state.producers.get(id) !== undefined && lastOffset >= (oldest.get(id) ?? snapshot.offset);
+    const known = new Map(snapshot.producers.map((producer) => [producer.id, producer]));
+    return (batch) => {
+      const id = producerIdOf(batch, 0);
+      if (state.producers.get(id) === undefined) return false;
+      const producer = known.get(id);
+      // A marker that bumps the epoch leaves no batches to remember, and alone carries the state.
+      if (producer?.lastOffsets.length === 0) return producerEpochOf(batch, 0) >= producer.epoch;
+      return lastOffsetOf(batch, 0) >= (producer?.lastOffsets[0] ?? snapshot.offset);
+    };
   }
 
   async #replace(group: readonly ClosedSegment[], batches: BatchCleaner): Promise<void> {

@@ -183,6 +183,10 @@ export class JournaledLog implements PartitionLog {
     return this.segments.lastStableOffset(highWatermark);
   }
 
+  recordsEnd(highWatermark: Offset): Offset {
+    return this.segments.recordsEnd(highWatermark);
+  }
+
   endOfEpoch(epoch: number): EpochEnd | undefined {
     return this.segments.endOfEpoch(epoch);
   }

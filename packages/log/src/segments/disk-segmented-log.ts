@@ -145,6 +145,10 @@ class DiskSegmentedLog implements SegmentedLog {
     return this.#state.lastStableOffset(highWatermark);
   }
 
+  recordsEnd(highWatermark: Offset): Offset {
+    return this.#state.producers.transactions.recordsEnd(highWatermark) as Offset;
+  }
+
   noteHighWatermark(highWatermark: Offset): void {
     this.#state.producers.transactions.noteHighWatermark(highWatermark);
   }

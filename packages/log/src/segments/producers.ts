@@ -233,6 +233,7 @@ export class ProducerTable {
   #noteMarker(producer: Producer, bytes: Uint8Array, at: number): void {
     const marker = readMarker(bytes, at, this.#compression);
     producer.coordinatorEpoch = marker?.coordinatorEpoch ?? producer.coordinatorEpoch;
+    if (isTransactionalProducerId(producer.id)) this.transactions.noteMarker(baseOffsetOf(bytes, at));
     if (producer.transactionStart === none) return;
     producer.transactionStart = none;
     this.#budget.openTransactions -= 1;

@@ -61,6 +61,8 @@ async function replay(state: LogState, segment: SegmentView, from: Offset, produ
   if (done.readError !== undefined) throw done.readError;
   // A gap is harmless only if no marker can be in it, and no readable batch behind it was missed.
   if (next >= segment.end || (done.kind === "end" && transactions.openCount === 0)) return;
+  // A power loss can bring back some of the deleted segments but not others.
+  if (segment.end <= state.logStart) return producers.clear();
   // A regular read reports the corruption, which starts a repair from the other replicas.
   await readStored(state, next, 1, segment.end);
   const problem = `offset ${next} is corrupt and a snapshot is lost, so aborted transactions are unknown; read-uncommitted reads still work`;

@@ -99,6 +99,8 @@ export interface SegmentedLog {
   openTransactions(): Iterable<ProducerState>;
   /** See `PartitionLog.lastStableOffset`. */
   lastStableOffset(highWatermark: Offset): Offset;
+  /** See `PartitionLog.recordsEnd`. */
+  recordsEnd(highWatermark: Offset): Offset;
   /** Forgets the transactions whose markers are committed. */
   noteHighWatermark(highWatermark: Offset): void;
 

@@ -5,15 +5,17 @@ import { readInt32, readInt64, writeInt32, writeInt64 } from "../io/integers.ts"
 import { abortEntryBytes } from "./abort-list.ts";
 import type { EndedTransactions } from "./transaction-tracker.ts";
 
-const headerBytes = 16;
+const headerBytes = 32;
 const unreplicatedBytes = 16;
 
-export function encodeEndedTransactions({ lastAbortOffset, unreplicated, aborts }: EndedTransactions): Uint8Array {
+export function encodeEndedTransactions({ lastAbortOffset, markerRun, unreplicated, aborts }: EndedTransactions): Uint8Array {
   const abortsAt = headerBytes + unreplicated.length * unreplicatedBytes;
   const bytes = new Uint8Array(abortsAt + aborts.length);
   writeInt64(bytes, 0, lastAbortOffset);
   writeInt32(bytes, 8, unreplicated.length);
   writeInt32(bytes, 12, aborts.length / abortEntryBytes);
+  writeInt64(bytes, 16, markerRun.start);
+  writeInt64(bytes, 24, markerRun.end);
   for (const [index, { firstOffset, markerOffset }] of unreplicated.entries()) {
     writeInt64(bytes, headerBytes + index * unreplicatedBytes, firstOffset);
     writeInt64(bytes, headerBytes + index * unreplicatedBytes + 8, markerOffset);
@@ -33,5 +35,6 @@ export function decodeEndedTransactions(bytes: Uint8Array): EndedTransactions | 
     const at = headerBytes + index * unreplicatedBytes;
     return { firstOffset: readInt64(bytes, at), markerOffset: readInt64(bytes, at + 8) };
   });
-  return { lastAbortOffset: readInt64(bytes, 0), unreplicated, aborts: bytes.subarray(abortsAt, end) };
+  const markerRun = { start: readInt64(bytes, 16), end: readInt64(bytes, 24) };
+  return { lastAbortOffset: readInt64(bytes, 0), markerRun, unreplicated, aborts: bytes.subarray(abortsAt, end) };
 }

@@ -19,19 +19,27 @@ export interface UnreplicatedTransaction {
 export interface EndedTransactions {
   /** The offset of the newest abort marker that ended a transaction, or -1. */
   readonly lastAbortOffset: number;
+  /** The newest run of consecutive markers, as [start, end). */
+  readonly markerRun: { readonly start: number; readonly end: number };
   /** Both offsets ascend. */
   readonly unreplicated: readonly UnreplicatedTransaction[];
   /** The entries of the segment that holds the last batch. See abort-list.ts. */
   readonly aborts: Uint8Array;
 }
 
-export const noEndedTransactions: EndedTransactions = { lastAbortOffset: -1, unreplicated: [], aborts: new Uint8Array() };
+export const noEndedTransactions: EndedTransactions = {
+  lastAbortOffset: -1,
+  markerRun: { start: -1, end: -1 },
+  unreplicated: [],
+  aborts: new Uint8Array(),
+};
 
 export class TransactionTracker {
   /** First offsets by producer id, oldest first. */
   readonly #open = new Map<number, number>();
   #unreplicated: UnreplicatedTransaction[] = [];
   #lastAbortOffset = -1;
+  #markerRun = noEndedTransactions.markerRun;
   #aborts = new AbortList(noEndedTransactions.aborts);
 
   get openCount(): number {
@@ -54,8 +62,13 @@ export class TransactionTracker {
 
   /** Undefined if a snapshot has nothing to store. Encode it before the next append. */
   get ended(): EndedTransactions | undefined {
-    if (this.#lastAbortOffset < 0 && this.#unreplicated.length === 0) return undefined;
-    return { lastAbortOffset: this.#lastAbortOffset, unreplicated: this.#unreplicated, aborts: this.#aborts.entries };
+    if (this.#markerRun.end < 0) return undefined;
+    return {
+      lastAbortOffset: this.#lastAbortOffset,
+      markerRun: this.#markerRun,
+      unreplicated: this.#unreplicated,
+      aborts: this.#aborts.entries,
+    };
   }
 
   /** Replaces all state. @param open producer ids and first offsets, in any order. */
@@ -64,11 +77,24 @@ export class TransactionTracker {
     for (const [producerId, firstOffset] of open.toSorted((one, other) => one[1] - other[1])) this.#open.set(producerId, firstOffset);
     this.#unreplicated = [...ended.unreplicated];
     this.#lastAbortOffset = ended.lastAbortOffset;
+    this.#markerRun = ended.markerRun;
     this.#aborts = new AbortList(ended.aborts.slice());
   }
 
   begin(producerId: number, firstOffset: number): void {
     this.#open.set(producerId, firstOffset);
+  }
+
+  /** Takes every marker, also one that ends no transaction. */
+  noteMarker(offset: number): void {
+    const { start, end } = this.#markerRun;
+    this.#markerRun = { start: offset === end ? start : offset, end: offset + 1 };
+  }
+
+  /** See `PartitionLog.recordsEnd`. */
+  recordsEnd(highWatermark: number): number {
+    const { start, end } = this.#markerRun;
+    return highWatermark <= end ? Math.min(start, highWatermark) : highWatermark;
   }
 
   /** The producer must have an open transaction. */
