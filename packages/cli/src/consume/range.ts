@@ -2,12 +2,12 @@
 
 import { ClusterError, type Isolation, type Place, type Until, type Varve } from "@varve/client";
 import { UsageError } from "../definition/command.ts";
-import type { connectionFlags, consumeFlags } from "../definition/flag-tables.ts";
+import type { connectionFlags, consumeFlags, isolationFlags } from "../definition/flag-tables.ts";
 import type { FlagValues } from "../definition/flags.ts";
 import { parsePartitions } from "../parsing/ids.ts";
 import { parsePosition } from "../parsing/positions.ts";
 
-export type ConsumeFlags = typeof connectionFlags & typeof consumeFlags;
+export type ConsumeFlags = typeof connectionFlags & typeof consumeFlags & typeof isolationFlags;
 
 export interface Range {
   readonly from: Place;

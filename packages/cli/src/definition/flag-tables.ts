@@ -232,12 +232,15 @@ export const produceFlags = {
 } as const;
 produceFlags satisfies FlagTable;
 
-export const isolationFlag = {
-  kind: "choice",
-  choices: ["read-committed", "read-uncommitted"],
-  default: "read-committed",
-  about: "Skip aborted records and end before the oldest open transaction, or read every record",
+export const isolationFlags = {
+  isolation: {
+    kind: "choice",
+    choices: ["read-committed", "read-uncommitted"],
+    default: "read-committed",
+    about: "Skip aborted records and end before the oldest open transaction, or read every record",
+  },
 } as const;
+isolationFlags satisfies FlagTable;
 
 export const consumeFlags = {
   format: {
@@ -266,7 +269,6 @@ export const consumeFlags = {
     about: "Join this consumer group and commit what was written; committed offsets override --from",
   },
   where: { kind: "text", short: "w", value: "expression", about: "Only records that match this CEL expression, as in 'value.total > 100'" },
-  isolation: isolationFlag,
   follow: { kind: "switch", short: "f", about: "Wait for new records instead of stopping at the end" },
   count: { kind: "count", short: "n", value: "n", min: 1, max: 9_007_199_254_740_991, about: "Stop after this many records" },
   partition: { kind: "text", short: "p", value: "n,…", many: true, about: "Only these partitions; may be repeated" },

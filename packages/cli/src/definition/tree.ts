@@ -211,7 +211,7 @@ export const tree: readonly Command[] = [
     path: "consume",
     about: "Write records to standard output",
     arguments: [topic],
-    flags: { ...connectionFlags, ...tables.consumeFlags },
+    flags: { ...connectionFlags, ...tables.consumeFlags, ...tables.isolationFlags },
     shared,
     example: "consume orders --from -2h --follow --format json",
     load: () => import("../commands/consume.ts"),

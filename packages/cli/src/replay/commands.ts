@@ -1,10 +1,10 @@
 // The `varve replay` branch of the command tree.
 
 import { type Command, command } from "../definition/command.ts";
-import { connectionFlags, formatFlags } from "../definition/flag-tables.ts";
+import { connectionFlags, formatFlags, isolationFlags } from "../definition/flag-tables.ts";
 import { checkpointFlags, deliveryFlags, diffFlags, reportFlags, runFlags, selectionFlags } from "./flags.ts";
 
-const common = { ...formatFlags, ...connectionFlags, ...selectionFlags };
+const common = { ...formatFlags, ...connectionFlags, ...selectionFlags, ...isolationFlags };
 const shared = ["format", "bootstrap", "timeout", "state-dir"];
 const source = { usage: "<source>", about: "The topic to read" };
 

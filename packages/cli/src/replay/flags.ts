@@ -1,13 +1,12 @@
 // Flag tables of the replay commands.
 
-import { type connectionFlags, type formatFlags, isolationFlag } from "../definition/flag-tables.ts";
+import type { connectionFlags, formatFlags, isolationFlags } from "../definition/flag-tables.ts";
 
 export const selectionFlags = {
   from: { kind: "text", value: "position", default: "start", about: "Start of the range: start, @offset, a time, -2h or group:NAME" },
   until: { kind: "text", value: "position", default: "end", about: "End of the range, exclusive, in the same forms as --from" },
   partition: { kind: "text", short: "p", value: "n,…", many: true, about: "Only these partitions" },
   where: { kind: "text", value: "expression", about: "Only records that match this CEL filter, such as 'value.total > 100'" },
-  isolation: isolationFlag,
   "skip-expired": { kind: "switch", about: "Skip offsets that retention has deleted instead of failing" },
   timeout: {
     kind: "ms",
@@ -54,5 +53,5 @@ export const diffFlags = {
   timestamps: { kind: "switch", about: "Compare timestamps too" },
 } as const;
 
-export type SelectionFlags = typeof formatFlags & typeof connectionFlags & typeof selectionFlags;
+export type SelectionFlags = typeof formatFlags & typeof connectionFlags & typeof selectionFlags & typeof isolationFlags;
 export type PlanFlags = SelectionFlags & typeof checkpointFlags & typeof deliveryFlags;
