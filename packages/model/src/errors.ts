@@ -337,6 +337,7 @@ export const errorTable = {
     about: "The transaction timeout is outside the broker's range. Lower it, or raise transaction.max.timeout.ms.",
   },
   CONCURRENT_TRANSACTIONS: { code: 51, retriable: true, about: "The previous transaction of this id is still being completed. Retry." },
+  OPERATION_NOT_ATTEMPTED: { code: 55, retriable: false, about: "Another item of the same request failed. Fix that one and retry." },
   TRANSACTION_COORDINATOR_FENCED: { code: 52, retriable: false, about: "A newer coordinator has taken over this transaction." },
   UNSTABLE_OFFSET_COMMIT: {
     code: 88,

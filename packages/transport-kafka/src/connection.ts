@@ -205,12 +205,15 @@ export class Connection implements TcpEvents {
   }
 
   #contextOf(session: Session<ClientServices>, { version, clientId }: RequestHeader, exchange: Exchange): RequestContext {
-    const { services, permissions, produceQuota, fetchQuota } = session;
+    const { services, user, permissions, produceQuota, fetchQuota } = session;
     return {
       ...this.#host.services,
       api: services.api,
       groups: services.groups,
+      transactions: services.transactions,
+      queues: services.queues,
       security: services.security,
+      user,
       permissions,
       produceQuota,
       fetchQuota,

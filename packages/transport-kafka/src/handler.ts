@@ -4,6 +4,7 @@ import type { Compression } from "@varve/model";
 import type { Clock, Entropy, Hashing } from "@varve/runtime";
 import type { ClientServices, Session } from "@varve/security";
 import type { ConnectionLogin } from "./login.ts";
+import type { ShareSessions } from "./share-sessions.ts";
 import type { ConnectionThrottle } from "./throttle.ts";
 import type { ApiSchema, Request, Response, VersionRange } from "./wire/schema.ts";
 
@@ -20,6 +21,7 @@ export interface ListenerServices {
   readonly entropy: Entropy;
   readonly compression: Compression;
   readonly hashing: Hashing;
+  readonly shareSessions: ShareSessions;
   /** The unsent responses of all connections, as a fraction of their limit. */
   sendPressure(): number;
 }
@@ -28,7 +30,7 @@ export interface ListenerServices {
 export interface RequestContext
   extends ListenerServices,
     ClientServices,
-    Pick<Session<unknown>, "permissions" | "produceQuota" | "fetchQuota"> {
+    Pick<Session<unknown>, "user" | "permissions" | "produceQuota" | "fetchQuota"> {
   readonly version: number;
   readonly clientId: string;
   readonly requestBytes: number;

@@ -30,6 +30,12 @@ export const fetchBytesUnderPressureMax = 65_536;
 /** Topics that one Metadata request creates. The client's retry creates the next ones. */
 export const autoCreatedTopicsMax = 100;
 
+/** Share sessions of one broker, and of one connection. Further ones get SHARE_SESSION_LIMIT_REACHED. */
+export const shareSessionsMax = 2_000;
+export const connectionShareSessionsMax = 8;
+/** Partitions in all share sessions of one broker. A session that would exceed it is closed. */
+export const shareSessionPartitionsMax = 200_000;
+
 /** An admin request with a longer timeout, or none, gets this one. */
 export const adminTimeoutMsMax = 120_000;
 /** Topics that one admin request may change. With more, all fail with POLICY_VIOLATION. */

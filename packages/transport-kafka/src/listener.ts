@@ -8,6 +8,7 @@ import type { ConnectionHost } from "./connection-host.ts";
 import { defaultKafkaLimits, type KafkaLimits } from "./limits.ts";
 import { kafkaMetrics } from "./metrics.ts";
 import { rejectPlaintext } from "./plaintext-rejection.ts";
+import { ShareSessions } from "./share-sessions.ts";
 
 /** One address to listen on. */
 export interface KafkaEndpoint {
@@ -73,7 +74,7 @@ class KafkaServer implements KafkaListener {
     const { clock, entropy, compression, hashing, autoCreateTopics } = options;
     const sendPressure = () => this.#unsentBytes / this.#shared.limits.unsentBytesMax;
     this.#shared = {
-      services: { clock, entropy, compression, hashing, autoCreateTopics, sendPressure },
+      services: { clock, entropy, compression, hashing, autoCreateTopics, sendPressure, shareSessions: new ShareSessions() },
       limits: { ...defaultKafkaLimits, ...options.limits },
       pool: options.pool,
       logger: options.logger,

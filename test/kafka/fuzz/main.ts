@@ -49,12 +49,12 @@ const tcp = {
 };
 
 /** A flipped bit can validly ask for thousands of partitions, or a quota of one byte. Those requests are only validated. */
-function harmless({ api, groups, security }) {
+function harmless({ api, security, ...others }) {
   const createTopics = (wanted, validateOnly, signal) =>
     api.createTopics(wanted, validateOnly || wanted.some(({ partitionCount }) => partitionCount > 8), signal);
   const createPartitions = (name, count, validateOnly, ...rest) => api.createPartitions(name, count, validateOnly || count > 8, ...rest);
   const alterQuotas = (changes, _, signal) => security.alterQuotas(changes, true, signal);
-  return { api: { ...api, createTopics, createPartitions }, groups, security: { ...security, alterQuotas } };
+  return { ...others, api: { ...api, createTopics, createPartitions }, security: { ...security, alterQuotas } };
 }
 
 function withHarmlessServices({ gatekeeper, ...endpoint }) {

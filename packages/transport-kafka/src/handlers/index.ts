@@ -5,13 +5,14 @@ import { adminHandlers } from "./admin/index.ts";
 import { apiVersions } from "./cluster/api-versions.ts";
 import { metadata } from "./cluster/metadata.ts";
 import { fetch } from "./data/fetch.ts";
-import { initProducerId } from "./data/init-producer-id.ts";
 import { listOffsets } from "./data/list-offsets.ts";
 import { offsetForLeaderEpoch } from "./data/offset-for-leader-epoch.ts";
 import { produce } from "./data/produce.ts";
 import { groupHandlers } from "./groups/index.ts";
 import { securityHandlers } from "./security/index.ts";
 import { saslAuthenticate, saslHandshake } from "./security/sasl.ts";
+import { shareHandlers } from "./share/index.ts";
+import { transactionHandlers } from "./transactions/index.ts";
 
 const served: readonly (Handler | LoginHandler)[] = [
   saslHandshake,
@@ -21,8 +22,9 @@ const served: readonly (Handler | LoginHandler)[] = [
   fetch,
   listOffsets,
   offsetForLeaderEpoch,
-  initProducerId,
   ...groupHandlers,
+  ...transactionHandlers,
+  ...shareHandlers,
   ...adminHandlers,
   ...securityHandlers,
 ];

@@ -2,18 +2,11 @@
 // topic look absent, and a client would keep retrying that.
 
 import type { TopicReference } from "@varve/api";
-import { type AclOperation, type AclResource, type AclResourceType, clusterResource, type Failure } from "@varve/model";
+import { type AclOperation, type AclResource, aclOperationsByType, clusterResource, type Failure } from "@varve/model";
 import type { RequestContext } from "../handler.ts";
 import { operationCodes } from "./security/acl-codes.ts";
 
 type Access = Pick<RequestContext, "api" | "permissions">;
-
-const supportedOperations: Readonly<Record<AclResourceType, readonly AclOperation[]>> = {
-  topic: ["read", "write", "create", "delete", "alter", "describe", "describe-configs", "alter-configs"],
-  group: ["read", "delete", "describe"],
-  cluster: ["create", "alter", "describe", "cluster-action", "describe-configs", "alter-configs", "idempotent-write"],
-  "transactional-id": ["write", "describe"],
-};
 
 /** A name is checked whether or not the topic exists. An unknown id has no denial. */
 export function topicDenial({ api, permissions }: Access, operation: AclOperation, topic: TopicReference): Failure | undefined {
@@ -40,6 +33,6 @@ export function earlyDenial({ permissions }: Access, operation: AclOperation, re
 /** One bit per allowed operation (KIP-430). */
 export function authorizedOperations({ permissions }: Access, resource: AclResource): number {
   if (resource.type === "cluster" && !permissions.allows("describe", resource)) return 0;
-  const allowed = supportedOperations[resource.type].filter((operation) => permissions.allows(operation, resource));
+  const allowed = aclOperationsByType[resource.type].filter((operation) => permissions.allows(operation, resource));
   return allowed.reduce((bits, operation) => bits | (1 << operationCodes[operation]), 0);
 }

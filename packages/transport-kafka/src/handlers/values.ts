@@ -1,6 +1,6 @@
 // Converts between Varve's values and their form in Kafka messages.
 
-import type { Outcome } from "@varve/api";
+import type { Isolation, Outcome } from "@varve/api";
 import { type ErrorCode, errorTable, failureOf, hostOf, replaceWildcard } from "@varve/model";
 import type { RequestContext } from "../handler.ts";
 
@@ -21,6 +21,10 @@ export async function attempt<T>(call: () => T | Promise<T>): Promise<Outcome<T>
 /** Kafka sends -1 for an unknown epoch. */
 export function optionalEpoch(epoch: number): number | undefined {
   return epoch < 0 ? undefined : epoch;
+}
+
+export function isolationOf(isolationLevel: number): Isolation {
+  return isolationLevel === 0 ? "read-uncommitted" : "read-committed";
 }
 
 /** Kafka clients cannot dial a wildcard host, so it becomes the one this client connected to. */

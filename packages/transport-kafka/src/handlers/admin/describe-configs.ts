@@ -1,22 +1,38 @@
-// DescribeConfigs: the settings of topics and of this broker.
+// DescribeConfigs: the settings of topics, share groups and this broker.
 
 import type { Outcome } from "@varve/api";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { DescribeConfigs } from "../../schemas/index.ts";
+import { attempt } from "../values.ts";
 import { brokerEntries } from "./config/broker-entries.ts";
 import type { ConfigEntry } from "./config/entries.ts";
+import { groupEntries } from "./config/group-entries.ts";
 import { aclResourceOf, type Resource, resourceKey, resourceTypes, unsupportedResource } from "./config/resources.ts";
 import { topicEntries } from "./config/topic-entries.ts";
+import { callInBatches } from "./shared/batches.ts";
 import { denied, failed, itemErrors, missingTopic, ok } from "./shared/errors.ts";
 import { groupBy, mapSliced } from "./shared/items.ts";
+
+/** Each share group costs a call to its coordinator. */
+const resourcesPerStep = 8;
 
 export const describeConfigs: Handler<typeof DescribeConfigs> = {
   schema: DescribeConfigs,
   async handle({ resources, includeSynonyms, includeDocumentation }, context) {
     const errorOf = itemErrors();
-    const results = await mapSliced(context.clock, groupBy(resources, resourceKey), (group) => {
+    const distinct = groupBy(resources, resourceKey);
+    const outcomes = await callInBatches(
+      context,
+      distinct.map(([resource]) => ok(resource)),
+      {
+        call: (batch) => Promise.all(batch.map((resource) => entriesOf(context, resource))),
+        entriesMax: resourcesPerStep,
+      },
+    );
+    let next = 0;
+    const results = await mapSliced(context.clock, distinct, (group) => {
       const { resourceType, resourceName } = group[0];
-      const outcome = entriesOf(context, group[0]);
+      const outcome = outcomes[next++]!;
       const wantsAll = group.some(({ configurationKeys }) => !configurationKeys?.length);
       const keys = group.flatMap(({ configurationKeys }) => configurationKeys ?? []);
       const configs = (outcome.kind === "ok" ? outcome.value : [])
@@ -32,7 +48,10 @@ export const describeConfigs: Handler<typeof DescribeConfigs> = {
   },
 };
 
-function entriesOf({ api, permissions }: RequestContext, resource: Resource): Outcome<readonly ConfigEntry[]> {
+async function entriesOf(
+  { api, queues, permissions, signal }: RequestContext,
+  resource: Resource,
+): Promise<Outcome<readonly ConfigEntry[]>> {
   const denial = permissions.check("describe-configs", aclResourceOf(resource));
   if (denial !== undefined) return denied(denial);
   const { resourceType, resourceName } = resource;
@@ -40,6 +59,8 @@ function entriesOf({ api, permissions }: RequestContext, resource: Resource): Ou
     const topic = api.viewTopic(resourceName);
     return topic === undefined ? missingTopic(resourceName) : ok(topicEntries(new Map(topic.configTexts)));
   }
+  if (resourceType === resourceTypes.group)
+    return attempt(async () => groupEntries(await queues.describeQueueConfig(resourceName, signal)));
   if (resourceType !== resourceTypes.broker) return unsupportedResource;
   // The empty name selects the dynamic cluster-wide defaults.
   if (resourceName === "") return ok([]);

@@ -1,4 +1,4 @@
-// DescribeProducers (KIP-664): the idempotent producers known to this broker's replicas.
+// DescribeProducers (KIP-664): the producers and open transactions known to this broker's replicas.
 
 import type { PartitionId } from "@varve/model";
 import type { Handler } from "../../handler.ts";
@@ -16,7 +16,11 @@ export const describeProducers: Handler<typeof DescribeProducers> = {
       denialOf: (name) => earlyDenial(context, "read", { type: "topic", name }),
       toEntry: ({ id }) => ok(id),
       ...singly(async (id: PartitionId) =>
-        context.api.activeProducers(id).map(({ lastTimestampMs, ...producer }) => ({ ...producer, lastTimestamp: lastTimestampMs })),
+        context.api.activeProducers(id).map(({ lastTimestampMs, transactionStart, ...producer }) => ({
+          ...producer,
+          lastTimestamp: lastTimestampMs,
+          currentTxnStartOffset: transactionStart,
+        })),
       ),
     });
     const errorOf = itemErrors();

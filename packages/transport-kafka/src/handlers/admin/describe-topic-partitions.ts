@@ -1,7 +1,7 @@
 // DescribeTopicPartitions (KIP-966): topics in name order, a page of partitions at a time.
 
 import type { TopicView } from "@varve/api";
-import { type NodeId, offsetsTopicName } from "@varve/model";
+import { internalTopicNames, type NodeId } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import type { Handler } from "../../handler.ts";
 import { describedPartitionsMax } from "../../limits.ts";
@@ -60,7 +60,7 @@ function describeRange(
   return {
     name,
     topicId,
-    isInternal: name === offsetsTopicName,
+    isInternal: internalTopicNames.includes(name),
     partitions: Array.from({ length: end - start }, (_, at) => {
       const state = partitions.get(start + at)!;
       return {

@@ -1,7 +1,7 @@
 // IncrementalAlterConfigs (KIP-339): sets or deletes single settings, and edits lists.
 
-import type { TopicView } from "@varve/api";
-import { ClusterError, printValue, type TopicConfigKey } from "@varve/model";
+import type { QueueConfigChange, TopicView } from "@varve/api";
+import { ClusterError, parseQueueConfig, printValue, queueConfigTable, type TopicConfigKey } from "@varve/model";
 import type { Handler } from "../../handler.ts";
 import { IncrementalAlterConfigs } from "../../schemas/index.ts";
 import { topicDenial } from "../permissions.ts";
@@ -19,6 +19,7 @@ export const incrementalAlterConfigs: Handler<typeof IncrementalAlterConfigs> = 
   handle: (request, context) =>
     alterResources(context, request, {
       isDeletion,
+      toGroupEdit,
       async toEdit(settings, topicName, signal) {
         if (settings.some(isListEdit)) {
           await context.api.syncMetadata(signal);
@@ -36,6 +37,19 @@ export const incrementalAlterConfigs: Handler<typeof IncrementalAlterConfigs> = 
       },
     }),
 };
+
+function toGroupEdit(settings: readonly Operation[]): Pick<QueueConfigChange, "set" | "unset"> {
+  const written = settings.filter((setting) => !isDeletion(setting));
+  const edited = written.find(({ configOperation }) => configOperation !== operations.set);
+  if (edited !== undefined) throw new ClusterError("INVALID_CONFIG", `${edited.name} can only be set or deleted`);
+  const set = new Map(written.map(({ name, value }) => [name, value!.trim()]));
+  // Rejects long keys and values before they are forwarded to the coordinator.
+  parseQueueConfig(set);
+  return {
+    set,
+    unset: settings.filter((setting) => isDeletion(setting) && Object.hasOwn(queueConfigTable, setting.name)).map(({ name }) => name),
+  };
+}
 
 function isDeletion({ configOperation }: Operation): boolean {
   return configOperation === operations.delete;

@@ -1,9 +1,9 @@
-// ListConfigResources (KIP-1142): the topics and brokers. No other resource has settings.
+// ListConfigResources (KIP-1142): the topics, brokers and share groups. No other resource has settings.
 
-import type { Handler } from "../../handler.ts";
+import type { Handler, RequestContext } from "../../handler.ts";
 import { ListConfigResources } from "../../schemas/index.ts";
 import { clusterDenial } from "../permissions.ts";
-import { errorNumber } from "../values.ts";
+import { attempt, errorNumber } from "../values.ts";
 import { resourceTypes } from "./config/resources.ts";
 
 const knownTypes: readonly number[] = Object.values(resourceTypes);
@@ -20,11 +20,23 @@ export const listConfigResources: Handler<typeof ListConfigResources> = {
     if (wanted.some((type) => !knownTypes.includes(type))) return { errorCode: errorNumber("UNSUPPORTED_VERSION") };
     const brokers = wanted.includes(resourceTypes.broker) ? api.registeredBrokers() : [];
     const topics = wanted.includes(resourceTypes.topic) ? [...api.viewTopics()] : [];
+    const groups = await attempt(() => (wanted.includes(resourceTypes.group) ? shareGroupIds(context) : []));
+    if (groups.kind === "failed" && groups.failure.code !== "UNSUPPORTED_VERSION") return { errorCode: errorNumber(groups.failure.code) };
     return {
       configResources: [
         ...brokers.map(({ id }) => ({ resourceType: resourceTypes.broker, resourceName: String(id) })),
         ...topics.map(({ name }) => ({ resourceType: resourceTypes.topic, resourceName: name })),
+        ...(groups.kind === "ok" ? groups.value : []).map((resourceName) => ({ resourceType: resourceTypes.group, resourceName })),
       ],
     };
   },
 };
+
+async function shareGroupIds({ queues, signal }: RequestContext): Promise<readonly string[]> {
+  const ids: string[] = [];
+  for (;;) {
+    const page = await queues.listQueues(ids.at(-1) ?? "", signal);
+    ids.push(...page.queues.map(({ groupId }) => groupId));
+    if (!page.more) return ids;
+  }
+}

@@ -1,13 +1,24 @@
-// ApiVersions: advertises exactly the APIs that have a handler.
+// ApiVersions: advertises exactly the APIs that have a handler, and the features that select a protocol.
 
 import type { Handler, LoginHandler } from "../../handler.ts";
 import { ApiVersions } from "../../schemas/index.ts";
 import type { Response } from "../../wire/schema.ts";
 import { errorNumber } from "../values.ts";
 
+/**
+ * Kafka's feature names (KIP-584). They are constant, because the response precedes the login. Below
+ * the cluster's feature level for one of them, its requests get UNSUPPORTED_VERSION.
+ */
+const levels = Object.entries({ "group.version": 1, "share.version": 1, "transaction.version": 2 });
+const features = {
+  supportedFeatures: levels.map(([name, level]) => ({ name, minVersion: 1, maxVersion: level })),
+  finalizedFeaturesEpoch: 1,
+  finalizedFeatures: levels.map(([name, level]) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
+};
+
 export function apiVersions(others: readonly Omit<Handler, "handle">[]): LoginHandler<typeof ApiVersions> {
   const apiKeys = [{ schema: ApiVersions }, ...others].map(advertise).sort((a, b) => a.apiKey - b.apiKey);
-  return { schema: ApiVersions, needsSession: false, handle: async () => ({ apiKeys }) };
+  return { schema: ApiVersions, needsSession: false, handle: async () => ({ apiKeys, ...features }) };
 }
 
 /** Sent as version 0 to a client whose request is too new, so that it can retry (KIP-511). */

@@ -1,7 +1,7 @@
 // Metadata: brokers, partition leaders, and automatic topic creation.
 
 import type { Outcome, TopicDescription, TopicReference } from "@varve/api";
-import { clusterResource, type ErrorCode, errorTable, offsetsTopicName, topicNameProblem } from "@varve/model";
+import { clusterResource, type ErrorCode, errorTable, internalTopicNames, topicNameProblem } from "@varve/model";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { autoCreatedTopicsMax } from "../../limits.ts";
 import { Metadata } from "../../schemas/index.ts";
@@ -28,13 +28,13 @@ export const metadata: Handler<typeof Metadata> = {
       brokers: cluster.brokers.map(({ id, address, rack }) => ({ nodeId: id, ...endpointOf(address, context), rack: rack || null })),
       clusterAuthorizedOperations: request.includeClusterAuthorizedOperations ? authorizedOperations(context, clusterResource) : undefined,
       topics: outcomes.map((described, at) => {
-        const outcome = hideOffsetsTopic(described, context);
+        const outcome = hideInternalTopic(described, context);
         if (outcome.kind === "ok") {
           const { name, topicId, partitions } = outcome.value;
           return {
             name,
             topicId,
-            isInternal: name === offsetsTopicName,
+            isInternal: internalTopicNames.includes(name),
             topicAuthorizedOperations: request.includeTopicAuthorizedOperations
               ? authorizedOperations(context, { type: "topic", name })
               : undefined,
@@ -52,10 +52,12 @@ export const metadata: Handler<typeof Metadata> = {
   },
 };
 
-/** The service shows this topic to every user, for the SDK. Kafka clients use FindCoordinator instead. */
-function hideOffsetsTopic(outcome: Outcome<TopicDescription>, context: RequestContext): Outcome<TopicDescription> {
+/** The service shows internal topics to every user, for the SDK. Kafka clients use FindCoordinator instead. */
+function hideInternalTopic(outcome: Outcome<TopicDescription>, context: RequestContext): Outcome<TopicDescription> {
   const failure =
-    outcome.kind === "ok" && outcome.value.name === offsetsTopicName && topicDenial(context, "describe", { name: offsetsTopicName });
+    outcome.kind === "ok" &&
+    internalTopicNames.includes(outcome.value.name) &&
+    topicDenial(context, "describe", { name: outcome.value.name });
   return failure ? { kind: "failed", failure } : outcome;
 }
 
@@ -80,7 +82,9 @@ async function createMissing(
     .flatMap((reference) => ("name" in reference && api.findTopic(reference) === undefined ? [reference.name] : []))
     .filter(
       (name) =>
-        name !== offsetsTopicName && topicNameProblem(name) === undefined && permissions.allows("describe", { type: "topic", name }),
+        !internalTopicNames.includes(name) &&
+        topicNameProblem(name) === undefined &&
+        permissions.allows("describe", { type: "topic", name }),
     );
   const errors = new Map<string, ErrorCode>(names.map((name) => [name, "LEADER_NOT_AVAILABLE"]));
   if (names.length === 0) return errors;

@@ -1,6 +1,6 @@
 // Fetch. Every request is a full one: session id 0 in the response declines a fetch session (KIP-227).
 
-import type { FetchEntry, FetchResult } from "@varve/api";
+import type { FetchEntry, FetchResult, Isolation } from "@varve/api";
 import type { ErrorCode, Failure, Offset } from "@varve/model";
 import { batchSize, lastOffsetOf, recordCountOf } from "@varve/record";
 import type { Handler, RequestContext } from "../../handler.ts";
@@ -8,7 +8,7 @@ import { fetchBytesMax, fetchBytesUnderPressureMax, fetchWaitMsMax } from "../..
 import { Fetch } from "../../schemas/index.ts";
 import type { Request } from "../../wire/schema.ts";
 import { byteLengthOf } from "../../wire/writer.ts";
-import { errorNumber, optionalEpoch } from "../values.ts";
+import { errorNumber, isolationOf, optionalEpoch } from "../values.ts";
 import { confirmLeader } from "./confirm-leader.ts";
 import { dropEmptyBatches } from "./empty-batches.ts";
 import { readFairly } from "./fetch-order.ts";
@@ -53,13 +53,13 @@ export const fetch: Handler<typeof Fetch> = {
       partitions: partitions.map(({ partition: partitionIndex }) => {
         const result = nextResult();
         if (result.kind === "failed") return { partitionIndex, errorCode: fetchError(result.failure.code, version), highWatermark: -1 };
-        const { highWatermark, logStart, chunks } = result;
+        const { highWatermark, lastStableOffset = highWatermark, logStart, chunks, aborted } = result;
         fetchedBytes += byteLengthOf(chunks);
-        // Without transactions, everything below the high watermark is stable.
         return {
           partitionIndex,
           highWatermark,
-          lastStableOffset: highWatermark,
+          lastStableOffset,
+          abortedTransactions: aborted,
           logStartOffset: logStart,
           records: dropEmptyBatches(chunks),
         };
@@ -79,6 +79,7 @@ async function read(
   { api, signal, sendPressure, fetchQuota }: RequestContext,
 ): Promise<readonly FetchResult[]> {
   const bounds = {
+    isolation: isolationOf(request.isolationLevel),
     minBytes: request.minBytes,
     // More than a second's worth would mute the connection for long.
     maxBytes: Math.min(Math.max(1, request.maxBytes), fetchBytesMax, fetchQuota.bytesPerSecond),
@@ -87,23 +88,24 @@ async function read(
   let entries = requested;
   for (let maxWaitMs = Math.min(request.maxWaitMs, fetchWaitMsMax); ; maxWaitMs = 0) {
     const results = await api.fetch({ ...bounds, maxWaitMs, entries }, signal);
-    const ends = results.map(endOfEmptyBatches);
+    const ends = results.map((result) => endOfEmptyBatches(result, bounds.isolation));
     if (signal.aborted || ends.every((end) => end === undefined)) return results;
     entries = entries.map((entry, at) => ({ ...entry, from: ends[at] ?? entry.from }));
   }
 }
 
 /** Undefined unless the result holds only empty batches and more of the log follows. */
-function endOfEmptyBatches(result: FetchResult): Offset | undefined {
+function endOfEmptyBatches(result: FetchResult, isolation: Isolation): Offset | undefined {
   if (result.kind === "failed") return undefined;
-  let end = result.highWatermark;
+  const readableEnd = isolation === "read-committed" ? (result.lastStableOffset ?? result.highWatermark) : result.highWatermark;
+  let end = readableEnd;
   for (const chunk of result.chunks) {
     for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
       if (recordCountOf(chunk, at) > 0) return undefined;
       end = (lastOffsetOf(chunk, at) + 1) as Offset;
     }
   }
-  return end < result.highWatermark ? end : undefined;
+  return end < readableEnd ? end : undefined;
 }
 
 /** Replaces OFFSET_OUT_OF_RANGE with a retriable error where the offset may exist on another leader. */

@@ -4,7 +4,7 @@ import type { BrokerApi, ListedOffset, OffsetLookup, Outcome } from "@varve/api"
 import type { Failure, PartitionId } from "@varve/model";
 import type { Handler } from "../../handler.ts";
 import { ListOffsets } from "../../schemas/index.ts";
-import { optionalEpoch } from "../values.ts";
+import { isolationOf, optionalEpoch } from "../values.ts";
 import { PartitionCall } from "./partition-call.ts";
 import { partitionError } from "./partition-errors.ts";
 
@@ -23,13 +23,14 @@ export const listOffsets: Handler<typeof ListOffsets> = {
   versions: { min: 1, max: 8 },
   async handle(request, context) {
     const { api, version, signal } = context;
+    const isolation = isolationOf(request.isolationLevel);
     const call = new PartitionCall<OffsetLookup>(context, "describe");
     for (const { name, partitions } of request.topics) {
       const topic = { name };
       for (const { partitionIndex, timestamp, currentLeaderEpoch } of partitions) {
         const position = timestamp < 0 ? specialPositions.get(timestamp) : { kind: "timestamp" as const, timestampMs: timestamp };
         call.add(topic, partitionIndex, (id) =>
-          position === undefined ? unknownPosition : { id, position, leaderEpoch: optionalEpoch(currentLeaderEpoch) },
+          position === undefined ? unknownPosition : { id, position, isolation, leaderEpoch: optionalEpoch(currentLeaderEpoch) },
         );
       }
     }

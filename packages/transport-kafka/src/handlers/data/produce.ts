@@ -1,7 +1,7 @@
 // Produce. Unlike Kafka, the connection does not wait for the ack before it starts the next request,
 // so pipelined requests share one group commit.
 
-import type { Acks, ProduceEntry, ProduceResult } from "@varve/api";
+import type { Acks, ProduceEntry, ProduceResult, TransactionalWrite } from "@varve/api";
 import { type ErrorCode, errorTable, type Failure, type PartitionId, topicNameLengthMax } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import type { ConnectionAddresses, Handler, RequestContext } from "../../handler.ts";
@@ -9,6 +9,7 @@ import { errorTextLengthMax, produceTimeoutMsMax } from "../../limits.ts";
 import { Produce } from "../../schemas/index.ts";
 import { ProtocolError } from "../../wire/protocol-error.ts";
 import { earlyDenial } from "../permissions.ts";
+import { errorNumber } from "../values.ts";
 import { FirstBatchGuard, isFirstBatch } from "./first-batch-guard.ts";
 import { fillMaxTimestamp, lacksMaxTimestamp } from "./max-timestamp.ts";
 import { awaitNewPartitions } from "./new-partitions.ts";
@@ -59,7 +60,9 @@ export const produce: Handler<typeof Produce> = {
     }
     // As in Kafka, the timeout bounds only the wait for replicas.
     const timeoutMs = acks === "all" && request.timeoutMs > 0 ? Math.min(request.timeoutMs, produceTimeoutMsMax) : produceTimeoutMsMax;
-    const appending = call.run((entries) => api.produce({ acks: acks ?? "all", timeoutMs, entries }, signal));
+    const { transactionalId } = request;
+    const transaction: TransactionalWrite | undefined = transactionalId ? { transactionalId, protocol: version >= 12 ? 2 : 1 } : undefined;
+    const appending = call.run((entries) => api.produce({ acks: acks ?? "all", timeoutMs, entries, transaction }, signal));
     if (!hasFirstBatch) allowPipelining();
     const nextResult = await appending;
 
@@ -102,6 +105,7 @@ function retriableFailure(result: ProduceResult): Failure | undefined {
 }
 
 function produceError(code: ErrorCode, version: number): number {
+  if (code === "TRANSACTION_ABORTABLE" && version < 11) return errorNumber("INVALID_TXN_STATE");
   const expected: ErrorCode[] = ["CORRUPT_MESSAGE", "REQUEST_TIMED_OUT", "NOT_ENOUGH_REPLICAS", "NOT_ENOUGH_REPLICAS_AFTER_APPEND"];
   if (version >= 4) expected.push("KAFKA_STORAGE_ERROR");
   if (version >= 13) expected.push("UNKNOWN_TOPIC_ID");

@@ -1,4 +1,4 @@
-// Serves a request that names many groups.
+// Serves a request that names many groups or transactional ids.
 
 import { TimeSlicer } from "@varve/runtime";
 import type { RequestContext } from "../../handler.ts";

@@ -8,6 +8,10 @@ import type { Request } from "../../wire/schema.ts";
 
 export const consumerStateNames: Readonly<Record<GroupState, string>> = { empty: "Empty", reconciling: "Reconciling", stable: "Stable" };
 
+export function shareStateName(memberCount: number): string {
+  return memberCount === 0 ? "Empty" : "Stable";
+}
+
 /** The host has a leading slash, as in Kafka. */
 export function clientOf({ clientId, connection }: RequestContext): ClientIdentity {
   return { clientId, clientHost: `/${hostOf(connection.remoteAddress) ?? ""}` };

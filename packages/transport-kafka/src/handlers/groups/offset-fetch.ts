@@ -1,6 +1,6 @@
 // OffsetFetch: reads committed offsets. Clients outside the group may, so the member fields of version 9 are not checked.
 
-import type { NamedOffset, TopicReference } from "@varve/api";
+import type { FetchedOffset, TopicReference } from "@varve/api";
 import type { Failure } from "@varve/model";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { OffsetFetch } from "../../schemas/index.ts";
@@ -18,27 +18,43 @@ type WantedTopic = Pick<TopicResult, "name" | "topicId"> & { readonly partitionI
 export const offsetFetch: Handler<typeof OffsetFetch> = {
   schema: OffsetFetch,
   async handle(request, context) {
-    if (context.version < 8) return fetchGroup(request.groupId, request.topics, context);
+    if (context.version < 8) return fetchGroup(request.groupId, request.topics, request.requireStable, context);
     const wanted = new Map(request.groups.map(({ groupId, topics }) => [groupId, topics]));
-    return { groups: await eachGroup(wanted.keys(), context, (groupId) => fetchGroup(groupId, wanted.get(groupId) ?? null, context)) };
+    return {
+      groups: await eachGroup(wanted.keys(), context, (groupId) =>
+        fetchGroup(groupId, wanted.get(groupId) ?? null, request.requireStable, context),
+      ),
+    };
   },
 };
 
 /** @param wanted null for all offsets of the group. */
-async function fetchGroup(groupId: string, wanted: readonly WantedTopic[] | null, context: RequestContext): Promise<GroupResult> {
+async function fetchGroup(
+  groupId: string,
+  wanted: readonly WantedTopic[] | null,
+  requireStable: boolean,
+  context: RequestContext,
+): Promise<GroupResult> {
   // The offsets of a hidden topic are left out, and a consumer that finds none resets its position.
   // Permissions can change during the call, so they are checked before and after it.
   const denials = wanted?.map((topic) => topicDenial(context, "describe", referenceOf(topic, context))) ?? [];
   const outcome = await attempt(() => context.groups.fetchNamedOffsets(groupId, context.signal));
-  if (outcome.kind === "ok")
-    return { groupId, topics: wanted === null ? all(outcome.value, context) : select(outcome.value, wanted, denials, context) };
+  if (outcome.kind === "ok") {
+    const offsets = requireStable ? outcome.value : outcome.value.flatMap(ignorePending);
+    return { groupId, topics: wanted === null ? all(offsets, context) : select(offsets, wanted, denials, context) };
+  }
   // Older Java consumers do not retry COORDINATOR_NOT_AVAILABLE here.
   const errorCode = errorCodeOf(outcome, { COORDINATOR_NOT_AVAILABLE: "NOT_COORDINATOR" });
   // Version 1 has errors only on partitions.
   return { groupId, errorCode, topics: context.version < 2 ? wanted?.map((topic) => withoutOffsets(topic, errorCode)) : [] };
 }
 
-function all(offsets: readonly NamedOffset[], { api }: RequestContext): TopicResult[] {
+function ignorePending(fetched: FetchedOffset): readonly FetchedOffset[] {
+  if (!fetched.isPending) return [fetched];
+  return fetched.offset < 0 ? [] : [{ ...fetched, isPending: undefined }];
+}
+
+function all(offsets: readonly FetchedOffset[], { api }: RequestContext): TopicResult[] {
   return [...Map.groupBy(offsets, ({ topicName }) => topicName)].map(([name, ofTopic]) => ({
     name,
     topicId: api.findTopic({ name })?.topicId,
@@ -47,7 +63,7 @@ function all(offsets: readonly NamedOffset[], { api }: RequestContext): TopicRes
 }
 
 function select(
-  offsets: readonly NamedOffset[],
+  offsets: readonly FetchedOffset[],
   wanted: readonly WantedTopic[],
   denials: readonly (Failure | undefined)[],
   context: RequestContext,
@@ -79,7 +95,8 @@ function withoutOffsets(topic: WantedTopic, errorCode: number): TopicResult {
   return { ...topic, partitions: topic.partitionIndexes.map((partition) => ({ ...partitionResult(partition, undefined), errorCode })) };
 }
 
-function partitionResult(partitionIndex: number, committed: NamedOffset | undefined): PartitionResult {
+function partitionResult(partitionIndex: number, committed: FetchedOffset | undefined): PartitionResult {
+  if (committed?.isPending) return { ...partitionResult(partitionIndex, undefined), errorCode: errorNumber("UNSTABLE_OFFSET_COMMIT") };
   return {
     partitionIndex,
     committedOffset: committed?.offset ?? -1,

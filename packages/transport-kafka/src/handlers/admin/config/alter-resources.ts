@@ -17,6 +17,8 @@ type Edit = Pick<ConfigChange, "set" | "unset">;
 export interface Alteration<Item> {
   isDeletion(setting: Item): boolean;
   toEdit(settings: readonly Item[], topicName: string, signal: AbortSignal): Edit | Promise<Edit>;
+  /** Absent if the API cannot change a share group. */
+  toGroupEdit?(settings: readonly Item[]): Edit;
 }
 
 export interface AlterRequest<Item> {
@@ -27,12 +29,16 @@ export interface AlterRequest<Item> {
 export async function alterResources<Item extends Setting>(
   context: RequestContext,
   { resources, validateOnly }: AlterRequest<Item>,
-  { isDeletion, toEdit }: Alteration<Item>,
+  { isDeletion, toEdit, toGroupEdit }: Alteration<Item>,
 ): Promise<{ readonly responses: readonly (Resource & ErrorFields)[] }> {
   async function alter({ resourceType, resourceName, configs }: (typeof resources)[number], signal: AbortSignal): Promise<void> {
     const written = configs.filter((setting) => !isDeletion(setting));
     checkSettings(configs, written);
     if (resourceType === resourceTypes.broker) return rejectBrokerWrites(written);
+    if (resourceType === resourceTypes.group) {
+      if (toGroupEdit === undefined) throw new ClusterError("INVALID_REQUEST", "change a group's settings with IncrementalAlterConfigs");
+      return context.queues.alterQueueConfig({ groupId: resourceName, validateOnly, ...toGroupEdit(configs) }, signal);
+    }
     if (resourceType !== resourceTypes.topic) throw new ClusterError("INVALID_REQUEST", unsupportedResource.failure.message);
     const topicName = boundedName(resourceName);
     await context.api.alterConfigs({ topicName, validateOnly, ...(await toEdit(configs, topicName, signal)) }, signal);

@@ -29,6 +29,14 @@ const sameKeys: readonly ServerConfigKey[] = [
   "offsets.topic.segment.bytes",
   "producer.id.expiration.ms",
   "replica.lag.time.max.ms",
+  "share.coordinator.state.topic.num.partitions",
+  "share.coordinator.state.topic.replication.factor",
+  "share.coordinator.state.topic.segment.bytes",
+  "transaction.max.timeout.ms",
+  "transaction.state.log.num.partitions",
+  "transaction.state.log.replication.factor",
+  "transaction.state.log.segment.bytes",
+  "transactional.id.expiration.ms",
 ];
 
 const serverKeys: Readonly<Record<string, ServerConfigKey>> = {

@@ -6,7 +6,7 @@ import type { Decoded } from "../../../wire/schema.ts";
 
 export type ConfigEntry = Decoded<typeof DescribeConfigs.response>["results"][number]["configs"][number];
 
-export const configSources = { topic: 1, staticBroker: 4, default: 5 } as const;
+export const configSources = { topic: 1, staticBroker: 4, default: 5, group: 8 } as const;
 
 const configTypes = { boolean: 1, text: 2, choice: 2, int: 3, long: 5, ratio: 6, list: 7 } as const;
 

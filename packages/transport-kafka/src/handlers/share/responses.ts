@@ -1,0 +1,34 @@
+// The per-partition parts of ShareFetch and ShareAcknowledge responses.
+
+import type { Failure, PartitionId, TopicId } from "@varve/model";
+import { errorTextLengthMax } from "../../limits.ts";
+import type { ErrorFields } from "../admin/shared/errors.ts";
+import { partitionError } from "../data/partition-errors.ts";
+
+/** The field's default would name broker 0 as the leader. */
+const currentLeader = { leaderId: -1, leaderEpoch: -1 };
+
+/** Maps the failures of one response, whose messages share `errorTextLengthMax`. */
+export function shareErrors(): (failure: Failure | undefined) => ErrorFields {
+  let textLength = 0;
+  return (failure) => {
+    if (failure === undefined) return { errorCode: 0, errorMessage: null };
+    textLength += failure.message.length;
+    // The Java client fails on a fetch error that it does not know.
+    const code = failure.code === "FENCED_STATE_EPOCH" ? "NOT_LEADER_OR_FOLLOWER" : failure.code;
+    return {
+      errorCode: partitionError(code, ["CORRUPT_MESSAGE", "KAFKA_STORAGE_ERROR", "UNKNOWN_TOPIC_ID"]),
+      errorMessage: textLength <= errorTextLengthMax ? failure.message : null,
+    };
+  };
+}
+
+export function byTopic<Fields>(
+  ids: Iterable<PartitionId>,
+  fieldsOf: (id: PartitionId) => Fields,
+): readonly { readonly topicId: TopicId; readonly partitions: readonly (Fields & { readonly partitionIndex: number })[] }[] {
+  return [...Map.groupBy(ids, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
+    topicId,
+    partitions: ofTopic.map((id) => ({ partitionIndex: id.partition, currentLeader, ...fieldsOf(id) })),
+  }));
+}

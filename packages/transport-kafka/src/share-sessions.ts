@@ -1,0 +1,112 @@
+// The share sessions of one listener (KIP-932). A session orders a member's requests and remembers its
+// partitions. It ends with the connection that opened it, and the member's jobs are then released.
+
+import { ClusterError, type PartitionId, partitionKey } from "@varve/model";
+import { connectionShareSessionsMax, shareSessionPartitionsMax, shareSessionsMax } from "./limits.ts";
+
+export interface ShareMember {
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly user: string;
+}
+
+export interface ShareSession extends ShareMember {
+  /** By partition key. */
+  readonly partitions: ReadonlyMap<string, PartitionId>;
+  /** The lock duration of the latest jobs; 0 before the first. */
+  lockMs: number;
+}
+
+interface Entry extends ShareSession {
+  readonly partitions: Map<string, PartitionId>;
+  readonly connectionClosed: AbortSignal;
+  readonly end: () => void;
+  nextEpoch: number;
+}
+
+/** The session epochs that open and close a session. */
+export const openingEpoch = 0;
+export const closingEpoch = -1;
+const epochMax = 2 ** 31 - 1;
+
+export class ShareSessions {
+  readonly #entries = new Map<string, Entry>();
+  readonly #countByConnection = new WeakMap<AbortSignal, number>();
+  #partitionCount = 0;
+
+  /**
+   * Replaces an earlier session of the member, which keeps its jobs.
+   * @param releaseJobs called when the session ends.
+   * @throws {ClusterError} SHARE_SESSION_LIMIT_REACHED; GROUP_AUTHORIZATION_FAILED if another user has the member id.
+   */
+  open(member: ShareMember, connectionClosed: AbortSignal, releaseJobs: () => void): ShareSession {
+    connectionClosed.throwIfAborted();
+    const previous = this.#entries.get(keyOf(member));
+    if (previous !== undefined) {
+      if (previous.user !== member.user) throw new ClusterError("GROUP_AUTHORIZATION_FAILED", "the member id belongs to another user");
+      this.#remove(previous);
+    }
+    const count = this.#countByConnection.get(connectionClosed) ?? 0;
+    if (this.#entries.size >= shareSessionsMax) throw limitReached(`${shareSessionsMax} share sessions on one broker`);
+    if (count >= connectionShareSessionsMax) throw limitReached(`${connectionShareSessionsMax} share sessions on one connection`);
+    const end = () => {
+      this.#remove(entry);
+      releaseJobs();
+    };
+    const entry: Entry = { ...member, partitions: new Map(), lockMs: previous?.lockMs ?? 0, connectionClosed, end, nextEpoch: 1 };
+    this.#entries.set(keyOf(member), entry);
+    this.#countByConnection.set(connectionClosed, count + 1);
+    connectionClosed.addEventListener("abort", end);
+    return entry;
+  }
+
+  /**
+   * Checks the epoch of a request, and expects the next one.
+   * @throws {ClusterError} SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH
+   */
+  resume(member: ShareMember, epoch: number): ShareSession {
+    const entry = this.#entries.get(keyOf(member));
+    if (entry?.user !== member.user) throw new ClusterError("SHARE_SESSION_NOT_FOUND", "the member has no share session on this broker");
+    if (epoch === closingEpoch) return entry;
+    if (epoch !== entry.nextEpoch) throw new ClusterError("INVALID_SHARE_SESSION_EPOCH", `expected epoch ${entry.nextEpoch}, not ${epoch}`);
+    entry.nextEpoch = epoch === epochMax ? 1 : epoch + 1;
+    return entry;
+  }
+
+  /**
+   * For a session that was just opened or resumed.
+   * @throws {ClusterError} SHARE_SESSION_LIMIT_REACHED, after closing the session.
+   */
+  changePartitions(session: ShareSession, added: readonly PartitionId[], forgotten: readonly PartitionId[]): void {
+    const { partitions } = this.#entries.get(keyOf(session))!;
+    const sizeBefore = partitions.size;
+    for (const id of added) partitions.set(partitionKey(id), id);
+    for (const id of forgotten) partitions.delete(partitionKey(id));
+    this.#partitionCount += partitions.size - sizeBefore;
+    if (this.#partitionCount <= shareSessionPartitionsMax) return;
+    this.close(session);
+    throw limitReached(`${shareSessionPartitionsMax} partitions in the share sessions of one broker`);
+  }
+
+  /** Does nothing if the session has ended or was replaced. */
+  close(session: ShareSession): void {
+    const entry = this.#entries.get(keyOf(session));
+    if (entry === session) entry.end();
+  }
+
+  #remove(entry: Entry): void {
+    this.#entries.delete(keyOf(entry));
+    this.#partitionCount -= entry.partitions.size;
+    this.#countByConnection.set(entry.connectionClosed, this.#countByConnection.get(entry.connectionClosed)! - 1);
+    entry.connectionClosed.removeEventListener("abort", entry.end);
+  }
+}
+
+/** A group id has no control characters. */
+function keyOf({ groupId, memberId }: ShareMember): string {
+  return `${groupId}\n${memberId}`;
+}
+
+function limitReached(limit: string): ClusterError {
+  return new ClusterError("SHARE_SESSION_LIMIT_REACHED", `the limit is ${limit}`);
+}
