@@ -9,7 +9,7 @@ import type { OwnedPartition } from "./owned-partition.ts";
 import { isFencing, type Session } from "./session.ts";
 
 /** Keeps a request under 1 MiB even if every offset has the largest metadata. */
-const offsetsPerRequest = 200;
+export const offsetsPerRequest = 200;
 
 type Rejections = Map<OwnedPartition, ClusterError>;
 type OnCommitted = NonNullable<GroupOptions["onCommitted"]>;
@@ -62,6 +62,11 @@ export class Committer {
     for (const partition of partitions) if (rejections.has(partition)) throw rejections.get(partition);
   }
 
+  /** Commits in a transaction take their numbers from here too. */
+  nextSequence(): number {
+    return ++this.#sequence;
+  }
+
   async #commitQueued(): Promise<Rejections> {
     this.#waiting = undefined;
     this.#alarm.cancel();
@@ -78,7 +83,7 @@ export class Committer {
     const request = {
       groupId,
       member,
-      sequence: ++this.#sequence,
+      sequence: this.nextSequence(),
       offsets: entries.map(([{ id }, checkpoint]) => ({ id, ...checkpoint })),
     };
     const outcomes = await this.#session.call("committing offsets", (groups, signal) => groups.commitOffsets(request, signal));

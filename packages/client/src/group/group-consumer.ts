@@ -77,8 +77,8 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   /** Unfinished offsets of an assigned partition, as of the last fetch; undefined before the first. */
   lag(partition: number | TopicPartition): number | undefined {
     const { next, position } = findPartition(this.#member.partitions, partition);
-    if (next === undefined || position?.highWatermark === undefined) return undefined;
-    return Math.max(0, position.highWatermark - Math.max(next, position.logStart ?? 0));
+    if (next === undefined || position?.readableEnd === undefined) return undefined;
+    return Math.max(0, position.readableEnd - Math.max(next, position.logStart ?? 0));
   }
 
   /**

@@ -95,17 +95,17 @@ export class Member implements OwnershipHost {
     this.#ready.resolve();
   }
 
-  /** The next fetched batch, or undefined once the member is closing. */
-  async take(): Promise<AssignedBatch | undefined> {
+  /** The next fetched batch, or undefined once the member is closing or `signal` has aborted. */
+  async take(signal?: AbortSignal): Promise<AssignedBatch | undefined> {
     try {
       for (;;) {
-        const batch = await this.reader.take(undefined);
+        const batch = await this.reader.take(undefined, signal);
         if (batch === undefined) return undefined;
         const partition = this.ownership?.get(batch);
         if (partition?.state === "active") return { batch, partition };
       }
     } catch (error) {
-      this.fail(error);
+      if (error !== signal?.reason) this.fail(error);
       return undefined;
     }
   }

@@ -72,13 +72,13 @@ async function locateOnce(start: StartContext, partitions: readonly OwnedPartiti
 
 /** @param partitions All of one topic. */
 async function lookUp(
-  { context, session }: StartContext,
+  { context, options: { isolation }, session }: StartContext,
   partitions: readonly OwnedPartition[],
   placeOf: (partition: OwnedPartition) => Place,
 ): Promise<readonly Offset[]> {
   if (partitions.length === 0) return [];
   const { topic, id } = partitions[0]!;
-  const items = partitions.map((owned) => ({ topic, partition: owned.partition, place: placeOf(owned) }));
+  const items = partitions.map((owned) => ({ topic, partition: owned.partition, place: placeOf(owned), isolation }));
   const located = await withDeadline(context.ports.clock, context.requestTimeoutMs, "listing offsets", session.signal, (signal) =>
     locate(context, session.backoff, items, signal),
   );

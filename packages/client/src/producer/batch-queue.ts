@@ -13,7 +13,7 @@ import { isNotAppended, isSequenceGap, SequenceRun } from "./idempotence.ts";
 import { type Attempt, type BatchSequence, PendingBatch, type Settled } from "./pending-batch.ts";
 import type { QueueOptions, QueueOwner } from "./queue-owner.ts";
 import { blamesRecords, sizeLimitOf } from "./rejections.ts";
-import { type AppendResult, deliveryError, notifyStored, skippedError, timeoutFailure } from "./settlement.ts";
+import { type AppendResult, deliveryError, noEpochFailure, notifyStored, skippedError, timeoutFailure } from "./settlement.ts";
 
 /** After this long without an ack, only one batch is sent: the broker may have expired the producer. */
 export const quietMsMax = 60_000;
@@ -134,6 +134,7 @@ export class BatchQueue {
    */
   next(nowMs: number, topicId: TopicId, attempt: Attempt, producer: ProducerIdentity | undefined): PendingBatch | undefined {
     if (nowMs < this.#retry.retryAtMs) return undefined;
+    if (this.#options.isTransactional && this.#run?.isOutdated(producer!)) this.#run = this.#confirmedOn = undefined;
     if (this.#run !== undefined && this.#run.topicId !== topicId) this.#changeTopicId(this.#run.topicId, topicId);
     if (this.#inFlight >= this.#window(nowMs, attempt.stream, producer !== undefined)) return undefined;
     const resend = this.#sent.find(({ state }) => state === "resend");
@@ -325,11 +326,8 @@ export class BatchQueue {
     if (!this.#run.isBroken && this.#run.matches(topicId, producer?.producerId)) return true;
     if (this.#sent.length > 0) return false;
     const next = this.#run.successor(topicId, producer?.producerId);
-    if (next === undefined) {
-      this.#owner.failed({
-        code: "INVALID_PRODUCER_EPOCH",
-        message: `${this.topic}-${this.partition}: producer epochs are exhausted; create a new producer`,
-      });
+    if (next === undefined || (this.#options.isTransactional && next.isOutdated(producer!))) {
+      this.#owner.failed(noEpochFailure(this, this.#options.isTransactional));
       return false;
     }
     this.#run = next;
@@ -339,7 +337,7 @@ export class BatchQueue {
 
   #seal(batch: PendingBatch, number: BatchSequence | undefined, codec = this.#options.codec): void {
     const { builders, compression } = this.#options;
-    const builder = batch.seal(number, codec, compression);
+    const builder = batch.seal(number, codec, compression, this.#options.isTransactional);
     if (builder === undefined) return;
     builders.put(builder);
     this.#owner.charged(batch.bytes!.length - batch.chargedBytes);

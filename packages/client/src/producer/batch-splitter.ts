@@ -77,7 +77,7 @@ export class BatchSplitter {
         if (!builder.append(timestamp, key, value, headers)) break;
         part.trackRecord(timestamp, settled, ticket);
       }
-      part.seal(undefined, codec, compression);
+      part.seal(undefined, codec, compression, this.#options.isTransactional);
       part.chargedBytes = part.sizeBytes;
       part.inDoubtTopicIds = original.inDoubtTopicIds;
       part.failure = failure ?? (this.mustRebuild(part) ? oversizedRecord(part.bytes!, this.#limit!, codec) : undefined);

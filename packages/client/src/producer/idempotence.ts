@@ -1,6 +1,7 @@
 // The idempotent producer's sequence and epoch rules, applied by batch-queue.ts. The safety
 // argument is in docs/decisions/0008-idempotent-producer.md.
 
+import type { ProducerIdentity } from "@varve/api";
 import type { ErrorCode, TopicId } from "@varve/model";
 import { sequencePlus } from "@varve/record";
 import type { BatchSequence, PendingBatch } from "./pending-batch.ts";
@@ -44,6 +45,9 @@ const notAppendedCodes: ReadonlySet<ErrorCode> = new Set([
   "INVALID_RECORD",
   "THROTTLING_QUOTA_EXCEEDED",
   "DUPLICATE_RESOURCE",
+  "CONCURRENT_TRANSACTIONS",
+  "PRODUCER_FENCED",
+  "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
 ]);
 
 export function isNotAppended(code: ErrorCode): boolean {
@@ -155,6 +159,11 @@ export class SequenceRun {
 
   matches(topicId: TopicId, producerId: number | undefined): boolean {
     return this.topicId === topicId && this.producerId === producerId;
+  }
+
+  /** Whether the run belongs to another transaction than the one with this identity. */
+  isOutdated({ producerId, producerEpoch }: ProducerIdentity): boolean {
+    return this.producerId !== producerId || this.epoch !== producerEpoch;
   }
 
   /**

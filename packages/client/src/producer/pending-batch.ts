@@ -48,6 +48,9 @@ export interface Attempt {
  */
 export type BatchState = "waiting" | "in-flight" | "resend" | "settled";
 
+/** A transactional batch must name a producer, even if it is sealed before it has a sequence number. */
+const placeholder: BatchProducer = { id: 0, epoch: 0, baseSequence: 0 };
+
 export class PendingBatch {
   /** The batch's order within its partition. */
   ordinal: number;
@@ -126,13 +129,13 @@ export class PendingBatch {
    * Encodes the batch, or restamps it if it is already sealed.
    * @returns on the first call, the emptied builder for reuse.
    */
-  seal(number: BatchSequence | undefined, codec: Codec, compression: Compression): BatchBuilder | undefined {
+  seal(number: BatchSequence | undefined, codec: Codec, compression: Compression, isTransactional: boolean): BatchBuilder | undefined {
     const producer: BatchProducer | undefined = number && { id: number.id, epoch: number.epoch, baseSequence: number.sequence };
     this.number = number;
     const builder = this.#builder;
     if (builder !== undefined) {
       this.recordCount = builder.recordCount;
-      this.#bytes = builder.finish({ codec, producer });
+      this.#bytes = builder.finish({ codec, producer: producer ?? (isTransactional ? placeholder : undefined), isTransactional });
       this.#builder = undefined;
       return builder;
     }

@@ -16,6 +16,7 @@ import { ProducerId } from "./producer-id.ts";
 import { copyOf, type ProducerRecord } from "./producer-record.ts";
 import { Sender } from "./sender.ts";
 import { unplacedError } from "./settlement.ts";
+import type { TransactionLink } from "./transaction-link.ts";
 
 /** The ranges of the numeric options are in `producerBounds`. */
 export interface ProducerOptions {
@@ -103,7 +104,7 @@ export class Producer implements AsyncDisposable {
   #progressMs = Number.NEGATIVE_INFINITY;
 
   /** Made by `varve.producer`. @throws {ClusterError} INVALID_CONFIG. */
-  constructor(context: ClientContext, options: ProducerOptions, onClosed: (producer: Producer) => void) {
+  constructor(context: ClientContext, options: ProducerOptions, onClosed: (producer: Producer) => void, transaction?: TransactionLink) {
     const { acks = "all", compression: codec = "none", idempotent, stopOnError = false } = options;
     const { extendOnProgress = options.deliveryTimeoutMs === undefined } = options;
     context.unknownOptions.check("producer", options);
@@ -141,6 +142,7 @@ export class Producer implements AsyncDisposable {
       now,
       progressMs,
       stopOnError,
+      isTransactional: transaction !== undefined,
       generation,
       acks,
       codec,
@@ -161,12 +163,13 @@ export class Producer implements AsyncDisposable {
         released: () => this.#released(),
         unreported: (error) => {
           this.#unreported ??= error;
+          transaction?.failed(error);
         },
         failed: (failure) => this.#fail(failure),
       },
     );
     const producerId =
-      acks === "none" || idempotent === false
+      acks === "none" || idempotent === false || transaction !== undefined
         ? undefined
         : new ProducerId(clock, brokers, backoff, this.#ending.signal, {
             known: () => this.#sender.wakeAll(),
@@ -185,6 +188,7 @@ export class Producer implements AsyncDisposable {
       requestTimeoutMs,
       requestBytes,
       producerId,
+      transaction,
       onTimer,
       onUploading: progressed,
     });

@@ -20,6 +20,8 @@ export interface QueueOptions {
   /** When the producer last got an ack, if acks restart the delivery timeout; else -Infinity. */
   readonly progressMs: () => number;
   readonly stopOnError: boolean;
+  /** The coordinator assigns the epochs of a transactional producer: one for each transaction. */
+  readonly isTransactional: boolean;
   readonly inFlightMax: number;
   readonly compression: Compression;
   readonly backoff: Backoff;

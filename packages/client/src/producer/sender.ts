@@ -15,6 +15,7 @@ import type { BatchQueue } from "./batch-queue.ts";
 import type { Attempt, PendingBatch } from "./pending-batch.ts";
 import type { ProducerId } from "./producer-id.ts";
 import { sharedBatchBytesMax, TopicLimits } from "./topic-limits.ts";
+import type { TransactionLink } from "./transaction-link.ts";
 
 export interface SenderOptions {
   readonly clock: Clock;
@@ -25,8 +26,9 @@ export interface SenderOptions {
   readonly acks: Acks;
   readonly requestTimeoutMs: number;
   readonly requestBytes: number;
-  /** Undefined when the producer is not idempotent. */
+  /** Undefined when the producer is not idempotent, or a transaction supplies its identity. */
   readonly producerId: ProducerId | undefined;
+  readonly transaction: TransactionLink | undefined;
   /** A large request may still be uploading on a live connection. */
   readonly onUploading: () => void;
   /**
@@ -199,9 +201,9 @@ export class Sender {
 
   /** Sends batches round-robin across partitions until the stream applies backpressure. */
   #fill(route: Route, nowMs: number): void {
-    const { acks, accumulator, producerId, requestBytes, requestTimeoutMs } = this.#options;
+    const { acks, accumulator, producerId, requestBytes, requestTimeoutMs, transaction } = this.#options;
     const { queues, stream } = route;
-    const producer = producerId?.identity;
+    const producer = (transaction ?? producerId)?.identity;
     if (producerId !== undefined && producer === undefined) {
       // The cluster was replaced, and the new one has not assigned a producer id yet.
       for (const queue of queues) this.wake(queue);
@@ -242,7 +244,9 @@ export class Sender {
         bytes += batch.bytes!.length;
       }
       if (entries.length === 0) return;
-      call.send({ acks, timeoutMs: requestTimeoutMs, entries }, (outcome) => this.#onResponse(request, outcome));
+      call.send({ acks, timeoutMs: requestTimeoutMs, entries, transaction: transaction?.write }, (outcome) =>
+        this.#onResponse(request, outcome),
+      );
     }
   }
 

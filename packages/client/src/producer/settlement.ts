@@ -48,6 +48,13 @@ export function unplacedError(topic: string, cause: Failure): DeliveryError {
   return new DeliveryError(cause.code, cause.message, { topic, partition: undefined, outcome: "refused", cause });
 }
 
+/** The failure of a partition that cannot continue without a new producer epoch. */
+export function noEpochFailure({ topic, partition }: PartitionName, isTransactional: boolean): Failure {
+  return isTransactional
+    ? { code: "TRANSACTION_ABORTABLE", message: `${topic}-${partition}: the transaction's earlier records may be missing from the log` }
+    : { code: "INVALID_PRODUCER_EPOCH", message: `${topic}-${partition}: producer epochs are exhausted; create a new producer` };
+}
+
 const noResponseCodes: ReadonlySet<ErrorCode> = new Set(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
 
 /**

@@ -1,3 +1,14 @@
 // The public names of transactions.
 
-export type { Pipeline, PipelineHandler, PipelineOptions, TransactionBody, TransactionOptions } from "./options.ts";
+export { CommitUnknownError } from "./errors.ts";
+export {
+  type Pipeline,
+  type PipelineHandler,
+  type PipelineOptions,
+  type PipelineTransaction,
+  pipelineBounds,
+  type Transaction,
+  type TransactionBody,
+  type TransactionOptions,
+  transactionBounds,
+} from "./options.ts";
