@@ -15,13 +15,14 @@ import { listOffsets } from "./handlers/list-offsets.ts";
 import { produce } from "./handlers/produce.ts";
 import { removeBroker } from "./handlers/remove-broker.ts";
 import { describeCluster, describeConfigs, describeTopics, findTopic, listTopics } from "./handlers/topics.ts";
+import type { WriteGate } from "./transactions/write-gate.ts";
 
 /** @param listener selects the broker addresses to advertise to these clients. */
-export function clientApi(context: BrokerContext, listener: ListenerId): BrokerApi {
+export function clientApi(context: BrokerContext, gate: WriteGate, listener: ListenerId): BrokerApi {
   const { link, metadata, producerIds } = context;
   return {
     ...inspectionApi(context, listener),
-    produce: (request) => produce(context, request),
+    produce: (request) => produce(context, request, gate),
     fetch: (request, signal) => fetch(context, request, signal),
     describeCluster: async () => describeCluster(context, listener),
     listTopics: async (after, limit) => listTopics(context, after, limit),

@@ -33,6 +33,12 @@ export const int64: Schema<bigint> = {
   read: (reader) => (BigInt(reader.int(4)) << 32n) | BigInt(reader.int(4) >>> 0),
 };
 
+/** An int64 that is a safe integer. */
+export const long: Schema<number> = {
+  write: (writer, value) => int64.write(writer, BigInt(value)),
+  read: (reader) => Number(int64.read(reader)),
+};
+
 export const topicId: Schema<TopicId> = {
   write: (writer, value) => writer.raw(uuidFromText(value)),
   read: (reader) => uuidToText(reader.raw(16)) as TopicId,

@@ -7,6 +7,7 @@ import type {
   CommittedOffset,
   ConsumerHeartbeatRequest,
   ConsumerHeartbeatResponse,
+  FetchedOffset,
   GroupDescription,
   GroupHeartbeatRequest,
   GroupHeartbeatResponse,
@@ -23,7 +24,7 @@ import type {
   SyncGroupResponse,
   TopicPartitions,
 } from "@varve/api";
-import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState } from "@varve/coordinator";
+import { type CoordinatorLog, type CoordinatorPorts, type Decision, ReplicatedState } from "@varve/coordinator";
 import { ClusterError, failureOf } from "@varve/model";
 import { sleep, TimeSlicer } from "@varve/runtime";
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic/classic-membership.ts";
@@ -32,11 +33,13 @@ import { commitNamedOffsets } from "./decide/commit-named-offsets.ts";
 import { commitOffsets } from "./decide/commit-offsets.ts";
 import type { DecisionContext } from "./decide/context.ts";
 import { deleteGroup, deleteNamedOffsets, deleteOffsets, expireOffsets } from "./decide/delete.ts";
-import { leavingMembersMax } from "./limits.ts";
+import { superseding } from "./decide/pending-offsets.ts";
+import { leavingMembersMax, pendingOffsetsWaitMsMax } from "./limits.ts";
 import { Membership, retryBackoffMs } from "./membership.ts";
-import { listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";
+import { type CommitTransaction, OffsetTransactions } from "./offset-transactions.ts";
+import { hasPendingOffsets, listGroups, namedOffsetsOf, offsetsOf } from "./queries.ts";
 import { decode, encode } from "./records/codec.ts";
-import type { GroupRecord } from "./records/record.ts";
+import type { GroupRecord, OffsetRecord } from "./records/record.ts";
 import { existingGroup, type Group, type Groups, replay } from "./state.ts";
 
 export interface GroupShardOptions
@@ -47,6 +50,7 @@ export interface GroupShardOptions
 }
 
 export class GroupShard {
+  readonly transactions: OffsetTransactions;
   readonly #options: GroupShardOptions;
   readonly #store: ReplicatedState<Groups, GroupRecord>;
   readonly #membership: Membership;
@@ -59,6 +63,7 @@ export class GroupShard {
     this.#store = store;
     this.#membership = new Membership({ clock, store, onRebalance, context: () => this.#context() });
     this.#classic = new ClassicMembership({ ...options, store });
+    this.transactions = new OffsetTransactions(clock, store);
     this.#expirePeriodically().catch(failureOf);
   }
 
@@ -80,12 +85,17 @@ export class GroupShard {
     return this.#membership.heartbeat(request, connection);
   }
 
-  commitOffsets(request: CommitOffsetsRequest): Promise<readonly Outcome<void>[]> {
-    return this.#store.execute((groups) => commitOffsets(groups, request, this.#context()));
+  commitOffsets(request: CommitOffsetsRequest, transaction?: CommitTransaction): Promise<readonly Outcome<void>[]> {
+    return this.#commit(request.groupId, transaction, (groups) => commitOffsets(groups, request, this.#context()));
   }
 
-  fetchOffsets(groupId: string, topics: readonly TopicPartitions[] | undefined): Promise<readonly CommittedOffset[]> {
-    return this.#store.read((groups) => offsetsOf(groups.get(groupId), this.#options.topics, topics));
+  async fetchOffsets(groupId: string, topics: readonly TopicPartitions[] | undefined): Promise<readonly CommittedOffset[]> {
+    const isStable = () => !hasPendingOffsets(this.#store.state.get(groupId), topics);
+    if (!isStable()) await this.transactions.until(isStable, pendingOffsetsWaitMsMax);
+    return this.#store.read((groups) => {
+      if (isStable()) return offsetsOf(groups.get(groupId), this.#options.topics, topics);
+      throw new ClusterError("UNSTABLE_OFFSET_COMMIT", `an open transaction has offsets of group ${JSON.stringify(groupId)}`);
+    });
   }
 
   deleteOffsets(groupId: string, topics: readonly TopicPartitions[]): Promise<void> {
@@ -131,11 +141,17 @@ export class GroupShard {
     return this.#membership.consumerHeartbeat({ ...request, memberId: request.memberId || this.#options.uniqueId() }, connection);
   }
 
-  commitNamedOffsets(sender: MemberGeneration, offsets: readonly NamedOffset[]): Promise<readonly Outcome<void>[]> {
-    return this.#store.execute((groups) => commitNamedOffsets(groups, this.#classic.get(sender.groupId), sender, offsets, this.#context()));
+  commitNamedOffsets(
+    sender: MemberGeneration,
+    offsets: readonly NamedOffset[],
+    transaction?: CommitTransaction,
+  ): Promise<readonly Outcome<void>[]> {
+    return this.#commit(sender.groupId, transaction, (groups) =>
+      commitNamedOffsets(groups, this.#classic.get(sender.groupId), sender, offsets, this.#context(), transaction !== undefined),
+    );
   }
 
-  fetchNamedOffsets(groupId: string): Promise<readonly NamedOffset[]> {
+  fetchNamedOffsets(groupId: string): Promise<readonly FetchedOffset[]> {
     return this.#store.read((groups) => namedOffsetsOf(groups.get(groupId), this.#options.topics));
   }
 
@@ -172,6 +188,18 @@ export class GroupShard {
   #context(): DecisionContext {
     const { clock, topics, groupSizeMax, offsetsRetentionMs } = this.#options;
     return { nowMs: clock.wallMs(), topics, groupSizeMax, offsetsRetentionMs };
+  }
+
+  #commit(
+    groupId: string,
+    transaction: CommitTransaction | undefined,
+    decide: (groups: Groups) => Decision<OffsetRecord, Outcome<void>[]>,
+  ): Promise<Outcome<void>[]> {
+    if (transaction !== undefined) return this.transactions.commit(groupId, transaction, decide);
+    return this.#store.execute((groups) => {
+      const { records, response } = decide(groups);
+      return { records: superseding(groups.get(groupId), records), response };
+    });
   }
 
   #delete(groupId: string, decide: (group: Group) => GroupRecord[]): Promise<void> {

@@ -3,11 +3,11 @@
 import {
   type AssignedTopic,
   type CommittedOffset,
+  type FetchedOffset,
   type GroupDescription,
   type GroupPage,
   type GroupState,
   type GroupSummary,
-  type NamedOffset,
   staticLeaveEpoch,
   type TopicPartitions,
 } from "@varve/api";
@@ -15,7 +15,7 @@ import { type PartitionId, partitionKey } from "@varve/model";
 import { byTopic, flatten, isSameSet } from "./assignment.ts";
 import { assignorOf, epochOf } from "./decide/rebalance.ts";
 import { groupsPerPageMax } from "./limits.ts";
-import type { Group, Groups } from "./state.ts";
+import { type Group, type Groups, offsetKey } from "./state.ts";
 import type { TopicCatalog } from "./topic-catalog.ts";
 
 export function assignedTopics(group: Group, partitions: readonly PartitionId[]): AssignedTopic[] {
@@ -31,14 +31,24 @@ export function offsetsOf(group: Group | undefined, catalog: TopicCatalog, topic
   return storedOffsets(group, catalog).filter(({ id, offset }) => offset >= 0 && (wanted?.has(partitionKey(id)) ?? true));
 }
 
-export function namedOffsetsOf(group: Group | undefined, catalog: TopicCatalog): NamedOffset[] {
-  return storedOffsets(group, catalog).map(({ topicName, id, offset, leaderEpoch, metadata }) => ({
-    topicName,
-    partition: id.partition,
-    offset,
-    leaderEpoch,
-    metadata,
-  }));
+export function namedOffsetsOf(group: Group | undefined, catalog: TopicCatalog): FetchedOffset[] {
+  const fetched = new Map<string, FetchedOffset>();
+  for (const { topicName, id, offset, leaderEpoch, metadata } of storedOffsets(group, catalog)) {
+    fetched.set(offsetKey(topicName, id.partition), { topicName, partition: id.partition, offset, leaderEpoch, metadata });
+  }
+  for (const { topicName, partition, value } of group?.pending.values() ?? []) {
+    if (catalog.get(value.topicId) === undefined) continue;
+    const key = offsetKey(topicName, partition);
+    fetched.set(key, { topicName, partition, offset: -1, leaderEpoch: undefined, metadata: "", ...fetched.get(key), isPending: true });
+  }
+  return [...fetched.values()];
+}
+
+/** Whether a transaction may still change an offset in `topics`. */
+export function hasPendingOffsets(group: Group | undefined, topics: readonly TopicPartitions[] | undefined): boolean {
+  if (group === undefined || group.pending.size === 0 || topics === undefined) return false;
+  const wanted = new Set(flatten(topics).map(partitionKey));
+  return [...group.pending.values()].some(({ value, partition }) => wanted.has(partitionKey({ topicId: value.topicId, partition })));
 }
 
 /** Hides the offsets of deleted topics, which stay in the state until the next expiry pass. */

@@ -6,9 +6,19 @@
 import type { CommittedOffset, MemberSettings } from "@varve/api";
 import { ClusterError, type PartitionId, partitionKey, type TopicId } from "@varve/model";
 import { groupsPerShardMax } from "./limits.ts";
-import type { CurrentAssignment, GroupMetadata, GroupRecord, GroupTopic, StoredClassicGroup, StoredOffset } from "./records/record.ts";
+import type {
+  CurrentAssignment,
+  GroupMetadata,
+  GroupRecord,
+  GroupTopic,
+  PendingOffsetRecord,
+  StoredClassicGroup,
+  StoredOffset,
+} from "./records/record.ts";
 
 type GroupOffset = CommittedOffset & Pick<StoredOffset, "committer">;
+
+export type PendingOffset = PendingOffsetRecord & { readonly value: NonNullable<PendingOffsetRecord["value"]> };
 
 export interface Group {
   readonly groupId: string;
@@ -24,6 +34,8 @@ export interface Group {
   readonly owners: Map<string, { readonly memberId: string; readonly sinceEpoch: number }>;
   /** By `offsetKey`, as the records are keyed. */
   readonly offsets: Map<string, GroupOffset>;
+  /** By `pendingKey`, in the order of their writes. */
+  readonly pending: Map<string, PendingOffset>;
 }
 
 export type Groups = Map<string, Group>;
@@ -32,8 +44,12 @@ export function offsetKey(topicName: string, partition: number): string {
   return `${topicName}/${partition}`;
 }
 
+export function pendingKey({ producerId, topicName, partition }: Omit<PendingOffsetRecord, "kind" | "value">): string {
+  return `${producerId}/${offsetKey(topicName, partition)}`;
+}
+
 function emptyGroup(groupId: string): Group {
-  const maps = { members: new Map(), targets: new Map(), current: new Map(), owners: new Map(), offsets: new Map() };
+  const maps = { members: new Map(), targets: new Map(), current: new Map(), owners: new Map(), offsets: new Map(), pending: new Map() };
   return { groupId, metadata: undefined, classic: undefined, topics: new Map(), ...maps };
 }
 
@@ -82,6 +98,10 @@ export function replay(groups: Groups, record: GroupRecord): void {
     case "offset":
       put(group.offsets, offsetKey(record.topicName, record.partition), committedOffsetOf(record));
       break;
+    case "pending":
+      group.pending.delete(pendingKey(record));
+      if (record.value !== undefined) group.pending.set(pendingKey(record), { ...record, value: record.value });
+      break;
     case "classic":
       group.classic = record.value;
       break;
@@ -101,7 +121,8 @@ export function replay(groups: Groups, record: GroupRecord): void {
       replayCurrent(group, record.memberId, record.value);
       break;
   }
-  const entries = group.offsets.size + group.topics.size + group.members.size + group.targets.size + group.current.size;
+  const entries =
+    group.offsets.size + group.pending.size + group.topics.size + group.members.size + group.targets.size + group.current.size;
   put(groups, record.groupId, entries === 0 && (group.metadata ?? group.classic) === undefined ? undefined : group);
 }
 

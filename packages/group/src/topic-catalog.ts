@@ -3,7 +3,7 @@
 
 import type { MemberSettings } from "@varve/api";
 import { emptyImage, type MetadataImage, type TopicImage, topicByName } from "@varve/metadata";
-import { ClusterError, offsetsTopicName, type PartitionId, type TopicId } from "@varve/model";
+import { ClusterError, internalTopicNames, offsetsTopicName, type PartitionId, type TopicId } from "@varve/model";
 import { RE2JS } from "re2js";
 import { patternExpandedLengthMax, patternLengthMax, patternProgramSizeMax } from "./limits.ts";
 
@@ -66,7 +66,7 @@ export class TopicCatalog {
     }
     for (const { kind, key: name } of topicIds.changesSince(matches.seen)) {
       if (kind === "removed") matches.names.delete(name);
-      else if (name !== offsetsTopicName && matches.regex.matches(name)) matches.names.add(name);
+      else if (!internalTopicNames.includes(name) && matches.regex.matches(name)) matches.names.add(name);
     }
     matches.seen = topicIds;
     return matches.names;

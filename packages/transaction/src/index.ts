@@ -1,3 +1,4 @@
-// The transaction coordinator as a state machine.
+// The transaction coordinator as a state machine on the transaction topic.
 
-export {};
+export * from "./limits.ts";
+export { type MarkerOrder, TransactionShard, type TransactionShardOptions } from "./transaction-shard.ts";

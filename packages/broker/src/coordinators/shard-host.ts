@@ -16,7 +16,7 @@ export interface HostedShard {
   /** Aborts when the shard closes, for whatever reason. The host then loads it again. */
   readonly signal: AbortSignal;
   /** Called after the load, and when a topic or partition was created or deleted. */
-  topicsChanged(): void;
+  topicsChanged?(): void;
   close(reason: string): void;
 }
 
@@ -105,7 +105,12 @@ export class ShardHost<Shard extends HostedShard> {
   }
 
   shards(): Shard[] {
-    return [...this.#slots.values()].flatMap((slot) => (slot.kind === "loaded" ? [slot.shard] : []));
+    return this.loaded().map(([, shard]) => shard);
+  }
+
+  /** The loaded shards, each with its partition. */
+  loaded(): [number, Shard][] {
+    return [...this.#slots].flatMap(([{ id }, slot]) => (slot.kind === "loaded" ? [[id.partition, slot.shard]] : []));
   }
 
   async #follow(metadata: AppliedMetadata): Promise<void> {
@@ -115,7 +120,7 @@ export class ShardHost<Shard extends HostedShard> {
       await metadata.waitImage(index + 1, this.#lifetime.signal);
       const { topicIds, partitionCount } = metadata.image;
       if (topicIds === before.topicIds && partitionCount === before.partitionCount) continue;
-      for (const shard of this.shards()) shard.topicsChanged();
+      for (const shard of this.shards()) shard.topicsChanged?.();
     }
   }
 
@@ -179,7 +184,7 @@ export class ShardHost<Shard extends HostedShard> {
       const closed = shard.signal;
       closed.throwIfAborted();
       this.#slots.set(partition, { kind: "loaded", shard });
-      shard.topicsChanged();
+      shard.topicsChanged?.();
       if (count(shard) > 0) this.#logger.info(`loaded ${entries}`, { ...fields, [entries]: count(shard) });
       await new Promise<void>((resolve) => closed.addEventListener("abort", () => resolve()));
       if (count(shard) > 0) this.#logger.info(`unloaded ${entries}`, { ...fields, reason: failureOf(closed.reason).message });

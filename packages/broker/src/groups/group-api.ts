@@ -5,13 +5,10 @@ import { partitionForId } from "@varve/coordinator";
 import { type GroupShard, offsetsTopicOf } from "@varve/group";
 import { topicByName } from "@varve/metadata";
 import { ClusterError, type ListenerId, offsetsTopicName, validateGroupId } from "@varve/model";
-import { sleep } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
+import { loadedShard } from "../coordinators/loaded-shard.ts";
 import { awaitCurrentMetadata } from "../metadata/read-barrier.ts";
 import type { GroupCoordinator } from "./group-coordinator.ts";
-
-const loadWaitMsMax = 2_000;
-const loadPollMs = 20;
 
 /** @param listener selects which of a broker's addresses these clients can reach. */
 export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, listener: ListenerId): CoordinatorApi {
@@ -62,9 +59,7 @@ export function groupApi(context: BrokerContext, coordinator: GroupCoordinator, 
     async joinGroup(request, signal) {
       const partition = partitionOf(request.groupId);
       // kafkajs restarts a consumer whose join meets a loading coordinator, as a cluster's first join would.
-      for (let waitedMs = 0; waitedMs < loadWaitMsMax && coordinator.isLoading(partition); waitedMs += loadPollMs) {
-        await sleep(context.clock, loadPollMs, signal);
-      }
+      if (coordinator.isLoading(partition)) await loadedShard(context.clock, coordinator, partition, signal);
       return shardOf(request.groupId).joinGroup(request, signal);
     },
     syncGroup: async (request, signal) => shardOf(request.groupId).syncGroup(request, signal),

@@ -1,18 +1,45 @@
 // Handles Produce: validates and appends each batch, then responds as `acks` requires.
-// Batches are appended or queued synchronously, so log order matches call order.
+// A producer's batches are appended or queued synchronously, so log order matches call order.
 
 import type { Acks, ProduceEntry, ProduceRequest, ProduceResult } from "@varve/api";
 import type { Failure, Offset } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
-import { checkProducedBatch } from "@varve/record";
+import { attributesOf, checkProducedBatch, isTransactional, producerEpochOf, producerIdOf } from "@varve/record";
 import type { BrokerContext } from "../context.ts";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import type { PendingRequest } from "../request-deadlines.ts";
+import type { GatedBatch, WriteGate } from "../transactions/write-gate.ts";
 
-export function produce(context: BrokerContext, request: ProduceRequest): Promise<readonly ProduceResult[]> {
+/** A last check, made with the leadership that is about to append. */
+type AppendCheck = (partition: Partition, leadership: Leadership) => Failure | undefined;
+
+const outsideTransaction: Failure = { code: "INVALID_REQUEST", message: "a transactional batch needs a transactional id and acks=all" };
+const mixedProducers: Failure = { code: "INVALID_RECORD", message: "a request's transactional batches must share a producer id and epoch" };
+
+/** @param gate without it, transactional batches are rejected. */
+export function produce(context: BrokerContext, request: ProduceRequest, gate?: WriteGate): Promise<readonly ProduceResult[]> {
   return new Promise((resolve) => {
     const pending = new PendingProduce(context, request, resolve);
-    for (let entry = 0; entry < request.entries.length; entry += 1) write(context, request.acks, request.entries[entry]!, entry, pending);
+    const { acks, entries, transaction } = request;
+    const gated: GatedBatch[] = [];
+    for (let index = 0; index < entries.length; index += 1) {
+      const entry = entries[index]!;
+      const target = validate(context, acks, entry);
+      if ("code" in target) pending.fail(index, target);
+      else if (!isTransactional(attributesOf(entry.batch, 0))) write(context, acks, entry, target.partition, index, pending);
+      else if (gate === undefined || transaction === undefined || acks !== "all") pending.fail(index, outsideTransaction);
+      else if (gated.length > 0 && !isSameProducer(gated[0]!.batch, entry.batch)) pending.fail(index, mixedProducers);
+      else {
+        const check: AppendCheck = (partition, leadership) => gate.check(partition, leadership, transaction, entry.batch);
+        const proceed = (failure: Failure | undefined) => {
+          if (pending.isSettled(index)) return;
+          if (failure === undefined) write(context, acks, entry, target.partition, index, pending, check);
+          else pending.fail(index, failure);
+        };
+        gated.push({ ...target, batch: entry.batch, proceed });
+      }
+    }
+    if (transaction !== undefined && gated.length > 0) gate?.admit(transaction, gated);
     pending.markSubmitted();
   });
 }
@@ -36,8 +63,12 @@ class PendingProduce implements PendingRequest {
     this.#resolve = resolve;
   }
 
+  isSettled(entry: number): boolean {
+    return this.#results[entry] !== undefined;
+  }
+
   settle(entry: number, result: ProduceResult): void {
-    if (this.#results[entry] !== undefined) return;
+    if (this.isSettled(entry)) return;
     this.#results[entry] = result;
     this.#remaining -= 1;
     if (this.#remaining === 0 && this.#isSubmitted) {
@@ -73,11 +104,20 @@ class PendingProduce implements PendingRequest {
   }
 }
 
-function write(context: BrokerContext, acks: Acks, entry: ProduceEntry, index: number, pending: PendingProduce): void {
-  const validated = validate(context, acks, entry);
-  if ("code" in validated) return pending.fail(index, validated);
-  const { partition } = validated;
-  const admission = partition.whenWritable(entry.batch.length, () => append(context, acks, entry, index, pending));
+function isSameProducer(one: Uint8Array, other: Uint8Array): boolean {
+  return producerIdOf(one, 0) === producerIdOf(other, 0) && producerEpochOf(one, 0) === producerEpochOf(other, 0);
+}
+
+function write(
+  context: BrokerContext,
+  acks: Acks,
+  entry: ProduceEntry,
+  partition: Partition,
+  index: number,
+  pending: PendingProduce,
+  check?: AppendCheck,
+): void {
+  const admission = partition.whenWritable(entry.batch.length, () => append(context, acks, entry, index, pending, check));
   if (admission.kind === "waits") pending.waitsFor(admission);
   if (admission.kind === "refused") {
     pending.fail(index, {
@@ -88,7 +128,7 @@ function write(context: BrokerContext, acks: Acks, entry: ProduceEntry, index: n
 }
 
 /** Returns the entry's partition, or the reason to reject it. */
-function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | { readonly partition: Partition } {
+function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | Pick<GatedBatch, "partition" | "leadership"> {
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
   if (led.kind === "failed") return led.failure;
   if (isInternal(context.metadata.image, led.partition.topicName)) return internalTopicFailure(led.partition.topicName);
@@ -98,16 +138,23 @@ function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fail
     context.logs.writeRejection ??
     tooFew ??
     checkProducedBatch(entry.batch, led.partition.batchBounds, context.clock.wallMs(), context.compression);
-  return failure ?? { partition: led.partition };
+  return failure ?? led;
 }
 
-function append(context: BrokerContext, acks: Acks, entry: ProduceEntry, index: number, pending: PendingProduce): void {
+function append(
+  context: BrokerContext,
+  acks: Acks,
+  entry: ProduceEntry,
+  index: number,
+  pending: PendingProduce,
+  check?: AppendCheck,
+): void {
   // Check again: leadership or the ISR may have changed while the append was queued.
   const led = context.partitions.led(entry.id, entry.leaderEpoch);
   if (led.kind === "failed") return pending.fail(index, led.failure);
   const { leadership, partition } = led;
-  const tooFew = acks === "all" ? leadership.tooFewInSync : undefined;
-  if (tooFew !== undefined) return pending.fail(index, tooFew);
+  const failure = (acks === "all" ? leadership.tooFewInSync : undefined) ?? check?.(partition, leadership);
+  if (failure !== undefined) return pending.fail(index, failure);
   const result = leadership.append(entry.batch, context.clock.wallMs());
   if (result.kind === "refused") return pending.fail(index, result.failure);
   if (result.kind === "appended") {

@@ -153,9 +153,10 @@ export class ClassicGroup {
   }
 
   /** Members may commit before they rejoin, but not between the join and the new assignment. */
-  checkCommit(sender: MemberGeneration): void {
+  checkCommit(sender: MemberGeneration, isTransactional: boolean): void {
     this.#authenticate(sender);
-    if (this.#state === "CompletingRebalance") throw rebalanceInProgress();
+    // Kafka's producers do not expect this error, and the next owner waits for pending offsets anyway.
+    if (this.#state === "CompletingRebalance" && !isTransactional) throw rebalanceInProgress();
   }
 
   leave(leaving: LeavingMember): void {

@@ -6,7 +6,7 @@ import type { Decision } from "@varve/coordinator";
 import { ClusterError, type Offset } from "@varve/model";
 import type { ClassicGroup } from "../classic/classic-group.ts";
 import { outcomeOf } from "../outcome.ts";
-import type { GroupRecord } from "../records/record.ts";
+import type { OffsetRecord } from "../records/record.ts";
 import { type Groups, groupOfMember, groupOrNew } from "../state.ts";
 import { checkCommit, checkCommitSize } from "./commit-offsets.ts";
 import type { DecisionContext } from "./context.ts";
@@ -18,17 +18,20 @@ export function commitNamedOffsets(
   sender: MemberGeneration,
   offsets: readonly NamedOffset[],
   context: DecisionContext,
-): Decision<GroupRecord, Outcome<void>[]> {
+  isTransactional = false,
+): Decision<OffsetRecord, Outcome<void>[]> {
   const { groupId, memberId, generation } = sender;
   checkCommitSize(offsets.length);
   const group = groupOrNew(groups, groupId);
-  classic?.checkCommit(sender);
-  const needsEpoch = classic === undefined && (generation >= 0 || group.members.size > 0);
+  // A producer that predates KIP-447 sends no generation.
+  const isFenceable = !isTransactional || generation >= 0;
+  if (isFenceable) classic?.checkCommit(sender, isTransactional);
+  const needsEpoch = isFenceable && classic === undefined && (generation >= 0 || group.members.size > 0);
   const isStale = needsEpoch && (groupOfMember(groups, groupId, memberId).current.get(memberId)!.epoch !== generation || generation < 0);
   // With an older epoch, a member may still commit the partitions that it has owned since then.
   const owner = isStale ? { memberId, memberEpoch: generation } : undefined;
 
-  const records: GroupRecord[] = [];
+  const records: OffsetRecord[] = [];
   const response = offsets.map(({ topicName, partition, offset, leaderEpoch, metadata }) =>
     outcomeOf(() => {
       const id = context.topics.partitionId(topicName, partition);

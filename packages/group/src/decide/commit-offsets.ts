@@ -3,7 +3,7 @@
 import type { CommitOffsetsRequest, OffsetCommit, Outcome } from "@varve/api";
 import type { Decision } from "@varve/coordinator";
 import { ClusterError, commitOffsetsMax, type Failure, offsetMetadataBytesMax, partitionKey } from "@varve/model";
-import type { GroupRecord } from "../records/record.ts";
+import type { OffsetRecord, StoredOffset } from "../records/record.ts";
 import { type Group, type Groups, groupOfMember, groupOrNew, offsetKey, requireNoMembers } from "../state.ts";
 import type { DecisionContext } from "./context.ts";
 
@@ -13,14 +13,14 @@ export function commitOffsets(
   groups: Groups,
   request: CommitOffsetsRequest,
   context: DecisionContext,
-): Decision<GroupRecord, Outcome<void>[]> {
+): Decision<OffsetRecord, Outcome<void>[]> {
   const { groupId, member, offsets, sequence } = request;
   checkCommitSize(offsets.length);
   const group = member === undefined ? groupOrNew(groups, groupId) : groupOfMember(groups, groupId, member.memberId);
   if (member === undefined) requireNoMembers(group);
 
   const committer = member === undefined || sequence === undefined ? undefined : { memberId: member.memberId, sequence };
-  const records: GroupRecord[] = [];
+  const records: OffsetRecord[] = [];
   const response = offsets.map((commit): Outcome<void> => {
     const failure = checkCommit(group, member, commit, context);
     if (failure !== undefined) {
@@ -29,14 +29,17 @@ export function commitOffsets(
     }
     const { id, offset, leaderEpoch, metadata } = commit;
     const topicName = context.topics.get(id.topicId)!.name;
-    // An attempt that the client gave up on can arrive after the member's next commit.
-    const previous = group.offsets.get(offsetKey(topicName, id.partition))?.committer;
-    const isOvertaken = committer !== undefined && previous?.memberId === committer.memberId && previous.sequence > committer.sequence;
+    const previous = group.offsets.get(offsetKey(topicName, id.partition));
     const value = { topicId: id.topicId, offset, leaderEpoch, metadata, commitTimeMs: context.nowMs, committer };
-    if (!isOvertaken) records.push({ kind: "offset", groupId, topicName, partition: id.partition, value });
+    if (!isOvertaken(value, previous)) records.push({ kind: "offset", groupId, topicName, partition: id.partition, value });
     return { kind: "ok", value: undefined };
   });
   return { records, response };
+}
+
+/** An attempt that the client gave up on can arrive after the member's next commit. */
+export function isOvertaken({ committer }: StoredOffset, stored: Pick<StoredOffset, "committer"> | undefined): boolean {
+  return committer !== undefined && stored?.committer?.memberId === committer.memberId && stored.committer.sequence > committer.sequence;
 }
 
 /** @throws {ClusterError} INVALID_COMMIT_OFFSET_SIZE */

@@ -11,6 +11,7 @@ import type { GroupRecord } from "../records/record.ts";
 import { type Group, hasClassicMembers, requireNoMembers } from "../state.ts";
 import type { TopicCatalog } from "../topic-catalog.ts";
 import type { DecisionContext } from "./context.ts";
+import { pendingTombstones } from "./pending-offsets.ts";
 import { isSubscribed } from "./subscribed-topics.ts";
 
 /** Deletes all the offsets or none. @throws {ClusterError} GROUP_SUBSCRIBED_TO_TOPIC, NON_EMPTY_GROUP */
@@ -61,7 +62,12 @@ function subscriptionTest({ classic, topics }: Group, catalog: TopicCatalog): (t
 function offsetDeletions(group: Group, topics: readonly TopicPartitions[]): GroupRecord[] {
   const keys = new Set(flatten(topics).map(partitionKey));
   const ids = new Set(topics.map((topic) => topic.topicId));
-  return [...offsetTombstones(group, ({ id }) => keys.has(partitionKey(id))), ...forgetTopics(group, (topicId) => ids.has(topicId))];
+  const pending = pendingTombstones(group, ({ value, partition }) => keys.has(partitionKey({ topicId: value.topicId, partition })));
+  return [
+    ...pending,
+    ...offsetTombstones(group, ({ id }) => keys.has(partitionKey(id))),
+    ...forgetTopics(group, (topicId) => ids.has(topicId)),
+  ];
 }
 
 /** @throws {ClusterError} NON_EMPTY_GROUP */
@@ -69,6 +75,7 @@ export function deleteGroup(group: Group): GroupRecord[] {
   requireNoMembers(group);
   const { groupId } = group;
   return [
+    ...pendingTombstones(group, () => true),
     ...offsetTombstones(group, () => true),
     { kind: "topics", groupId, value: undefined },
     { kind: "group", groupId, value: undefined },
@@ -82,6 +89,8 @@ export function classicTombstone({ groupId, classic }: Group): GroupRecord[] {
 
 /** Drops expired offsets and those of deleted topics, then the group itself once it is unused. */
 export function expireOffsets(group: Group, { nowMs, offsetsRetentionMs, topics }: DecisionContext): GroupRecord[] {
+  // If the transaction aborts, the group resumes from its committed offsets.
+  if (group.pending.size > 0) return [];
   const isOld = (timeMs: number | undefined) => timeMs === undefined || nowMs - timeMs >= offsetsRetentionMs;
   const isInUse = subscriptionTest(group, topics);
   const isEmpty = group.members.size === 0 && !hasClassicMembers(group);

@@ -3,8 +3,9 @@
 
 import type { AssignorName, RebalanceCause } from "@varve/api";
 import { type StoredRecord, schema } from "@varve/coordinator";
-import { ClusterError, type Offset } from "@varve/model";
+import { ClusterError } from "@varve/model";
 import { byTopic, flatten, type OwnedPartition } from "../assignment.ts";
+import { fromOffsetValue, offsetValue, toOffsetValue } from "./offset-value.ts";
 import type { GroupRecord } from "./record.ts";
 
 const { array, blob, int8, int32, int64, keyString, keyStruct, nullableString, string, struct, tagged, topicId } = schema;
@@ -57,30 +58,18 @@ export const layouts: readonly Layout[] = [
     type: 1,
     version: 4,
     key: keyStruct({ groupId: keyString, topicName: keyString, partition: int32 }),
-    value: struct({
-      offset: int64,
-      leaderEpoch: int32,
-      metadata: string,
-      commitTimestamp: int64,
-      topicId: tagged(0, topicId),
-      committer: tagged(1000, struct({ memberId: string, sequence: int64 })),
-    }),
-    toStored: (value) => ({
-      offset: BigInt(value.offset),
-      leaderEpoch: value.leaderEpoch ?? -1,
-      metadata: value.metadata,
-      commitTimestamp: BigInt(value.commitTimeMs),
-      topicId: value.topicId,
-      committer: value.committer && { ...value.committer, sequence: BigInt(value.committer.sequence) },
-    }),
-    fromStored: (stored) => ({
-      topicId: required(stored.topicId),
-      offset: Number(stored.offset) as Offset,
-      leaderEpoch: stored.leaderEpoch < 0 ? undefined : stored.leaderEpoch,
-      metadata: stored.metadata,
-      commitTimeMs: Number(stored.commitTimestamp),
-      committer: stored.committer && { ...stored.committer, sequence: Number(stored.committer.sequence) },
-    }),
+    value: offsetValue,
+    toStored: toOffsetValue,
+    fromStored: fromOffsetValue,
+  }),
+  layout({
+    kind: "pending",
+    type: 1000,
+    version: 0,
+    key: keyStruct({ groupId: keyString, producerId: schema.long, topicName: keyString, partition: int32 }),
+    value: struct({ producerEpoch: int32, transactionNumber: schema.long, commit: offsetValue }),
+    toStored: (value) => ({ ...value, commit: toOffsetValue(value) }),
+    fromStored: ({ producerEpoch, transactionNumber, commit }) => ({ ...fromOffsetValue(commit), producerEpoch, transactionNumber }),
   }),
   layout({
     kind: "classic",

@@ -66,8 +66,28 @@ export interface StoredClassicGroup {
   readonly members: readonly StoredClassicMember[];
 }
 
+interface OffsetPlace {
+  readonly groupId: string;
+  readonly topicName: string;
+  readonly partition: number;
+}
+
+/** A commit, as opposed to a deletion. */
+export interface OffsetRecord extends OffsetPlace {
+  readonly kind: "offset";
+  readonly value: StoredOffset;
+}
+
+/** An offset that takes effect if its transaction commits. */
+export interface PendingOffsetRecord extends OffsetPlace {
+  readonly kind: "pending";
+  readonly producerId: number;
+  readonly value: (StoredOffset & { readonly producerEpoch: number; readonly transactionNumber: number }) | undefined;
+}
+
 export type GroupRecord = { readonly groupId: string } & (
   | { readonly kind: "offset"; readonly topicName: string; readonly partition: number; readonly value: StoredOffset | undefined }
+  | PendingOffsetRecord
   | { readonly kind: "classic"; readonly value: StoredClassicGroup | undefined }
   | { readonly kind: "group"; readonly value: GroupMetadata | undefined }
   | { readonly kind: "topics"; readonly value: readonly GroupTopic[] | undefined }

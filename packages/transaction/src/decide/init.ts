@@ -1,0 +1,31 @@
+// Gives a producer its identity, and fences the earlier holders of its transactional id.
+
+import type { InitTransactionsRequest, ProducerIdentity } from "@varve/api";
+import { isSameProducer, type TransactionEntry } from "../state.ts";
+import { bumped, type DecisionContext, fenced, newProducer, type Transition, usable } from "./context.ts";
+import { abortByCoordinator } from "./end.ts";
+
+/** The producer can start a transaction only after any active one has completed. */
+export function init(
+  entry: TransactionEntry | undefined,
+  { transactionalId, timeoutMs, current }: InitTransactionsRequest,
+  context: DecisionContext,
+): Transition<ProducerIdentity> {
+  const changes = { timeoutMs, updateTimeMs: context.nowMs };
+  if (entry === undefined) {
+    const producer = newProducer(context);
+    const phase = { state: "Empty" } as const;
+    return { entry: { ...changes, producer, previous: undefined, transactionNumber: 0, phase, ended: undefined }, response: producer };
+  }
+  const isOngoing = entry.phase.state === "Ongoing";
+  // The client missed a bump: a timeout aborted its transaction, or a response was lost.
+  const missedBump = current !== undefined && isSameProducer(entry.previous, current) && !isOngoing;
+  if (current !== undefined && !missedBump && !isSameProducer(entry.producer, current)) throw fenced(transactionalId);
+
+  const producer = usable(missedBump ? entry.producer : bumped(entry.producer), context);
+  const { phase } = abortByCoordinator(entry, context.nowMs);
+  return {
+    entry: { ...entry, ...changes, producer, previous: current, phase: "writer" in phase ? phase : { state: "Empty" } },
+    response: producer,
+  };
+}

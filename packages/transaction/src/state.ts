@@ -1,0 +1,78 @@
+// The transactional ids of one partition of the transaction topic. Each record holds an id's whole
+// state, so replay needs only the last one.
+
+import type { ProducerIdentity, TransactionOutcome, TransactionState } from "@varve/api";
+import type { PartitionId } from "@varve/model";
+
+/** The largest epoch that a batch can hold. Only markers use it; a producer gets a new id instead. */
+export const exhaustedEpoch = 32_767;
+
+/** A transaction whose markers are not all written. */
+export interface ActiveTransaction {
+  /** The identity in its batches. */
+  readonly writer: ProducerIdentity;
+  readonly startTimeMs: number;
+  readonly partitions: readonly PartitionId[];
+}
+
+export type Phase =
+  | { readonly state: "Empty" | "CompleteCommit" | "CompleteAbort" }
+  | (ActiveTransaction & { readonly state: "Ongoing" })
+  | (ActiveTransaction & { readonly state: "PrepareCommit" | "PrepareAbort"; readonly markerEpoch: number });
+
+/** The last transaction that a client ended, kept to respond to a retry. */
+export interface EndedTransaction {
+  readonly writer: ProducerIdentity;
+  readonly outcome: TransactionOutcome;
+  readonly response: ProducerIdentity;
+}
+
+export interface TransactionEntry {
+  readonly producer: ProducerIdentity;
+  /** The same client's identity before the last bump, which it may not have learned of (KIP-360). */
+  readonly previous: ProducerIdentity | undefined;
+  readonly timeoutMs: number;
+  readonly updateTimeMs: number;
+  /** Of the latest transaction. */
+  readonly transactionNumber: number;
+  readonly phase: Phase;
+  readonly ended: EndedTransaction | undefined;
+}
+
+/** An undefined value is a tombstone. */
+export interface TransactionRecord {
+  readonly transactionalId: string;
+  readonly value: TransactionEntry | undefined;
+}
+
+export interface Transactions {
+  readonly entries: Map<string, TransactionEntry>;
+  /** The transactional ids with an active transaction, by the producer id in its batches. */
+  readonly active: Map<number, string>;
+}
+
+export function initial(): Transactions {
+  return { entries: new Map(), active: new Map() };
+}
+
+export function replay({ entries, active }: Transactions, { transactionalId, value }: TransactionRecord): void {
+  const before = activeOf(entries.get(transactionalId));
+  if (before !== undefined) active.delete(before.writer.producerId);
+  if (value === undefined) entries.delete(transactionalId);
+  else entries.set(transactionalId, value);
+  const after = activeOf(value);
+  if (after !== undefined) active.set(after.writer.producerId, transactionalId);
+}
+
+export function activeOf(entry: TransactionEntry | undefined): (ActiveTransaction & { readonly state: TransactionState }) | undefined {
+  return entry !== undefined && "writer" in entry.phase ? entry.phase : undefined;
+}
+
+/** Whether the outcome is decided and markers are due. */
+export function isCompleting(phase: Phase): phase is Extract<Phase, { markerEpoch: number }> {
+  return "markerEpoch" in phase;
+}
+
+export function isSameProducer(one: ProducerIdentity | undefined, other: ProducerIdentity): boolean {
+  return one?.producerId === other.producerId && one.producerEpoch === other.producerEpoch;
+}
