@@ -1,34 +1,50 @@
 // Kafka's OffsetCommit value, which committed and pending offsets share.
 
 import { schema } from "@varve/coordinator";
-import { ClusterError, type Offset } from "@varve/model";
+import { ClusterError, type Offset, type TopicId } from "@varve/model";
 import type { StoredOffset } from "./record.ts";
 
-const { int32, long, string, struct, tagged, topicId } = schema;
+const { int32, int64, string, struct, tagged, topicId } = schema;
 
-export const offsetValue: schema.Schema<OffsetValue> = struct({
-  offset: long,
-  leaderEpoch: int32,
-  metadata: string,
-  commitTimestamp: long,
-  topicId: tagged(0, topicId),
-  committer: tagged(1000, struct({ memberId: string, sequence: long })),
-});
-
-interface OffsetValue extends Pick<StoredOffset, "metadata" | "committer"> {
-  readonly offset: number;
+interface OffsetValue {
+  readonly offset: bigint;
   readonly leaderEpoch: number;
-  readonly commitTimestamp: number;
-  readonly topicId: StoredOffset["topicId"] | undefined;
+  readonly metadata: string;
+  readonly commitTimestamp: bigint;
+  readonly topicId: TopicId | undefined;
+  readonly committer: { readonly memberId: string; readonly sequence: bigint } | undefined;
 }
 
-export function toOffsetValue({ offset, leaderEpoch, metadata, commitTimeMs, topicId, committer }: StoredOffset): OffsetValue {
-  return { offset, leaderEpoch: leaderEpoch ?? -1, metadata, commitTimestamp: commitTimeMs, topicId, committer };
+export const offsetValue: schema.Schema<OffsetValue> = struct({
+  offset: int64,
+  leaderEpoch: int32,
+  metadata: string,
+  commitTimestamp: int64,
+  topicId: tagged(0, topicId),
+  committer: tagged(1000, struct({ memberId: string, sequence: int64 })),
+});
+
+export function toOffsetValue(value: StoredOffset): OffsetValue {
+  return {
+    offset: BigInt(value.offset),
+    leaderEpoch: value.leaderEpoch ?? -1,
+    metadata: value.metadata,
+    commitTimestamp: BigInt(value.commitTimeMs),
+    topicId: value.topicId,
+    committer: value.committer && { ...value.committer, sequence: BigInt(value.committer.sequence) },
+  };
 }
 
 /** @throws {ClusterError} INVALID_RECORD */
-export function fromOffsetValue({ offset, leaderEpoch, metadata, commitTimestamp, topicId, committer }: OffsetValue): StoredOffset {
-  if (topicId === undefined) throw new ClusterError("INVALID_RECORD", "an offset record lacks the topic id, which Varve always writes");
-  const epoch = leaderEpoch < 0 ? undefined : leaderEpoch;
-  return { topicId, offset: offset as Offset, leaderEpoch: epoch, metadata, commitTimeMs: commitTimestamp, committer };
+export function fromOffsetValue(stored: OffsetValue): StoredOffset {
+  if (stored.topicId === undefined)
+    throw new ClusterError("INVALID_RECORD", "an offset record lacks the topic id that Varve always writes");
+  return {
+    topicId: stored.topicId,
+    offset: Number(stored.offset) as Offset,
+    leaderEpoch: stored.leaderEpoch < 0 ? undefined : stored.leaderEpoch,
+    metadata: stored.metadata,
+    commitTimeMs: Number(stored.commitTimestamp),
+    committer: stored.committer && { ...stored.committer, sequence: Number(stored.committer.sequence) },
+  };
 }
