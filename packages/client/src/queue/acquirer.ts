@@ -19,6 +19,8 @@ import type { QueuePartition, QueuePartitions } from "./queue-partitions.ts";
 
 /** Closing waits for long polls, since cancelling one could strand the jobs in its response. */
 const longPollMs = 500;
+/** A broker holds the request of a user over its quota for up to this much longer. */
+const throttleMsMax = 5_000;
 /** The size limit of an acquire response. The first job may exceed it. */
 export const acquireBytesMax = 1_048_576;
 /** A worker acquires no jobs while this many acks are unconfirmed. */
@@ -136,7 +138,7 @@ export class Acquirer {
       leader,
       partitions: asked,
       outcomeCount: asked.length,
-      waitMs: maxWaitMs,
+      waitMs: maxWaitMs + throttleMsMax,
       send: (queues, signal) => queues.acquire(request, signal),
     });
     const received = outcomes.reduce((sum, outcome, at) => sum + this.#onOutcome(asked[at]!, outcome, sentAtMs), 0);
@@ -152,7 +154,8 @@ export class Acquirer {
       if (outcome.kind === "failed") throw new ClusterError(outcome.failure.code, outcome.failure.message);
       const count = this.#receive(partition, outcome.value, sentAtMs);
       partition.acquireRetry.reset();
-      if (!partition.isPositioned) {
+      // A throttled request never reached the queue, and has no lock duration.
+      if (!partition.isPositioned && outcome.value.lockMs > 0) {
         partition.isPositioned = true;
         onPositioned();
       }

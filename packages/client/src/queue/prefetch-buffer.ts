@@ -8,7 +8,7 @@ import { Alarm } from "../alarm.ts";
 import type { Lease } from "./lease.ts";
 
 /** Long enough to cover an acquire's round trip. */
-export const prefetchHorizonMs = 100;
+const prefetchHorizonMs = 100;
 /** A job that no handler has started by then returns to the queue. */
 export const prefetchWaitMsMax = 250;
 /** A worker acquires no jobs while its unstarted ones take this much memory. */

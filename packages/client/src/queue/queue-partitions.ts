@@ -102,7 +102,7 @@ export class QueuePartitions {
     if (address === undefined) throw new ClusterError("LEADER_NOT_AVAILABLE", `the address of broker ${leader} is unknown`);
     const routed = partitions.map((item) => ({ item, id: item.id, leaderEpoch: item.leaderEpoch }));
     return withDeadline(ports.clock, brokers.attemptMsMax + waitMs, `calling broker ${leader}`, this.#ended.signal, (within) =>
-      whileLeaderUnchanged(context, routed, within, (signal) => brokers.call(address, ({ queues }) => send(queues, signal))),
+      whileLeaderUnchanged(context, routed, within, (signal) => brokers.poll(address, waitMs, ({ queues }) => send(queues, signal))),
     );
   }
 
