@@ -24,11 +24,16 @@ export async function acknowledge(registry: QueueRegistry, request: AcknowledgeR
   }
   const outcomes = new Array<Outcome<void>>(acknowledgements.length);
   const acknowledgeAll = async (positions: readonly number[]) => {
-    const apply = (queue: LoadedQueue) => {
+    // Never retried here: after a failed write, a second attempt could wrongly report that nothing changed.
+    const apply = async () => {
+      const queue = await registry.get(groupId, acknowledgements[positions[0]!]!.id, undefined);
       const now = queue.advance();
-      return positions.map((at) => check(queue, acknowledgements[at]!) ?? queue.jobs.acknowledge(memberId, acknowledgements[at]!, now));
+      const ranges = positions.map((at) => acknowledgements[at]!);
+      const failures = ranges.map((range) => check(queue, range) ?? queue.jobs.acknowledge(memberId, range, now));
+      await queue.commit();
+      return failures;
     };
-    const failures = await registry.use(groupId, acknowledgements[positions[0]!]!.id, undefined, apply).catch((error) => {
+    const failures = await apply().catch((error) => {
       const { code, message } = failureOf(error);
       return positions.map((): Failure => ({ code: code === "GROUP_ID_NOT_FOUND" ? "INVALID_RECORD_STATE" : code, message }));
     });

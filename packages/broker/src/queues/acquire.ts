@@ -37,8 +37,8 @@ export class Acquirer {
       const chosenMs = await this.#choose(request, claims, deadlineMs, signal);
       await Promise.all(claims.map(commit));
       // Settings arrive with a write. Jobs chosen under older ones could violate a new share.order.
-      const isOutdated = claims.some(({ queue, settings, error }) => isStale(error) || (settings && queue!.jobs.settings !== settings));
-      if (signal.aborted || (isOutdated && !isRetry)) {
+      const isOutdated = claims.some(({ queue, settings }) => settings !== undefined && settings !== queue!.jobs.settings);
+      if (signal.aborted || isOutdated || (!isRetry && claims.some(({ error }) => isStale(error)))) {
         for (const claim of claims) this.#giveBack(request.memberId, claim);
         signal.throwIfAborted();
         continue;
@@ -96,12 +96,12 @@ export class Acquirer {
     queue.commit().catch(failureOf);
   }
 
-  #outcome({ queue, taken, settings, error }: Claim, waitedMs: number): Outcome<AcquiredJobs> {
+  #outcome({ queue, taken, error }: Claim, waitedMs: number): Outcome<AcquiredJobs> {
     if (error !== undefined) return failed(failureOf(error));
     taken.sort((one, other) => one.record.offset - other.record.offset);
     const records = taken.map(({ record }) => record);
     const batches = this.#encoder.encode(records, queue!.place.leadership.leaderEpoch);
-    const lockMs = Math.min(...[settings ?? queue!.jobs.settings, queue!.jobs.settings].map((of) => of["share.record.lock.duration.ms"]));
+    const lockMs = queue!.jobs.settings["share.record.lock.duration.ms"];
     return { kind: "ok", value: { ranges: rangesOf(taken), batches, lockMs, waitedMs } };
   }
 }

@@ -121,6 +121,8 @@ export class LoadedQueue {
   }
 
   get hasWork(): boolean {
+    // Dropping deleted jobs may free their keys and locks.
+    if (this.place.partition.log.logStart > this.jobs.head.floor) return true;
     return this.jobs.canLock && (this.jobs.hasCandidates(instant(this.#context.broker.clock)) || this.#canScan);
   }
 

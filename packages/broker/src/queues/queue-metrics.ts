@@ -64,7 +64,7 @@ export async function exportQueueGauges(context: QueueContext, metrics: Metrics,
 /** Omits a topic with a partition of unknown status: a partial sum would hide a backlog. */
 async function totalsOf(context: QueueContext, queue: StoredQueue): Promise<TopicTotals[]> {
   const topics = new Map<string, TopicTotals>();
-  for (const { topicName, status } of await queueStatuses(context, queue, context.signal)) {
+  for (const { topicName, status } of await queueStatuses(context, queue)) {
     const totals = topics.get(topicName) ?? { labels: { group: queue.groupId, topic: topicName }, depth: 0, oldestAgeMs: 0 };
     topics.set(topicName, totals);
     if (status.kind === "ok") {

@@ -58,7 +58,7 @@ export class QueueRegistry {
     const key = `${partitionKey(id)} ${groupId}`;
     const entry = this.#entries.get(key) ?? this.#open(key, groupId, id, from);
     try {
-      const queue = entry.queue ?? (await attempt(broker.clock, queueLoadWaitMsMax, signal, () => entry.loading));
+      const queue = entry.queue ?? (await attempt(broker.clock, queueLoadWaitMsMax, new AbortController().signal, () => entry.loading));
       queue.markUsed();
       return queue;
     } catch (error) {

@@ -54,10 +54,12 @@ export class QueueRouter {
     return this.#context.metadata.image.topics.get(topicId)?.partitions.get(partition)?.leader;
   }
 
-  /** One attempt, with a timeout. */
-  toNode<T>(nodeId: NodeId, signal: AbortSignal, call: Call<T>): Promise<T> {
+  /** One attempt, with a timeout. It also ends when the broker closes its shards and connections. */
+  toNode<T>(nodeId: NodeId, signal: AbortSignal | undefined, call: Call<T>): Promise<T> {
     const { clock, peers, nodeId: localId } = this.#context;
-    return attempt(clock, callTimeoutMs, signal, (within) => call(nodeId === localId ? this.#local() : peers.node(nodeId).queues, within));
+    // Many calls can share `signal`, and Node 20 warns of more than 10 listeners.
+    const own = AbortSignal.any(signal === undefined ? [] : [signal]);
+    return attempt(clock, callTimeoutMs, own, (within) => call(nodeId === localId ? this.#local() : peers.node(nodeId).queues, within));
   }
 
   /** One attempt. Without a known leader, the local call reports why. */

@@ -12,7 +12,7 @@ const callPartitionsMax = 1_000;
 export async function queueStatuses(
   { broker, router }: QueueContext,
   { groupId, topicIds }: StoredQueue,
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<Row[]> {
   const topics = topicIds.flatMap((topicId) => broker.metadata.image.topics.get(topicId) ?? []);
   const rows: { -readonly [Field in keyof Row]: Row[Field] }[] = [];

@@ -41,7 +41,7 @@ export function createQueues(broker: BrokerContext, logger: Logger, metrics: Met
     load: (log) => QueueShard.load(log, { clock, compression, image: () => broker.metadata.image }),
   });
   const router = new QueueRouter(broker, () => peerApi);
-  const writes = new StateWrites(clock, router, signal);
+  const writes = new StateWrites(clock, router);
   const context: QueueContext = {
     broker,
     logger,

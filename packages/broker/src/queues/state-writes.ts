@@ -21,13 +21,11 @@ interface OpenCall {
 export class StateWrites {
   readonly #clock: Clock;
   readonly #router: QueueRouter;
-  readonly #signal: AbortSignal;
   readonly #open = new Map<NodeId, OpenCall>();
 
-  constructor(clock: Clock, router: QueueRouter, signal: AbortSignal) {
+  constructor(clock: Clock, router: QueueRouter) {
     this.#clock = clock;
     this.#router = router;
-    this.#signal = signal;
   }
 
   /**
@@ -54,7 +52,7 @@ export class StateWrites {
     this.#clock.defer(() => {
       if (this.#open.get(nodeId) === call) this.#open.delete(nodeId);
       void this.#router
-        .toNode(nodeId, this.#signal, (peer, signal) => peer.writeQueueState(call.writes, signal))
+        .toNode(nodeId, undefined, (peer, signal) => peer.writeQueueState(call.writes, signal))
         .catch((error) => call.writes.map(() => failed(failureOf(error))))
         .then(call.outcomes.resolve);
     });

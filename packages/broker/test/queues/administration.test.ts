@@ -1,0 +1,69 @@
+// Describing, resetting and deleting queues, and their gauges.
+
+import { expect, test } from "vitest";
+import { orders, ordersPartition, signal, topicRecords } from "../broker-rig.ts";
+import { FakeController } from "../fake-controller.ts";
+import { newEpoch, withQueues } from "./queue-rig.ts";
+
+const member = { groupId: "g", memberId: "a", clientId: "c", clientHost: "h", topicNames: ["orders", "missing"], isLeaving: false };
+
+test("depth and age are exported without a worker, also after a change of leader", () =>
+  withQueues(async (rig) => {
+    await rig.acquire();
+    await rig.commit(newEpoch(orders, 1));
+    await rig.send([{ headers: { "varve.deliver.at": rig.clock.wallMs() + 1e6 } }, "1", "2"]);
+    await rig.sleep(31_000);
+    const labels = { group: "g", topic: "orders" };
+    expect(rig.metrics.value("varve_queue_depth", labels)).toBe(3);
+    expect(rig.metrics.value("varve_queue_oldest_age_seconds", labels)).toBeGreaterThan(25);
+    const { partitions } = await rig.api.describeQueue("g", signal);
+    expect(partitions).toMatchObject([{ topicName: "orders", status: { value: { startOffset: 0, depth: 3, delayed: 1, locked: 0 } } }]);
+  }));
+
+test("a purge voids locks, and a reset delivers finished jobs again", () =>
+  withQueues(async (rig) => {
+    await rig.send(["1", "2"]);
+    await rig.acquire();
+    await rig.ack(1);
+    expect(await rig.api.resetQueue("g", ordersPartition, "latest", signal)).toBe(2);
+    expect([await rig.ack(0), await rig.values()]).toEqual(["INVALID_RECORD_STATE", []]);
+    await expect(rig.api.resetQueue("g", ordersPartition, 3, signal)).rejects.toMatchObject({ code: "OFFSET_OUT_OF_RANGE" });
+    await rig.api.resetQueue("g", ordersPartition, 1, signal);
+    expect(await rig.states()).toEqual(["1 ready"]);
+    expect(await rig.acquire()).toMatchObject([{ value: "2", count: 1 }]);
+  }));
+
+test("a group can be deleted once its members are gone, and then starts afresh", () =>
+  withQueues(async (rig) => {
+    await rig.send(["job"]);
+    expect((await rig.api.queueHeartbeat(member, signal)).assignment).toEqual([{ topicId: orders, partitions: [0] }]);
+    await rig.acquire();
+    await rig.ack(0);
+    expect(await rig.api.listLocalQueues(signal)).toEqual([{ groupId: "g", memberCount: 1 }]);
+    await expect(rig.api.deleteQueue("g", undefined, signal)).rejects.toMatchObject({ code: "NON_EMPTY_GROUP" });
+    await rig.sleep(20_000);
+    await rig.api.deleteQueue("g", undefined, signal);
+    expect(await rig.api.listQueues("", signal)).toEqual({ queues: [], more: false });
+    expect(await rig.values({ maxWaitMs: 1_000 })).toEqual(["job"]);
+  }));
+
+test("deleting a topic ends its long polls and frees its state", () =>
+  withQueues(async (rig) => {
+    const poll = rig.acquire({ maxWaitMs: 30_000 }).catch(({ code }) => code);
+    await rig.sleep(500);
+    await rig.commit({ kind: "remove-topic", topicId: orders });
+    expect(await poll).toBe("NOT_LEADER_OR_FOLLOWER");
+    const query = { groupId: "g", id: ordersPartition, stateEpoch: 0, blocks: [] };
+    expect(await rig.broker.queuePeerApi.writeQueueState([query], signal)).toMatchObject([{ failure: { code: "FENCED_STATE_EPOCH" } }]);
+    expect((await rig.api.describeQueue("g", signal)).partitions).toEqual([]);
+  }));
+
+test("calls that only read do not create the queue topic", () =>
+  withQueues(
+    async ({ api }) => {
+      expect(await api.describeQueueConfig("g", signal)).toEqual(new Map());
+      expect([await api.listLocalQueues(signal), (await api.listQueues("", signal)).queues]).toEqual([[], []]);
+      await expect(api.describeQueue("g", signal)).rejects.toMatchObject({ code: "GROUP_ID_NOT_FOUND" });
+    },
+    { controller: new FakeController(topicRecords()) },
+  ));

@@ -1,0 +1,102 @@
+// Dead letters, and jobs whose records are removed from the log.
+
+import { batchHeaderBytes, stampChecksum } from "@varve/record";
+import { nodeCompression } from "@varve/runtime/node";
+import { expect, test } from "vitest";
+import { batchOf, orders, ordersPartition, signal, topicId, topicRecords } from "../broker-rig.ts";
+import { dlq, newEpoch, setting, withQueues } from "./queue-rig.ts";
+
+const deadLetterTopic = "errors.deadletterqueue.topic.name";
+const jobsTotal = (rig, event) => rig.metrics.value("varve_queue_jobs_total", { event });
+const lostTotal = (rig, cause) => rig.metrics.value("varve_queue_lost_jobs_total", { cause });
+
+test("rejected, exhausted and malformed jobs become dead letters with their causes", () =>
+  withQueues(async (rig) => {
+    await rig.configure({ [deadLetterTopic]: "dlq", "share.delivery.count.limit": 1, "share.record.lock.duration.ms": 1_000 });
+    await rig.send([{ value: "malformed", headers: { "varve.deliver.at": "soon" } }, "rejected", "expired"]);
+    await rig.acquire();
+    await rig.ack(1, "reject", { cause: "no such user" });
+    await rig.sleep(2_000);
+    const letters = await rig.deadLetters();
+    expect(letters.map(({ value, headers }) => [value, headers["varve.dlq.attempts"], headers["varve.dlq.error"]])).toEqual([
+      ["malformed", "0", 'varve.deliver.at is "soon", not a Unix time in ms'],
+      ["rejected", "1", "no such user"],
+      ["expired", "1", "the job's lock expired"],
+    ]);
+    expect(letters[1].headers).toMatchObject({ "varve.dlq.topic": "orders", "varve.dlq.offset": "1", "varve.dlq.group": "g" });
+    expect([await rig.states(), jobsTotal(rig, "dead-lettered"), jobsTotal(rig, "expired")]).toEqual([[], 3, 1]);
+  }));
+
+test("a job waits for a missing dead-letter topic, across a change of leader", () =>
+  withQueues(async (rig) => {
+    await rig.configure({ [deadLetterTopic]: "later" });
+    await rig.send(["job"]);
+    await rig.acquire();
+    await rig.ack(0, "reject", { cause: "bad" });
+    await rig.commit(newEpoch(orders, 1));
+    await rig.sleep(7_000);
+    expect(await rig.states()).toEqual(["0 dead"]);
+    expect(rig.warnings).toContain("cannot store dead letters; their jobs wait");
+    await rig.commit(...topicRecords(topicId(20), "later"));
+    await rig.sleep(3_000);
+    expect(await rig.deadLetters(topicId(20))).toMatchObject([{ value: "job", headers: { "varve.dlq.error": "bad" } }]);
+  }));
+
+test("a dead letter that is too large for its topic blocks no other", () =>
+  withQueues(async (rig) => {
+    await rig.commit(setting(dlq, "max.message.bytes", "1000"));
+    await rig.configure({ [deadLetterTopic]: "dlq" });
+    await rig.send(["x".repeat(2_000), "small"]);
+    await rig.acquire();
+    await rig.ack(0, "reject", { lastOffset: 1 });
+    await rig.sleep(3_000);
+    expect([await rig.states(), await rig.deadLetters()]).toMatchObject([["0 dead"], [{ value: "small" }]]);
+  }));
+
+test.each(["", "orders"])("with the dead-letter topic %j, a rejected job is dropped", (name) =>
+  withQueues(async (rig) => {
+    await rig.configure({ [deadLetterTopic]: name });
+    await rig.send(["job"]);
+    await rig.acquire();
+    await rig.ack(0, "reject");
+    expect(await rig.values({ maxWaitMs: 1_000 })).toEqual([]);
+    expect([await rig.states(), jobsTotal(rig, "dropped"), rig.warnings]).toEqual([[], 1, ["dropped failed jobs"]]);
+  }),
+);
+
+test("DeleteRecords drops unfinished jobs visibly, and frees their keys", () =>
+  withQueues(async (rig) => {
+    await rig.configure({ "share.order": "key" });
+    await rig.send([{ key: "k" }, { key: "k" }, { key: "k" }]);
+    await rig.acquire();
+    await rig.broker.api(0).deleteRecords([{ id: ordersPartition, before: 2 }], signal);
+    expect(await rig.acquire()).toMatchObject([{ offset: 2 }]);
+    expect([lostTotal(rig, "deleted"), rig.warnings]).toEqual([2, ["queue lost unfinished jobs"]]);
+  }));
+
+test("a batch whose records do not parse is skipped visibly", () =>
+  withQueues(async (rig) => {
+    const malformed = batchOf(["a", "b"]);
+    malformed[batchHeaderBytes] = 0x7e;
+    stampChecksum(malformed, 0, nodeCompression);
+    await rig.send(["before"]);
+    [...rig.broker.partitions()]
+      .find(({ topicName }) => topicName === "orders")
+      .led()
+      .leadership.append(malformed, 0);
+    await rig.send(["after"]);
+    expect([await rig.values(), lostTotal(rig, "corrupt")]).toEqual([["before", "after"], 2]);
+  }));
+
+test("after an unclean election, new records at offsets that were finished are delivered", () =>
+  withQueues(async (rig) => {
+    for (const value of ["kept", "finished", "unfinished"]) await rig.send([value]);
+    await rig.acquire();
+    await rig.ack(0, "accept", { lastOffset: 1 });
+    const partition = [...rig.broker.partitions()].find(({ topicName }) => topicName === "orders");
+    await partition.follow({ leader: 2, leaderEpoch: 1 }).truncate({ kind: "truncate", end: 1 });
+    await rig.commit(newEpoch(orders, 2));
+    await rig.send(["new 1", "new 2", "new 3"]);
+    expect(await rig.values()).toEqual(["new 1", "new 2", "new 3"]);
+    expect(lostTotal(rig, "truncated")).toBe(1);
+  }));

@@ -1,0 +1,110 @@
+// The state of one queue partition: cases that random histories do not reach.
+
+import { describe, expect, test } from "vitest";
+import { deadLetterHeaders, deadLetterHopsMax, toJob } from "../src/index.ts";
+import { StoredQueue } from "./stored-queue.ts";
+
+const accept = { kind: "accept" };
+const many = (length, job = {}) => Array.from({ length }, () => job);
+const record = (headers) => ({
+  offset: 7,
+  timestamp: 1_000,
+  key: null,
+  value: null,
+  headers: Object.entries(headers).map(([key, value]) => ({ key, value: Buffer.from(value) })),
+});
+
+test("an acknowledgement changes nothing unless the member holds every lock of its range", () => {
+  const queue = new StoredQueue();
+  queue.append({}, {}, {});
+  queue.acquire("a", 2);
+  queue.acquire("b", 1);
+  expect(queue.acknowledge("a", 0, accept, { lastOffset: 2 })).toBe("INVALID_RECORD_STATE");
+  expect(queue.acknowledge("a", 0, accept, { lastOffset: 1, deliveryCount: 2 })).toBe("INVALID_RECORD_STATE");
+  expect(queue.offsets()).toEqual([0, 1, 2]);
+  expect(queue.acknowledge("a", 0, accept, { lastOffset: 1, deliveryCount: 1 })).toBeUndefined();
+  expect(queue.offsets()).toEqual([2]);
+});
+
+test("a backlog of one key, or of delayed jobs, does not hold back the job behind it", () => {
+  const queue = new StoredQueue({ "share.order": "key" });
+  queue.append(...many(10_000, { keyHash: 1 }), ...many(10_000, { keyHash: 2, delayMs: 60_000 }), { keyHash: 2 });
+  expect(queue.acquire("a", 10)).toEqual([0, 20_000]);
+  queue.acknowledge("a", 0, accept);
+  expect(queue.acquire("a", 10)).toEqual([1]);
+});
+
+test("finished jobs leave only the head behind", () => {
+  const queue = new StoredQueue();
+  queue.append(...many(1_000));
+  queue.acquire("a", 1_000);
+  queue.store();
+  queue.acknowledge("a", 0, accept, { lastOffset: 999 });
+  queue.store();
+  expect([...queue.blocks.keys()]).toEqual([0]);
+});
+
+test.each([
+  ["reading ahead", (queue) => queue.append(...many(600))],
+  ["a reset to an earlier offset", (queue) => queue.jobs.reset(100, 0)],
+  [
+    "a reset, then reading again",
+    (queue) => {
+      queue.jobs.reset(100, 0);
+      queue.append(...many(700));
+    },
+  ],
+])("no job is lost if only a prefix of the changes of %s is stored", (_, change) => {
+  for (let length = 0; length <= 6; length += 1) {
+    const queue = new StoredQueue();
+    queue.append(...many(600));
+    queue.store();
+    change(queue);
+    queue.store(queue.jobs.takeChanges().slice(0, length));
+    queue.reload();
+    queue.append(...many(1_200 - queue.jobs.head.readOffset));
+    expect(queue.offsets().filter((offset) => offset >= 100)).toEqual(Array.from({ length: 1_100 }, (_, at) => 100 + at));
+  }
+});
+
+test("the stored format is stable", () => {
+  const queue = new StoredQueue();
+  queue.append({}, { keyHash: -2 }, { delayMs: 24 }, {});
+  queue.acquire("a", 2);
+  queue.acknowledge("a", 1, { kind: "reject", cause: "no" });
+  queue.store();
+  expect([...queue.blocks.values()].map((bytes) => Buffer.from(bytes).toString("hex"))).toEqual([
+    ["00", "0000000000000000", "4010000000000000", "00000000"].join(""),
+    ["00", "000d0001412e848000000000e40c292c", "01170001fffffffe00026e6f", "020a412e84b000000000", "0308412e848000000000"].join(""),
+  ]);
+  queue.reload();
+  expect(queue.jobs.deadJobs(5)).toEqual([{ offset: 1, deliveryCount: 1, cause: "no" }]);
+});
+
+test.each([[[1]], [[0, 5]], [[0, 5, 0, 5, 0]], [[0, 5, 3, 0, 9, 1]]])("the malformed block %j is rejected", (bytes) => {
+  const { jobs, now } = new StoredQueue();
+  expect(() => jobs.restore({ index: 1, bytes: Uint8Array.from(bytes) }, now)).toThrow(/block 1 of the queue's state is malformed/);
+});
+
+describe("a record's headers", () => {
+  test.each([
+    [{}, { dueMs: 1_000, isDelayed: false, cause: undefined }],
+    [{ "varve.deliver.at": "1500" }, { dueMs: 1_500, isDelayed: false }],
+    [{ "varve.deliver.at": "6000" }, { dueMs: 6_000, isDelayed: true }],
+    [{ "varve.deliver.at": "6001" }, { cause: expect.stringContaining("exceeds the topic's retention") }],
+    [{ "varve.deliver.at": "1e3" }, { cause: expect.stringContaining('"1e3"') }],
+    [{ "varve.queue.group": "g" }, { offset: 7 }],
+  ])("%j make a job", (headers, job) => expect(toJob(record(headers), "g", 5_000, 2_000)).toMatchObject(job));
+
+  test("can reserve it for another group", () => expect(toJob(record({ "varve.queue.group": "h" }), "g", 5_000, 2_000)).toBeUndefined());
+
+  test("end a loop of dead-letter topics", () => {
+    const origin = { topic: "t", partition: 0, group: "g", attempts: 1, error: "bad" };
+    let letter = record({ own: "kept", "varve.deliver.at": "1", "varve.queue.group": "g" });
+    for (let hop = 0; hop < deadLetterHopsMax; hop += 1) {
+      letter = record(Object.fromEntries(deadLetterHeaders(letter, origin).map(({ key, value }) => [key, value])));
+    }
+    expect(letter.headers.map(({ key }) => key).filter((key) => !key.startsWith("varve.dlq."))).toEqual(["own"]);
+    expect(deadLetterHeaders(letter, origin)).toBeUndefined();
+  });
+});
