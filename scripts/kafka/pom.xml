@@ -1,4 +1,4 @@
-<!-- The Apache Kafka jars that tests and benchmarks run: broker, client, tools, Connect and MirrorMaker 2. -->
+<!-- The Apache Kafka jars that tests and benchmarks run: broker, client, tools, Streams, Connect and MirrorMaker 2. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>varve</groupId>
@@ -22,6 +22,11 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-tools-api</artifactId>
+      <version>${kafka.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-streams</artifactId>
       <version>${kafka.version}</version>
     </dependency>
     <dependency>

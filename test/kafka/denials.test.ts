@@ -15,12 +15,12 @@ const { topicId } = created.topics[0]!;
 await admin.call(schemas.FindCoordinator, 3, { key: "g" });
 await vi.waitFor(async () => expect(errorsOf(await admin.call(schemas.OffsetFetch, 7, { groupId: "g" }))).toEqual([]), 60_000);
 const nobody = await userWith("nobody");
-const member = await userWith("member", aclOf("member", "all", "group", "g"));
+const member = await userWith("member", aclOf("member", "all", "group", "g"), aclOf("member", "all", "transactionalId", "t"));
 const operator = await userWith("operator", aclOf("operator", "all", "cluster"));
 
 /** The distinct errors anywhere in a response. */
 function errorsOf(response: object): string[] {
-  const found = [...JSON.stringify(response).matchAll(/"errorCode":(-?[1-9]\d*)/g)];
+  const found = [...JSON.stringify(response).matchAll(/"(?:errorCode|partitionErrorCode)":(-?[1-9]\d*)/g)];
   return [...new Set(found.map(([, code]) => codeOf({ errorCode: Number(code) })))];
 }
 
@@ -40,6 +40,10 @@ const overrides = (name: string) => ({
   DescribeGroups: { groups: ["g"] },
   OffsetFetch: { groups: [{ groupId: "g", topics: requestOf(name).topics }] },
   ConsumerGroupHeartbeat: { subscribedTopicNames: [name] },
+  ShareGroupHeartbeat: { subscribedTopicNames: [name] },
+  DescribeShareGroupOffsets: { groups: [{ groupId: "g", topics: [{ topicName: name, partitions: [0] }] }] },
+  AddPartitionsToTxn: { v3AndBelowTransactionalId: "t", v3AndBelowTopics: [{ name, partitions: [0] }] },
+  DescribeTransactions: { transactionalIds: ["t"] },
   ElectLeaders: { topicPartitions: [{ topic: name, partitions: [0] }] },
   AlterReplicaLogDirs: { dirs: [{ topics: [{ name, partitions: [0] }] }] },
   DescribeLogDirs: { topics: null },
@@ -63,12 +67,14 @@ const deniedBy = {
   TOPIC: words(`Produce Fetch ListOffsets OffsetForLeaderEpoch Metadata CreateTopics DeleteTopics CreatePartitions DeleteRecords
     DescribeConfigs AlterConfigs IncrementalAlterConfigs DescribeProducers DescribeTopicPartitions`),
   GROUP: words(`FindCoordinator JoinGroup SyncGroup Heartbeat LeaveGroup ConsumerGroupHeartbeat ConsumerGroupDescribe
-    OffsetCommit OffsetFetch OffsetDelete DescribeGroups DeleteGroups`),
+    OffsetCommit OffsetFetch OffsetDelete DescribeGroups DeleteGroups ShareGroupHeartbeat ShareFetch ShareAcknowledge
+    ShareGroupDescribe DescribeShareGroupOffsets AlterShareGroupOffsets DeleteShareGroupOffsets`),
+  TRANSACTIONAL_ID: words("AddPartitionsToTxn AddOffsetsToTxn TxnOffsetCommit EndTxn DescribeTransactions"),
   CLUSTER: words(`InitProducerId ElectLeaders AlterPartitionReassignments ListPartitionReassignments AlterReplicaLogDirs DescribeLogDirs
     DescribeQuorum ListConfigResources DescribeAcls CreateAcls DeleteAcls DescribeUserScramCredentials AlterUserScramCredentials
     DescribeClientQuotas AlterClientQuotas`),
 };
-const open = words("ApiVersions SaslHandshake SaslAuthenticate DescribeCluster ListGroups");
+const open = words("ApiVersions SaslHandshake SaslAuthenticate DescribeCluster ListGroups ListTransactions");
 
 test("every API is listed here", () => {
   expect([...Object.values(deniedBy).flat(), ...open].sort()).toEqual([...handlers.values()].map(({ schema }) => schema.name).sort());
@@ -86,6 +92,7 @@ test.each(Object.entries(deniedBy).flatMap(([type, apis]) => apis.map((api) => [
 
 test.each([
   ...words("OffsetCommit OffsetFetch OffsetDelete ConsumerGroupHeartbeat").map((api) => [api, member] as const),
+  ...words("AddPartitionsToTxn ShareGroupHeartbeat DescribeShareGroupOffsets AlterShareGroupOffsets").map((api) => [api, member] as const),
   ...words("ElectLeaders AlterPartitionReassignments ListPartitionReassignments AlterReplicaLogDirs").map(
     (api) => [api, operator] as const,
   ),

@@ -10,7 +10,7 @@ import { login } from "./sasl-login.ts";
 import { connectWire, type WireClient } from "./wire-client.ts";
 
 const password = "test-secret";
-export const resourceTypes = { any: 1, topic: 2, group: 3, cluster: 4 };
+export const resourceTypes = { any: 1, topic: 2, group: 3, cluster: 4, transactionalId: 5 };
 export const operations = {
   any: 1,
   all: 2,

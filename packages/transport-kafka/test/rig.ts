@@ -47,6 +47,7 @@ export async function startRig(options = {}) {
     },
     clock: {
       monotonicMs: () => Date.now(),
+      wallMs: () => Date.now(),
       defer: (callback) => setTimeout(callback),
       setTimer(ms, callback) {
         const timer = setTimeout(callback, ms);

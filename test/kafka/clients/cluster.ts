@@ -6,6 +6,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type Varve } from "@varve/client";
+import { offsetsTopicName } from "@varve/model";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFailed, vi } from "vitest";
 import { Subprocess } from "../../../scripts/kafka/subprocess.ts";
 import { bareEnvironment, varve } from "../../cli/server-process.ts";
@@ -72,6 +73,8 @@ export class Cluster {
       // A busy machine must not cause an election in the middle of an admin call.
       "controller-quorum-election-timeout-ms": 2000,
       "offsets-topic-num-partitions": 3,
+      "transaction-state-log-num-partitions": 3,
+      "share-coordinator-state-topic-num-partitions": 3,
       "log-cleaner-backoff-ms": 200,
       "log-level": "warn",
     }).map(([name, value]) => `--${name}=${value}`);
@@ -80,6 +83,20 @@ export class Cluster {
     this.#nodes.set(id, node);
     await Promise.race([once(node.child.stdout, "data"), node.exited]);
     expect(node.isRunning, node.stderr).toBe(true);
+  }
+
+  /** Kills a node with SIGKILL, runs `whileDown`, and starts the node again. */
+  async crash(id: number, whileDown: () => Promise<unknown>): Promise<void> {
+    await this.node(id).stop("SIGKILL");
+    try {
+      await whileDown();
+    } finally {
+      await this.#startNode(id);
+    }
+    await eventually(async () => {
+      const { partitions } = await this.sdk.admin.describeTopic(offsetsTopicName);
+      expect(partitions.map(({ inSyncReplicas }) => inSyncReplicas.length)).toEqual([3, 3, 3]);
+    });
   }
 
   async stop(): Promise<void> {

@@ -8,6 +8,9 @@ import { describeWithCluster, eventually } from "./cluster.ts";
 import { remoteDriver } from "./drivers/remote.ts";
 import { numbered, sdkWrite } from "./records.ts";
 import { testScenarios } from "./scenarios/index.ts";
+import { testShareGroups } from "./scenarios/share-groups.ts";
+import { testStreams } from "./scenarios/streams.ts";
+import { testTransactions } from "./scenarios/transactions.ts";
 
 /** The main class of each `kafka-NAME.sh`. */
 const mainClasses: Record<string, string> = {
@@ -25,6 +28,7 @@ const mainClasses: Record<string, string> = {
   "metadata-quorum": "org.apache.kafka.tools.MetadataQuorumCommand",
   "producer-perf-test": "org.apache.kafka.tools.ProducerPerformance",
   "reassign-partitions": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
+  "share-groups": "org.apache.kafka.tools.consumer.group.ShareGroupCommand",
   topics: "org.apache.kafka.tools.TopicCommand",
   transactions: "org.apache.kafka.tools.TransactionsCommand",
 };
@@ -124,11 +128,28 @@ describeWithCluster({ name: "Java", skipReason: whyNoKafka() }, (cluster) => {
     expect(await tool(`transactions describe-producers --topic ${topic} --partition 0`)).toMatch(/^\d+ 0 -1 4 /m);
   });
 
+  test("kafka-transactions lists and describes a transaction, and each commit bumps the epoch", async () => {
+    const topic = await cluster.createTopic();
+    const producer = await driver.transactionalProducer(topic, "inspected");
+    await producer.begin();
+    await producer.send(numbered(0, 5));
+    expect(await tool("transactions list")).toMatch(/^inspected [123] \d+ Ongoing/m);
+    const describe = "transactions describe --transactional-id inspected";
+    expect(await tool(describe)).toMatch(new RegExp(`inspected \\d+ 0 Ongoing 60000 \\d+ \\d+ ${topic}-0`));
+    expect(await tool(`transactions describe-producers --topic ${topic} --partition 0`)).toMatch(/^\d+ 0 -1 4 \d+ 0\b/m);
+    await producer.commit();
+    await untilPrinted(describe, /inspected \d+ 1 CompleteCommit/);
+    await producer.close();
+  });
+
   test("the perf tools write and read 5,000 records", async () => {
     const records = `--topic ${await cluster.createTopic(3)} --num-records 5000`;
     expect(await tool(`producer-perf-test ${records} --record-size 1000 --throughput -1`)).toContain("5000 records sent");
     expect(await tool(`consumer-perf-test ${records} --timeout 90000`)).toContain(", 5000, ");
   });
 
+  testTransactions(cluster, driver);
+  testShareGroups(cluster, driver, tool);
+  testStreams(cluster, driver);
   testScenarios(cluster, driver);
 });

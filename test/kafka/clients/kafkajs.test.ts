@@ -6,6 +6,7 @@ import { describeWithCluster, eventually } from "./cluster.ts";
 import { kafkajsAdmin, kafkajsDriver } from "./drivers/kafkajs.ts";
 import { numbered, sdkWrite } from "./records.ts";
 import { testScenarios } from "./scenarios/index.ts";
+import { testTransactions } from "./scenarios/transactions.ts";
 
 describeWithCluster({ name: "kafkajs" }, (cluster) => {
   const driver = kafkajsDriver(cluster);
@@ -54,5 +55,6 @@ describeWithCluster({ name: "kafkajs" }, (cluster) => {
     expect((await admin.listGroups()).groups).toEqual([]);
   });
 
+  testTransactions(cluster, driver);
   testScenarios(cluster, driver);
 });

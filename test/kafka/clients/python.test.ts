@@ -8,6 +8,7 @@ import { describeWithCluster, eventually } from "./cluster.ts";
 import { remoteDriver } from "./drivers/remote.ts";
 import { numbered, sdkWrite } from "./records.ts";
 import { testScenarios } from "./scenarios/index.ts";
+import { testTransactions } from "./scenarios/transactions.ts";
 
 const python = process.env.VARVE_TEST_PYTHON ?? "python3";
 const isInstalled = spawnSync(python, ["-c", "import confluent_kafka"]).status === 0;
@@ -54,5 +55,6 @@ describeWithCluster({ name: "confluent-kafka", skipReason }, (cluster) => {
     expect(await call("list_groups", {})).not.toContain(group);
   });
 
+  testTransactions(cluster, driver);
   testScenarios(cluster, driver);
 });

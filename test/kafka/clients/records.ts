@@ -49,7 +49,11 @@ export async function sdkWrite(
 }
 
 /** Reads the whole topic; with a `group`, from its offsets and committing. */
-export async function sdkRead({ sdk }: Cluster, topic: string, options: { readonly group?: string } = {}): Promise<StoredRecord[]> {
+export async function sdkRead(
+  { sdk }: Cluster,
+  topic: string,
+  options: { readonly group?: string; readonly isolation?: "read-uncommitted" } = {},
+): Promise<StoredRecord[]> {
   return Array.fromAsync(sdk.consume(topic, { from: "earliest", until: "end", ...options }), (record) => ({
     offset: record.offset,
     timestamp: record.timestamp,

@@ -17,7 +17,7 @@ import { Random } from "@varve/sim";
 import { loadGrpcNetwork } from "@varve/transport-grpc";
 import { decodeResponse, encodeRequest, handlers, schemas, serveKafka } from "@varve/transport-kafka";
 import { countOf, parseFlags } from "../../flags.ts";
-import { mutatedFrame, topics } from "./frames.ts";
+import { mutatedFrame, openingShareFetch, topics } from "./frames.ts";
 
 const { values } = parseFlags("node test/kafka/fuzz/main.ts [--frames N] [--seed N]", {
   options: { frames: { type: "string", default: "1000000" }, seed: { type: "string", default: "1" } },
@@ -81,6 +81,8 @@ const server = await startServer(
     "super.users": [admin.username],
     "tail.bytes": 1 << 20,
     "offsets.topic.num.partitions": 2,
+    "transaction.state.log.num.partitions": 2,
+    "share.coordinator.state.topic.num.partitions": 2,
   },
   {
     ...nodePorts({ dataFolder: directory, compression: nodeCompression, logger, metrics }),
@@ -93,7 +95,7 @@ const server = await startServer(
   new AbortController().signal,
 );
 const accept = await listening.promise;
-const known = { topicIds: [], memberIds: [] };
+const known = { topicIds: [], memberIds: [], producers: [] };
 const responded = new Map<string, number>();
 
 function handshake(): Uint8Array {
@@ -101,17 +103,23 @@ function handshake(): Uint8Array {
   return Buffer.concat(encodeRequest(schemas.SaslHandshake, header, { mechanism: random.pick(saslMechanisms) }));
 }
 
-/** @returns the response frame, if there is one. */
-async function exchange(frame: Uint8Array): Promise<Uint8Array | undefined> {
+/** The valid request that a frame needs before it on the same connection, if any. */
+function preludeOf(frame: Uint8Array, request): Uint8Array | undefined {
+  if (random.chance(0.1)) return undefined;
+  if (frame[5] === schemas.SaslAuthenticate.key) return handshake();
+  return "shareSessionEpoch" in request ? openingShareFetch(random, known, request) : undefined;
+}
+
+/** @returns the response to `frame`, if there is one. */
+async function exchange(frame: Uint8Array, prelude: Uint8Array | undefined): Promise<Uint8Array | undefined> {
   const { promise, resolve } = Promise.withResolvers<Uint8Array | undefined>();
   const close = () => resolve(undefined);
-  const isLogin = frame[5] === schemas.SaslAuthenticate.key && random.chance(0.9);
-  let isAwaitingHandshake = isLogin;
+  let isAwaitingPrelude = prelude !== undefined;
   const write = (chunks, done) => {
     queueMicrotask(done);
-    if (isAwaitingHandshake) queueMicrotask(() => events.data(frame));
+    if (isAwaitingPrelude) queueMicrotask(() => events.data(frame));
     else resolve(Buffer.concat(chunks).subarray(4));
-    isAwaitingHandshake = false;
+    isAwaitingPrelude = false;
   };
   const commonName = random.pick(certified);
   const events = accept({
@@ -126,7 +134,7 @@ async function exchange(frame: Uint8Array): Promise<Uint8Array | undefined> {
     reset: close,
   });
   const timer = setTimeout(close, patienceMs);
-  events.data(isLogin ? handshake() : frame);
+  events.data(prelude ?? frame);
   const response = await promise;
   clearTimeout(timer);
   events.closed();
@@ -134,8 +142,8 @@ async function exchange(frame: Uint8Array): Promise<Uint8Array | undefined> {
 }
 
 async function sendOne(): Promise<void> {
-  const frame = mutatedFrame(random, known);
-  const bytes = await exchange(frame);
+  const { frame, request } = mutatedFrame(random, known);
+  const bytes = await exchange(frame, preludeOf(frame, request));
   if (bytes === undefined) return;
   const header = new DataView(frame.buffer);
   const { schema } = handlers.get(header.getInt16(4));
@@ -143,6 +151,10 @@ async function sendOne(): Promise<void> {
   const { response } = decodeResponse(schema, version > schema.versions.max ? 0 : version, bytes);
   responded.set(schema.name, (responded.get(schema.name) ?? 0) + 1);
   if (response.memberId) known.memberIds = [response.memberId, ...known.memberIds.slice(0, 3)];
+  if (response.producerId >= 0 && request.transactionalId) {
+    const { producerId, producerEpoch } = response;
+    known.producers = [{ transactionalId: request.transactionalId, producerId, producerEpoch }, ...known.producers.slice(0, 2)];
+  }
   if (schema.name !== "Metadata" || version < 10) return;
   for (const { name, topicId, errorCode } of response.topics) {
     if (errorCode === 0 && topics.includes(name)) known.topicIds[topics.indexOf(name)] = topicId;

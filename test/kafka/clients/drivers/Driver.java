@@ -2,6 +2,7 @@
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.apache.kafka.streams.CloseOptions.GroupMembershipOperation.LEAVE_GROUP;
 
 import com.fasterxml.jackson.core.json.JsonWriteFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
@@ -20,13 +21,15 @@ import org.apache.kafka.common.security.auth.AuthenticateCallbackHandler;
 import org.apache.kafka.common.security.oauthbearer.*;
 import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.common.utils.Exit;
+import org.apache.kafka.streams.*;
+import org.apache.kafka.streams.kstream.*;
 
 public class Driver {
   record TestRecord(long offset, long timestamp, String key, String value, List<String[]> headers) {}
 
   /** The union of all operations' arguments. */
   record Args(
-      String name, String topic, Map<String, String> config, List<TestRecord> records,
+      String name, String topic, String group, String output, Map<String, String> config, List<TestRecord> records,
       long offset, int count, long timestamp, String[] argv, String input) {}
 
   record Request(String op, Args args) {}
@@ -34,6 +37,8 @@ public class Driver {
   static final Map<String, Producer<byte[], byte[]>> producers = new HashMap<>();
   static final Map<String, Member> members = new HashMap<>();
   static String bootstrap;
+  static KafkaStreams streams;
+  static Workers workers;
 
   public static void main(String[] argv) throws IOException {
     bootstrap = argv[0];
@@ -59,6 +64,16 @@ public class Driver {
       case "open_producer" -> producers.put(args.name(), producer(args.config()));
       case "send" -> send(args);
       case "close_producer" -> producers.remove(args.name()).close();
+      case "init_transactions" -> producers.get(args.name()).initTransactions();
+      case "begin" -> producers.get(args.name()).beginTransaction();
+      case "send_offset" -> sendOffset(args);
+      case "commit" -> producers.get(args.name()).commitTransaction();
+      case "abort" -> producers.get(args.name()).abortTransaction();
+      case "start_streams" -> streams = startWindowedCount(args);
+      case "stop_streams" -> streams.close(org.apache.kafka.streams.CloseOptions.groupMembershipOperation(LEAVE_GROUP));
+      case "start_workers" -> workers = new Workers(args);
+      case "worker_events" -> { return workers.events(); }
+      case "stop_workers" -> workers.close();
       case "join" -> members.put(args.name(), new Member(args));
       case "leave" -> members.get(args.name()).close();
       case "state" -> { return members.get(args.name()).state(); }
@@ -79,6 +94,28 @@ public class Driver {
       acks.add(producers.get(args.name()).send(message));
     }
     for (var ack : acks) ack.get();
+  }
+
+  static void sendOffset(Args args) {
+    try (var consumer = consumer(Map.of("group.id", args.group()))) {
+      var offsets = Map.of(new TopicPartition(args.topic(), 0), new OffsetAndMetadata(args.offset()));
+      producers.get(args.name()).sendOffsetsToTransaction(offsets, consumer.groupMetadata());
+    }
+  }
+
+  /** Counts records per key and minute. Each update goes to the output topic under "key@windowStart". */
+  static KafkaStreams startWindowedCount(Args args) {
+    var builder = new StreamsBuilder();
+    builder.stream(args.topic(), Consumed.with(Serdes.String(), Serdes.String()))
+        .groupByKey()
+        .windowedBy(TimeWindows.ofSizeAndGrace(Duration.ofMinutes(1), Duration.ofHours(1)))
+        .count()
+        .toStream((window, count) -> window.key() + "@" + window.window().start())
+        .mapValues(count -> count.toString())
+        .to(args.output(), Produced.with(Serdes.String(), Serdes.String()));
+    var started = new KafkaStreams(builder.build(), new StreamsConfig(withBootstrap(args.config())));
+    started.start();
+    return started;
   }
 
   static List<TestRecord> read(Args args) throws TimeoutException {
@@ -160,6 +197,64 @@ public class Driver {
     void close() throws Exception {
       isClosing = true;
       loop.get();
+    }
+  }
+
+  /** Share consumers, each on its own thread. The start of a job's value selects its acknowledgement. */
+  static class Workers {
+    /** A delivery, or with isAccepted an acknowledgement that the broker has confirmed. */
+    record Event(int worker, String value, int deliveryCount, boolean isAccepted) {}
+
+    static final long slowJobMs = 6000;
+    final Queue<Event> events = new ConcurrentLinkedQueue<>();
+    final List<Future<Void>> loops = new ArrayList<>();
+    volatile boolean isClosing;
+
+    Workers(Args args) {
+      for (var index = 0; index < args.count(); index++) {
+        var worker = index;
+        loops.add(CompletableFuture.runAsync(() -> poll(worker, args), task -> new Thread(task).start()));
+      }
+    }
+
+    void poll(int worker, Args args) {
+      try (var consumer = new KafkaShareConsumer<>(withBootstrap(args.config()), new StringDeserializer(), new StringDeserializer())) {
+        consumer.subscribe(List.of(args.topic()));
+        // A renewed job is returned by the next poll, with the same delivery count.
+        var startMs = new HashMap<Event, Long>();
+        while (!isClosing) {
+          var accepted = new ArrayList<Event>();
+          for (var job : consumer.poll(Duration.ofMillis(100))) {
+            var delivery = new Event(worker, job.value(), job.deliveryCount().get(), false);
+            if (startMs.putIfAbsent(delivery, System.currentTimeMillis()) == null) events.add(delivery);
+            var type = decide(delivery, System.currentTimeMillis() - startMs.get(delivery));
+            consumer.acknowledge(job, type);
+            if (type == AcknowledgeType.ACCEPT) accepted.add(new Event(worker, job.value(), delivery.deliveryCount(), true));
+          }
+          // Other acknowledgements travel with the next fetch.
+          if (!accepted.isEmpty() && consumer.commitSync().values().stream().allMatch(Optional::isEmpty)) events.addAll(accepted);
+        }
+      }
+    }
+
+    static AcknowledgeType decide(Event job, long elapsedMs) {
+      return switch (job.value().split("-")[0]) {
+        case "flaky" -> job.deliveryCount() == 1 ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT;
+        case "failing" -> AcknowledgeType.RELEASE;
+        case "invalid" -> AcknowledgeType.REJECT;
+        case "slow" -> elapsedMs < slowJobMs ? AcknowledgeType.RENEW : AcknowledgeType.ACCEPT;
+        default -> AcknowledgeType.ACCEPT;
+      };
+    }
+
+    Queue<Event> events() throws Exception {
+      for (var loop : loops) if (loop.isDone()) loop.get();
+      return events;
+    }
+
+    void close() throws Exception {
+      isClosing = true;
+      for (var loop : loops) loop.get();
     }
   }
 

@@ -23,7 +23,12 @@ export function producerConfig(library: Library, { codec = "none", acks = -1, id
 }
 
 export function memberConfig(library: Library, group: string, protocol: GroupProtocol): Properties {
-  const common = { "group.id": group, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 200 };
+  const common = {
+    "group.id": group,
+    "auto.offset.reset": "earliest",
+    "auto.commit.interval.ms": 200,
+    "isolation.level": "read_committed",
+  };
   if (protocol === "consumer") return { ...common, "group.protocol": protocol };
   return { ...common, "partition.assignment.strategy": assignors[library][protocol], "heartbeat.interval.ms": 200 };
 }

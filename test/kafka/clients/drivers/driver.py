@@ -111,6 +111,22 @@ class Operations:
     def close_producer(self, name):
         del producers[name]
 
+    def init_transactions(self, name):
+        producers[name].init_transactions(TIMEOUT_S)
+
+    def begin(self, name):
+        producers[name].begin_transaction()
+
+    def send_offset(self, name, group, topic, offset):
+        with closing(Consumer(BOOTSTRAP | {"group.id": group})) as consumer:
+            producers[name].send_offsets_to_transaction([TopicPartition(topic, 0, offset)], consumer.consumer_group_metadata(), TIMEOUT_S)
+
+    def commit(self, name):
+        producers[name].commit_transaction(TIMEOUT_S)
+
+    def abort(self, name):
+        producers[name].abort_transaction(TIMEOUT_S)
+
     def read(self, topic, offset, count):
         with standalone_consumer() as consumer:
             consumer.assign([TopicPartition(topic, 0, offset)])

@@ -49,6 +49,20 @@ export interface Driver {
   join(topic: string, group: string, protocol: GroupProtocol): Promise<Member>;
 }
 
+export interface TransactionalProducer extends Producer {
+  begin(): Promise<unknown>;
+  /** Commits an offset in partition 0 of `topic` with the transaction. */
+  sendOffset(group: string, topic: string, offset: number): Promise<unknown>;
+  commit(): Promise<unknown>;
+  abort(): Promise<unknown>;
+}
+
+/** Its members read only committed records. */
+export interface TransactionalDriver extends Driver {
+  /** Has fenced its predecessors by the time that its first `begin` resolves. */
+  transactionalProducer(topic: string, transactionalId: string): Promise<TransactionalProducer>;
+}
+
 export function toBytes(text: string | null): Buffer | null {
   return text === null ? null : Buffer.from(text, "latin1");
 }

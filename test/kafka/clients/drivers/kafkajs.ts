@@ -1,9 +1,9 @@
 // Drives kafkajs in the test process.
 
-import kafkajs, { type Admin, type Kafka, type KafkaMessage } from "kafkajs";
+import kafkajs, { type Admin, type Kafka, type KafkaMessage, type Message, type Transaction } from "kafkajs";
 import { expect, onTestFinished } from "vitest";
 import { type Cluster, eventually } from "../cluster.ts";
-import { codecs, type Driver, type StoredRecord, toBytes, toText } from "./driver.ts";
+import { codecs, type StoredRecord, type TestRecord, type TransactionalDriver, toBytes, toText } from "./driver.ts";
 
 function createClient(brokers: string[]): Kafka {
   const retry = { retries: 100, initialRetryTime: 100, maxRetryTime: 1000 };
@@ -18,7 +18,7 @@ export async function kafkajsAdmin(brokers: string[]): Promise<Admin> {
   return admin;
 }
 
-export function kafkajsDriver(cluster: Pick<Cluster, "brokers">): Driver {
+export function kafkajsDriver(cluster: Pick<Cluster, "brokers">): TransactionalDriver {
   async function consume(topic: string, groupId: string, offset?: number) {
     const consumer = createClient(cluster.brokers).consumer({ groupId, heartbeatInterval: 200, maxWaitTimeInMs: 100 });
     const member = { partitions: [] as number[], records: [] as StoredRecord[], close: () => consumer.disconnect() };
@@ -42,16 +42,29 @@ export function kafkajsDriver(cluster: Pick<Cluster, "brokers">): Driver {
       onTestFinished(() => producer.disconnect());
       await producer.connect();
       return {
-        send(records) {
-          const messages = records.map(({ key, value, headers, timestamp }) => ({
-            partition: 0,
-            key: toBytes(key),
-            value: toBytes(value),
-            headers: Object.fromEntries(headers.map(([name, text]) => [name, toBytes(text)!])),
-            timestamp: String(timestamp),
-          }));
-          return producer.send({ topic, acks, compression: codecs.indexOf(codec), messages });
-        },
+        send: (records) => producer.send({ topic, acks, compression: codecs.indexOf(codec), messages: records.map(toMessage) }),
+        close: () => producer.disconnect(),
+      };
+    },
+
+    async transactionalProducer(topic, transactionalId) {
+      const createPartitioner = kafkajs.Partitioners.DefaultPartitioner;
+      const producer = createClient(cluster.brokers).producer({
+        transactionalId,
+        idempotent: true,
+        maxInFlightRequests: 1,
+        createPartitioner,
+      });
+      onTestFinished(() => producer.disconnect());
+      await producer.connect();
+      let transaction: Transaction;
+      return {
+        begin: async () => (transaction = await producer.transaction()),
+        send: (records) => transaction.send({ topic, messages: records.map(toMessage) }),
+        sendOffset: (consumerGroupId, source, offset) =>
+          transaction.sendOffsets({ consumerGroupId, topics: [{ topic: source, partitions: [{ partition: 0, offset: String(offset) }] }] }),
+        commit: () => transaction.commit(),
+        abort: () => transaction.abort(),
         close: () => producer.disconnect(),
       };
     },
@@ -75,6 +88,16 @@ export function kafkajsDriver(cluster: Pick<Cluster, "brokers">): Driver {
         close: member.close,
       };
     },
+  };
+}
+
+function toMessage({ key, value, headers, timestamp }: TestRecord): Message {
+  return {
+    partition: 0,
+    key: toBytes(key),
+    value: toBytes(value),
+    headers: Object.fromEntries(headers.map(([name, text]) => [name, toBytes(text)!])),
+    timestamp: String(timestamp),
   };
 }
 

@@ -6,9 +6,9 @@ import { afterAll, beforeAll, beforeEach } from "vitest";
 import type { Subprocess } from "../../../../scripts/kafka/subprocess.ts";
 import { logOnFailure } from "../cluster.ts";
 import { type Library, memberConfig, producerConfig } from "./config.ts";
-import { codecs, type Driver } from "./driver.ts";
+import { codecs, type TransactionalDriver } from "./driver.ts";
 
-export interface RemoteDriver extends Driver {
+export interface RemoteDriver extends TransactionalDriver {
   call<T>(op: string, args: object): Promise<T>;
 }
 
@@ -40,6 +40,19 @@ export function remoteDriver(library: Library, start: () => Subprocess | Promise
       const name = crypto.randomUUID();
       await call("open_producer", { name, config: producerConfig(library, options) });
       return { send: (records) => call("send", { name, topic, records }), close: () => call("close_producer", { name }) };
+    },
+    async transactionalProducer(topic, transactionalId) {
+      const name = crypto.randomUUID();
+      await call("open_producer", { name, config: { "transactional.id": transactionalId } });
+      await call("init_transactions", { name });
+      return {
+        begin: () => call("begin", { name }),
+        send: (records) => call("send", { name, topic, records }),
+        sendOffset: (group, source, offset) => call("send_offset", { name, group, topic: source, offset }),
+        commit: () => call("commit", { name }),
+        abort: () => call("abort", { name }),
+        close: () => call("close_producer", { name }),
+      };
     },
     read: (topic, offset, count) => call("read", { topic, offset, count }),
     offsetForTime: (topic, timestamp) => call("offset_for_time", { topic, timestamp }),
