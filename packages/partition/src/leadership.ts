@@ -132,6 +132,11 @@ export class Leadership {
     return this.#log.lastStableOffset(this.#highWatermark);
   }
 
+  /** Records below it are fsynced on every ISR member. Undefined until each has reported. */
+  get durableEnd(): Offset | undefined {
+    return leastSecuredEnd(this.#log, this.#isrReports, "fsync");
+  }
+
   /** How far the replicas are compacted; a new object after each change. */
   get cleaning(): ReplicaCleaning | undefined {
     return this.#cleaning;
