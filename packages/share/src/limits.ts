@@ -16,6 +16,12 @@ export const queueSessionTimeoutMs = 15_000;
 
 /** Unfinished jobs that a leader tracks per group and partition. At the limit it stops reading ahead. */
 export const trackedJobsMax = 2_000_000;
+/**
+ * With order per key, reading ahead also stops at this many blocked jobs, once `hotKeysMax` keys have
+ * some. That is an ordinary backlog, with work for many workers, and reading on would only cost memory.
+ */
+export const blockedJobsMax = 100_000;
+export const hotKeysMax = 16;
 /** Characters of causes kept per partition for jobs that wait for their dead letter. */
 export const deadCauseCharactersMax = 1_000_000;
 /** How often a record can be dead-lettered from one topic to the next without a redrive. */

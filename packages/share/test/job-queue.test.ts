@@ -1,7 +1,7 @@
 // The state of one queue partition: cases that random histories do not reach.
 
 import { describe, expect, test } from "vitest";
-import { deadLetterHeaders, deadLetterHopsMax, toJob } from "../src/index.ts";
+import { blockedJobsMax, deadLetterHeaders, deadLetterHopsMax, hotKeysMax, toJob } from "../src/index.ts";
 import { StoredQueue } from "./stored-queue.ts";
 
 const accept = { kind: "accept" };
@@ -32,6 +32,18 @@ test("a backlog of one key, or of delayed jobs, does not hold back the job behin
   expect(queue.acquire("a", 10)).toEqual([0, 20_000]);
   queue.acknowledge("a", 0, accept);
   expect(queue.acquire("a", 10)).toEqual([1]);
+});
+
+test.each([
+  [hotKeysMax - 1, false],
+  [hotKeysMax, true],
+])("with a large backlog in %i keys, whether reading ahead stops is %s", (keyCount, isFull) => {
+  const queue = new StoredQueue({ "share.order": "key" });
+  for (let at = 0; at < blockedJobsMax + keyCount; at += 1) queue.append({ keyHash: 1 + (at % keyCount) });
+  queue.acquire("a", 100);
+  expect(queue.jobs.isFull).toBe(isFull);
+  queue.acknowledge("a", 0, accept);
+  expect(queue.jobs.isFull).toBe(false);
 });
 
 test("finished jobs leave only the head behind", () => {

@@ -1,5 +1,8 @@
 // How a broker hands out jobs and takes acknowledgements.
 
+import { transactionalProducerId } from "@varve/model";
+import { BatchBuilder, buildEndTransactionMarker } from "@varve/record";
+import { nodeCompression } from "@varve/runtime/node";
 import { describe, expect, test } from "vitest";
 import { orders, ordersPartition, partitionRecord, signal } from "../broker-rig.ts";
 import { controllerWith, newEpoch, stateTopic, withQueues } from "./queue-rig.ts";
@@ -22,6 +25,33 @@ test("a delayed job blocks no later one, and wakes a waiting worker when it is d
     expect(await rig.values()).toEqual(["now"]);
     expect(await rig.values({ maxWaitMs: 25_000 })).toEqual(["late"]);
     expect(rig.clock.wallMs() - dueMs).toSatisfy((lateMs) => lateMs >= 0 && lateMs < 100);
+  }));
+
+test("only committed records are jobs", () =>
+  withQueues(async (rig) => {
+    const producerId = transactionalProducerId(1, 0);
+    const write = (value, baseSequence) => {
+      const builder = new BatchBuilder({ bytesTarget: 1_000, bytesMax: 1_000 }, nodeCompression);
+      builder.append(rig.clock.wallMs(), null, value);
+      return rig.appendUnchecked(builder.finish({ producer: { id: producerId, epoch: 0, baseSequence }, isTransactional: true }));
+    };
+    const end = (outcome) => {
+      const place = { baseOffset: 0, leaderEpoch: 0, timestampMs: rig.clock.wallMs() };
+      return rig.appendUnchecked(
+        buildEndTransactionMarker({ outcome, producerId, producerEpoch: 0, coordinatorEpoch: 0 }, place, nodeCompression),
+      );
+    };
+    await write("aborted", 0);
+    await end("ABORT");
+    await write("committed", 1);
+    await rig.send(["plain"]);
+    expect(await rig.values()).toEqual([]);
+    const poll = rig.values({ maxWaitMs: 3_000 });
+    await end("COMMIT");
+    expect([await poll, await rig.states()]).toEqual([
+      ["committed", "plain"],
+      ["2 locked", "3 locked"],
+    ]);
   }));
 
 test("waiting workers are served in turn, and one batch can wake several", () =>

@@ -3,8 +3,8 @@
 import { batchHeaderBytes, stampChecksum } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { expect, test } from "vitest";
-import { batchOf, orders, ordersPartition, signal, topicId, topicRecords } from "../broker-rig.ts";
-import { dlq, newEpoch, setting, withQueues } from "./queue-rig.ts";
+import { batchOf, machine, orders, ordersPartition, signal, topicId, topicRecords } from "../broker-rig.ts";
+import { controllerWith, dlq, newEpoch, setting, withQueues } from "./queue-rig.ts";
 
 const deadLetterTopic = "errors.deadletterqueue.topic.name";
 const jobsTotal = (rig, event) => rig.metrics.value("varve_queue_jobs_total", { event });
@@ -80,10 +80,7 @@ test("a batch whose records do not parse is skipped visibly", () =>
     malformed[batchHeaderBytes] = 0x7e;
     stampChecksum(malformed, 0, nodeCompression);
     await rig.send(["before"]);
-    [...rig.broker.partitions()]
-      .find(({ topicName }) => topicName === "orders")
-      .led()
-      .leadership.append(malformed, 0);
+    await rig.appendUnchecked(malformed);
     await rig.send(["after"]);
     expect([await rig.values(), lostTotal(rig, "corrupt")]).toEqual([["before", "after"], 2]);
   }));
@@ -93,10 +90,35 @@ test("after an unclean election, new records at offsets that were finished are d
     for (const value of ["kept", "finished", "unfinished"]) await rig.send([value]);
     await rig.acquire();
     await rig.ack(0, "accept", { lastOffset: 1 });
-    const partition = [...rig.broker.partitions()].find(({ topicName }) => topicName === "orders");
-    await partition.follow({ leader: 2, leaderEpoch: 1 }).truncate({ kind: "truncate", end: 1 });
+    await rig.partition.follow({ leader: 2, leaderEpoch: 1 }).truncate({ kind: "truncate", end: 1 });
     await rig.commit(newEpoch(orders, 2));
     await rig.send(["new 1", "new 2", "new 3"]);
     expect(await rig.values()).toEqual(["new 1", "new 2", "new 3"]);
     expect(lostTotal(rig, "truncated")).toBe(1);
   }));
+
+test("a job whose record was compacted away is finished without a delivery", async () => {
+  const cleaner = { backoffMs: 1_000, keyMapBytesMax: 1_048_576 };
+  const script = async (rig) => {
+    await rig.commit(setting(orders, "cleanup.policy", "compact"), setting(orders, "segment.ms", "1000"));
+    await rig.send([{ key: "k", value: "old", headers: { "varve.deliver.at": rig.clock.wallMs() + 20_000 } }]);
+    await rig.acquire();
+    await rig.send([{ key: "k", value: "new" }]);
+    await rig.sleep(2_000);
+    await rig.send([{ key: "other", value: "last" }]);
+    await rig.sleep(20_000);
+    expect([await rig.values(), lostTotal(rig, "compacted")]).toEqual([["new", "last"], 1]);
+  };
+  await withQueues(script, { cleaner });
+});
+
+test("on a single replica, a corrupt batch is skipped visibly", async () => {
+  const options = { host: machine(), controller: controllerWith() };
+  await withQueues(async (rig) => {
+    for (const value of ["before", "x".repeat(10_000), "after"]) await rig.send([value]);
+  }, options);
+  await withQueues(async (rig) => {
+    rig.host.disk.flipBit(`${orders}-0/${"0".repeat(20)}.log`, 5_000);
+    expect([await rig.values(), lostTotal(rig, "corrupt")]).toEqual([["before", "after"], 1]);
+  }, options);
+});

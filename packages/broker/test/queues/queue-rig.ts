@@ -38,6 +38,16 @@ class QueueRig {
     return this.host.machine.logBook.lines.filter(({ level }) => level === "warn").map(({ message }) => message);
   }
 
+  get partition() {
+    return [...this.broker.partitions()].find(({ topicName }) => topicName === "orders");
+  }
+
+  /** Bypasses the checks of Produce. */
+  async appendUnchecked(batch) {
+    this.partition.led().leadership.append(batch, this.clock.wallMs());
+    await this.sleep(200);
+  }
+
   /** @param records values, or objects with a value, key and headers. */
   async send(records, { partition = 0, codec = "none" } = {}) {
     const builder = new BatchBuilder({ bytesTarget: 1e8, bytesMax: 1e8 }, nodeCompression);
@@ -100,12 +110,12 @@ class QueueRig {
   }
 }
 
-export function withQueues(script, { controller = controllerWith(), host = machine() } = {}) {
+export function withQueues(script, { controller = controllerWith(), host = machine(), ...options } = {}) {
   let ports: object;
   const run = (body) =>
     host.run((given) => {
       ports = given;
       return body(given);
     });
-  return withBroker({ run }, controller, (rig) => script(new QueueRig(rig, host, ports)));
+  return withBroker({ run }, controller, (rig) => script(new QueueRig(rig, host, ports)), options);
 }

@@ -2,7 +2,7 @@
 // job to deliver, expire or dead-letter never scans the backlog.
 
 import { deadLetterCauseLengthMax } from "@varve/model";
-import { deadCauseCharactersMax } from "../limits.ts";
+import { blockedJobsMax, deadCauseCharactersMax, hotKeysMax, trackedJobsMax } from "../limits.ts";
 import { type Job, JobTable } from "./job-table.ts";
 import { KeyOrder } from "./key-order.ts";
 import { Locks } from "./locks.ts";
@@ -22,10 +22,15 @@ export class JobIndex {
   readonly #delayed = new OffsetHeap(true);
   #order: KeyOrder | undefined;
   #delayedCount = 0;
+  #blockedCount = 0;
   #causeCharacters = 0;
 
   get delayedCount(): number {
     return this.#delayedCount;
+  }
+
+  get isFull(): boolean {
+    return this.table.size >= trackedJobsMax || (this.#blockedCount >= blockedJobsMax && this.#order!.waitingKeys >= hotKeysMax);
   }
 
   get hasReady(): boolean {
@@ -71,7 +76,7 @@ export class JobIndex {
       const job = this.table.get(this.#ready.first!);
       if (job !== undefined && (this.#order?.admit(job) ?? true)) return job;
       this.#ready.pop();
-      if (job !== undefined) this.table.put({ ...job, state: "blocked" });
+      if (job !== undefined) this.#place({ ...job, state: "blocked" }, "");
     }
     return undefined;
   }
@@ -97,6 +102,7 @@ export class JobIndex {
     const job = this.table.get(offset)!;
     this.table.delete(offset);
     if (job.state === "delayed") this.#delayedCount -= 1;
+    if (job.state === "blocked") this.#blockedCount -= 1;
     if (job.state === "dead") {
       this.#causeCharacters -= this.dead.get(offset)!.length;
       this.dead.delete(offset);
@@ -114,6 +120,7 @@ export class JobIndex {
   #place(job: Job, cause: string): void {
     this.table.put(job);
     if (job.state === "ready") this.#ready.push(job.offset);
+    if (job.state === "blocked") this.#blockedCount += 1;
     if (job.state === "delayed") {
       this.#delayed.push(job.offset, job.dueMs);
       this.#delayedCount += 1;
@@ -126,6 +133,7 @@ export class JobIndex {
   }
 
   #makeReady(job: Job): void {
+    if (job.state === "blocked") this.#blockedCount -= 1;
     job.state = "ready";
     this.#place(job, "");
   }

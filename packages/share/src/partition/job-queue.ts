@@ -3,7 +3,6 @@
 
 import type { Acknowledgement, JobAction, JobSummary, QueuePartitionStatus, QueueStateBlock } from "@varve/api";
 import type { Failure, Offset, QueueSettings } from "@varve/model";
-import { trackedJobsMax } from "../limits.ts";
 import { decodeHead, decodeJobs, encodeHead, encodeJobs, type Head, headIndex } from "./block-codec.ts";
 import { hashText } from "./hash.ts";
 import { JobIndex } from "./job-index.ts";
@@ -64,8 +63,9 @@ export class JobQueue {
     return this.#dirtyBlocks.size > 0 || this.#head !== this.#storedHead;
   }
 
+  /** Whether to stop reading ahead. */
   get isFull(): boolean {
-    return this.#index.table.size >= trackedJobsMax;
+    return this.#index.isFull;
   }
 
   get canLock(): boolean {

@@ -19,6 +19,11 @@ export class KeyOrder {
     this.#unblock = unblock;
   }
 
+  /** Keys that have jobs waiting for their turn. */
+  get waitingKeys(): number {
+    return this.#waiting.size;
+  }
+
   /** Registers a job that was loaded, or that predates the order. Call in offset order. */
   adopt(job: Job): void {
     if (job.keyHash === 0 || job.deliveryCount === 0) return;
