@@ -56,6 +56,7 @@ export interface NodeDescription {
 export interface LogBounds {
   readonly id: PartitionId;
   readonly logStart: Offset;
+  /** Without trailing transaction markers. */
   readonly highWatermark: Offset;
 }
 

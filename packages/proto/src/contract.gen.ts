@@ -666,8 +666,13 @@ export interface ListOffsetsResultInput {
    */
   timestampMs?: number | undefined;
   leaderEpoch?: number | undefined;
+  /**
+   * With `latest`, if the log ends in transaction markers, the offset of the first of them.
+   */
+  recordsEndOffset?: number | undefined;
   _offset?: "offset" | undefined;
   _timestampMs?: "timestampMs" | undefined;
+  _recordsEndOffset?: "recordsEndOffset" | undefined;
 }
 
 export interface ListOffsetsResult {
@@ -681,8 +686,13 @@ export interface ListOffsetsResult {
    */
   timestampMs?: number | undefined;
   leaderEpoch: number;
+  /**
+   * With `latest`, if the log ends in transaction markers, the offset of the first of them.
+   */
+  recordsEndOffset?: number | undefined;
   _offset?: "offset" | undefined;
   _timestampMs?: "timestampMs" | undefined;
+  _recordsEndOffset?: "recordsEndOffset" | undefined;
 }
 
 export interface ListTopicsRequestInput {
@@ -1938,6 +1948,7 @@ export interface CoordinationDefinition {
   LoadQueueState: MethodDefinition<CallerMessageInput, LoadQueueStateResponseInput, CallerMessage, LoadQueueStateResponse>
   QueueHeartbeat: MethodDefinition<CallerMessageInput, QueueHeartbeatResponseInput, CallerMessage, QueueHeartbeatResponse>
   QueueStatus: MethodDefinition<CallerMessageInput, QueueStatusResponseInput, CallerMessage, QueueStatusResponse>
+  ResetQueue: MethodDefinition<CallerMessageInput, ResetQueueResponseInput, CallerMessage, ResetQueueResponse>
   VerifyTransactions: MethodDefinition<CallerMessageInput, VerifyTransactionsResponseInput, CallerMessage, VerifyTransactionsResponse>
   WriteMarkers: MethodDefinition<CallerMessageInput, WriteMarkersResponseInput, CallerMessage, WriteMarkersResponse>
   WriteQueueState: MethodDefinition<CallerMessageInput, WriteQueueStateResponseInput, CallerMessage, WriteQueueStateResponse>

@@ -13,6 +13,7 @@ interface Contents {
   readonly LoadQueueState: [contract.LoadQueueStateRequestInput, contract.LoadQueueStateRequest];
   readonly WriteQueueState: [contract.WriteQueueStateRequestInput, contract.WriteQueueStateRequest];
   readonly ListShardQueues: [contract.ListShardQueuesRequestInput, contract.ListShardQueuesRequest];
+  readonly ResetQueue: [contract.ResetQueueRequestInput, contract.ResetQueueRequest];
   readonly QueueStatus: [contract.QueueStatusRequestInput, contract.QueueStatusRequest];
   readonly AppendDeadLetters: [contract.AppendDeadLettersRequestInput, contract.AppendDeadLettersRequest];
   readonly QueueHeartbeat: [contract.QueueHeartbeatRequestInput, contract.QueueHeartbeatRequest];
@@ -40,6 +41,7 @@ export const coordinationMethods: CoordinationCodecs = {
   LoadQueueState: serviceMethod("Coordination", "LoadQueueState"),
   WriteQueueState: serviceMethod("Coordination", "WriteQueueState"),
   ListShardQueues: serviceMethod("Coordination", "ListShardQueues"),
+  ResetQueue: serviceMethod("Coordination", "ResetQueue"),
   QueueStatus: serviceMethod("Coordination", "QueueStatus"),
   AppendDeadLetters: serviceMethod("Coordination", "AppendDeadLetters"),
   QueueHeartbeat: serviceMethod("Coordination", "QueueHeartbeat"),

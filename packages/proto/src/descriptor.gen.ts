@@ -610,6 +610,11 @@ export const descriptor: object = {
                   "oneof": [
                     "timestampMs"
                   ]
+                },
+                "_recordsEndOffset": {
+                  "oneof": [
+                    "recordsEndOffset"
+                  ]
                 }
               },
               "fields": {
@@ -634,6 +639,13 @@ export const descriptor: object = {
                 "leaderEpoch": {
                   "type": "int32",
                   "id": 4
+                },
+                "recordsEndOffset": {
+                  "type": "int64",
+                  "id": 5,
+                  "options": {
+                    "proto3_optional": true
+                  }
                 }
               }
             },
@@ -3091,6 +3103,10 @@ export const descriptor: object = {
                 "QueueStatus": {
                   "requestType": "CallerMessage",
                   "responseType": "QueueStatusResponse"
+                },
+                "ResetQueue": {
+                  "requestType": "CallerMessage",
+                  "responseType": "ResetQueueResponse"
                 },
                 "AppendDeadLetters": {
                   "requestType": "CallerMessage",

@@ -3942,6 +3942,7 @@ ListOffsetsResult.prototype.error = null;
 ListOffsetsResult.prototype.offset = null;
 ListOffsetsResult.prototype.timestampMs = null;
 ListOffsetsResult.prototype.leaderEpoch = 0;
+ListOffsetsResult.prototype.recordsEndOffset = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListOffsetsResult.prototype, "_offset", {
@@ -3951,6 +3952,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(ListOffsetsResult.prototype, "_timestampMs", {
 get: $util.oneOfGetter($oneOfFields = ["timestampMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(ListOffsetsResult.prototype, "_recordsEndOffset", {
+get: $util.oneOfGetter($oneOfFields = ["recordsEndOffset"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 ListOffsetsResult.encode = function encode(m, w, q) {
@@ -3968,6 +3974,8 @@ if (m.timestampMs != null && Object.hasOwnProperty.call(m, "timestampMs"))
 w.uint32(24).int64(m.timestampMs);
 if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch"))
 w.uint32(32).int32(m.leaderEpoch);
+if (m.recordsEndOffset != null && Object.hasOwnProperty.call(m, "recordsEndOffset"))
+w.uint32(40).int64(m.recordsEndOffset);
 return w;
 };
 ListOffsetsResult.decode = function decode(r, l, e, n) {
@@ -3997,6 +4005,10 @@ break;
 }
 case 4: {
 m.leaderEpoch = r.int32();
+break;
+}
+case 5: {
+m.recordsEndOffset = r.int64();
 break;
 }
 default:
@@ -4044,6 +4056,16 @@ m.timestampMs = new $util.LongBits(d.timestampMs.low >>> 0, d.timestampMs.high >
 if (d.leaderEpoch != null) {
 m.leaderEpoch = d.leaderEpoch | 0;
 }
+if (d.recordsEndOffset != null) {
+if ($util.Long)
+m.recordsEndOffset = $util.Long.fromValue(d.recordsEndOffset, false);
+else if (typeof d.recordsEndOffset === "string")
+m.recordsEndOffset = parseInt(d.recordsEndOffset, 10);
+else if (typeof d.recordsEndOffset === "number")
+m.recordsEndOffset = d.recordsEndOffset;
+else if (typeof d.recordsEndOffset === "object")
+m.recordsEndOffset = new $util.LongBits(d.recordsEndOffset.low >>> 0, d.recordsEndOffset.high >>> 0).toNumber();
+}
 return m;
 };
 ListOffsetsResult.toObject = function toObject(m, o, q) {
@@ -4083,6 +4105,16 @@ d._timestampMs = "timestampMs";
 }
 if (m.leaderEpoch != null && Object.hasOwnProperty.call(m, "leaderEpoch")) {
 d.leaderEpoch = m.leaderEpoch;
+}
+if (m.recordsEndOffset != null && Object.hasOwnProperty.call(m, "recordsEndOffset")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.recordsEndOffset = typeof m.recordsEndOffset === "number" ? BigInt(m.recordsEndOffset) : $util.Long.fromBits(m.recordsEndOffset.low >>> 0, m.recordsEndOffset.high >>> 0, false).toBigInt();
+else if (typeof m.recordsEndOffset === "number")
+d.recordsEndOffset = o.longs === String ? String(m.recordsEndOffset) : m.recordsEndOffset;
+else
+d.recordsEndOffset = o.longs === String ? $util.Long.prototype.toString.call(m.recordsEndOffset) : o.longs === Number ? new $util.LongBits(m.recordsEndOffset.low >>> 0, m.recordsEndOffset.high >>> 0).toNumber() : m.recordsEndOffset;
+if (o.oneofs)
+d._recordsEndOffset = "recordsEndOffset";
 }
 return d;
 };

@@ -57,8 +57,6 @@ export const heartbeatBytesInProcessMax = 67_108_864;
 
 /** Longer waits for jobs are clamped to this, which leaves time to respond within `unaryCallMsMax`. */
 export const acquireWaitMsMax = 30_000;
-/** Characters in the id of a queue's member. */
-export const queueMemberIdLengthMax = 255;
 
 // Unary calls
 

@@ -42,13 +42,16 @@ export const listOffsets: AdminOperation<readonly ListOffsetsEntry[], readonly O
     }),
     toResult: (message) =>
       message.results.map((result) =>
-        toOutcome(result, ({ offset, timestampMs, leaderEpoch }) => ({
+        toOutcome(result, ({ offset, timestampMs, leaderEpoch, recordsEndOffset }) => ({
           offset: offset === undefined ? undefined : toOffset(offset, "offset"),
           timestampMs: timestampMs === undefined ? undefined : toSafeInteger(timestampMs, "timestamp_ms"),
           leaderEpoch,
+          ...(recordsEndOffset === undefined ? {} : { recordsEnd: toOffset(recordsEndOffset, "records_end_offset") }),
         })),
       ),
-    fromResult: (outcomes) => ({ results: outcomes.map((outcome) => fromOutcome(outcome, (listed) => listed)) }),
+    fromResult: (outcomes) => ({
+      results: outcomes.map((outcome) => fromOutcome(outcome, (listed) => ({ ...listed, recordsEndOffset: listed.recordsEnd }))),
+    }),
     call: (api, entries, signal) => api.listOffsets(entries, signal),
   },
 );

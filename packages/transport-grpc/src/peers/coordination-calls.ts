@@ -5,6 +5,7 @@ import { onePerItem } from "../admin/values.ts";
 import type { CallOperation } from "../call-unary.ts";
 import { entriesMax } from "../limits.ts";
 import { queueGroupCaller } from "../queues/group-operations.ts";
+import { resetQueue } from "../queues/operations.ts";
 import { appendDeadLetters, forwarded, listShardQueues, loadQueueState, queueStatus, writeQueueState } from "./queue-operations.ts";
 import { checkTransactions, verifyTransactions, writeMarkers } from "./transaction-operations.ts";
 
@@ -24,6 +25,7 @@ export function queuePeerCaller(call: CallOperation, download: CallOperation): Q
     writeQueueState: (writes, signal) => inChunks(writes, (chunk) => call(writeQueueState, chunk, signal)),
     listShardQueues: (partition, after, signal) => call(listShardQueues, { partition, after }, signal),
     queueStatus: (groupId, ids, signal) => inChunks(ids, (partitions) => call(queueStatus, { groupId, partitions }, signal)),
+    resetQueue: (groupId, id, to, signal) => call(forwarded(resetQueue), { groupId, id, to }, signal),
     appendDeadLetters: (id, batch, signal) => call(appendDeadLetters, { id, batch }, signal),
   };
 }

@@ -18,6 +18,7 @@ import { toConfig } from "../admin/topics.ts";
 import { bounded, fromOutcome, fromPartitionId, toOutcome, toPartitionId, toSafeInteger } from "../admin/values.ts";
 import { atLeast } from "../groups/values.ts";
 import { queueGroupOperations } from "../queues/group-operations.ts";
+import { resetQueue } from "../queues/operations.ts";
 import { fromStatus, toStatus } from "../queues/values.ts";
 
 type QueuePeerOperation<Request, Result> = Operation<QueuePeerApi, Request, Result>;
@@ -100,13 +101,13 @@ export const appendDeadLetters: QueuePeerOperation<{ readonly id: PartitionId; r
 );
 
 const forwardedPaths: ReadonlyMap<string, string> = new Map(
-  (["QueueHeartbeat", "DescribeQueueConfig", "AlterQueueConfig", "DescribeQueue", "DeleteQueue"] as const).map((name) => [
+  (["QueueHeartbeat", "DescribeQueueConfig", "AlterQueueConfig", "DescribeQueue", "DeleteQueue", "ResetQueue"] as const).map((name) => [
     queueMethods[name].path,
     methods[name].path,
   ]),
 );
 
-/** One of `queueGroupOperations`, at its path on the cluster listener. */
+/** A client's operation that brokers forward, at its path on the cluster listener. */
 export function forwarded<Api, Request, Result>(clientOperation: Operation<Api, Request, Result>): Operation<Api, Request, Result> {
   return { ...clientOperation, path: forwardedPaths.get(clientOperation.path)! };
 }
@@ -117,6 +118,7 @@ export const queuePeerOperations: readonly QueuePeerOperation<unknown, unknown>[
   listShardQueues,
   queueStatus,
   appendDeadLetters,
+  forwarded(resetQueue),
   ...queueGroupOperations.map(forwarded),
 ];
 

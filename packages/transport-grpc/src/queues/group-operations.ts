@@ -15,15 +15,14 @@ import { toConfig } from "../admin/topics.ts";
 import { bounded, fromPartitionId, fromTopicId, toPartitionId, toTopicId } from "../admin/values.ts";
 import type { CallOperation } from "../call-unary.ts";
 import { fromTopics, toTopicPartitions } from "../groups/values.ts";
-import { fromStatus, toGroupId, toMember, toMemberId, toStatus } from "./values.ts";
+import { fromStatus, toMember, toStatus } from "./values.ts";
 
 type QueueGroupOperation<Request, Result> = Operation<QueueGroupApi, Request, Result>;
 
 const queueHeartbeat: QueueGroupOperation<QueueHeartbeatRequest, QueueHeartbeatResponse> = operation(methods.QueueHeartbeat, {
   toRequest: ({ groupId, member, isLeaving }) => ({
-    groupId: toGroupId(groupId),
+    groupId,
     ...toMember(member),
-    memberId: toMemberId(member?.memberId ?? ""),
     isLeaving,
   }),
   fromRequest: ({ groupId, isLeaving, ...member }) => ({ groupId, member, isLeaving }),
@@ -33,7 +32,7 @@ const queueHeartbeat: QueueGroupOperation<QueueHeartbeatRequest, QueueHeartbeatR
 });
 
 const describeQueueConfig: QueueGroupOperation<string, QueueConfig> = operation(methods.DescribeQueueConfig, {
-  toRequest: ({ groupId }) => toGroupId(groupId),
+  toRequest: ({ groupId }) => groupId,
   fromRequest: (groupId) => ({ groupId }),
   toResult: ({ config }) => toConfig(config),
   fromResult: (config) => ({ config: Object.fromEntries(config) }),
@@ -42,7 +41,7 @@ const describeQueueConfig: QueueGroupOperation<string, QueueConfig> = operation(
 
 const alterQueueConfig: QueueGroupOperation<QueueConfigChange, void> = operation(methods.AlterQueueConfig, {
   toRequest: ({ groupId, set, unset, validateOnly }) => ({
-    groupId: toGroupId(groupId),
+    groupId,
     set: toConfig(set),
     unset: bounded(unset, "unset"),
     validateOnly,
@@ -54,7 +53,7 @@ const alterQueueConfig: QueueGroupOperation<QueueConfigChange, void> = operation
 });
 
 const describeQueue: QueueGroupOperation<string, QueueDescription> = operation(methods.DescribeQueue, {
-  toRequest: ({ groupId }) => toGroupId(groupId),
+  toRequest: ({ groupId }) => groupId,
   fromRequest: (groupId) => ({ groupId }),
   toResult: ({ groupId, config, members, partitions }) => ({
     groupId,
@@ -75,7 +74,7 @@ const deleteQueue: QueueGroupOperation<{ readonly groupId: string; readonly topi
   methods.DeleteQueue,
   {
     toRequest: ({ groupId, topics }) => ({
-      groupId: toGroupId(groupId),
+      groupId,
       topicIds: topics === null ? undefined : bounded(topics.topicIds, "topic_ids").map((id) => toTopicId(id, "topic_ids")),
     }),
     fromRequest: ({ groupId, topicIds }) => ({ groupId, topics: topicIds && { topicIds: topicIds.map(fromTopicId) } }),

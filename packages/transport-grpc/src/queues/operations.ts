@@ -29,7 +29,6 @@ import {
 import { atLeast } from "../groups/values.ts";
 import { acquireWaitMsMax, fetchBytesMax } from "../limits.ts";
 import { repeatedPartition } from "../request-validation.ts";
-import { toGroupId, toMemberId } from "./values.ts";
 
 type QueueOperation<Request, Result> = Operation<QueueApi, Request, Result>;
 
@@ -42,8 +41,8 @@ export const acquire: QueueOperation<AcquireRequest, readonly Outcome<AcquiredJo
     if (repeated !== undefined) throw invalidRequest(repeated.message);
     if (partitions.length === 0) throw invalidRequest("partitions is empty");
     return {
-      groupId: toGroupId(message.groupId),
-      memberId: toMemberId(message.memberId),
+      groupId: message.groupId,
+      memberId: message.memberId,
       partitions,
       from: message.fromLatest ? "latest" : "earliest",
       ...withinLimits({ ...message, maxRecords: atLeast(1, message.maxRecords, "max_records") }),
@@ -71,8 +70,8 @@ export const acquire: QueueOperation<AcquireRequest, readonly Outcome<AcquiredJo
 
 export const acknowledge: QueueOperation<AcknowledgeRequest, readonly Outcome<void>[]> = operation(methods.Acknowledge, {
   toRequest: ({ groupId, memberId, acknowledgements }) => ({
-    groupId: toGroupId(groupId),
-    memberId: toMemberId(memberId),
+    groupId,
+    memberId,
     acknowledgements: bounded(acknowledgements, "acknowledgements", acknowledgementsMax).map(toAcknowledgement),
   }),
   fromRequest: (request) => ({ ...request, acknowledgements: request.acknowledgements.map(fromAcknowledgement) }),
@@ -86,7 +85,7 @@ export const peekQueue: QueueOperation<
   readonly JobSummary[]
 > = operation(methods.PeekQueue, {
   toRequest: (message) => ({
-    groupId: toGroupId(message.groupId),
+    groupId: message.groupId,
     id: toPartitionId(message),
     from: toOffset(message.fromOffset, "from_offset"),
     limit: Math.min(atLeast(1, message.limit, "limit"), acquireRecordsMax),
@@ -109,18 +108,21 @@ export const peekQueue: QueueOperation<
   call: (api, { groupId, id, from, limit }, signal) => api.peekQueue(groupId, id, from, limit, signal),
 });
 
-export const resetQueue: QueueOperation<{ readonly groupId: string; readonly id: PartitionId; readonly to: Offset | "latest" }, Offset> =
-  operation(methods.ResetQueue, {
-    toRequest(message) {
-      if (message.position === undefined) throw invalidRequest("position must be one of offset, latest");
-      const to = message.position === "latest" ? "latest" : toOffset(message.offset ?? 0, "offset");
-      return { groupId: toGroupId(message.groupId), id: toPartitionId(message), to };
-    },
-    fromRequest: ({ groupId, id, to }) => ({ groupId, ...fromPartitionId(id), ...(to === "latest" ? { latest: {} } : { offset: to }) }),
-    toResult: ({ startOffset }) => toOffset(startOffset, "start_offset"),
-    fromResult: (startOffset) => ({ startOffset }),
-    call: (api, { groupId, id, to }, signal) => api.resetQueue(groupId, id, to, signal),
-  });
+export const resetQueue: Operation<
+  Pick<QueueApi, "resetQueue">,
+  { readonly groupId: string; readonly id: PartitionId; readonly to: Offset | "latest" },
+  Offset
+> = operation(methods.ResetQueue, {
+  toRequest(message) {
+    if (message.position === undefined) throw invalidRequest("position must be one of offset, latest");
+    const to = message.position === "latest" ? "latest" : toOffset(message.offset ?? 0, "offset");
+    return { groupId: message.groupId, id: toPartitionId(message), to };
+  },
+  fromRequest: ({ groupId, id, to }) => ({ groupId, ...fromPartitionId(id), ...(to === "latest" ? { latest: {} } : { offset: to }) }),
+  toResult: ({ startOffset }) => toOffset(startOffset, "start_offset"),
+  fromResult: (startOffset) => ({ startOffset }),
+  call: (api, { groupId, id, to }, signal) => api.resetQueue(groupId, id, to, signal),
+});
 
 export const listQueues: QueueOperation<string, QueuePage> = operation(methods.ListQueues, {
   toRequest: ({ after }) => after,

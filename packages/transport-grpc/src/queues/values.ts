@@ -1,20 +1,9 @@
 // Converts and validates the values that several queue messages share.
 
 import type { Outcome, QueueMember, QueuePartitionStatus } from "@varve/api";
-import { validateGroupId } from "@varve/model";
 import type { contract } from "@varve/proto";
 import { bounded, fromOutcome, invalidRequest, toOffset, toOutcome, toSafeInteger } from "../admin/values.ts";
-import { groupTopicsMax, queueMemberIdLengthMax } from "../limits.ts";
-
-export function toGroupId(groupId: string): string {
-  validateGroupId(groupId);
-  return groupId;
-}
-
-export function toMemberId(memberId: string): string {
-  if (memberId.length > 0 && memberId.length <= queueMemberIdLengthMax) return memberId;
-  throw invalidRequest(`member_id must have 1 to ${queueMemberIdLengthMax} characters, not ${memberId.length}`);
-}
+import { groupTopicsMax } from "../limits.ts";
 
 export function toMember(message: contract.QueueMember | null): QueueMember {
   if (message === null) throw invalidRequest("member is required");
