@@ -23,7 +23,9 @@ import { withDeadline } from "./deadline.ts";
 import { GroupAdmin } from "./group-admin/group-admin.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-calls.ts";
 import { listPositions, type PartitionOffset, type Position } from "./list-positions.ts";
+import { QueueAdmin } from "./queue-admin/queue-admin.ts";
 import { SecurityAdmin } from "./security-admin/security-admin.ts";
+import { TransactionAdmin } from "./transaction-admin.ts";
 
 const topicsPerPage = 1_000;
 
@@ -64,15 +66,19 @@ export interface ReplicaOffsets extends TopicPartition {
   readonly below: Offset;
 }
 
-/** Manages topics, groups, security and the cluster. Available as `varve.admin`. */
+/** Manages topics, groups, queues, transactions, security and the cluster. Available as `varve.admin`. */
 export class Admin {
   readonly groups: GroupAdmin;
+  readonly queues: QueueAdmin;
+  readonly transactions: TransactionAdmin;
   readonly security: SecurityAdmin;
   readonly #context: ClientContext;
 
   constructor(context: ClientContext) {
     this.#context = context;
     this.groups = new GroupAdmin(context);
+    this.queues = new QueueAdmin(context, this);
+    this.transactions = new TransactionAdmin(context);
     this.security = new SecurityAdmin(context);
   }
 

@@ -256,9 +256,13 @@ export const errorTable = {
   NON_EMPTY_GROUP: {
     code: 68,
     retriable: false,
-    about: "The group has active members. Stop its consumers first; `varve group desc` lists them.",
+    about: "The group has active members. Stop its consumers or workers first; `varve group desc` or `varve queue desc` lists them.",
   },
-  GROUP_ID_NOT_FOUND: { code: 69, retriable: false, about: "The group does not exist. `varve group ls` lists the groups." },
+  GROUP_ID_NOT_FOUND: {
+    code: 69,
+    retriable: false,
+    about: "The group does not exist. `varve group ls` and `varve queue ls` list the groups.",
+  },
   GROUP_MAX_SIZE_REACHED: { code: 81, retriable: false, about: "The group is full. Run fewer consumers or raise group.consumer.max.size." },
   GROUP_SUBSCRIBED_TO_TOPIC: {
     code: 86,

@@ -60,6 +60,8 @@ export function patternsOf(flags: FlagValues<typeof resourceFlags> & Partial<Fla
     ...named("topic", "prefixed", split(flags["topic-prefix"])),
     ...named("group", "literal", flags.group),
     ...named("group", "prefixed", flags["group-prefix"]),
+    ...named("transactional-id", "literal", flags["transactional-id"]),
+    ...named("transactional-id", "prefixed", flags["transactional-id-prefix"]),
     ...named("cluster", "literal", flags.cluster ? [clusterResource.name] : []),
   ];
 }

@@ -37,7 +37,10 @@ function aclsOf(permission: Acl["permission"], { args, flags }: Invocation<RuleF
   if (listed.length === 0 && !flags.producer && !flags.consumer)
     throw new UsageError(["give the operations after the user, as in read,write, or use --producer or --consumer"]);
   const patterns = patternsOf(flags);
-  if (patterns.length === 0) throw new UsageError(["give --topic, --topic-prefix, --group, --group-prefix or --cluster"]);
+  if (patterns.length === 0)
+    throw new UsageError([
+      "give --topic, --topic-prefix, --group, --group-prefix, --transactional-id, --transactional-id-prefix or --cluster",
+    ]);
   const has = (type: Acl["resourceType"]) => patterns.some(({ resourceType }) => resourceType === type);
   if ((flags.producer || flags.consumer) && !has("topic"))
     throw new UsageError(["--producer and --consumer need --topic or --topic-prefix"]);
@@ -51,8 +54,8 @@ function aclsOf(permission: Acl["permission"], { args, flags }: Invocation<RuleF
       if (mismatch === undefined) operations.push(operation);
       else warnings.add(`${mismatch}; skipped`);
     }
-    if (flags.producer && type === "topic") operations.push("write");
-    if (flags.consumer && type !== "cluster") operations.push("read");
+    if (flags.producer && (type === "topic" || type === "transactional-id")) operations.push("write");
+    if (flags.consumer && (type === "topic" || type === "group")) operations.push("read");
     if (listed.length === 0 && operations.length === 0) warnings.add(`no operation is given for the ${type}; skipped`);
     return operations.flatMap((operation) => hosts.map((host) => ({ principal, host, permission, operation, ...pattern })));
   });

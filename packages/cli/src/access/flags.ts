@@ -16,19 +16,26 @@ export const removeFlags = {
 
 export const resourceFlags = {
   topic: { kind: "text", short: "t", value: "name", many: true, about: "A topic; may be repeated" },
-  group: { kind: "text", short: "g", value: "id", many: true, about: "A consumer group; may be repeated" },
+  group: { kind: "text", short: "g", value: "id", many: true, about: "A consumer group or queue; may be repeated" },
+  "transactional-id": { kind: "text", value: "id", many: true, about: "A transactional id; may be repeated" },
   cluster: { kind: "switch", about: "The cluster, which covers nodes, users, ACLs and quotas" },
 } as const;
 
 export const prefixFlags = {
   "topic-prefix": { kind: "text", value: "text", many: true, about: "The topics whose names start with this; may be repeated" },
   "group-prefix": { kind: "text", value: "text", many: true, about: "The groups whose ids start with this; may be repeated" },
+  "transactional-id-prefix": {
+    kind: "text",
+    value: "text",
+    many: true,
+    about: "The transactional ids that start with this; may be repeated",
+  },
 } as const;
 
 export const ruleFlags = {
   host: { kind: "text", value: "ip", many: true, about: "Only for clients at this IP address; may be repeated" },
-  producer: { kind: "switch", about: "Add write on the topics" },
-  consumer: { kind: "switch", about: "Add read on the topics and groups" },
+  producer: { kind: "switch", about: "Add write on the topics and transactional ids" },
+  consumer: { kind: "switch", about: "Add read on the topics and groups, for consumers and queue workers" },
   "dry-run": { kind: "switch", about: "Print the ACLs without creating them" },
 } as const;
 

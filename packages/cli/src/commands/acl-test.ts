@@ -24,7 +24,7 @@ export async function run(invocation: Invocation<AdminFlags & typeof resourceFla
   const queries = patternsOf(flags).flatMap(({ resourceType: type, resourceName: name }) =>
     operations.map((operation) => ({ user, ...from, operation, resource: { type, name } })),
   );
-  if (queries.length === 0) throw new UsageError(["give --topic, --group or --cluster"]);
+  if (queries.length === 0) throw new UsageError(["give --topic, --group, --transactional-id or --cluster"]);
   const mismatches = new Set(queries.flatMap(({ operation, resource }) => mismatchOf(operation, resource.type) ?? []));
   if (mismatches.size > 0) throw new UsageError([...mismatches]);
 

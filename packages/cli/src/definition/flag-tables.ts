@@ -206,6 +206,13 @@ export const produceFlags = {
     max: 2_147_483_647,
     about: "Send every record to this partition instead of partitioning by key",
   },
+  delay: {
+    kind: "ms",
+    value: "duration",
+    min: 0,
+    max: 3_153_600_000_000,
+    about: "Queues deliver each record this much later, as in 10m; other consumers see it at once",
+  },
   repartition: { kind: "switch", about: "Ignore the partitions in JSON envelopes and place records by key" },
   resume: { kind: "text", value: "token", about: "Skip what a failed or interrupted run has stored; that run prints the token" },
   acks: { kind: "choice", choices: ["all", "leader", "none"], default: "all", about: "Which replicas must acknowledge a record" },

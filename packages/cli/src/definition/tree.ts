@@ -5,7 +5,9 @@ import { benchCommands } from "../bench/commands.ts";
 import { certCommands } from "../certificates/commands.ts";
 import { groupCommands } from "../group/commands.ts";
 import { profileCommands } from "../profiles/commands.ts";
+import { queueCommands } from "../queue/commands.ts";
 import { replayCommands } from "../replay/commands.ts";
+import { transactionCommands } from "../transaction/commands.ts";
 import { type Command, command } from "./command.ts";
 import * as tables from "./flag-tables.ts";
 import { serverSettingFlags } from "./server-flags.ts";
@@ -217,6 +219,8 @@ export const tree: readonly Command[] = [
     load: () => import("../commands/consume.ts"),
   }),
   ...groupCommands,
+  ...queueCommands,
+  ...transactionCommands,
   ...replayCommands,
   ...benchCommands,
   ...certCommands,
@@ -264,6 +268,8 @@ export const groups: Readonly<Record<string, string>> = {
   cluster: "Inspect the cluster and manage its nodes",
   topic: "Create, list, describe, change and delete topics",
   group: "Inspect consumer groups, and move or delete their offsets",
+  queue: "Inspect and configure queues, and redrive or purge their jobs",
+  txn: "Inspect and abort transactions",
   controller: "Manage the controller quorum",
   partition: "List partitions, move and compare their replicas, and elect their leaders",
   replay: "Replay a range of a topic, and compare topics",

@@ -24,6 +24,7 @@ const exitOfCode: Partial<Record<ErrorCode, Exit>> = {
   UNKNOWN_TOPIC_ID: "notFound",
   BROKER_ID_NOT_REGISTERED: "notFound",
   GROUP_ID_NOT_FOUND: "notFound",
+  TRANSACTIONAL_ID_NOT_FOUND: "notFound",
   COORDINATOR_NOT_AVAILABLE: "unreachable",
   NETWORK_EXCEPTION: "unreachable",
   REQUEST_TIMED_OUT: "unreachable",

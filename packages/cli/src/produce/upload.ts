@@ -90,11 +90,19 @@ export class Upload {
         this.#rules = await TopicRules.load(varve, topic, signal);
         this.#rules.checkPartition(partition);
       }
-      const wait = this.#post(record, partition);
+      const wait = this.#post(flags.delay === undefined ? record : await this.#delayed(record, flags.delay), partition);
       if (wait === undefined) continue;
       await wait;
       signal.throwIfAborted();
     }
+  }
+
+  /** @throws {ClusterError} if the topic's retention could delete the record before it is due. */
+  async #delayed(record: InputRecord, delayMs: number): Promise<InputRecord> {
+    const { varve, topic } = this.#options;
+    const { headers, timestamp } = record;
+    const delayed = await varve.delayed(topic, { value: null, headers, timestamp }, { delayMs, signal: this.#stop });
+    return { ...record, headers: delayed.headers as Headers };
   }
 
   /** @returns what to wait for before the next record, if anything. */

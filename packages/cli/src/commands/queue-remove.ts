@@ -1,0 +1,27 @@
+// `varve queue rm`: deletes a queue, or with --topic only its progress in those topics.
+
+import { ClusterError } from "@varve/client";
+import type { Invocation } from "../definition/command.ts";
+import type { changeFlags } from "../group/flags.ts";
+import { type QueueFlags, scopeOf, type topicFlags } from "../queue/flags.ts";
+import { totalOf, withQueue } from "../queue/with-queue.ts";
+import { exitOfPlan, isApproved } from "../terminal/plan.ts";
+import { counted, printable } from "../terminal/table.ts";
+
+export async function run(invocation: Invocation<QueueFlags & typeof topicFlags & typeof changeFlags>): Promise<number> {
+  const { args, flags, output, signal } = invocation;
+  const { topics } = scopeOf(flags);
+  const deleted = isApproved(flags);
+  const depth = await withQueue(invocation, async (queues, groupId) => {
+    const { members, partitions } = await queues.describe(groupId, { topics, signal });
+    if (topics === undefined && members.length > 0) {
+      throw new ClusterError("NON_EMPTY_GROUP", printable(`queue ${groupId} has ${counted(members.length, "worker")}`));
+    }
+    if (deleted) await queues.delete(groupId, { topics, signal });
+    return totalOf(partitions, "depth");
+  });
+  const what = topics === undefined ? args[0] : `${args[0]}: the progress in ${topics.join(", ")}`;
+  if (flags.format === "json") output.json({ groupId: args[0], deleted, topics, depth });
+  else output.print(printable(`${what} ${deleted ? "deleted" : "would be deleted"} with ${counted(depth, "unfinished job")}`));
+  return exitOfPlan(invocation, "nothing was deleted; add --yes to delete. A new worker may then get finished jobs again");
+}

@@ -1,0 +1,156 @@
+// `varve.admin.queues`: inspects, configures, redrives, purges and deletes queues.
+
+import type { QueueSummary } from "@varve/api";
+import { ClusterError, type Offset, topicConfigTable } from "@varve/model";
+import type { Admin, ChangeOptions, ConfigChanges } from "../admin.ts";
+import type { CallOptions } from "../call-options.ts";
+import type { ClientContext } from "../client-context.ts";
+import { describeTopics } from "../group-admin/partition-ranges.ts";
+import type { TopicPartition } from "../leader-calls.ts";
+import { withDefaults } from "../options.ts";
+import { deadLetterTopicKey, describeQueue, partitionsIn, type QueueDetails, type QueueScope } from "./describe.ts";
+import { type PeekedJob, type PeekOptions, peekDeadLetters, peekedJobsMax, peekJobs } from "./peek.ts";
+import { type RedriveOptions, type RedriveResult, redrive } from "./redrive.ts";
+
+export interface PurgedPartition extends TopicPartition {
+  /** Where the group continues. */
+  readonly startOffset: Offset;
+}
+
+const peekBounds = { limit: { default: 10, min: 1, max: peekedJobsMax, about: "Jobs to return." } };
+const redriveBounds = { limit: { default: Number.MAX_SAFE_INTEGER, min: 1, max: Number.MAX_SAFE_INTEGER, about: "Jobs to put back." } };
+const parallelResetsMax = 16;
+
+/**
+ * A queue is a share group, named by its group id. Calls about an unknown one throw GROUP_ID_NOT_FOUND,
+ * except `config` and `configure`. A change is sent once; its `ChangeError` says whether it may have applied.
+ */
+export class QueueAdmin {
+  readonly #context: ClientContext;
+  readonly #topics: Pick<Admin, "createTopic">;
+
+  constructor(context: ClientContext, topics: Pick<Admin, "createTopic">) {
+    this.#topics = topics;
+    this.#context = context;
+  }
+
+  /** All queues, sorted by id. */
+  async list({ signal }: CallOptions = {}): Promise<readonly QueueSummary[]> {
+    const listed: QueueSummary[] = [];
+    for (let more = true; more; ) {
+      const after = listed.at(-1)?.groupId ?? "";
+      const page = await this.#context.brokers.lookUp("listing queues", ({ queues }, within) => queues.listQueues(after, within), signal);
+      listed.push(...page.queues);
+      more = page.more && page.queues.length > 0;
+    }
+    return listed;
+  }
+
+  /** Settings, workers, and the depth of each partition in the scope. */
+  async describe(groupId: string, options: QueueScope = {}): Promise<QueueDetails> {
+    const queue = await describeQueue(this.#context, groupId, options.signal);
+    return { ...queue, partitions: partitionsIn(queue, options) };
+  }
+
+  /** The settings that were set. An unknown queue has none. */
+  async config(groupId: string, { signal }: CallOptions = {}): Promise<Readonly<Record<string, string>>> {
+    const what = `reading the settings of queue ${groupId}`;
+    return Object.fromEntries(
+      await this.#context.brokers.lookUp(what, ({ queues }, within) => queues.describeQueueConfig(groupId, within), signal),
+    );
+  }
+
+  /** Creates the queue, and a dead-letter topic that `changes` names, if needed. @throws {ClusterError} INVALID_CONFIG */
+  async configure(groupId: string, changes: ConfigChanges, options: ChangeOptions = {}): Promise<void> {
+    const { brokers, unknownOptions } = this.#context;
+    unknownOptions.check("alterConfigs", changes);
+    unknownOptions.check("admin", options);
+    const { validateOnly = false, signal } = options;
+    const set = new Map(Object.entries(changes.set ?? {}).map(([key, value]) => [key, String(value)]));
+    const alter = (isCheck: boolean) => {
+      const change = { groupId, set, unset: changes.unset ?? [], validateOnly: isCheck };
+      return brokers.change(
+        `configuring queue ${groupId}`,
+        ({ queues }, within) => queues.alterQueueConfig(change, within),
+        options.signal,
+      );
+    };
+    const deadLetterTopic = set.get(deadLetterTopicKey);
+    if (deadLetterTopic && !validateOnly) {
+      await alter(true);
+      // A job that just fitted its topic must still fit with the dead letter's headers.
+      const spec = { name: deadLetterTopic, config: { "max.message.bytes": topicConfigTable["max.message.bytes"].max } };
+      const existing = await describeTopics(this.#context, [deadLetterTopic], "skip", signal);
+      if (existing.length === 0) await this.#topics.createTopic(spec, { signal });
+    }
+    await alter(validateOnly);
+  }
+
+  /** The first unfinished jobs, or dead letters, with their records. Changes nothing. */
+  async peek(groupId: string, options: PeekOptions = {}): Promise<readonly PeekedJob[]> {
+    rejectUnknown("peek", options, ["limit", "deadLetters", "topics", "partitions"]);
+    const { limit } = withDefaults(peekBounds, options);
+    return (options.deadLetters ? peekDeadLetters : peekJobs)(
+      this.#context,
+      await this.describe(groupId, { signal: options.signal }),
+      limit,
+      options,
+    );
+  }
+
+  /**
+   * Puts the queue's dead letters back as new jobs, up to where the dead-letter topic ends now. The
+   * consumer group `<groupId>.redrive` holds the progress. After an interruption, or with two redrives
+   * at once, a job may be put back twice.
+   * @throws {ClusterError} INVALID_CONFIG if the queue has no dead-letter topic.
+   */
+  async redrive(groupId: string, options: RedriveOptions = {}): Promise<RedriveResult> {
+    rejectUnknown("redrive", options, ["limit", "dryRun", "skipOrphans"]);
+    const { limit } = withDefaults(redriveBounds, options);
+    return redrive(this.#context, await this.describe(groupId, { signal: options.signal }), { ...options, limit });
+  }
+
+  /**
+   * Drops all unfinished jobs, including locked and delayed ones. The records stay in their topics.
+   * After an error, some partitions may be purged.
+   */
+  async purge(groupId: string, options: QueueScope = {}): Promise<readonly PurgedPartition[]> {
+    rejectUnknown("purge", options, ["topics", "partitions"]);
+    const { partitions } = await this.describe(groupId, options);
+    const purged: PurgedPartition[] = [];
+    for (let at = 0; at < partitions.length; at += parallelResetsMax) {
+      const some = partitions.slice(at, at + parallelResetsMax);
+      const offsets = await this.#context.brokers.change(
+        `purging queue ${groupId}`,
+        ({ queues }, signal) => Promise.all(some.map((id) => queues.resetQueue(groupId, id, "latest", signal))),
+        options.signal,
+      );
+      purged.push(...some.map(({ topic, partition }, index) => ({ topic, partition, startOffset: offsets[index]! })));
+    }
+    return purged;
+  }
+
+  /**
+   * Forgets the queue's settings and which jobs it has finished. With `topics`, forgets only the jobs of those.
+   * @throws {ClusterError} NON_EMPTY_GROUP
+   */
+  async delete(groupId: string, options: Omit<QueueScope, "partitions"> = {}): Promise<void> {
+    rejectUnknown("delete", options, ["topics"]);
+    const { topics, signal } = options;
+    const partitions = topics && (await this.describe(groupId, { topics, signal })).partitions;
+    const topicIds = partitions && [...new Set(partitions.map(({ topicId }) => topicId))];
+    await this.#context.brokers.change(
+      `deleting queue ${groupId}`,
+      ({ queues }, within) => queues.deleteQueue(groupId, topicIds, within),
+      signal,
+    );
+  }
+}
+
+/** An error rather than a warning: without its misspelt `topics` or `dryRun`, a call would do more than was meant. */
+function rejectUnknown<Options extends CallOptions>(call: string, options: Options, known: readonly (keyof Options & string)[]): void {
+  const valid: readonly string[] = [...known, "signal"];
+  const unknown = Object.entries(options).find(([name, value]) => value !== undefined && !valid.includes(name));
+  if (unknown !== undefined)
+    throw new ClusterError("INVALID_CONFIG", `queues.${call} has no option ${unknown[0]}; it has ${valid.join(", ")}`);
+}
