@@ -78,6 +78,7 @@ export { Producer, type ProducerOptions, type SendOptions, type WaitOptions } fr
 export type { HeadersInput, ProducerRecord } from "./producer/producer-record.ts";
 export type { RawBatch, RawClient } from "./producer/raw-client.ts";
 export * from "./queue/index.ts";
+export type * from "./queue-admin/index.ts";
 export type { GroupRun, HandlerContext, RecordHandler, RetryOptions, RunOptions } from "./run/run-options.ts";
 export type * from "./security-admin/index.ts";
 export * from "./transaction/index.ts";
