@@ -1,4 +1,4 @@
-// Group commit: one write at a time, shared by everyone who asked before it began.
+// Group commit: one write at a time, shared by all callers that asked before it began.
 
 import { type Clock, turn } from "@varve/runtime";
 

@@ -51,10 +51,14 @@ test("deleting a topic ends its long polls and frees its state", () =>
   withQueues(async (rig) => {
     const poll = rig.acquire({ maxWaitMs: 30_000 }).catch(({ code }) => code);
     await rig.sleep(500);
+    const { stateEpoch } = await rig.broker.queuePeerApi.loadQueueState(
+      { groupId: "h", id: ordersPartition, leaderEpoch: 0, create: true },
+      signal,
+    );
     await rig.commit({ kind: "remove-topic", topicId: orders });
     expect(await poll).toBe("NOT_LEADER_OR_FOLLOWER");
-    const query = { groupId: "g", id: ordersPartition, stateEpoch: 0, blocks: [] };
-    expect(await rig.broker.queuePeerApi.writeQueueState([query], signal)).toMatchObject([{ failure: { code: "FENCED_STATE_EPOCH" } }]);
+    const write = { groupId: "h", id: ordersPartition, stateEpoch, blocks: [] };
+    expect(await rig.broker.queuePeerApi.writeQueueState([write], signal)).toMatchObject([{ failure: { code: "FENCED_STATE_EPOCH" } }]);
     expect((await rig.api.describeQueue("g", signal)).partitions).toEqual([]);
   }));
 

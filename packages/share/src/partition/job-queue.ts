@@ -3,10 +3,11 @@
 
 import type { Acknowledgement, JobAction, JobSummary, QueuePartitionStatus, QueueStateBlock } from "@varve/api";
 import type { Failure, Offset, QueueSettings } from "@varve/model";
-import { decodeHead, decodeJobs, encodeHead, encodeJobs, type Head, headIndex } from "./block-codec.ts";
+import type { Head } from "./block-codec.ts";
 import { hashText } from "./hash.ts";
-import { JobIndex } from "./job-index.ts";
-import { blockOf, type Job } from "./job-table.ts";
+import type { JobIndex } from "./job-index.ts";
+import { JobStore } from "./job-store.ts";
+import type { Job } from "./job-table.ts";
 import type { NewJob } from "./new-job.ts";
 
 /** Due times are wall time, since producers set them. Locks use monotonic time. */
@@ -23,17 +24,10 @@ export interface JobQueueObserver {
   finished(offset: number): void;
 }
 
-const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
-
 export class JobQueue {
   readonly #observer: JobQueueObserver;
-  readonly #dirtyBlocks = new Set<number>();
+  readonly #store = new JobStore();
   #settings: QueueSettings;
-  #index = new JobIndex();
-  #head = unstarted;
-  #storedHead = unstarted;
-  /** The head as of the last reset, until it is stored. */
-  #resetHead: Head | undefined;
 
   constructor(settings: QueueSettings, observer: JobQueueObserver) {
     this.#settings = settings;
@@ -47,11 +41,11 @@ export class JobQueue {
 
   /** False until a head was restored or `reset` was called. */
   get isStarted(): boolean {
-    return this.#head !== unstarted;
+    return this.#store.isStarted;
   }
 
   get head(): Head {
-    return this.#head;
+    return this.#store.head;
   }
 
   get counts(): { readonly locked: number; readonly dead: number; readonly blocks: number } {
@@ -60,7 +54,7 @@ export class JobQueue {
   }
 
   get hasChanges(): boolean {
-    return this.#dirtyBlocks.size > 0 || this.#head !== this.#storedHead;
+    return this.#store.hasChanges;
   }
 
   /** Whether to stop reading ahead. */
@@ -93,27 +87,12 @@ export class JobQueue {
    * @throws {ClusterError} INVALID_RECORD
    */
   restore(block: QueueStateBlock, now: Instant): number {
-    if (block.index === headIndex) {
-      this.#head = decodeHead(block);
-      this.#storedHead = this.#head;
-      return 0;
-    }
-    let voided = 0;
-    for (const { job, owner, cause } of decodeJobs(block)) {
-      if (job.offset < this.#head.floor || job.offset >= this.#head.readOffset) {
-        this.#touch(job.offset);
-        voided += 1;
-        continue;
-      }
-      this.#index.add(job, cause);
-      if (job.state === "locked") this.#index.locks.add(job.offset, owner, this.#lockMs, now.monotonicMs);
-    }
-    return voided;
+    return this.#store.restore(block, this.#lockMs, now.monotonicMs);
   }
 
   /** Voids the state at and above `end`, where the log was truncated. Call before jobs are restored. */
   truncate(end: number, readEpoch: number): void {
-    this.#head = { floor: Math.min(this.#head.floor, end), readOffset: end, readEpoch };
+    this.#store.head = { floor: Math.min(this.#store.head.floor, end), readOffset: end, readEpoch };
   }
 
   /**
@@ -121,25 +100,13 @@ export class JobQueue {
    * after any prefix, a restored queue has lost no job.
    */
   takeChanges(): QueueStateBlock[] {
-    const { table, locks, dead } = this.#index;
-    const ownerOf = (offset: number) => locks.ownerOf(offset)!;
-    const causeOf = (offset: number) => dead.get(offset)!;
-    const blocks = [...this.#dirtyBlocks].map((block) => encodeJobs(block, table.inBlock(block), ownerOf, causeOf));
-    if (this.#resetHead !== undefined) blocks.unshift(encodeHead(this.#resetHead));
-    if (this.#head !== (this.#resetHead ?? this.#storedHead)) blocks.push(encodeHead(this.#head));
-    this.#dirtyBlocks.clear();
-    this.#storedHead = this.#head;
-    this.#resetHead = undefined;
-    return blocks;
+    return this.#store.takeChanges();
   }
 
   /** Forgets all jobs and continues at `offset`. */
   reset(offset: number, readEpoch: number): void {
-    for (const block of this.#index.table.blockNumbers()) this.#dirtyBlocks.add(block);
-    this.#index = new JobIndex();
+    this.#store.reset(offset, readEpoch);
     this.configure(this.#settings);
-    this.#head = { floor: offset, readOffset: offset, readEpoch };
-    this.#resetHead = this.#head;
   }
 
   /** Adds the jobs among the records from the read position up to `readOffset`. */
@@ -147,9 +114,9 @@ export class JobQueue {
     for (const { offset, keyHash, dueMs, isDelayed, cause } of jobs) {
       const state = cause !== undefined ? "dead" : isDelayed ? "delayed" : "ready";
       this.#index.add({ offset, state, deliveryCount: 0, dueMs, keyHash }, cause ?? "");
-      this.#touch(offset);
+      this.#store.touch(offset);
     }
-    this.#head = { floor: this.#head.floor, readOffset, readEpoch };
+    this.#store.head = { floor: this.#store.head.floor, readOffset, readEpoch };
   }
 
   /** Expires locks and makes due jobs ready. */
@@ -171,7 +138,7 @@ export class JobQueue {
     return (now) => {
       const job = this.#index.next(now.wallMs)!;
       this.#index.lock(job, owner, this.#lockMs, now.monotonicMs);
-      this.#touch(job.offset);
+      this.#store.touch(job.offset);
       return job.deliveryCount;
     };
   }
@@ -241,10 +208,10 @@ export class JobQueue {
 
   /** Follows the log start. @returns the jobs lost, counting each unread offset as one. */
   dropBelow(logStart: number, leaderEpoch: number): number {
-    const { floor, readOffset, readEpoch } = this.#head;
+    const { floor, readOffset, readEpoch } = this.#store.head;
     if (logStart <= floor) return 0;
     const unread = Math.max(0, logStart - readOffset);
-    this.#head = { floor: logStart, readOffset: readOffset + unread, readEpoch: unread > 0 ? leaderEpoch : readEpoch };
+    this.#store.head = { floor: logStart, readOffset: readOffset + unread, readEpoch: unread > 0 ? leaderEpoch : readEpoch };
     const lost = unread + this.finishRange(0, logStart);
     this.#index.trim(logStart);
     return lost;
@@ -255,8 +222,8 @@ export class JobQueue {
     const { table, locks, delayedCount } = this.#index;
     const [first] = table.from(0);
     return {
-      startOffset: (first?.offset ?? this.#head.readOffset) as Offset,
-      depth: table.size + Math.max(0, end - this.#head.readOffset),
+      startOffset: (first?.offset ?? this.#store.head.readOffset) as Offset,
+      depth: table.size + Math.max(0, end - this.#store.head.readOffset),
       locked: locks.size,
       delayed: delayedCount,
       oldestAgeMs: table.size === delayedCount ? 0 : Math.max(0, now.wallMs - table.oldestDueMs()),
@@ -273,13 +240,17 @@ export class JobQueue {
     return jobs;
   }
 
+  get #index(): JobIndex {
+    return this.#store.index;
+  }
+
   get #lockMs(): number {
     return this.#settings["share.record.lock.duration.ms"];
   }
 
   #apply(job: Job, action: JobAction, now: Instant): void {
     // A renewal changes no block, but only a real write proves that the coordinator is not deposed.
-    this.#touch(job.offset);
+    this.#store.touch(job.offset);
     switch (action.kind) {
       case "accept":
         return this.#finish(job.offset);
@@ -299,18 +270,14 @@ export class JobQueue {
     const settings = this.#settings;
     const doubledMs = settings["share.retry.backoff.ms"] * 2 ** Math.min(job.deliveryCount - 1, 32);
     const waitMs = delayMs ?? Math.min(doubledMs, settings["share.retry.backoff.max.ms"]);
-    this.#touch(job.offset);
+    this.#store.touch(job.offset);
     if (job.deliveryCount >= settings["share.delivery.count.limit"]) this.#index.unlock({ ...job, state: "dead" }, cause);
     else this.#index.unlock(waitMs > 0 ? { ...job, state: "delayed", dueMs: now.wallMs + waitMs } : { ...job, state: "ready" }, "");
   }
 
   #finish(offset: number): void {
     this.#index.remove(offset);
-    this.#touch(offset);
+    this.#store.touch(offset);
     this.#observer.finished(offset);
-  }
-
-  #touch(offset: number): void {
-    this.#dirtyBlocks.add(blockOf(offset));
   }
 }

@@ -1,0 +1,71 @@
+// Maps a partition's head and jobs to stored blocks: restores them, and tracks which have changed.
+
+import type { QueueStateBlock } from "@varve/api";
+import { decodeHead, decodeJobs, encodeHead, encodeJobs, type Head, headIndex } from "./block-codec.ts";
+import { JobIndex } from "./job-index.ts";
+import { blockOf } from "./job-table.ts";
+
+const unstarted: Head = { floor: 0, readOffset: 0, readEpoch: -1 };
+
+export class JobStore {
+  /** After changing the stored fields of a job, call `touch`. */
+  index: JobIndex = new JobIndex();
+  head: Head = unstarted;
+  readonly #dirtyBlocks = new Set<number>();
+  #storedHead = unstarted;
+  /** The head as of the last reset, until it is stored. */
+  #resetHead: Head | undefined;
+
+  get isStarted(): boolean {
+    return this.head !== unstarted;
+  }
+
+  get hasChanges(): boolean {
+    return this.#dirtyBlocks.size > 0 || this.head !== this.#storedHead;
+  }
+
+  touch(offset: number): void {
+    this.#dirtyBlocks.add(blockOf(offset));
+  }
+
+  /** @returns how many of the block's jobs were void. */
+  restore(block: QueueStateBlock, lockMs: number, monotonicMs: number): number {
+    if (block.index === headIndex) {
+      this.head = decodeHead(block);
+      this.#storedHead = this.head;
+      return 0;
+    }
+    let voided = 0;
+    for (const { job, owner, cause } of decodeJobs(block)) {
+      if (job.offset < this.head.floor || job.offset >= this.head.readOffset) {
+        this.touch(job.offset);
+        voided += 1;
+        continue;
+      }
+      this.index.add(job, cause);
+      if (job.state === "locked") this.index.locks.add(job.offset, owner, lockMs, monotonicMs);
+    }
+    return voided;
+  }
+
+  reset(offset: number, readEpoch: number): void {
+    for (const block of this.index.table.blockNumbers()) this.#dirtyBlocks.add(block);
+    this.index = new JobIndex();
+    this.head = { floor: offset, readOffset: offset, readEpoch };
+    this.#resetHead = this.head;
+  }
+
+  /** The head of a reset comes first and voids the old blocks. The current head comes last. */
+  takeChanges(): QueueStateBlock[] {
+    const { table, locks, dead } = this.index;
+    const ownerOf = (offset: number) => locks.ownerOf(offset)!;
+    const causeOf = (offset: number) => dead.get(offset)!;
+    const blocks = [...this.#dirtyBlocks].map((block) => encodeJobs(block, table.inBlock(block), ownerOf, causeOf));
+    if (this.#resetHead !== undefined) blocks.unshift(encodeHead(this.#resetHead));
+    if (this.head !== (this.#resetHead ?? this.#storedHead)) blocks.push(encodeHead(this.head));
+    this.#dirtyBlocks.clear();
+    this.#storedHead = this.head;
+    this.#resetHead = undefined;
+    return blocks;
+  }
+}
