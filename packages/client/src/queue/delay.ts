@@ -16,8 +16,8 @@ const deniedRefreshMs = 600_000;
 export interface DelayOptions {
   /** No queue delivers the record for this long. */
   readonly delayMs?: number | undefined;
-  /** No queue delivers the record before this time, a `Date` or milliseconds since the Unix epoch. */
-  readonly deliverAt?: Date | number | undefined;
+  /** No queue delivers the record before this time, in milliseconds since the Unix epoch. */
+  readonly deliverAt?: number | undefined;
 }
 
 interface Retention {
@@ -86,7 +86,7 @@ export class Delays {
 function dueTimeOf({ delayMs, deliverAt }: DelayOptions, nowMs: number): number {
   if ((delayMs === undefined) === (deliverAt === undefined)) throw new ClusterError("INVALID_CONFIG", "give either delayMs or deliverAt");
   if (delayMs !== undefined) return checkDelayMs("delayMs", delayMs) + nowMs;
-  return checkDelayMs("deliverAt", deliverAt instanceof Date ? deliverAt.getTime() : deliverAt!);
+  return checkDelayMs("deliverAt", deliverAt!);
 }
 
 /** The range of `Date`. */

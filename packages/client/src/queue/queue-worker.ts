@@ -205,8 +205,8 @@ export class QueueWorker {
       leases.abortRunning(reason);
     }
     leases.dispose();
-    await leaving;
-    await withGrace(clock, abandoned, leaveMs, "acknowledging", () => this.#acks.drained()).catch(() => {});
+    // The last acquire responses may add jobs to return.
+    await withGrace(clock, abandoned, leaveMs, "acknowledging", () => leaving.then(() => this.#acks.drained())).catch(() => {});
     this.#ended.abort();
     this.#partitions.dispose();
     this.#acks.dispose();
