@@ -25,6 +25,12 @@ export class CommitUnknownError extends Error {
   }
 }
 
+export class TransactionTimeoutError extends ClusterError {
+  constructor(transactionalId: string, timeoutMs: number) {
+    super("TRANSACTION_ABORTABLE", `transaction ${transactionalId} took longer than timeoutMs (${timeoutMs} ms)`);
+  }
+}
+
 export function hasCode(error: unknown, code: ErrorCode): boolean {
   return error instanceof ClusterError && error.code === code;
 }
@@ -39,10 +45,6 @@ export function isRepeatable(error: unknown): boolean {
     if (error.code === "THROTTLING_QUOTA_EXCEEDED" && error.partition === undefined) return false;
   }
   return repeatableCodes.has(error.code) || isTransient(error);
-}
-
-export function timeoutError(transactionalId: string, timeoutMs: number): ClusterError {
-  return new ClusterError("TRANSACTION_ABORTABLE", `transaction ${transactionalId} took longer than timeoutMs (${timeoutMs} ms)`);
 }
 
 /** Replaces INVALID_PRODUCER_EPOCH, whose help text would blame a newer producer. */

@@ -4,6 +4,7 @@ import type { Offset } from "@varve/model";
 import type { ConsumerRecord } from "../consumer/consumer-record.ts";
 import type { AssignedBatch, Member } from "../group/member.ts";
 import type { Values } from "../options.ts";
+import { TransactionTimeoutError } from "./errors.ts";
 import type { OpenTransaction } from "./open-transaction.ts";
 import type { PipelineHandler, PipelineTransaction, pipelineBounds } from "./options.ts";
 import type { PipelineInputs } from "./pipeline-inputs.ts";
@@ -19,6 +20,8 @@ const hasSpace: Promise<void> = Promise.resolve();
 export class PipelineFeed {
   /** The record of the handler call in progress. */
   inHand: ConsumerRecord | undefined;
+  /** The record that was in hand when the current transaction timed out. */
+  timedOut: ConsumerRecord | undefined;
   /** The handler has thrown while its transaction could still commit. */
   hasHandlerFailed = false;
   readonly #member: Member;
@@ -48,6 +51,7 @@ export class PipelineFeed {
   /** Adds the partition of the waiting input to a new transaction. @returns false if it was revoked meanwhile. */
   begin(inputs: PipelineInputs): boolean {
     const open = this.#current;
+    this.timedOut = undefined;
     if (open !== undefined) inputs.add(open.partition);
     return open !== undefined;
   }
@@ -62,7 +66,11 @@ export class PipelineFeed {
     const { commitIntervalMs, commitRecordsMax } = this.#limits;
     const endMs = clock.monotonicMs() + commitIntervalMs;
     const handlerTx = viewOf(tx);
-    tx.signal.addEventListener("abort", () => inputs.end(), { once: true });
+    const onAbort = () => {
+      this.timedOut = tx.signal.reason instanceof TransactionTimeoutError ? this.inHand : undefined;
+      inputs.end();
+    };
+    tx.signal.addEventListener("abort", onAbort, { once: true });
     for (let count = 0; count < commitRecordsMax && !inputs.ended.aborted; ) {
       const nowMs = clock.monotonicMs();
       if (count > 0 && nowMs >= endMs) break;

@@ -131,9 +131,6 @@ class PipelineRunner {
     const record = this.#feed.inHand;
     const returned = Promise.allSettled([filling]);
     if (record === undefined) return void (await returned);
-    if (!isFencing(cause) && ++this.#handlerTimeouts === handlerTimeoutsMax) {
-      throw new HandlerError(record, `the handler has outlasted ${handlerTimeoutsMax} transactions in a row`, cause);
-    }
     try {
       await withDeadline(this.#context.ports.clock, timeouts.closeTimeoutMs, "the handler", abandoned, (signal) =>
         abandonable(returned, signal),
@@ -145,6 +142,10 @@ class PipelineRunner {
 
   async #recover(inputs: PipelineInputs, error: unknown): Promise<void> {
     const { member } = this;
+    const { timedOut } = this.#feed;
+    if (timedOut !== undefined && ++this.#handlerTimeouts === handlerTimeoutsMax) {
+      throw new HandlerError(timedOut, `the handler has outlasted ${handlerTimeoutsMax} transactions in a row`, error);
+    }
     this.#failures += 1;
     void member.notify(() => this.#options.onAbort?.(error));
     if (isFencing(error)) inputs.fence(error);

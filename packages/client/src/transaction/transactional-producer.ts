@@ -5,7 +5,7 @@ import { type Codec, uuidToText } from "@varve/model";
 import { abandonable, withDeadline } from "../deadline.ts";
 import { Producer } from "../producer/producer.ts";
 import type { TransactionLink } from "../producer/transaction-link.ts";
-import { abortedByCoordinatorError, CommitUnknownError, hasCode, timeoutError } from "./errors.ts";
+import { abortedByCoordinatorError, CommitUnknownError, hasCode, TransactionTimeoutError } from "./errors.ts";
 import { OpenTransaction } from "./open-transaction.ts";
 import { TransactionalId, type TransactionContext } from "./transactional-id.ts";
 
@@ -101,7 +101,7 @@ export class TransactionalProducer {
       stopped.reject(reason);
     };
     const onAbort = () => stop(signal.reason);
-    const timer = this.#context.ports.clock.setTimer(timeoutMs, () => stop(timeoutError(this.#id.name, timeoutMs)));
+    const timer = this.#context.ports.clock.setTimer(timeoutMs, () => stop(new TransactionTimeoutError(this.#id.name, timeoutMs)));
     signal.addEventListener("abort", onAbort, { once: true });
     try {
       const result = await Promise.race([stopped.promise, (async () => plan.body(tx))()]);
