@@ -1,0 +1,38 @@
+// Payments, exactly once: a transaction books both sides of a transfer, and a pipeline issues receipts.
+// Start a cluster with `varve up`, then run `node examples/payments.ts`.
+
+import { connect } from "../packages/client/src/index.ts";
+
+await using varve = await connect(process.env.VARVE_BOOTSTRAP ?? "127.0.0.1:7070");
+// New topics for each run.
+const [ledger, receipts] = [`ledger-${Date.now()}`, `receipts-${Date.now()}`];
+for (const name of [ledger, receipts]) await varve.admin.createTopic({ name, partitions: 3 });
+
+/** Readers see both entries or neither, although they may be in different partitions. */
+function transfer(from: string, to: string, amount: number): Promise<void> {
+  return varve.transaction(async (tx) => {
+    await tx.send(ledger, { key: from, value: `${-amount}` });
+    if (to === "closed") throw new Error("the account is closed");
+    await tx.send(ledger, { key: to, value: `${amount}` });
+  });
+}
+
+await transfer("ada", "grace", 30);
+await transfer("ada", "closed", 500).catch((error: Error) => console.log(`declined: ${error.message}`));
+await transfer("grace", "alan", 12);
+
+// Each receipt commits together with the offset of its ledger entry, so a crash neither loses nor
+// repeats one. A service would keep running; this pipeline stops after the four entries.
+const seen = new Set<string>();
+const pipeline = varve.pipeline({ id: receipts, from: ledger }, async (entry, tx) => {
+  const amount = Number(entry.text());
+  if (amount > 0) await tx.send(receipts, { key: entry.key, value: `${entry.keyText()} received ${amount}` });
+  if (seen.add(`${entry.partition}:${entry.offset}`).size === 4) pipeline.close();
+});
+await pipeline;
+
+let printed = 0;
+for await (const receipt of varve.consume(receipts, { from: "earliest" })) {
+  console.log(receipt.text());
+  if (++printed === 2) break;
+}
