@@ -70,3 +70,19 @@ test.each([[[]], [["--follow", "--format", "json"]]])("an unreachable advertised
   await expect.poll(() => command.err, { timeout: 60_000 }).toContain(`cannot reach ${advertised}`);
   await command.interrupt();
 });
+
+test("records of an open transaction need --isolation read-uncommitted", async () => {
+  await varve("topic", "create", "pending", "-p", "1");
+  await using client = await connect(server.address);
+  await client.send("pending", { value: "plain" });
+  await client.transaction(async (tx) => {
+    await tx.send("pending", { value: "open" });
+    for (const command of [
+      ["consume", "pending"],
+      ["consume", "pending", "--until", "@2"],
+    ]) {
+      expect(await varve(...command)).toMatchObject({ code: 0, out: "plain\n" });
+      expect(await varve(...command, "--isolation", "read-uncommitted")).toMatchObject({ code: 0, out: "plain\nopen\n" });
+    }
+  });
+});

@@ -1,8 +1,8 @@
-// Ranges bounded by a consumer group, and compacted sources.
+// Ranges bounded by a consumer group, and compacted or transactional sources.
 
 import { expect, test } from "vitest";
-import { diffTopics } from "../src/index.ts";
-import { onStage, orders } from "./stage.ts";
+import { diffTopics, verifyReplay } from "../src/index.ts";
+import { defaultSpec, onStage, orders } from "./stage.ts";
 
 test("a replay from or until a live group's position leaves the group as it was", () =>
   onStage(async ({ varve, create, replay }) => {
@@ -34,3 +34,27 @@ test.each([undefined, 1_000])("a compacted source is replayed across its gaps at
     expect(await diffTopics(varve, { topic: "orders" }, { topic: "copy" })).toMatchObject({ equal: true });
   }),
 );
+
+test("a replay copies committed records as plain ones, and verifies behind the target's open transaction", () =>
+  onStage(async ({ varve, cluster, ports, create, read, replay }) => {
+    for (const name of ["orders", "copy"]) await create(name, [], { partitions: 1 });
+    await varve.transaction((tx) => tx.send("orders", orders(3)));
+    const aborted = varve.transaction(async (tx) => {
+      await tx.send("orders", orders(2));
+      throw new Error("aborted");
+    });
+    await expect(aborted).rejects.toThrow("aborted");
+    await cluster.pass(500);
+    await varve.transaction(async (tx) => {
+      await tx.send("orders", orders(1));
+      await tx.send("copy", orders(1));
+      expect(await replay()).toMatchObject({ written: 3, plan: { total: 7 } });
+      expect(await verifyReplay(varve, defaultSpec, { ports })).toMatchObject({ equal: true });
+      expect(await replay({ isolation: "read-uncommitted", to: { topic: "everything" } })).toMatchObject({ written: 6 });
+      expect(await read("everything")).toHaveLength(6);
+      expect(await diffTopics(varve, { topic: "orders", isolation: "read-uncommitted" }, { topic: "everything" })).toMatchObject({
+        equal: true,
+      });
+      expect(await diffTopics(varve, { topic: "orders" }, { topic: "everything" })).toMatchObject({ equal: false });
+    });
+  }));
