@@ -153,6 +153,15 @@ test("an id that has expired is initialized again", () =>
     expect(await read("out")).toEqual(["before", "after"]);
   }));
 
+test("an id that expires while the body runs fails only that transaction", () =>
+  scenario({ config: { "transactional.id.expiration.ms": 1_000 } }, async ({ cluster, varve, read }) => {
+    const options = { id: "teller", timeoutMs: 200_000 };
+    const slow = varve.transaction((tx) => cluster.pass(130_000).then(() => one("aborted")(tx)), options);
+    expect(await errorOf(slow)).toMatchObject({ code: "INVALID_PRODUCER_ID_MAPPING" });
+    await varve.transaction(one("next"), options);
+    expect(await read("out")).toEqual(["next"]);
+  }));
+
 test("the caller's signal aborts a running transaction, and one that waits for its turn", () =>
   scenario({}, async ({ varve, read }) => {
     const controller = new AbortController();
