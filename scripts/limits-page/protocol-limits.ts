@@ -101,6 +101,7 @@ export const protocolSections: readonly Section[] = [
       constant(grpcLimits.defaultGrpcLimits, "streamIdleMsMax", "Idle time with nothing in flight", "UNAVAILABLE; stream closed"),
       constant(grpcLimits.defaultGrpcLimits, "streamStallMsMax", "Peer not reading", "THROTTLING_QUOTA_EXCEEDED; stream closed"),
       constant(networkSettings, "flushStallMsMaxDefault", "Peer not reading a finished stream", "stream reset"),
+      constant(grpcLimits, "acquireWaitMsMax", "Wait for a queue's jobs; the fetch limits also apply", "clamped"),
       constant(grpcLimits, "unaryCallMsMax", "Unary call duration", "REQUEST_TIMED_OUT"),
       setting("shutdown.grace.ms", "In-flight requests at shutdown", "aborted"),
       constant(grpcLimits, "sweepIntervalMs", "Interval between checks for idle and stalled streams", "such streams are closed"),
@@ -163,6 +164,7 @@ export const protocolSections: readonly Section[] = [
       constant(grpcLimits, "peerContentBytesMax", "Outgoing Raft message, snapshot chunk or metadata update", "process exits (a bug)"),
       constant(grpcLimits, "controllerRequestBytesMax", "Encoded controller request size", "INVALID_REQUEST"),
       constant(grpcLimits, "controllerCallMsMax", "A node's own controller call", "NETWORK_EXCEPTION"),
+      constant(grpcLimits, "coordinationCallMsMax", "A call of transactions or queues", "NETWORK_EXCEPTION"),
       constant(grpcLimits, "forwardedCallMsMax", "A call forwarded for a client", "NETWORK_EXCEPTION"),
       constant(grpcLimits, "forwardedCallsMax", "Forwarded calls in flight per connection", "THROTTLING_QUOTA_EXCEEDED"),
       constant(

@@ -116,6 +116,14 @@ test("denials exit with 4 until an ACL allows the operation", async () => {
   expect(await carol("consume orders --group carol-1")).toMatchObject({ code: 0, out: "one\none\n" });
 });
 
+test("a producer's role covers its transactional ids, and a consumer's does not", async () => {
+  const { acls } = await adminJson("acl allow carol --producer --consumer --topic orders --transactional-id-prefix pay- --dry-run");
+  expect(acls.filter(({ resourceType }) => resourceType === "transactional-id")).toMatchObject([
+    { operation: "write", resourceName: "pay-", patternType: "prefixed" },
+  ]);
+  expect(await admin("acl test carol write --transactional-id pay-1")).toMatchObject({ code: 7, out: expect.stringContaining("denied") });
+});
+
 test("a replay's checkpoint and output hold no password", async () => {
   const line = `replay run orders --to-file ${path("replayed")} --state-dir ${path("state")} --yes --format json`;
   const result = await as({ VARVE_USER: "admin", VARVE_PASSWORD: "sécret" }, line);

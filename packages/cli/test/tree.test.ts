@@ -68,6 +68,10 @@ describe.each(each)("varve %s", (words, command) => {
     expect(Object.hasOwn(command.flags, "yes")).toBe(
       [
         "reset",
+        "queue redrive",
+        "queue purge",
+        "queue remove",
+        "txn abort",
         "topic remove",
         "group seek",
         "group import",

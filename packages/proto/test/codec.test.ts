@@ -9,6 +9,7 @@ import {
   adminMethods,
   callerMessage,
   clusterMethods,
+  coordinationMethods,
   decodeMetadataRecord,
   encodeMetadataRecord,
   fetchMethod,
@@ -18,9 +19,11 @@ import {
   metadataUpdate,
   presenceMethod,
   produceMethod,
+  queueMethods,
   quorumMethod,
   replicateMethod,
   snapshotMethod,
+  transactionMethods,
 } from "../src/index.ts";
 
 const root = new protobuf.Root();
@@ -140,10 +143,18 @@ test("the key __proto__ of a map is a key like any other", () => {
 
 test("the paths of the methods are those of proto-loader's definitions", async () => {
   const definition = await loadPackageDefinition();
-  const paths = ["varve.v1.Data", "varve.v1.Admin", "varve.v1.Cluster", "grpc.health.v1.Health"].flatMap((name) =>
-    Object.values(definition[name] as Record<string, { path: string }>).map((method) => method.path),
-  );
+  const paths = [
+    "varve.v1.Data",
+    "varve.v1.Admin",
+    "varve.v1.Cluster",
+    "varve.v1.Transactions",
+    "varve.v1.Queues",
+    "varve.v1.Coordination",
+    "grpc.health.v1.Health",
+  ].flatMap((name) => Object.values(definition[name] as Record<string, { path: string }>).map((method) => method.path));
   const streams = [produceMethod, fetchMethod, quorumMethod, snapshotMethod, metadataMethod, replicateMethod, presenceMethod];
-  const calls = [...Object.values(unary), ...Object.values(clusterMethods)].map((method) => method.path);
+  const calls = [unary, clusterMethods, transactionMethods, queueMethods, coordinationMethods]
+    .flatMap(Object.values)
+    .map((method) => method.path);
   expect([...streams, ...calls].sort()).toEqual(paths.sort());
 });

@@ -7,7 +7,15 @@ import { drainingMessage, type ServedContext, type ServedStream } from "./served
 import { failedStatus, toClusterError } from "./status.ts";
 
 /** Known service names; "" is the whole server. */
-const services: ReadonlySet<string> = new Set(["", "varve.v1.Data", "varve.v1.Admin", "varve.v1.Groups", "varve.v1.Security"]);
+const services: ReadonlySet<string> = new Set([
+  "",
+  "varve.v1.Data",
+  "varve.v1.Admin",
+  "varve.v1.Groups",
+  "varve.v1.Transactions",
+  "varve.v1.Queues",
+  "varve.v1.Security",
+]);
 
 /** The serving status, set by the process. It starts as not serving. */
 export class Health {

@@ -40,6 +40,7 @@ const requests = fc.record({
   minBytes: uint32s,
   maxBytes: fc.nat(fetchBytesMax),
   creditBytes: offsets,
+  readCommitted: fc.boolean(),
   entries: fc.uniqueArray(
     fc.record({ topicId: topicIds, partition: int32s, fromOffset: offsets, maxBytes: uint32s, leaderEpoch: epochs }),
     {
@@ -53,6 +54,7 @@ type DrawnRequest = typeof requests extends fc.Arbitrary<infer T> ? T : never;
 
 function toRequest(drawn: DrawnRequest): FetchRequest {
   return {
+    ...(drawn.readCommitted ? { isolation: "read-committed" } : {}),
     maxWaitMs: drawn.maxWaitMs,
     minBytes: drawn.minBytes,
     maxBytes: drawn.maxBytes,

@@ -1,6 +1,6 @@
 // A server with a mock API, a client, and stream ends that record events and check their order.
 
-import type { ControllerApi, PeerApi, PeerConnection, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
+import type { ControllerApi, NodeApi, PeerApi, PeerConnection, PeerIdentity, PeerStream, PeerStreamEvents } from "@varve/api";
 import { type ClusterError, type NodeId, uuidToText } from "@varve/model";
 import type { Clock, Logger, Metrics } from "@varve/runtime";
 import { eventually, type NetworkStage } from "@varve/runtime/contract";
@@ -97,6 +97,8 @@ export class PlayedNode {
   /** Inspects an incoming stream; throwing rejects it. */
   onAccept: (accepted: Accepted) => void = () => {};
   controller: Partial<ControllerApi> = {};
+  readonly transactions: Partial<NodeApi["transactions"]> = {};
+  readonly queues: Partial<NodeApi["queues"]> = {};
 
   get api(): PeerApi {
     const take = (kind: PeerStreamName) => (from: PeerIdentity, stream: PeerStream<never>) => {
@@ -113,8 +115,8 @@ export class PlayedNode {
         describeNode: () => Promise.reject(new Error("not played")),
         logBounds: async () => [],
         logPositions: async () => [],
-        transactions: {} as never,
-        queues: {} as never,
+        transactions: this.transactions as never,
+        queues: this.queues as never,
       },
       acceptQuorum: take("quorum"),
       acceptSnapshot: take("snapshot"),

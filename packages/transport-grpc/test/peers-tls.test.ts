@@ -21,7 +21,8 @@ async function listen(tls: ServerTls | undefined = serverTls(node2)) {
   const reached = vi.fn(() => {
     throw new ClusterError("POLICY_VIOLATION", "reached the API");
   });
-  const methodsOf = () => new Proxy({}, { get: () => reached });
+  const methodsOf = (): object =>
+    new Proxy({}, { get: (_, name) => (name === "transactions" || name === "queues" ? methodsOf() : reached) });
   const api = new Proxy({} as PeerApi, { get: (_, name) => (name === "controller" || name === "node" ? methodsOf() : reached) });
   const real = grpcNetwork();
   let methods: ListenOptions["methods"] = [];

@@ -1,11 +1,12 @@
 // The authorization matrix of the client-facing gRPC services, by `Service/Method`.
 
-import type { MemberSettings } from "@varve/api";
+import type { MemberSettings, TransactionalWrite } from "@varve/api";
 import { type Acl, clusterResource, toOffset } from "@varve/model";
 import { securityMethods } from "@varve/proto";
 import type { MessageNetwork } from "@varve/runtime";
 import type { GrpcCaller } from "@varve/transport-grpc";
 import { batchOf } from "../../bad-input/batches.ts";
+import { coordinationRules } from "./coordination-rules.ts";
 import type { Rules, Target } from "./rule.ts";
 
 export type GrpcClient = GrpcCaller & { readonly network: MessageNetwork };
@@ -46,7 +47,13 @@ function firstEvent({ network, address }: GrpcClient, path: string, message: Uin
   }).finally(() => connection.close());
 }
 
+export function produce(client: GrpcClient, { id }: Pick<Target, "id">, transaction?: TransactionalWrite): Promise<unknown> {
+  const entries = [{ id, leaderEpoch: undefined, batch: batchOf(["record"]) }];
+  return new Promise((resolve) => client.openProduce(ignored).send({ acks: "all", timeoutMs: 30_000, entries, transaction }, resolve));
+}
+
 export const grpcRules: Rules<GrpcClient> = {
+  ...coordinationRules,
   "Health/Check": { needs: "nothing", call: (client) => client.checkHealth("", signal) },
   "Health/Watch": { needs: "nothing", call: (client) => firstEvent(client, "/grpc.health.v1.Health/Watch", new Uint8Array(0)) },
   "Security/Login": {
@@ -57,15 +64,13 @@ export const grpcRules: Rules<GrpcClient> = {
     },
   },
 
-  "Data/Produce": {
-    needs: ["write topic"],
-    call: (client, { id }) =>
-      new Promise((resolve) =>
-        client
-          .openProduce(ignored)
-          .send({ acks: "all", timeoutMs: 30_000, entries: [{ id, leaderEpoch: undefined, batch: batchOf(["record"]) }] }, resolve),
-      ),
-  },
+  "Data/Produce": [
+    { needs: ["write topic"], call: produce },
+    {
+      needs: ["write topic", "write transactional-id"],
+      call: (client, target) => produce(client, target, { transactionalId: target.transactionalId, protocol: 2 }),
+    },
+  ],
   "Data/Fetch": {
     needs: ["read topic"],
     call: (client, { id }) =>

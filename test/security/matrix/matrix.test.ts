@@ -2,18 +2,25 @@
 // every permission but one that it needs, and as a user who has only those. The cluster listener has
 // its own matrix, in packages/transport-grpc/test.
 
-import { type Acl, type AclOperation, ClusterError, clusterResource, errorName, toOffset } from "@varve/model";
+import { type Acl, type AclOperation, type AclResourceType, ClusterError, clusterResource, errorName, toOffset } from "@varve/model";
 import { loadPackageDefinition } from "@varve/proto";
 import type { TlsMaterial } from "@varve/runtime";
 import { handlers } from "@varve/transport-kafka";
-import { afterAll, describe, expect, test } from "vitest";
+import { afterAll, describe, expect, test, vi } from "vitest";
 import { admin as adminLogin, SecureCluster } from "../secure-cluster.ts";
 import { grpcClient, httpGet, kafkaClient } from "./clients.ts";
-import { bystanderAcl, grpcRules } from "./grpc-rules.ts";
+import { bystanderAcl, grpcRules, produce } from "./grpc-rules.ts";
 import { kafkaRules } from "./kafka-rules.ts";
 import type { Need, Rule, Rules, Target } from "./rule.ts";
 
-const cluster = await SecureCluster.start({ settings: { "auto.create.topics.enable": "true", "offsets.topic.num.partitions": "1" } });
+const cluster = await SecureCluster.start({
+  settings: {
+    "auto.create.topics.enable": "true",
+    "offsets.topic.num.partitions": "1",
+    "transaction.state.log.num.partitions": "1",
+    "share.coordinator.state.topic.num.partitions": "1",
+  },
+});
 const [node] = cluster.nodes;
 const anonymous = { ca: cluster.pki.authority.cert };
 const materialOf = async (name: string): Promise<TlsMaterial> => ({ ...anonymous, ...(await cluster.pki.client(name)) });
@@ -28,44 +35,51 @@ afterAll(async () => {
 let targets = 0;
 async function newTarget(): Promise<Target> {
   const number = String(targets++).padStart(3, "0");
-  const [topic, group] = [`topic-${number}`, `group-${number}`];
+  const [topic, group, transactionalId] = [`topic-${number}`, `group-${number}`, `producer-${number}`];
   const [{ value }] = await root.admin.createTopics(
     [{ name: topic, partitionCount: 1, replicationFactor: 1, config: new Map() }],
     false,
     signal,
   );
   const id = { topicId: value.topicId, partition: 0 };
-  const target = { topic, topicId: id.topicId, id, group };
+  await root.transactions.findTransactionCoordinator(transactionalId, signal);
+  const init = () => root.transactions.initTransactions({ transactionalId, timeoutMs: 60_000, current: undefined }, signal);
+  const producer = { transactionalId, ...(await vi.waitFor(init, { timeout: 30_000 })) };
+  const target = { topic, topicId: id.topicId, id, group, transactionalId, producer };
   const writer = grpcClient(node.address, await rootMaterial);
-  expect(await grpcRules["Data/Produce"].call(writer, target).finally(() => writer.close())).toMatchObject([{ kind: "stored" }]);
+  expect(await produce(writer, target).finally(() => writer.close())).toMatchObject([{ kind: "stored" }]);
   const offsets = [{ id, offset: toOffset(1), leaderEpoch: undefined, metadata: "" }];
   await root.groups.findCoordinator(group, signal);
   await expect
     .poll(() => root.groups.commitOffsets({ groupId: group, member: undefined, offsets }, signal), { timeout: 30_000 })
     .toHaveLength(1);
+  await root.queues.resetQueue(group, id, toOffset(0), signal);
   await root.security.createAcls([bystanderAcl(target)], signal);
   return target;
 }
 const rootMaterial = materialOf(adminLogin.username);
 
 /** Everything that a denied operation could have changed. */
-function stateOf({ topic, id, group }: Target): Promise<unknown> {
-  const { admin, groups, security } = root;
+function stateOf({ topic, id, group, transactionalId }: Target): Promise<unknown> {
+  const { admin, groups, queues, security, transactions } = root;
   return Promise.all([
     admin.listTopics("", undefined, signal),
     admin.describeConfigs(topic, signal),
     ...(["earliest", "latest"] as const).map((kind) => admin.listOffsets([{ id, position: { kind }, leaderEpoch: undefined }], signal)),
     groups.describeGroup(group, signal),
     groups.fetchOffsets(group, undefined, signal),
+    transactions.describeTransaction(transactionalId, signal),
+    queues.describeQueue(group, signal).then(({ config, members }) => ({ config, members })),
+    queues.peekQueue(group, id, toOffset(0), 10, signal),
     security.listUsers(signal),
     security.listAcls({}, signal).then((acls) => acls.filter(({ principal }) => principal !== "User:user")),
     security.listQuotas(signal),
   ]);
 }
 
-function aclOf(need: Need, permission: Acl["permission"], { topic, group }: Target): Acl {
-  const [operation, resourceType] = need.split(" ") as [AclOperation, "topic" | "group" | "cluster"];
-  const resourceName = { topic, group, cluster: clusterResource.name }[resourceType];
+function aclOf(need: Need, permission: Acl["permission"], { topic, group, transactionalId }: Target): Acl {
+  const [operation, resourceType] = need.split(" ") as [AclOperation, AclResourceType];
+  const resourceName = { topic, group, "transactional-id": transactionalId, cluster: clusterResource.name }[resourceType];
   return {
     principal: "User:user",
     host: "*",
@@ -115,11 +129,12 @@ function testRules<Client>(rules: Rules<Client>, rejection: RegExp, callFor: (na
     expect(await call(anonymous)).toMatch(rejection);
     const required = needs === "login" ? [] : needs;
     for (const need of required) {
-      await setAcls(target, ["all topic", "all group", "all cluster"], [need, ...or]);
+      await setAcls(target, ["all topic", "all group", "all cluster", "all transactional-id"], [need, ...or]);
       const type = need.split(" ")[1]!;
       const result = await call(user);
-      if (type === lists) expect(result, `without ${need}`).not.toMatch(new RegExp(`${target[lists]}|AUTHORIZATION_FAILED`));
-      else expect(result, `without ${need}`).toContain(`${type.toUpperCase()}_AUTHORIZATION_FAILED`);
+      if (type === (lists === "transactionalId" ? "transactional-id" : lists))
+        expect(result, `without ${need}`).not.toMatch(new RegExp(`${target[lists]}|AUTHORIZATION_FAILED`));
+      else expect(result, `without ${need}`).toContain(`${type.toUpperCase().replace("-", "_")}_AUTHORIZATION_FAILED`);
     }
     await setAcls(target, []);
     if (required.length > 0)

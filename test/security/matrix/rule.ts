@@ -1,17 +1,21 @@
 // One row of the authorization matrix: how to call an operation, and the permissions that it needs.
 
-import type { AclOperation, PartitionId, TopicId } from "@varve/model";
+import type { TransactionalProducer } from "@varve/api";
+import type { AclOperation, AclResourceType, PartitionId, TopicId } from "@varve/model";
 
-/** Made for one operation: a topic with a record, and a group with an offset in it. */
+/** Made for one operation: a topic with a record, a group with an offset in it, a queue of the same name, and a transactional id. */
 export interface Target {
   readonly topic: string;
   readonly topicId: TopicId;
   readonly id: PartitionId;
   readonly group: string;
+  readonly transactionalId: string;
+  /** Has no open transaction. */
+  readonly producer: TransactionalProducer;
 }
 
-/** On the topic and every name that starts with its name, the group, or the cluster. */
-export type Need = `${AclOperation} ${"topic" | "group" | "cluster"}`;
+/** On the topic and every name that starts with its name, the group, the transactional id, or the cluster. */
+export type Need = `${AclOperation} ${AclResourceType}`;
 
 export interface Rule<Client> {
   /** "nothing" is open to anonymous clients, and "login" to every user. */
@@ -19,7 +23,7 @@ export interface Rule<Client> {
   /** Permissions that would also do. */
   readonly or?: readonly Need[];
   /** The operation is a listing: without its needs it succeeds, but leaves this out. */
-  readonly lists?: "topic" | "group";
+  readonly lists?: "topic" | "group" | "transactionalId";
   call(client: Client, target: Target): Promise<unknown>;
 }
 

@@ -19,7 +19,7 @@ import { bounded, fromOutcome, fromPartitionId, toOutcome, toPartitionId, toSafe
 import { atLeast } from "../groups/values.ts";
 import { queueGroupOperations } from "../queues/group-operations.ts";
 import { resetQueue } from "../queues/operations.ts";
-import { fromStatus, toStatus } from "../queues/values.ts";
+import { fromStatus, toBytes, toStatus } from "../queues/values.ts";
 
 type QueuePeerOperation<Request, Result> = Operation<QueuePeerApi, Request, Result>;
 
@@ -92,7 +92,7 @@ export const queueStatus: QueuePeerOperation<
 export const appendDeadLetters: QueuePeerOperation<{ readonly id: PartitionId; readonly batch: Uint8Array }, void> = operation(
   methods.AppendDeadLetters,
   {
-    toRequest: (message) => ({ id: toPartitionId(message), batch: message.batch }),
+    toRequest: (message) => ({ id: toPartitionId(message), batch: toBytes(message.batch) }),
     fromRequest: ({ id, batch }) => ({ ...fromPartitionId(id), batch }),
     toResult: () => undefined,
     fromResult: () => ({}),

@@ -29,10 +29,9 @@ import {
 import { atLeast } from "../groups/values.ts";
 import { acquireWaitMsMax, fetchBytesMax } from "../limits.ts";
 import { repeatedPartition } from "../request-validation.ts";
+import { toBytes } from "./values.ts";
 
 type QueueOperation<Request, Result> = Operation<QueueApi, Request, Result>;
-
-const noBytes = new Uint8Array(0);
 
 export const acquire: QueueOperation<AcquireRequest, readonly Outcome<AcquiredJobs>[]> = operation(methods.Acquire, {
   toRequest(message) {
@@ -59,7 +58,7 @@ export const acquire: QueueOperation<AcquireRequest, readonly Outcome<AcquiredJo
     results.map((result) =>
       toOutcome(result, ({ ranges, batches, lockMs, waitedMs }) => ({
         ranges: ranges.map((range) => ({ ...toRange(range), deliveryCount: range.deliveryCount })),
-        batches: batches.length === 0 ? noBytes : batches,
+        batches: toBytes(batches),
         lockMs,
         waitedMs,
       })),

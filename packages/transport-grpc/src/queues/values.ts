@@ -5,6 +5,11 @@ import type { contract } from "@varve/proto";
 import { bounded, fromOutcome, invalidRequest, toOffset, toOutcome, toSafeInteger } from "../admin/values.ts";
 import { groupTopicsMax } from "../limits.ts";
 
+/** protobufjs may return a `Buffer`, whose `slice` does not copy, or an array for an absent field. */
+export function toBytes(field: Uint8Array): Uint8Array {
+  return field.length === 0 ? new Uint8Array(0) : new Uint8Array(field.buffer, field.byteOffset, field.length);
+}
+
 export function toMember(message: contract.QueueMember | null): QueueMember {
   if (message === null) throw invalidRequest("member is required");
   const { memberId, clientId, clientHost, topicNames } = message;

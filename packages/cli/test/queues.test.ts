@@ -1,0 +1,117 @@
+// `varve queue`, `varve txn` and `varve produce --delay`, against a real server.
+
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { connect, type Varve } from "@varve/client";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { age } from "../src/terminal/age.ts";
+import { folder, server, varve } from "./in-process.ts";
+
+const patience = { timeout: 30_000 };
+let client: Varve;
+
+const cli = (line: string) => varve(...line.split(" "));
+const json = async (line: string) => JSON.parse((await cli(`${line} --format json`)).out);
+const has = (text: string) => expect.stringContaining(text);
+
+/** A queue on a topic of the same name, whose worker has rejected `values` and left. */
+async function queueWithDeadLetters(name: string, ...values: readonly string[]): Promise<void> {
+  await client.admin.createTopic({ name, partitions: 1, config: { "retention.ms": "1d" } });
+  await client.send(
+    name,
+    values.map((value) => ({ key: "k", value })),
+  );
+  let left = values.length;
+  for await (const job of client.work(name, { group: name })) {
+    await job.reject("no such \u001b[2J address");
+    if (--left === 0) break;
+  }
+  await vi.waitFor(async () => expect(await json(`queue desc ${name}`)).toMatchObject({ depth: 0, members: [] }), patience);
+}
+
+function file(content: string): string {
+  writeFileSync(join(folder, "jobs.txt"), content);
+  return join(folder, "jobs.txt");
+}
+
+beforeAll(async () => {
+  client = await connect(server.address);
+  expect([await json("queue ls"), await json("txn ls")]).toEqual([[], []]);
+});
+
+afterAll(() => client.close());
+
+describe("queue", () => {
+  test("dead letters are shown with their cause, and redriven only with --yes", async () => {
+    await queueWithDeadLetters("mail", "a", "b", "c");
+    expect((await cli("queue peek mail --dead -n 1")).out).toMatch(/^TOPIC .*\nmail +0 +0 +1 +no such \\u001b\[2J address +k +a\n$/);
+    expect(await cli("queue redrive mail")).toMatchObject({
+      code: 7,
+      out: "mail: would redrive 3 jobs from dlq.mail\n",
+      err: has("--yes"),
+    });
+    expect(await cli("queue redrive mail -n 2 --yes")).toMatchObject({
+      code: 0,
+      out: "mail: redrove 2 jobs from dlq.mail; more are left\n",
+    });
+    expect(await json("queue peek mail --dead")).toMatchObject([{ value: "c", state: "dead-lettered", deliveryCount: 1 }]);
+    expect(await json("queue redrive mail --yes")).toMatchObject({ redriven: 1, more: false });
+    expect(await cli("queue redrive mail")).toMatchObject({ code: 0, out: has("0 jobs") });
+    expect(await json("queue peek mail")).toMatchObject(
+      ["a", "b", "c"].map((value) => ({ value, deliveryCount: 0, headers: [["varve.queue.group", "mail"]] })),
+    );
+  });
+
+  test("delayed jobs are counted, shown and purged", async () => {
+    await queueWithDeadLetters("later", "old");
+    expect((await cli(`produce later ${file("x\ny\n")} --delay 2h`)).code).toBe(0);
+    expect(await cli(`produce later ${file("z\n")} --delay 2d`)).toMatchObject({ code: 1, err: has("retention.ms=86400000") });
+    expect((await cli("queue peek later")).out).toMatch(/delayed for 1h 59m +- +x\n.*y\n$/);
+    expect((await cli("queue desc later")).out).toContain("later  2 jobs (0 locked, 2 delayed), 0 workers");
+    expect(await cli("queue purge later")).toMatchObject({ code: 7, out: "later: would drop 2 jobs\n" });
+    expect(await cli("queue purge later -t latr --yes")).toMatchObject({ code: 3, err: has("does not read topic latr; it reads later") });
+    expect(await cli("queue purge later --yes")).toMatchObject({ code: 0, out: "later: dropped 2 jobs\n" });
+    expect(await json("queue peek later")).toEqual([]);
+  });
+
+  test("config creates a queue and its dead-letter topic, and rm deletes the queue", async () => {
+    expect(await cli("queue config sms --set share.ordr=key")).toMatchObject({ code: 2, err: has("share.order") });
+    expect(await cli("queue config sms --set errors.deadletterqueue.topic.name=failed --dry-run")).toMatchObject({ code: 0 });
+    expect([(await cli("queue config sms")).code, (await cli("topic desc failed")).code]).toEqual([3, 3]);
+    expect((await cli("queue config sms --set errors.deadletterqueue.topic.name=failed")).out).toContain("the new queue sms has");
+    expect((await cli("topic desc failed")).code).toBe(0);
+    expect((await cli("queue config sms")).out).toMatch(/share.order +none +default\n.*topic.name +failed +set/);
+    expect((await cli("queue ls")).out).toMatch(/sms +0/);
+    expect(await cli("queue rm sms")).toMatchObject({ code: 7, out: has("would be deleted") });
+    expect((await cli("queue rm sms --yes")).code).toBe(0);
+    expect(await cli("queue rm sms --yes")).toMatchObject({ code: 3, err: has("there is no queue sms") });
+  });
+
+  test("a consumer group is not mistaken for a queue", async () => {
+    await client.admin.createTopic({ name: "orders", partitions: 1 });
+    await client.admin.groups.seek("billing", { offset: 0 }, { topics: ["orders"] });
+    expect(await cli("queue desc billing")).toMatchObject({ code: 3, err: has("It is a consumer group") });
+  });
+});
+
+test("an open transaction is listed, described and aborted", async () => {
+  await client.admin.createTopic({ name: "debits", partitions: 1 });
+  const transaction = client.transaction(
+    async (tx) => {
+      await tx.send("debits", { value: "10" });
+      expect((await cli("txn ls --open")).out).toMatch(/\npay +Ongoing/);
+      expect(await json("txn ls --older-than 1h")).toEqual([]);
+      expect((await cli("txn desc pay")).out).toMatch(/^pay {2}Ongoing for .*\n\nTOPIC +PARTITION\ndebits +0\n$/);
+      expect(await cli("txn abort pay")).toMatchObject({ code: 7, out: has("in 1 partition") });
+      expect(await cli("txn abort pay --yes")).toMatchObject({ code: 0, out: "pay: aborted its transaction\n" });
+    },
+    { id: "pay" },
+  );
+  await expect(transaction).rejects.toMatchObject({ code: expect.stringMatching(/PRODUCER|TXN|TRANSACTION/) });
+  expect(await json("txn abort pay --yes")).toEqual({ transactionalId: "pay", wasOpen: false, aborted: false });
+  expect(await cli("txn desc pya")).toMatchObject({ code: 3, err: has("varve txn ls") });
+});
+
+test("an age has at most two units", () => {
+  expect([-5, 250, 12_900, 185_000, 7_200_000, 187_260_000].map(age)).toEqual(["0ms", "250ms", "12s", "3m 5s", "2h", "2d 4h"]);
+});

@@ -1,0 +1,97 @@
+// `admin.queues` against three brokers in virtual time.
+
+import type { Varve } from "@varve/client";
+import { expect, test } from "vitest";
+import { startCluster, type TestCluster } from "../src/index.ts";
+
+const config = { "offsets.topic.num.partitions": 2, "share.coordinator.state.topic.num.partitions": 2 };
+
+/** The queue "mailer" has read the topic "mail", and its dead letters go to "dead". */
+async function startQueue(cluster: TestCluster): Promise<Varve> {
+  const varve = await cluster.connect();
+  await cluster.run(varve.admin.createTopics(["mail", "dead", "other"].map((name) => ({ name, partitions: 3 }))));
+  const worker = varve.work("mail", { group: "mailer", deadLetter: "dead" }, () => {});
+  await cluster.pass(3_000);
+  await cluster.run(Promise.resolve(worker.close()));
+  await cluster.pass(1_000);
+  return varve;
+}
+
+function deadLetter(value: string, origin: { group?: string; topic?: string; partition?: number } = {}) {
+  const { group = "mailer", topic = "mail", partition = 0 } = origin;
+  const added = { "varve.dlq.group": group, "varve.dlq.topic": topic, "varve.dlq.partition": String(partition), "varve.deliver.at": "1" };
+  return { value, partition, headers: { trace: "t", ...added } };
+}
+
+async function recordsOf(varve: Varve, topic: string) {
+  const records = [];
+  for await (const record of varve.consume(topic, { from: "earliest", until: "end" })) records.push(record);
+  return records;
+}
+
+test("an interrupted redrive resumes without losing a job, and leaves other groups' dead letters", async () => {
+  await using cluster = await startCluster({ brokers: 3, clock: "virtual", config });
+  const varve = await startQueue(cluster);
+  const values = Array.from({ length: 90 }, (_, at) => String(at).padEnd(40_000));
+  await cluster.run(
+    varve.send(
+      "dead",
+      values.map((value, at) => deadLetter(value, { partition: at % 3 })),
+    ),
+  );
+  await cluster.run(varve.send("dead", [deadLetter("foreign", { group: "sms" }), { value: "no headers" }]));
+  const pending = async () => (await cluster.run(varve.admin.queues.redrive("mailer", { dryRun: true }))).redriven;
+  expect(await pending()).toBe(90);
+
+  for (let afterMs = 1; (await pending()) === 90; afterMs *= 1.3) {
+    const kill = new AbortController();
+    varve.raw.ports.clock.setTimer(afterMs, () => kill.abort());
+    await cluster.run(varve.admin.queues.redrive("mailer", { signal: kill.signal }).catch(() => {}));
+  }
+  expect(await pending()).toBeGreaterThan(0);
+  cluster.kill(2);
+  await cluster.run(varve.admin.queues.redrive("mailer"));
+  expect(await pending()).toBe(0);
+
+  const jobs = await cluster.run(recordsOf(varve, "mail"));
+  expect(new Set(jobs.map((job) => `${job.partition}:${job.text().trim()}`))).toEqual(new Set(values.map((_, at) => `${at % 3}:${at}`)));
+  expect(jobs[0]!.headers.map(({ key }) => key)).toEqual(["trace", "varve.queue.group"]);
+});
+
+test("a redrive ends although its jobs fail again, and writes to no topic that the queue does not read", async () => {
+  await using cluster = await startCluster({ brokers: 3, clock: "virtual", config });
+  const varve = await startQueue(cluster);
+  const { queues } = varve.admin;
+  await cluster.run(varve.send("dead", [deadLetter("a"), deadLetter("forged", { topic: "other" }), deadLetter("b")]));
+  await expect(cluster.run(queues.redrive("mailer"))).rejects.toThrow(/offset 1 of dead-0 came from topic "other".*skipOrphans/);
+  expect(await cluster.run(queues.redrive("mailer", { skipOrphans: true }))).toMatchObject({ redriven: 1, orphans: 1, more: false });
+  expect(await cluster.run(recordsOf(varve, "other"))).toEqual([]);
+
+  varve.work("mail", { group: "mailer", retry: { attempts: 1 }, onError() {} }, () => Promise.reject(new Error("again")));
+  await cluster.pass(3_000);
+  expect(await cluster.run(queues.redrive("mailer"))).toMatchObject({ redriven: 2 });
+  await cluster.pass(3_000);
+  expect(await cluster.run(queues.peek("mailer", { deadLetters: true }))).toMatchObject([{ error: "again" }, { error: "again" }]);
+});
+
+test("peek finds delayed jobs among finished ones, and purge keeps to its scope", async () => {
+  await using cluster = await startCluster({ brokers: 3, clock: "virtual", config });
+  const varve = await startQueue(cluster);
+  const { queues } = varve.admin;
+  varve.work("mail", { group: "mailer" }, () => {});
+  for (const [at, partition] of [0, 0, 2].entries()) {
+    await cluster.run(varve.send("mail", { value: `late ${at}`, partition }, { delayMs: 3_600_000 }));
+    await cluster.run(varve.send("mail", Array(30).fill({ value: "x".repeat(50_000), partition })));
+  }
+  await cluster.pass(3_000);
+  const peek = async (options = {}) =>
+    (await cluster.run(queues.peek("mailer", options))).map(({ record, state }) => `${record.text()} ${state}`);
+  expect(await peek()).toEqual(["late 0 delayed", "late 1 delayed", "late 2 delayed"]);
+  expect(await peek({ limit: 1, partitions: [2] })).toEqual(["late 2 delayed"]);
+
+  await expect(queues.purge("mailer", { partition: 0 } as never)).rejects.toThrow("queues.purge has no option partition");
+  expect(await cluster.run(queues.purge("mailer", { partitions: [0] }))).toEqual([{ topic: "mail", partition: 0, startOffset: 62 }]);
+  expect(await peek()).toEqual(["late 2 delayed"]);
+  await expect(cluster.run(queues.delete("mailer"))).rejects.toMatchObject({ code: "NON_EMPTY_GROUP", outcome: "refused" });
+  expect(await cluster.run(queues.list())).toEqual([{ groupId: "mailer", memberCount: 1 }]);
+});

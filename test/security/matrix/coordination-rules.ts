@@ -1,0 +1,113 @@
+// The authorization matrix of the Transactions and Queues services, by `Service/Method`.
+
+import { toOffset } from "@varve/model";
+import type { GrpcClient } from "./grpc-rules.ts";
+import type { Rules, Target } from "./rule.ts";
+
+const { signal } = new AbortController();
+const start = toOffset(0);
+const memberOf = ({ group }: Target) => ({ groupId: group, memberId: "member" });
+const changeOf = ({ group }: Target, key: string, value: string) => ({
+  groupId: group,
+  set: new Map([[key, value]]),
+  unset: [],
+  validateOnly: false,
+});
+
+export const coordinationRules: Rules<GrpcClient> = {
+  "Transactions/FindTransactionCoordinator": {
+    needs: ["describe transactional-id"],
+    or: ["alter cluster"],
+    call: ({ transactions }, { transactionalId }) => transactions.findTransactionCoordinator(transactionalId, signal),
+  },
+  "Transactions/InitTransactions": {
+    needs: ["write transactional-id"],
+    call: ({ transactions }, { transactionalId }) =>
+      transactions.initTransactions({ transactionalId, timeoutMs: 60_000, current: undefined }, signal),
+  },
+  "Transactions/CommitOffsetsInTransaction": {
+    needs: ["write transactional-id", "read group", "read topic"],
+    call({ transactions }, { producer, group, id }) {
+      const offsets = [{ id, offset: start, leaderEpoch: undefined, metadata: "" }];
+      return transactions.commitOffsetsInTransaction(producer, { groupId: group, member: undefined, offsets }, signal);
+    },
+  },
+  "Transactions/EndTransaction": {
+    needs: ["write transactional-id"],
+    call: ({ transactions }, { producer }) => transactions.endTransaction({ ...producer, outcome: "abort", protocol: 2 }, signal),
+  },
+  "Transactions/ListTransactions": {
+    needs: ["describe transactional-id"],
+    lists: "transactionalId",
+    call: ({ transactions }) => transactions.listTransactions(0, "", signal),
+  },
+  "Transactions/DescribeTransaction": {
+    needs: ["describe transactional-id"],
+    call: ({ transactions }, { transactionalId }) => transactions.describeTransaction(transactionalId, signal),
+  },
+  "Transactions/AbortTransaction": {
+    needs: ["write transactional-id"],
+    or: ["alter cluster"],
+    call: ({ transactions }, { transactionalId }) => transactions.abortTransaction(transactionalId, signal),
+  },
+
+  "Queues/Acquire": {
+    needs: ["read group", "read topic"],
+    call: ({ queues }, target) =>
+      queues.acquire(
+        { ...memberOf(target), partitions: [target.id], from: "earliest", maxRecords: 1, maxBytes: 1_000, maxWaitMs: 0 },
+        signal,
+      ),
+  },
+  "Queues/Acknowledge": {
+    needs: ["read group", "read topic"],
+    call({ queues }, target) {
+      const accept = { id: target.id, firstOffset: start, lastOffset: start, action: { kind: "accept" }, deliveryCount: 1 } as const;
+      return queues.acknowledge({ ...memberOf(target), acknowledgements: [accept] }, signal);
+    },
+  },
+  "Queues/PeekQueue": {
+    needs: ["read group", "read topic"],
+    call: ({ queues }, { group, id }) => queues.peekQueue(group, id, start, 1, signal),
+  },
+  "Queues/ResetQueue": {
+    needs: ["read group", "read topic"],
+    call: ({ queues }, { group, id }) => queues.resetQueue(group, id, "latest", signal),
+  },
+  "Queues/QueueHeartbeat": {
+    needs: ["read group", "describe topic"],
+    call: ({ queues }, target) =>
+      queues.queueHeartbeat({ ...memberOf(target), clientId: "", clientHost: "", topicNames: [target.topic], isLeaving: false }, signal),
+  },
+  "Queues/DescribeQueueConfig": {
+    needs: ["describe group"],
+    or: ["describe-configs group"],
+    call: ({ queues }, { group }) => queues.describeQueueConfig(group, signal),
+  },
+  "Queues/AlterQueueConfig": [
+    {
+      needs: ["alter-configs group"],
+      call: ({ queues }, target) => queues.alterQueueConfig(changeOf(target, "share.order", "key"), signal),
+    },
+    {
+      needs: ["alter-configs group", "write topic"],
+      call: ({ queues }, target) =>
+        queues.alterQueueConfig(changeOf(target, "errors.deadletterqueue.topic.name", `${target.topic}-dead`), signal),
+    },
+  ],
+  "Queues/ListQueues": {
+    needs: ["describe group"],
+    or: ["describe cluster"],
+    lists: "group",
+    call: ({ queues }) => queues.listQueues("", signal),
+  },
+  "Queues/DescribeQueue": {
+    needs: ["describe group", "describe topic"],
+    lists: "topic",
+    call: ({ queues }, { group }) => queues.describeQueue(group, signal),
+  },
+  "Queues/DeleteQueue": [
+    { needs: ["delete group"], call: ({ queues }, { group }) => queues.deleteQueue(group, undefined, signal) },
+    { needs: ["delete group", "read topic"], call: ({ queues }, { group, topicId }) => queues.deleteQueue(group, [topicId], signal) },
+  ],
+};
