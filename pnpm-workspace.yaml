@@ -8,6 +8,7 @@ packages:
 catalog:
   "@arethetypeswrong/core": 0.18.5
   "@biomejs/biome": 2.6.8
+  "@fastify/swagger": 9.9.5
   "@grpc/grpc-js": 1.14.7
   "@grpc/proto-loader": 0.8.1
   "@marcbachmann/cel-js": 8.0.0
@@ -15,10 +16,12 @@ catalog:
   "@peculiar/x509": 3.1.0
   "@platformatic/kafka": 2.12.1
   "@types/node": 26.6.6
+  ajv: 8.20.0
   commander: 15.1.0
   csv-parse: 7.0.3
   diff: 10.0.1
   fast-check: 4.10.2
+  fastify: 5.12.10
   hdr-histogram-js: 3.0.1
   jose: 6.3.1
   kafkajs: 2.2.4

@@ -65,11 +65,25 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
     job: "producer, consumer, admin: the SDK",
     mayImport: ["model", "runtime", "record", "api", "security", "transport-grpc"],
   },
-  server: { layer: 6, job: "composes one process from configuration", mayImport: belowServer },
   replay: { layer: 6, job: "plan, run, diff, verify", mayImport: ["model", "runtime", "record", "api", "client"] },
   load: { layer: 6, job: "workloads, open-loop schedule, histograms", mayImport: ["model", "runtime", "record", "api", "client"] },
-  cli: { layer: 7, job: "the varve command", mayImport: ["server", "client", "replay", "load", ...belowServer] },
-  testing: { layer: 7, job: "a whole cluster inside a test", mayImport: ["server", "client", "sim", ...belowServer] },
+  gateway: {
+    layer: 7,
+    job: "produces and reads for callers that do not find leaders themselves, in no protocol",
+    mayImport: ["model", "runtime", "record", "api", "security", "client", "replay"],
+  },
+  "gateway-http": {
+    layer: 8,
+    job: "the gateway over HTTP",
+    mayImport: ["model", "runtime", "api", "security", "client", "replay", "gateway"],
+  },
+  server: { layer: 9, job: "composes one process from configuration", mayImport: ["gateway", "gateway-http", ...belowServer] },
+  cli: { layer: 10, job: "the varve command", mayImport: ["server", "client", "replay", "load", "gateway", ...belowServer] },
+  testing: {
+    layer: 10,
+    job: "a whole cluster inside a test",
+    mayImport: ["server", "client", "sim", "gateway", "gateway-http", ...belowServer],
+  },
 };
 
 /** Any package's tests may import these to use the simulator. */
@@ -87,7 +101,7 @@ const nodeEntry: readonly { readonly path: RegExp; readonly how: "any" | "lazy" 
   { path: /^packages\/server\/src\/node(\/|\.ts$)/, how: "any" },
   { path: /^packages\/server\/src\//, how: "lazy" },
   { path: /^packages\/(replay|security|transport-grpc)\/src\/node\//, how: "any" },
-  { path: /^packages\/(cli|load|testing)\/src\//, how: "any" },
+  { path: /^packages\/(cli|gateway-http|load|testing)\/src\//, how: "any" },
   { path: /^(packages\/[^/]+\/test|test|bench|scripts|examples)\//, how: "any" },
 ];
 

@@ -9,6 +9,7 @@ const exemptDirectories = [
   "packages/runtime/src/node/",
   "packages/security/src/node/",
   "packages/transport-grpc/src/node/",
+  "packages/gateway-http/src/",
   "packages/server/src/",
   "packages/cli/src/",
   "packages/replay/src/node/",

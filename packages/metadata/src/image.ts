@@ -10,6 +10,8 @@ import {
   type NamedListener,
   type NodeId,
   type QuotaValues,
+  relayAddress,
+  relayListener,
   type TopicConfig,
   type TopicConfigKey,
   type TopicId,
@@ -125,6 +127,7 @@ export const defaultTopicConfig: TopicConfig = Object.freeze(defaults(topicConfi
 /** The address that `broker` advertises to the clients of `listener`, if it has that listener. */
 export function brokerAddress(broker: BrokerImage | undefined, listener: ListenerId): string | undefined {
   if (typeof listener === "number") return broker?.addresses[listener];
+  if (listener === relayListener) return broker && relayAddress(broker.id);
   return broker?.listeners?.find(({ name }) => name === listener)?.address;
 }
 

@@ -18,6 +18,7 @@ export * from "./internal-topics.ts";
 export * from "./invariant.ts";
 export * from "./listeners.ts";
 export * from "./offset.ts";
+export * from "./position.ts";
 export * from "./queues.ts";
 export * from "./security/acl.ts";
 export * from "./security/ip-address.ts";

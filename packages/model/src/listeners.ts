@@ -16,3 +16,11 @@ export interface NamedListener {
 
 /** The position of a gRPC listener in the `listener` setting, or the name of any other listener. */
 export type ListenerId = number | string;
+
+/** The listener of the gateways' clients. Every broker has it, and is reached through its cluster listener. */
+export const relayListener = "relay";
+
+/** A broker's address on `relayListener`. It is no real host: the gateway's node resolves it. */
+export function relayAddress(nodeId: number): string {
+  return `broker-${nodeId}:7070`;
+}

@@ -153,16 +153,23 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    for (const user of this.#usage.keys()) this.#host.quotas.disconnect(user);
+    for (const user of this.#usage.keys()) this.#host.quotas.disconnect(user, this.#isRelayed);
     this.#usage.clear();
     this.#sessions.clear();
     this.#headers.clear();
     this.#host.changed(this);
   }
 
+  /** The gateway's node has already audited the login and counted the caller's connection. */
+  get #isRelayed(): boolean {
+    return this.#connection.relayed !== undefined;
+  }
+
   #implicitIdentity(): Identity {
     const { mode, audit } = this.#host.policy;
-    const { certificate } = this.#connection;
+    const { certificate, relayed } = this.#connection;
+    if (mode !== "off" && relayed !== undefined && relayed.mechanism !== "none")
+      return { user: relayed.user, mechanism: relayed.mechanism, userId: relayed.userId };
     if (mode === "off" || (mode === "permissive" && certificate === undefined)) return { user: anonymousUser, mechanism: "none" };
     const user = certificate?.commonName ?? "";
     const problem = userNameProblem(user);
@@ -198,6 +205,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     const ending = new AbortController();
     const session: Session<Services> = {
       user,
+      principal: { user, mechanism, userId, host: policy.mode === "off" ? "" : caller.host, protocol: this.#connection.protocol },
       services: this.#bind(caller),
       permissions: caller,
       produceQuota: usage.produce,
@@ -206,7 +214,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
       ended: ending.signal,
       token: () => tokens.issue(identity),
     };
-    if (isLogin && policy.mode !== "off") policy.audit.login(this.#connection, user, mechanism);
+    if (isLogin && policy.mode !== "off" && !this.#isRelayed) policy.audit.login(this.#connection, user, mechanism);
     if (this.#isClosed) return session;
     this.#sessions.set(key, { identity, caller, ending, session });
     for (const [other, { session: opened }] of this.#sessions) if (opened === this.#provisional) this.#end(other, "replaced by a login");
@@ -220,8 +228,9 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   #count({ user, mechanism }: Identity): Usage {
     const { policy, quotas } = this.#host;
     try {
-      const usage = this.#usage.get(user) ?? quotas.connect(user, policy.mode === "off" || policy.authorizer.isSuperUser(user));
-      if (this.#isClosed) quotas.disconnect(user);
+      const isExempt = policy.mode === "off" || policy.authorizer.isSuperUser(user);
+      const usage = this.#usage.get(user) ?? quotas.connect(user, isExempt, this.#isRelayed);
+      if (this.#isClosed) quotas.disconnect(user, this.#isRelayed);
       else this.#usage.set(user, usage);
       return usage;
     } catch (error) {
@@ -238,7 +247,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     if (userId !== undefined && this.#host.directory.users.get(user)?.userId !== userId) caller.revoke();
     if (![...this.#sessions.values()].some((other) => other.identity.user === user)) {
       this.#usage.delete(user);
-      this.#host.quotas.disconnect(user);
+      this.#host.quotas.disconnect(user, this.#isRelayed);
     }
     this.#unauthenticatedSinceMs = this.#host.clock.monotonicMs();
     this.#host.changed(this);

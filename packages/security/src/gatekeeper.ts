@@ -1,6 +1,7 @@
 // What a transport sees of access control. It gets a gate for each connection, and reaches the
 // broker only through the services of a session, which check every call.
 
+import type { CallerDescription } from "@varve/api";
 import type { AclOperation, AclResource, Failure, SaslMechanism } from "@varve/model";
 import type { ConnectionSecurity } from "@varve/runtime";
 
@@ -8,6 +9,21 @@ export interface ClientConnection extends ConnectionSecurity {
   readonly protocol: "grpc" | "kafka" | "http";
   /** The client's `host:port`. */
   readonly address: string;
+  /** The client is on this machine, so it may send a password or token without TLS. */
+  readonly isLoopback?: boolean | undefined;
+  /** The caller that a node of this cluster has authenticated. Must never come from a client. */
+  readonly relayed?: Principal | undefined;
+}
+
+/** An authenticated caller, without its credentials. A gateway passes it on to the brokers. */
+export interface Principal {
+  readonly user: string;
+  readonly mechanism: CallerDescription["mechanism"];
+  /** Set for a stored user, whose removal ends its access. */
+  readonly userId?: string | undefined;
+  /** The caller's IP address. Empty while access control is off. */
+  readonly host: string;
+  readonly protocol: ClientConnection["protocol"];
 }
 
 /** Admits the clients of one listener. */
@@ -51,6 +67,7 @@ export interface Login<Services> {
 /** One user on one connection. */
 export interface Session<Services> {
   readonly user: string;
+  readonly principal: Principal;
   readonly services: Services;
   readonly permissions: Permissions;
   readonly produceQuota: RateQuota;

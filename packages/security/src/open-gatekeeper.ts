@@ -10,9 +10,10 @@ export function openGatekeeper<Services>(services: Services): Gatekeeper<Service
     throw new ClusterError("UNSUPPORTED_SASL_MECHANISM", "this listener has no logins");
   };
   return {
-    accept(): Gate<Services> {
+    accept({ protocol }): Gate<Services> {
       const session: Session<Services> = {
         user: anonymousUser,
+        principal: { user: anonymousUser, mechanism: "none", host: "", protocol },
         services,
         permissions: { allows: () => true, check: () => undefined },
         produceQuota: unlimited,

@@ -10,6 +10,12 @@ export interface Usage {
   readonly fetch: RateQuota;
 }
 
+interface TrackedUsage extends Usage {
+  connections: number;
+  /** The gateways' connections for this user, which the connection quota leaves out. */
+  relayed: number;
+}
+
 /** A user may exceed a rate by this many seconds' worth of bytes before being delayed. */
 const burstSeconds = 1;
 /** Disconnected users are forgotten only above this count, and only once they are within their rates. */
@@ -20,7 +26,7 @@ export class Quotas {
   values: Pick<ReadonlyMap<string, QuotaValues>, "get"> = new Map();
   readonly #clock: Clock;
   readonly #exceeded: Counter<"quota">;
-  readonly #usage = new Map<string, Usage & { connections: number }>();
+  readonly #usage = new Map<string, TrackedUsage>();
   #sweepAbove = disconnectedUsersKept;
 
   constructor({ clock, metrics }: { readonly clock: Clock; readonly metrics: Metrics }) {
@@ -37,10 +43,10 @@ export class Quotas {
    * @param isExempt from the connection quota, which must not lock out those who can change it.
    * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED
    */
-  connect(user: string, isExempt: boolean): Usage {
+  connect(user: string, isExempt: boolean, isRelayed = false): Usage {
     const usage = this.#usage.get(user) ?? this.#track(user);
     const limit = this.#limit(user, "connections");
-    if (usage.connections >= limit && !isExempt) {
+    if (usage.connections >= limit && !isExempt && !isRelayed) {
       this.#exceeded.add(1, { quota: "connections" });
       // The SDK recognizes this rejection by the words "quota of N connections".
       throw new ClusterError(
@@ -48,27 +54,32 @@ export class Quotas {
         `${principalOf(user)} has reached its quota of ${limit} connections to this broker`,
       );
     }
-    usage.connections += 1;
+    usage[isRelayed ? "relayed" : "connections"] += 1;
     return usage;
   }
 
   /** The user's debt stays, so that reconnecting does not evade a rate. */
-  disconnect(user: string): void {
-    this.#usage.get(user)!.connections -= 1;
+  disconnect(user: string, isRelayed = false): void {
+    this.#usage.get(user)![isRelayed ? "relayed" : "connections"] -= 1;
   }
 
   #limit(user: string, key: QuotaKey): number {
     return this.values.get(user)?.[key] ?? this.values.get(defaultQuotaUser)?.[key] ?? Number.POSITIVE_INFINITY;
   }
 
-  #track(user: string): Usage & { connections: number } {
+  #track(user: string): TrackedUsage {
     if (this.#usage.size > this.#sweepAbove) {
-      for (const [name, { connections, produce, fetch }] of this.#usage) {
-        if (connections + produce.delayMs() + fetch.delayMs() === 0) this.#usage.delete(name);
+      for (const [name, { connections, relayed, produce, fetch }] of this.#usage) {
+        if (connections + relayed + produce.delayMs() + fetch.delayMs() === 0) this.#usage.delete(name);
       }
       this.#sweepAbove = this.#usage.size + disconnectedUsersKept;
     }
-    const usage = { connections: 0, produce: this.#rate(user, "producer_byte_rate"), fetch: this.#rate(user, "consumer_byte_rate") };
+    const usage = {
+      connections: 0,
+      relayed: 0,
+      produce: this.#rate(user, "producer_byte_rate"),
+      fetch: this.#rate(user, "consumer_byte_rate"),
+    };
     this.#usage.set(user, usage);
     return usage;
   }

@@ -1,13 +1,14 @@
 // Opens a broker's gRPC and Kafka listeners, which share one pool of request memory.
 
 import type { Broker } from "@varve/broker";
-import type { ListenerId, ServerConfig } from "@varve/model";
+import { type ListenerId, relayListener, type ServerConfig } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
 import type { AccessControl } from "@varve/security";
 import { type Health, requestPool, serveGrpc } from "@varve/transport-grpc";
 import type { KafkaListener } from "@varve/transport-kafka";
 import { hashingOf } from "./access.ts";
 import { kafkaListenerName } from "./advertised.ts";
+import { type RelayEndpoint, relayGatekeeper } from "./relay/endpoint.ts";
 import type { ServerPorts } from "./server-ports.ts";
 import { transportLimits } from "./settings.ts";
 
@@ -23,6 +24,7 @@ interface Served {
   readonly broker: Broker;
   readonly access: AccessControl;
   readonly health: Health;
+  readonly relay: RelayEndpoint;
 }
 
 /** @throws if an address cannot be bound; nothing is left open then. */
@@ -31,13 +33,14 @@ export async function listenForClients(config: ServerConfig, ports: ServerPorts,
   const { clock, logger, metrics } = ports;
   const pool = requestPool(config["memory.pool.bytes"]);
   const [endpoint, ...additionalEndpoints] = config.listener.map((address, at) => endpointOf(address, at, ports, served));
-  const network = await ports.loadNetwork();
+  additionalEndpoints.push(relayEndpointOf(served));
+  const network = served.relay.clientNetwork(await ports.loadNetwork());
   const limits = transportLimits(config);
   const grpc = await serveGrpc({ ...endpoint!, additionalEndpoints, network, pool, limits, health, clock, logger, metrics });
   try {
     const kafka = config["kafka.listener"].length === 0 ? undefined : await listenForKafka(config, ports, served, pool);
     return {
-      grpcAddresses: grpc.addresses,
+      grpcAddresses: grpc.addresses.slice(0, -1),
       kafkaAddresses: kafka?.addresses ?? [],
       async drain(graceMs) {
         await Promise.all([grpc.drain(graceMs), kafka?.drain(graceMs)]);
@@ -65,12 +68,22 @@ async function listenForKafka(config: ServerConfig, ports: ServerPorts, served: 
 }
 
 function endpointOf(address: string, listener: ListenerId, { security }: ServerPorts, { broker, access }: Served) {
-  const services = {
+  return { address, gatekeeper: access.gatekeeper(servicesOf(broker, listener)), tls: security?.tls?.clients };
+}
+
+function relayEndpointOf({ broker, access }: Served) {
+  const services = servicesOf(broker, relayListener);
+  // The health report is for people, so it has the brokers' real addresses.
+  const api = { ...services.api, describeHealth: broker.api(0).describeHealth };
+  return { address: relayListener, gatekeeper: relayGatekeeper(access.gatekeeper({ ...services, api })), tls: undefined };
+}
+
+function servicesOf(broker: Broker, listener: ListenerId) {
+  return {
     api: broker.api(listener),
     groups: broker.groupApi(listener),
     transactions: broker.transactionApi(listener),
     queues: broker.queueApi,
     security: broker.security,
   };
-  return { address, gatekeeper: access.gatekeeper(services), tls: security?.tls?.clients };
 }

@@ -16,10 +16,12 @@ import { type ClientListeners, listenForClients } from "./client-listeners.ts";
 import { votersOf } from "./config/voters.ts";
 import type { ExitReason } from "./exit-codes.ts";
 import { reportedFeatureLevels, watchFeatureLevel } from "./feature-level.ts";
+import { Gateways, type ServeGateway } from "./gateways.ts";
 import { exportHealth } from "./health-metrics.ts";
 import type { HttpListener, Observed } from "./observed.ts";
 import { peerApi } from "./peer-api.ts";
 import { readinessChecks } from "./readiness.ts";
+import { RelayEndpoint } from "./relay/endpoint.ts";
 import type { ServerPorts } from "./server-ports.ts";
 import type { ServerView } from "./server-view.ts";
 import { brokerOptions, controllerOptions, logStoreOptions, quorumOptions } from "./settings.ts";
@@ -32,6 +34,8 @@ export interface ServerHooks {
   readonly fatal: (reason: ExitReason, error: Error) => void;
   /** Serves health and metrics; omit to disable HTTP. */
   readonly serveHttp?: (address: string, observed: Observed) => Promise<HttpListener>;
+  /** Serves `gateway.listener`; omit to ignore that setting. */
+  readonly serveGateway?: ServeGateway;
   /** Renders the response to a metrics scrape. */
   readonly exposeMetrics?: () => Promise<{ readonly contentType: string; readonly text: string }>;
   /** The longest recent event loop stall. */
@@ -46,6 +50,8 @@ export interface RunningServer {
   /** The bound Kafka listeners. */
   readonly kafkaAddresses: readonly string[];
   readonly httpAddress: string | undefined;
+  /** The bound `gateway.listener`. */
+  readonly gatewayAddress: string | undefined;
   /** Whether the previous run shut down cleanly. */
   readonly startedClean: boolean;
   readonly partitionCount: number;
@@ -144,14 +150,18 @@ async function start(
         closeComponent,
       )
     : undefined;
+  const relay = new RelayEndpoint(identity);
   const clusterListener =
-    peers && components.add(await listenForPeers(config, ports, identity, { quorum, controller, broker }), (listener) => listener.close(0));
+    peers &&
+    components.add(await listenForPeers(config, ports, identity, relay, { quorum, controller, broker }), (listener) => listener.close(0));
   await controller?.whenReady(signal);
   const known = controller?.image.clusterId;
   if (known !== undefined && known !== clusterId) throw foreignMetadata(clusterId, known);
 
   const health = new Health();
-  const listener = broker && components.add(await listenForClients(config, ports, { broker, access, health }), (open) => open.drain(0));
+  const listener =
+    broker && components.add(await listenForClients(config, ports, { broker, access, health, relay }), (open) => open.drain(0));
+  const gateways = broker && components.add(new Gateways(config, ports, { broker, access, relay }), closeComponent);
   const addresses = listener?.grpcAddresses ?? [];
   const kafkaAddresses = listener?.kafkaAddresses ?? [];
   const clusterAddress = config["advertised.cluster.listener"] || (clusterListener?.address ?? "");
@@ -167,6 +177,7 @@ async function start(
   if (broker !== undefined)
     await createSuperUser(config, ports, broker, components.add(new AbortController(), (closing) => closing.abort()).signal);
   health.set(true);
+  if (hooks.serveGateway !== undefined) await gateways?.listen(hooks.serveGateway);
   if (broker !== undefined && kafkaAddresses.length > 0 && broker.image.featureLevel < featureLevels.namedListeners) {
     logger.info(`Kafka clients are served once all nodes are up and the cluster reaches feature level ${featureLevels.namedListeners}`);
   }
@@ -180,6 +191,7 @@ async function start(
     addresses,
     kafkaAddresses,
     httpAddress: http?.address,
+    gatewayAddress: gateways?.httpAddress,
     startedClean: logs.startedClean,
     get partitionCount() {
       return broker?.partitionCount ?? 0;
@@ -192,7 +204,7 @@ async function start(
       stopping ??= stop(
         config,
         ports,
-        { broker, listener, controller, clusterListener: hasOthers ? clusterListener : undefined },
+        { broker, gateways, listener, controller, clusterListener: hasOthers ? clusterListener : undefined },
         components,
       );
       return stopping;
@@ -207,6 +219,7 @@ function closeComponent(component: { close(): Promise<void> | void }): Promise<v
 /** The components involved in a graceful shutdown. */
 interface ShutdownTargets {
   readonly broker: Broker | undefined;
+  readonly gateways: Gateways | undefined;
   readonly listener: ClientListeners | undefined;
   readonly controller: Controller | undefined;
   /** Undefined if there is no other controller to notify. */
@@ -217,11 +230,13 @@ interface ShutdownTargets {
 async function stop(
   config: ServerConfig,
   { clock }: ServerPorts,
-  { broker, listener, controller, clusterListener }: ShutdownTargets,
+  { broker, gateways, listener, controller, clusterListener }: ShutdownTargets,
   components: Components,
 ): Promise<void> {
   const untilMs = clock.monotonicMs() + config["shutdown.grace.ms"];
   const leftMs = () => Math.max(0, untilMs - clock.monotonicMs());
+  // The gateway's requests need the broker, and must leave it time to hand over its leaderships.
+  await gateways?.drain(leftMs() / 2);
   await broker?.drain(leftMs());
   await listener?.drain(leftMs());
   if (clusterListener !== undefined) {
@@ -264,11 +279,13 @@ async function listenForPeers(
   config: ServerConfig,
   { clock, logger, metrics, loadNetwork, security }: ServerPorts,
   identity: PeerIdentity,
+  relay: RelayEndpoint,
   roles: { readonly quorum: Quorum | undefined; readonly controller: Controller | undefined; readonly broker: Broker | undefined },
 ): Promise<PeerListener> {
   const address = config["cluster.listener"];
   const api = peerApi(roles, { incarnation: identity.incarnation, featureLevels: reportedFeatureLevels(config) });
-  return servePeers({ network: await loadNetwork(), clock, logger, metrics, identity, address, api, tls: security?.tls?.cluster });
+  const network = relay.clusterNetwork(await loadNetwork());
+  return servePeers({ network, clock, logger, metrics, identity, address, api, tls: security?.tls?.cluster });
 }
 
 async function serveHttp(

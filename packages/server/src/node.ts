@@ -18,6 +18,7 @@ import {
 import { loadGrpcNetwork, loadHttp2Network } from "@varve/transport-grpc";
 import { type RunningServer, startServer } from "./compose.ts";
 import { type ExitReason, exitCodes } from "./exit-codes.ts";
+import type { ServeGateway } from "./gateways.ts";
 import { serveHttp } from "./http/listener.ts";
 
 export interface NodeServerOptions {
@@ -79,7 +80,8 @@ export async function startNodeServer({ config, pretty }: NodeServerOptions, sig
     ? await (await import("./node/security-ports.ts")).loadSecurityPorts(config, { logger, metrics }, stopped.signal)
     : undefined;
   const ports = nodePorts({ dataFolder: config["data.dir"], compression: nodeCompression, logger, metrics, whileStoreOpens });
-  const hooks = { fatal, serveHttp, exposeMetrics: () => metrics.expose(), loopDelayMs };
+  const serveGateway: ServeGateway = async (options) => (await import("@varve/gateway-http")).serveGateway(options);
+  const hooks = { fatal, serveHttp, serveGateway, exposeMetrics: () => metrics.expose(), loopDelayMs };
   const server = await startServer(config, { ...ports, loadNetwork, security }, hooks, signal);
   // Imported last: it takes 4 ms, and the flags matter only under load.
   const { setFlagsFromString } = await import("node:v8");

@@ -1,5 +1,6 @@
 // The I/O that a server runs on: Node's or the simulator's.
 
+import type { Gateway } from "@varve/gateway";
 import type { Hashing, Logger, MessageNetwork, Ports, ServerTls, TcpNetwork } from "@varve/runtime";
 import type { VerifyToken } from "@varve/security";
 import type { serveKafka } from "@varve/transport-kafka";
@@ -23,4 +24,6 @@ export interface ServerPorts extends Omit<Ports, "network"> {
   readonly security?: SecurityPorts | undefined;
   /** Imported on demand if absent. A simulation passes it in, since an import takes real time. */
   readonly kafkaTransport?: { readonly serveKafka: typeof serveKafka } | undefined;
+  /** Like `kafkaTransport`. */
+  readonly gateway?: { readonly Gateway: typeof Gateway } | undefined;
 }

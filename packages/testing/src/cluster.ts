@@ -46,7 +46,7 @@ const lowLatency: WorldFaults = {
  * const varve = await cluster.connect();
  * ```
  *
- * @throws {RangeError} if `brokers` is not 1 to 9, or a virtual clock is combined with a real disk, ports or Kafka.
+ * @throws {RangeError} if `brokers` is not 1 to 9, or a virtual clock is combined with a real disk, ports, Kafka or HTTP.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   const { brokers = 3, clock = "real", disk = "memory", ports = false, kafka = false, superUser, config } = options;
@@ -54,6 +54,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     throw new RangeError(`a test cluster has 1 to ${nodesMax} brokers, not ${brokers}`);
   if (clock === "virtual" && (disk === "folder" || ports)) throw new RangeError('disk: "folder" and ports: true need the real clock');
   if (kafka && clock === "virtual") throw new RangeError("kafka: true needs the real clock, on which Kafka clients run");
+  if (options.http && clock === "virtual") throw new RangeError("http: true needs the real clock, on which HTTP clients run");
   if (kafka && (config?.["feature.level.max"] ?? Number.POSITIVE_INFINITY) < featureLevels.namedListeners) {
     throw new RangeError(`kafka: true needs a feature.level.max of at least ${featureLevels.namedListeners}`);
   }
@@ -99,7 +100,7 @@ class ClusterInProcess implements TestCluster {
   #ending: Promise<void> | undefined;
 
   constructor(options: ClusterOptions, real: RealResources) {
-    const { brokers = 3, clock = "real", seed = 1, kafka = false, superUser } = options;
+    const { brokers = 3, clock = "real", seed = 1, kafka = false, http = false, superUser } = options;
     const config: NodeSettings = {
       ...(superUser && { "access.control": "enforce", "super.users": [principalOf(superUser.username)] }),
       ...options.config,
@@ -125,7 +126,7 @@ class ClusterInProcess implements TestCluster {
     this.#kafkaGateway = new TcpGateway(nodeTcp, clients.ports.tcp);
     const nodes = Array.from({ length: brokers }, (_, at) => at + 1);
     this.#nodes = nodes.map((node) => {
-      const topology = { node, nodes, clusterId: this.clusterId, clock, kafka, isReachedFromOutside: real.network !== undefined };
+      const topology = { node, nodes, clusterId: this.clusterId, clock, kafka, http, isReachedFromOutside: real.network !== undefined };
       return new TestNode({
         machine: this.#machine(hostOf(node)),
         config: configOf(topology, config),
@@ -144,9 +145,11 @@ class ClusterInProcess implements TestCluster {
     while (this.#nodes.some((node) => node.kafkaBrokerCount < this.#kafkaBootstrap.length)) await this.run(this.pass(metadataPollMs));
     while (this.#options.superUser && !this.#nodes.every((node) => node.knowsUsers)) await this.run(this.pass(metadataPollMs));
     this.#bootstrap = this.#nodes.flatMap(({ address }) => address ?? []);
-    if (this.#options.clock === "virtual" || this.#bootstrap.length > 0 || this.#real.directory !== undefined) return;
-    await this.#pace.stop();
-    this.#pace = realPace(this.#world, this.#wakeup);
+    if (this.#options.clock !== "virtual" && this.#bootstrap.length === 0 && this.#real.directory === undefined) {
+      await this.#pace.stop();
+      this.#pace = realPace(this.#world, this.#wakeup);
+    }
+    for (const node of this.#nodes) await node.http.open();
   }
 
   get bootstrap(): readonly string[] {
@@ -155,6 +158,10 @@ class ClusterInProcess implements TestCluster {
 
   get kafkaBootstrap(): string[] {
     return [...this.#kafkaBootstrap];
+  }
+
+  get httpUrls(): readonly string[] {
+    return this.#nodes.flatMap(({ http }) => http.url ?? []);
   }
 
   async connect(options: Omit<ConnectOptions, "ports"> = {}): Promise<Varve> {
@@ -189,6 +196,7 @@ class ClusterInProcess implements TestCluster {
     const found = this.#node(node);
     found.kill("process");
     await this.run(found.start());
+    await found.http.open();
   }
 
   pause(node: number, durationMs: number): void {

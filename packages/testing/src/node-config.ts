@@ -16,6 +16,7 @@ type ManagedSetting =
   | "advertised.cluster.listener"
   | "controller.quorum.voters"
   | "http.listener"
+  | "gateway.listener"
   | "insecure"
   | Extract<keyof ServerConfig, `tls.${string}` | `sasl.oauthbearer.${string}` | `${string}.file`>;
 
@@ -69,10 +70,11 @@ export interface NodeTopology {
   readonly clock: Clock;
   readonly isReachedFromOutside: boolean;
   readonly kafka: boolean;
+  readonly http: boolean;
 }
 
 export function configOf(
-  { node, nodes, clusterId, clock, isReachedFromOutside, kafka }: NodeTopology,
+  { node, nodes, clusterId, clock, isReachedFromOutside, kafka, http }: NodeTopology,
   settings: NodeSettings,
 ): ServerConfig {
   return {
@@ -84,6 +86,7 @@ export function configOf(
     "cluster.id": clusterId,
     "data.dir": "",
     "http.listener": "",
+    "gateway.listener": http ? "127.0.0.1:0" : "",
     listener: [insideAddress(node), ...(isReachedFromOutside ? [outsideAddress(node)] : [])],
     "kafka.listener": kafka ? [`${hostOf(node)}:${kafkaPort}`] : [],
     "cluster.listener": `${hostOf(node)}:${clusterPort}`,

@@ -2,12 +2,14 @@
 // optionally with a real data directory.
 
 import { join } from "node:path";
+import { Gateway as ClientGateway } from "@varve/gateway";
 import type { ServerConfig } from "@varve/model";
 import type { Disk, MessageNetwork, OpenKeyValueStore } from "@varve/runtime";
 import { type RunningServer, type SecurityPorts, startServer } from "@varve/server";
 import type { Death, SimNode } from "@varve/sim";
 import { serveKafka } from "@varve/transport-kafka";
 import type { Gateway } from "./gateway.ts";
+import { HttpPort } from "./http-port.ts";
 import { outsideAddress } from "./node-config.ts";
 import { RealDisk } from "./real-disk.ts";
 import type { TcpGateway } from "./tcp-gateway.ts";
@@ -33,6 +35,7 @@ interface Incarnation {
 
 export class TestNode {
   readonly machine: SimNode;
+  readonly http: HttpPort = new HttpPort();
   readonly #options: NodeOptions;
   #kafkaGateway: TcpGateway | undefined;
   #kafkaAddresses: readonly string[] = [];
@@ -87,13 +90,14 @@ export class TestNode {
     const network: MessageNetwork = gateway?.networkOf(ports.network, outsideAddress(config["node.id"])) ?? ports.network;
     const storage: { readonly disk: Disk; readonly openStore: OpenKeyValueStore } = disk ?? ports;
     const { signal } = new AbortController();
-    const hooks = { fatal: (_: unknown, error: Error) => failed(error) };
+    const hooks = { fatal: (_: unknown, error: Error) => failed(error), serveGateway: this.http.prepare };
     const serverPorts = {
       ...ports,
       disk: storage.disk,
       openStore: storage.openStore,
       loadNetwork: async () => network,
       kafkaTransport: { serveKafka },
+      gateway: { Gateway: ClientGateway },
       security: this.#options.security,
     };
     incarnation.running = await Promise.race([startServer(config, serverPorts, hooks, signal), incarnation.ended.promise]);
@@ -109,6 +113,7 @@ export class TestNode {
     const incarnation = this.#incarnation;
     this.#incarnation = undefined;
     this.#suspendKafka();
+    this.http.close();
     if (incarnation !== undefined || death === "power") this.machine.kill(death);
     if (incarnation === undefined) return;
     incarnation.ended.reject(new Error(`${this.machine.name} was killed`));
@@ -126,6 +131,6 @@ export class TestNode {
   /** Kills the node and waits until its files are closed. */
   async end(): Promise<void> {
     this.kill("process");
-    await this.#freed;
+    await Promise.all([this.#freed, this.http.closed]);
   }
 }

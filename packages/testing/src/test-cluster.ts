@@ -20,6 +20,8 @@ export interface ClusterOptions {
    * the real clock. See `TestCluster.kafkaBootstrap`.
    */
   readonly kafka?: boolean | undefined;
+  /** Serves the HTTP API on free ports of 127.0.0.1. Needs the real clock. See `TestCluster.httpUrls`. */
+  readonly http?: boolean | undefined;
   /**
    * Requires logins and enforces ACLs, with this user as the only one and the super user. There is no
    * TLS, so clients log in with SCRAM. See docs/testing.md.
@@ -38,6 +40,8 @@ export interface TestCluster extends AsyncDisposable {
   readonly bootstrap: readonly string[];
   /** `host:port` of every node for Kafka clients, stable across restarts; empty without `kafka: true`. */
   readonly kafkaBootstrap: string[];
+  /** `http://127.0.0.1:PORT` of every node, stable across restarts; empty without `http: true`. */
+  readonly httpUrls: readonly string[];
   /** Connects a client over the cluster's network and clock. It is stopped with the cluster. `auth` defaults to the super user. */
   connect(options?: Omit<ConnectOptions, "ports">): Promise<Varve>;
   /**

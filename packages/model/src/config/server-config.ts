@@ -51,6 +51,24 @@ const generalConfigTable = {
     restart: true,
     about: "host:port advertised to the clients of each kafka.listener, in the same order. Defaults to the listeners' addresses.",
   },
+  "gateway.listener": {
+    type: "text",
+    default: "",
+    restart: true,
+    about: "host:port for the HTTP API, live streams and the console. Empty disables them.",
+  },
+  "gateway.allowed.hosts": {
+    type: "list",
+    default: [],
+    restart: true,
+    about: "More host names under which gateway.listener serves callers without a login. IP addresses and localhost always work.",
+  },
+  "gateway.allowed.origins": {
+    type: "list",
+    default: [],
+    restart: true,
+    about: "Other web sites whose pages may use gateway.listener, as in https://app.example.com.",
+  },
   "controller.quorum.voters": {
     type: "list",
     default: [],

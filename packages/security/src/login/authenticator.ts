@@ -39,9 +39,10 @@ export class Authenticator {
     this.#passwords = new PasswordChecker(options.hashing, options.directory);
   }
 
-  mechanisms({ isTls }: ClientConnection): readonly SaslMechanism[] {
+  mechanisms({ isTls, isLoopback = false }: ClientConnection): readonly SaslMechanism[] {
+    const isPrivate = isTls || isLoopback;
     const { mechanisms, verifyToken } = this.#options;
-    return mechanisms.filter((name) => name.startsWith("SCRAM") || (isTls && (name === "PLAIN" || verifyToken !== undefined)));
+    return mechanisms.filter((name) => name.startsWith("SCRAM") || (isPrivate && (name === "PLAIN" || verifyToken !== undefined)));
   }
 
   /** @throws {ClusterError} UNSUPPORTED_SASL_MECHANISM */

@@ -4,7 +4,7 @@ import { hostOf, isLoopback, namedListenersMax, type ServerConfig } from "@varve
 import { missingSecurity } from "./security.ts";
 
 export function listenerProblems(config: ServerConfig): readonly string[] {
-  return [...boundProblems(config), ...advertisedProblems(config)];
+  return [...boundProblems(config), ...advertisedProblems(config), ...gatewayProblems(config)];
 }
 
 function* boundProblems(config: ServerConfig): Generator<string> {
@@ -14,6 +14,7 @@ function* boundProblems(config: ServerConfig): Generator<string> {
     ...(isAlone ? [] : [["cluster.listener", config["cluster.listener"]] as const]),
     ...(config["http.listener"] === "" ? [] : [["http.listener", config["http.listener"]] as const]),
     ...config["kafka.listener"].map((address) => ["kafka.listener", address] as const),
+    ...(config["gateway.listener"] === "" ? [] : [["gateway.listener", config["gateway.listener"]] as const]),
   ];
   const missing = config.insecure ? undefined : missingSecurity(config);
   for (const [at, [key, address]] of listeners.entries()) {
@@ -21,7 +22,7 @@ function* boundProblems(config: ServerConfig): Generator<string> {
     if (host === undefined) yield malformed(key, address);
     else if (missing !== undefined && !isLoopback(host)) {
       yield `${key} ${address} is not loopback, so it needs ${missing}, or else --insecure (VARVE_INSECURE=true)`;
-    } else if (key === "kafka.listener" && !address.endsWith(":0")) {
+    } else if ((key === "kafka.listener" || key === "gateway.listener") && !address.endsWith(":0")) {
       const owner = listeners.slice(0, at).find(([, other]) => other === address);
       if (owner !== undefined) yield `${key} ${address} is already used by ${owner[0]}: each listener needs its own port`;
     }
@@ -43,6 +44,18 @@ function* advertisedProblems(config: ServerConfig): Generator<string> {
     const { length } = config[`advertised.${key}`];
     if (length === 0 || length === config[key].length) continue;
     yield `advertised.${key} has ${length} addresses and ${key} ${config[key].length}: give one per listener, in the same order`;
+  }
+}
+
+function* gatewayProblems(config: ServerConfig): Generator<string> {
+  if (config["gateway.listener"] !== "" && !config.roles.includes("broker")) yield "gateway.listener needs the broker role";
+  for (const host of config["gateway.allowed.hosts"]) {
+    if (!/^[\w.-]+$/.test(host))
+      yield `gateway.allowed.hosts: ${JSON.stringify(host)} must be a host name, without scheme, port or wildcard`;
+  }
+  for (const origin of config["gateway.allowed.origins"]) {
+    if (/^https?:[^*]*$/.test(origin) && URL.canParse(origin) && new URL(origin).origin === origin) continue;
+    yield `gateway.allowed.origins: ${JSON.stringify(origin)} must be an origin without a path, as in https://app.example.com`;
   }
 }
 

@@ -1,0 +1,71 @@
+// The authenticated caller of one request, and the SDK client that acts for it.
+
+import type { ServerResponse } from "node:http";
+import type { Varve } from "@varve/client";
+import type { ClientLease, Gateway } from "@varve/gateway";
+import { ClusterError } from "@varve/model";
+import type { Permissions, Principal, Session } from "@varve/security";
+
+export class Caller {
+  readonly principal: Principal;
+  /** This node's view of the ACLs. The brokers check every call of `client` themselves. */
+  readonly permissions: Permissions;
+  /** When the login expires, in Unix time. */
+  readonly expiresMs: number | undefined;
+  readonly #gateway: Gateway;
+  readonly #response: ServerResponse;
+  /** Each aborts when the login ends. */
+  readonly #endings: readonly AbortSignal[];
+  #controller: AbortController | undefined;
+  #lease: Promise<ClientLease> | undefined;
+
+  constructor(gateway: Gateway, session: Session<unknown>, response: ServerResponse, login?: { ended: AbortSignal; expiresMs: number }) {
+    this.principal = session.principal;
+    this.permissions = session.permissions;
+    this.expiresMs = login?.expiresMs ?? session.expiresMs;
+    this.#gateway = gateway;
+    this.#response = response;
+    this.#endings = login === undefined ? [session.ended] : [session.ended, login.ended];
+  }
+
+  /**
+   * Aborts with a `ClusterError` when the response or its connection closes, and when the login
+   * ends: the user is removed, logs out, or the token expires.
+   */
+  get signal(): AbortSignal {
+    this.#controller ??= this.#watch();
+    return this.#controller.signal;
+  }
+
+  /** Valid until `signal` aborts. Never close it. */
+  async client(): Promise<Varve> {
+    const { signal } = this;
+    signal.throwIfAborted();
+    this.#lease ??= this.#gateway.acquire(this.principal).then((lease) => {
+      if (signal.aborted) lease[Symbol.dispose]();
+      else signal.addEventListener("abort", () => lease[Symbol.dispose]());
+      return lease;
+    });
+    return (await this.#lease).varve;
+  }
+
+  #watch(): AbortController {
+    const controller = new AbortController();
+    const response = this.#response;
+    // After an upgrade, or behind a pipelined request, only the socket reports the end.
+    const { socket } = response.req;
+    const end = () => {
+      for (const ending of this.#endings) ending.removeEventListener("abort", end);
+      response.off("close", end);
+      socket.off("close", end);
+      controller.abort(this.#endings.find(({ aborted }) => aborted)?.reason ?? closed);
+    };
+    for (const ending of this.#endings) ending.addEventListener("abort", end);
+    response.on("close", end);
+    socket.on("close", end);
+    if (socket.destroyed || response.closed || this.#endings.some(({ aborted }) => aborted)) end();
+    return controller;
+  }
+}
+
+const closed = new ClusterError("NETWORK_EXCEPTION", "the request has ended");

@@ -1,0 +1,23 @@
+// The cookie that holds a browser's login.
+
+import type { IncomingMessage } from "node:http";
+
+/** Browsers share cookies between the ports of a host, so nodes on one machine need different names. */
+function nameOf({ headers }: IncomingMessage): string {
+  return `varve_session_${/:(\d{1,5})$/.exec(headers.host ?? "")?.[1] ?? 0}`;
+}
+
+export function loginIdOf(request: IncomingMessage): string | undefined {
+  const { cookie } = request.headers;
+  if (cookie === undefined) return undefined;
+  const prefix = `${nameOf(request)}=`;
+  const pairs = cookie.split(";").map((pair) => pair.trim());
+  return pairs.find((pair) => pair.startsWith(prefix))?.slice(prefix.length);
+}
+
+/** The value of a set-cookie header. @param id undefined deletes the cookie. */
+export function loginCookie(request: IncomingMessage, id: string | undefined, isTls: boolean): string {
+  const isSecure = isTls || request.headers.origin?.startsWith("https:");
+  const attributes = ["Path=/v1", "HttpOnly", "SameSite=Strict", isSecure && "Secure", id === undefined && "Max-Age=0"];
+  return [`${nameOf(request)}=${id ?? ""}`, ...attributes.filter(Boolean)].join("; ");
+}

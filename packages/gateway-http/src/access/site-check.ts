@@ -1,0 +1,62 @@
+// Keeps other web sites from using the gateway through a visitor's browser.
+
+import type { IncomingMessage } from "node:http";
+import { isIP } from "node:net";
+import type { FastifyReply } from "fastify";
+import type { HttpGatewayOptions } from "../options.ts";
+import { HttpError } from "../problem.ts";
+
+export class SiteCheck {
+  /** Undefined if every caller must log in: a site that rebinds its name gets no cookie or certificate. */
+  readonly #hosts: ReadonlySet<string> | undefined;
+  readonly #origins: ReadonlySet<string>;
+
+  constructor({ accessControl, allowedHosts, allowedOrigins }: HttpGatewayOptions) {
+    this.#hosts = accessControl === "enforce" ? undefined : new Set(["localhost", ...allowedHosts.map((host) => host.toLowerCase())]);
+    this.#origins = new Set(allowedOrigins);
+  }
+
+  /**
+   * Adds the CORS headers for an allowed origin.
+   * @returns whether the request is a CORS preflight, which needs no further handling.
+   * @throws {HttpError} 403
+   */
+  check({ method, headers }: IncomingMessage, reply: FastifyReply, isTls: boolean): boolean {
+    const host = headers.host?.toLowerCase() ?? "";
+    const { origin } = headers;
+    this.#checkHost(host);
+    if (origin === undefined) {
+      // Browsers send no Origin for a link, an image or a script. Only the link is harmless.
+      const isOtherSite = headers["sec-fetch-site"] === "cross-site" || headers["sec-fetch-site"] === "same-site";
+      if (isOtherSite && !(method === "GET" && headers["sec-fetch-dest"] === "document")) throw otherSite("another site");
+      return false;
+    }
+    // A proxy may have terminated TLS.
+    if (origin === `https://${host}` || (!isTls && origin === `http://${host}`)) return false;
+    if (!this.#origins.has(origin)) throw otherSite(JSON.stringify(origin.slice(0, 200)));
+    reply.headers({ "access-control-allow-origin": origin, "access-control-allow-credentials": "true", vary: "origin" });
+    if (method !== "OPTIONS") return false;
+    reply.headers({
+      "access-control-allow-methods": "GET, POST, PUT, PATCH, DELETE",
+      "access-control-allow-headers": "authorization, content-type, content-encoding, last-event-id",
+      "access-control-max-age": "600",
+    });
+    return true;
+  }
+
+  /** With DNS rebinding, another site's name points here, and its pages count as this origin. */
+  #checkHost(host: string): void {
+    if (this.#hosts === undefined) return;
+    const name = host.replace(/:\d*$/, "").replace(/^\[(.*)\]$/, "$1");
+    if (isIP(name) !== 0 || this.#hosts.has(name) || name.endsWith(".localhost")) return;
+    throw new HttpError(403, "CLUSTER_AUTHORIZATION_FAILED", `${JSON.stringify(name.slice(0, 200))} is not a known name of this node`, {
+      advice: "Use localhost or an IP address, or add the name to gateway.allowed.hosts.",
+    });
+  }
+}
+
+function otherSite(name: string): HttpError {
+  return new HttpError(403, "CLUSTER_AUTHORIZATION_FAILED", `pages of ${name} may not use this node`, {
+    advice: "If you trust that site, add its origin to gateway.allowed.origins.",
+  });
+}

@@ -1,0 +1,100 @@
+// Builds the fastify application: checks that apply to every request, then the route modules.
+
+import Fastify, { type FastifyInstance, type FastifyPluginAsync } from "fastify";
+import { authenticate } from "./access/authenticate.ts";
+import { SiteCheck } from "./access/site-check.ts";
+import { parseJsonBodies } from "./body.ts";
+import type { AppContext } from "./context.ts";
+import { httpHeaderBytesMax, httpHeadersMs, httpIdleMs, httpRequestMs } from "./limits.ts";
+import { registerOpenApi } from "./openapi.ts";
+import { HttpError, rejectMalformed, sendProblem } from "./problem.ts";
+import { type RouteModule, routeModules } from "./routes.ts";
+import { schemaError, schemaValidator } from "./validation.ts";
+
+/** A page may replace the policy. Under this one, a response that a browser renders can do nothing. */
+const securityHeaders = {
+  "cache-control": "no-store",
+  "content-security-policy": "default-src 'none'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'",
+  "cross-origin-resource-policy": "same-origin",
+  "referrer-policy": "same-origin",
+  "x-content-type-options": "nosniff",
+};
+
+export async function createApp(context: AppContext): Promise<FastifyInstance> {
+  const { logger } = context.gateway.ports;
+  const app = Fastify({
+    http: { maxHeaderSize: httpHeaderBytesMax, headersTimeout: httpHeadersMs, connectionsCheckingInterval: 1_000 },
+    requestTimeout: httpRequestMs,
+    connectionTimeout: httpIdleMs,
+    keepAliveTimeout: httpIdleMs,
+    routerOptions: { maxParamLength: httpHeaderBytesMax },
+    exposeHeadRoutes: false,
+    // The listener closes connections itself, and a request that has arrived is served.
+    forceCloseConnections: false,
+    return503OnClosing: false,
+    clientErrorHandler: rejectMalformed,
+    frameworkErrors: (error, _request, reply) => sendProblem(reply.headers(securityHeaders), error, logger),
+    schemaErrorFormatter: schemaError,
+    // Neither compiles at startup. Response schemas only document.
+    schemaController: { compilersFactory: { buildValidator: schemaValidator as never, buildSerializer: () => () => JSON.stringify } },
+  });
+  app.decorateRequest("caller");
+  app.setErrorHandler((error, _request, reply) => sendProblem(reply, error, logger));
+  parseJsonBodies(app, context);
+  addChecks(app, context);
+  addMetrics(app, context);
+  addNotFound(app);
+  await registerOpenApi(app);
+  for (const module of routeModules) await app.register(scopeOf(module, context));
+  await app.ready();
+  return app;
+}
+
+function scopeOf(module: RouteModule, context: AppContext): FastifyPluginAsync {
+  return async (scope) => module(scope, context);
+}
+
+function addChecks(app: FastifyInstance, context: AppContext): void {
+  const sites = new SiteCheck(context.options);
+  app.addHook("onRequest", async (request, reply) => {
+    reply.headers(securityHeaders);
+    context.connections.track(request.raw, reply.raw);
+    const isPreflight = sites.check(request.raw, reply, context.connections.securityOf(request.raw.socket).isTls);
+    if (isPreflight) return reply.code(204).send();
+    if (!request.is404 && !request.routeOptions.config.isPublic) request.caller = await authenticate(context, request.raw, reply.raw);
+  });
+}
+
+function addMetrics(app: FastifyInstance, { gateway, connections, memory }: AppContext): void {
+  const { metrics } = gateway.ports;
+  const requests = metrics.counter({
+    name: "varve_http_requests_total",
+    help: "Completed requests of the HTTP gateway.",
+    labels: ["route", "status"],
+  });
+  const seconds = metrics.histogram({
+    name: "varve_http_request_seconds",
+    help: "Time from a request's headers to the end of its response.",
+    labels: ["route"],
+    buckets: [0.001, 0.005, 0.025, 0.1, 0.5, 2.5, 10],
+  });
+  metrics.gauge({ name: "varve_http_connections", help: "Open connections of the HTTP gateway." }, () => connections.size);
+  metrics.gauge({ name: "varve_http_held_bytes", help: "Request bodies, parsed records and unsent pages." }, () => memory.heldBytes);
+  app.addHook("onResponse", (request, reply, done) => {
+    const route = request.is404 ? "unknown" : `${request.method} ${request.routeOptions.url}`;
+    requests.add(1, { route, status: String(reply.statusCode) });
+    seconds.observe(reply.elapsedTime / 1_000, { route });
+    done();
+  });
+}
+
+function addNotFound(app: FastifyInstance): void {
+  app.setNotFoundHandler((request, reply) => {
+    const url = request.url.split("?")[0]!;
+    const methods = (["GET", "POST", "PUT", "PATCH", "DELETE"] as const).filter((method) => app.findRoute({ method, url }) !== null);
+    const advice = "GET /v1/openapi.json describes the routes.";
+    if (methods.length === 0) throw new HttpError(404, "RESOURCE_NOT_FOUND", `there is no route ${url.slice(0, 200)}`, { advice });
+    reply.header("allow", methods.join(", "));
+    throw new HttpError(405, "INVALID_REQUEST", `this route takes ${methods.join(", ")}, not ${request.method}`, { advice });
+  });
+}

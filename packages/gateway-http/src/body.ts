@@ -1,0 +1,103 @@
+// Reads request bodies within their limits. Any content type is taken for JSON, since `curl -d` sends
+// that of a form. The site check, not the content type, keeps other sites' forms out.
+
+import { Buffer, isUtf8 } from "node:buffer";
+import type { IncomingMessage } from "node:http";
+import type { Readable } from "node:stream";
+import { createGunzip } from "node:zlib";
+import { checkJson } from "@varve/gateway";
+import type { FastifyInstance, FastifyRequest } from "fastify";
+import type { AppContext } from "./context.ts";
+import { jsonBodyBytesMax } from "./limits.ts";
+import type { Reservation } from "./memory-budget.ts";
+import { HttpError } from "./problem.ts";
+
+/** A body that arrives before a login. */
+const publicBodyBytesMax = 32_768;
+
+export function parseJsonBodies(app: FastifyInstance, { memory }: AppContext): void {
+  app.removeAllContentTypeParsers();
+  app.addContentTypeParser("*", async (request: FastifyRequest) => {
+    const { readsBody, isPublic } = request.routeOptions.config;
+    if (readsBody || request.is404) return undefined;
+    using reservation = memory.reserve();
+    const bytes = await readBody(request.raw, isPublic ? publicBodyBytesMax : jsonBodyBytesMax, reservation);
+    if (bytes.length === 0) return undefined;
+    checkJson(bytes);
+    return JSON.parse(bytes.toString());
+  });
+}
+
+/**
+ * @param reservation grows as bytes arrive, so that a slow client holds only what it has sent.
+ * @returns valid UTF-8 without a byte order mark.
+ */
+export async function readBody(request: IncomingMessage, bytesMax: number, reservation: Reservation): Promise<Buffer> {
+  const { "content-length": length, "content-encoding": encoding = "identity" } = request.headers;
+  if (Number(length) > bytesMax) throw tooLarge(bytesMax);
+  if (!/^(?:identity|gzip)$/i.test(encoding)) {
+    throw new HttpError(415, "UNSUPPORTED_COMPRESSION_TYPE", "the only content-encoding is gzip", {
+      advice: "Use gzip, or no compression.",
+    });
+  }
+  const source = /gzip/i.test(encoding) ? request.pipe(createGunzip()) : request;
+  return toUtf8(await collect(request, source, bytesMax, reservation));
+}
+
+function collect(request: IncomingMessage, source: Readable, bytesMax: number, reservation: Reservation): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    let chunks: Buffer[] = [];
+    let bytes = 0;
+    const fail = (error: unknown) => {
+      chunks = [];
+      source.off("data", onData);
+      if (source !== request) source.destroy();
+      // The rest is discarded, because a client that is still sending may not read the response.
+      request.unpipe().resume();
+      reject(error);
+    };
+    const onData = (chunk: Buffer) => {
+      try {
+        bytes += chunk.length;
+        if (bytes > bytesMax) throw tooLarge(bytesMax);
+        // Tiny chunks cost more than their bytes.
+        reservation.grow(chunk.length + 128);
+        chunks.push(chunk);
+      } catch (error) {
+        fail(error);
+      }
+    };
+    const onClose = () => request.complete || fail(new HttpError(400, "NETWORK_EXCEPTION", "the body is incomplete"));
+    if (request.destroyed) return fail(new HttpError(400, "NETWORK_EXCEPTION", "the connection has closed"));
+    request.once("close", onClose);
+    source.on("data", onData).once("end", () => resolve(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)));
+    source.once("error", (error) => fail(new HttpError(400, "INVALID_REQUEST", `the body cannot be read: ${error.message}`)));
+  });
+}
+
+function toUtf8(bytes: Buffer): Buffer {
+  const mark = bytes.length < 2 ? 0 : bytes.readUInt16BE(0);
+  if (mark === 0xfffe || mark === 0xfeff) return fromUtf16(bytes, mark === 0xfffe ? "utf-16le" : "utf-16be");
+  if (isUtf8(bytes)) return mark === 0xefbb && bytes[2] === 0xbf ? bytes.subarray(3) : bytes;
+  if (mark === 0x1f8b)
+    throw new HttpError(400, "INVALID_REQUEST", "the body is gzip data", { advice: "Add the header content-encoding: gzip." });
+  throw notText("UTF-8");
+}
+
+function fromUtf16(bytes: Buffer, encoding: string): Buffer {
+  try {
+    return Buffer.from(new TextDecoder(encoding, { fatal: true }).decode(bytes));
+  } catch {
+    throw notText("UTF-16");
+  }
+}
+
+function notText(encoding: string): HttpError {
+  const advice = 'Convert the text to UTF-8. Write binary data as {"b64":"…"}.';
+  return new HttpError(400, "INVALID_REQUEST", `the body is not valid ${encoding}`, { advice });
+}
+
+function tooLarge(bytesMax: number): HttpError {
+  const advice = "Split the data over several requests.";
+  return new HttpError(413, "MESSAGE_TOO_LARGE", `the body has more than ${bytesMax} bytes, which is the limit`, { advice });
+}

@@ -1,0 +1,111 @@
+// Tracks the listener's sockets: their TLS handshake, their login gate, and their number.
+
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { isLoopback } from "@varve/model";
+import { type ConnectionSecurity, formatAddress, plaintextConnection, splitAddress } from "@varve/runtime";
+import { type TlsAcceptor, tlsAcceptor } from "@varve/runtime/node";
+import type { Gate } from "@varve/security";
+import { httpConnectionsMax } from "./limits.ts";
+import type { HttpGatewayOptions } from "./options.ts";
+import { HttpError, writeProblem } from "./problem.ts";
+
+interface Connection {
+  readonly security: ConnectionSecurity;
+  /** Created by the first request that needs a login, so that the console's files have no login deadline. */
+  gate: Gate<unknown> | undefined;
+  /** Requests in progress. An upgraded connection keeps its request for good. */
+  requests: number;
+}
+
+export class Connections {
+  readonly #options: Pick<HttpGatewayOptions, "gatekeeper" | "tls">;
+  /** Oldest first. */
+  readonly #open = new Map<Socket, Connection>();
+  #handshakes: TlsAcceptor | undefined;
+  #isDraining = false;
+
+  constructor(options: Pick<HttpGatewayOptions, "gatekeeper" | "tls">) {
+    this.#options = options;
+  }
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  /** Puts the handshake before the server's own connection handler. An `https.Server` could not also serve plaintext. */
+  attach(server: Server): void {
+    const { tls } = this.#options;
+    const handlers = server.listeners("connection");
+    const accept = (socket: Socket, security: ConnectionSecurity) => {
+      if (!this.#add(socket, security)) return void socket.destroy();
+      for (const handler of handlers) handler.call(server, socket);
+    };
+    const explain = (socket: Socket, cause: string) =>
+      writeProblem(socket, new HttpError(400, "INVALID_REQUEST", cause, { advice: "Use https://, and trust the cluster's CA." }));
+    const handshakes = tls && tlsAcceptor(tls, { alpn: ["http/1.1"], explain }, accept);
+    this.#handshakes = handshakes;
+    server
+      .removeAllListeners("connection")
+      .on("connection", (raw) => (handshakes ? handshakes.handle(raw) : accept(raw, plaintextConnection)));
+  }
+
+  securityOf(socket: Socket): ConnectionSecurity {
+    return this.#open.get(socket)?.security ?? plaintextConnection;
+  }
+
+  /** @throws {HttpError} if the socket has closed. */
+  gateOf(socket: Socket): Gate<unknown> {
+    const connection = this.#open.get(socket);
+    if (connection === undefined || socket.remoteAddress === undefined)
+      throw new HttpError(400, "NETWORK_EXCEPTION", "the connection has closed");
+    if (connection.gate !== undefined) return connection.gate;
+    const address = formatAddress(socket.remoteAddress, socket.remotePort);
+    const client = { ...connection.security, protocol: "http", address, isLoopback: isLoopback(splitAddress(address).host) } as const;
+    connection.gate = this.#options.gatekeeper.accept(client, () => socket.destroy());
+    return connection.gate;
+  }
+
+  /** Counts a request until its response closes. */
+  track({ socket }: IncomingMessage, response: ServerResponse): void {
+    const connection = this.#open.get(socket);
+    if (connection === undefined) return;
+    connection.requests += 1;
+    response.once("close", () => {
+      connection.requests -= 1;
+      if (this.#isDraining && connection.requests === 0) socket.destroySoon();
+    });
+  }
+
+  /** Closes each connection once it has no request in progress. */
+  drain(): void {
+    this.#isDraining = true;
+    this.#handshakes?.close();
+    for (const [socket, { requests }] of this.#open) if (requests === 0) socket.destroySoon();
+  }
+
+  destroyAll(): void {
+    for (const socket of this.#open.keys()) socket.destroy();
+  }
+
+  #add(socket: Socket, security: ConnectionSecurity): boolean {
+    if (this.#open.size >= httpConnectionsMax && !this.#evict()) return false;
+    this.#open.set(socket, { security, gate: undefined, requests: 0 });
+    socket.once("close", () => this.#remove(socket));
+    return true;
+  }
+
+  #evict(): boolean {
+    for (const [socket, { requests }] of this.#open) {
+      if (requests > 0) continue;
+      this.#remove(socket.destroy());
+      return true;
+    }
+    return false;
+  }
+
+  #remove(socket: Socket): void {
+    this.#open.get(socket)?.gate?.close();
+    this.#open.delete(socket);
+  }
+}

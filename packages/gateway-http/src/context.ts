@@ -1,0 +1,31 @@
+// What the route modules share.
+
+import type { Gateway } from "@varve/gateway";
+import type { BrowserLogins } from "./access/browser-logins.ts";
+import type { Caller } from "./access/caller.ts";
+import type { Connections } from "./connections.ts";
+import type { MemoryBudget } from "./memory-budget.ts";
+import type { HttpGatewayOptions } from "./options.ts";
+
+export interface AppContext {
+  readonly options: HttpGatewayOptions;
+  readonly gateway: Gateway;
+  readonly connections: Connections;
+  readonly logins: BrowserLogins;
+  readonly memory: MemoryBudget;
+  /** Aborts when shutdown begins. A response without a natural end must end then. */
+  readonly draining: AbortSignal;
+}
+
+declare module "fastify" {
+  interface FastifyRequest {
+    /** Set on every route that is not public. */
+    caller: Caller;
+  }
+  interface FastifyContextConfig {
+    /** Served without a login, and without `request.caller`. */
+    isPublic?: boolean;
+    /** The handler reads the body from `request.raw`. Mark its body schema as `documentationOnly`. */
+    readsBody?: boolean;
+  }
+}

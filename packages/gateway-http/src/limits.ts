@@ -1,0 +1,29 @@
+// The limits of the HTTP listener. See docs/limits.md.
+
+/** Open connections. One more closes the oldest that has no request in progress, or else itself. */
+export const httpConnectionsMax = 10_000;
+/** The request line and headers, which may hold a cursor and a filter. */
+export const httpHeaderBytesMax = 65_536;
+/** Time to send them. */
+export const httpHeadersMs = 10_000;
+/** Time to send a whole request. */
+export const httpRequestMs = 60_000;
+/** A connection is closed after this long without a byte in either direction. Streams must send keepalives. */
+export const httpIdleMs = 65_000;
+
+/** The body of a produce request, after decompression. */
+export const recordsBodyBytesMax = 8_388_608;
+/** Any other body. */
+export const jsonBodyBytesMax = 1_048_576;
+/** Request bodies, parsed records and unsent pages of all requests together. */
+export const httpMemoryBytesMax = 134_217_728;
+/** Pages that are read at a time. */
+export const concurrentReadsMax = 8;
+/** Pages that wait for their turn. */
+export const waitingReadsMax = 1_000;
+
+/** Browser logins per node, and per user. One more ends the oldest. */
+export const browserLoginsMax = 10_000;
+export const browserLoginsPerUserMax = 100;
+/** A browser login ends after this long, or earlier after an hour without a request. */
+export const browserLoginMs = 43_200_000;

@@ -1,0 +1,54 @@
+// Opens the HTTP gateway's port, with or without TLS, and drains it on shutdown.
+
+import { once, setMaxListeners } from "node:events";
+import type { AddressInfo } from "node:net";
+import { ClusterError } from "@varve/model";
+import { splitAddress } from "@varve/runtime";
+import { BrowserLogins } from "./access/browser-logins.ts";
+import { createApp } from "./app.ts";
+import { Connections } from "./connections.ts";
+import { httpMemoryBytesMax } from "./limits.ts";
+import { MemoryBudget } from "./memory-budget.ts";
+import type { HttpGatewayOptions } from "./options.ts";
+
+export interface HttpGateway {
+  /** `host:port` with the real port. */
+  readonly address: string;
+  /** Stops accepting, ends streams, and finishes the requests in flight for at most `graceMs`. */
+  drain(graceMs: number): Promise<void>;
+}
+
+/** @throws if the address is in use. */
+export async function serveGateway(options: HttpGatewayOptions): Promise<HttpGateway> {
+  const { gateway, address } = options;
+  const draining = new AbortController();
+  setMaxListeners(0, draining.signal);
+  const connections = new Connections(options);
+  const logins = new BrowserLogins(gateway.ports);
+  const memory = new MemoryBudget(httpMemoryBytesMax);
+  const app = await createApp({ options, gateway, connections, logins, memory, draining: draining.signal });
+  const { server } = app;
+  connections.attach(server);
+  await once(server.listen(splitAddress(address)), "listening");
+  const bound = `${address.slice(0, address.lastIndexOf(":"))}:${(server.address() as AddressInfo).port}`;
+  gateway.ports.logger.info("HTTP gateway started", { url: `${options.tls ? "https" : "http"}://${bound}` });
+
+  let closed: Promise<unknown> | undefined;
+  return {
+    address: bound,
+    async drain(graceMs) {
+      if (graceMs === 0) connections.destroyAll();
+      closed ??= new Promise((resolve) => {
+        server.close(resolve);
+        connections.drain();
+        draining.abort(new ClusterError("BROKER_NOT_AVAILABLE", "this node is shutting down"));
+      }).then(() => {
+        logins.close();
+        return app.close();
+      });
+      const timer = setTimeout(() => connections.destroyAll(), graceMs);
+      await closed;
+      clearTimeout(timer);
+    },
+  };
+}

@@ -1,0 +1,23 @@
+// Serves the OpenAPI description, which is generated from the routes' schemas.
+
+import swagger from "@fastify/swagger";
+import type { FastifyInstance } from "fastify";
+import { components } from "./schemas.ts";
+
+/** Call before any route is added. */
+export async function registerOpenApi(app: FastifyInstance): Promise<void> {
+  for (const [$id, schema] of Object.entries(components)) app.addSchema({ $id, ...schema });
+  await app.register(swagger, {
+    openapi: {
+      openapi: "3.1.0",
+      info: { title: "Varve", version: "1", description: "Any node serves any partition, as the caller's user." },
+      components: {
+        securitySchemes: { password: { type: "http", scheme: "basic" }, token: { type: "http", scheme: "bearer", bearerFormat: "JWT" } },
+      },
+      // The empty entry stands for a client certificate, a browser's cookie, or no access control.
+      security: [{ password: [] }, { token: [] }, {}],
+    },
+    refResolver: { buildLocalReference: ({ $id }) => String($id) },
+  });
+  app.get("/v1/openapi.json", { config: { isPublic: true }, schema: { hide: true } }, async () => app.swagger());
+}

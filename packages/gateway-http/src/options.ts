@@ -1,0 +1,18 @@
+// What a server gives its HTTP gateway.
+
+import type { Gateway } from "@varve/gateway";
+import type { ServerConfig } from "@varve/model";
+import type { ServerTls } from "@varve/runtime";
+import type { Gatekeeper } from "@varve/security";
+
+export interface HttpGatewayOptions {
+  /** `host:port`; port 0 picks a free one. */
+  readonly address: string;
+  readonly gateway: Gateway;
+  readonly gatekeeper: Gatekeeper<unknown>;
+  readonly accessControl: ServerConfig["access.control"];
+  readonly tls: ServerTls | undefined;
+  /** This node's host names, besides IP addresses and localhost. */
+  readonly allowedHosts: readonly string[];
+  readonly allowedOrigins: readonly string[];
+}

@@ -1,0 +1,25 @@
+// Writes records as CSV (RFC 4180) that a spreadsheet opens as text.
+
+import { Buffer, isUtf8 } from "node:buffer";
+import type { ConsumerRecord } from "@varve/client";
+import { fieldJson } from "@varve/gateway";
+
+/** The byte order mark makes Excel read UTF-8. */
+export const csvHeader = "\ufeffpartition,offset,timestamp,key,value,headers\r\n";
+
+export function csvRow({ partition, offset, timestamp, key, value, headers }: ConsumerRecord): string {
+  const pairs = headers.map((header) => `[${JSON.stringify(header.key)},${fieldJson(header.value)}]`);
+  const time = new Date(timestamp < 0 ? Number.NaN : timestamp).toJSON() ?? "";
+  return `${partition},${offset},${time},${fieldCell(key)},${fieldCell(value)},${pairs.length === 0 ? "" : cell(`[${pairs.join(",")}]`)}\r\n`;
+}
+
+function fieldCell(bytes: Uint8Array | null): string {
+  if (bytes === null) return "";
+  return cell(isUtf8(bytes) ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString() : fieldJson(bytes));
+}
+
+/** An apostrophe keeps a cell from being taken for a formula. A plain number cannot be one. */
+function cell(text: string): string {
+  const isFormula = /^(?:[\t\r\n]|[\s\p{Cc}]*[=+\-@＝＋－＠])/u.test(text) && !/^-\d+(?:\.\d+)?$/.test(text);
+  return `"${isFormula ? "'" : ""}${text.replaceAll('"', '""')}"`;
+}

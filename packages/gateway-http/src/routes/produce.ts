@@ -1,0 +1,87 @@
+// POST /v1/topics/:topic/records: stores records, and responds once they are durable.
+
+import { DeliveryError } from "@varve/client";
+import { type Delivery, parseJsonRecords, produceRecords } from "@varve/gateway";
+import type { FastifyInstance } from "fastify";
+import { readBody } from "../body.ts";
+import type { AppContext } from "../context.ts";
+import { recordsBodyBytesMax } from "../limits.ts";
+import { HttpError, statusOf } from "../problem.ts";
+import { array, boolean, integer, nullable, object, responses, text, topicParams } from "../schemas.ts";
+import { documentationOnly } from "../validation.ts";
+
+/** The objects that hold a record until its response is written. */
+const recordOverheadBytes = 512;
+
+const field = { description: 'A string is stored as its text, {"b64":…} as bytes, and other JSON as written.' };
+const envelope = object(
+  { value: field },
+  {
+    key: field,
+    headers: { type: ["object", "array", "null"], description: "An object, or pairs of name and value." },
+    partition: nullable(integer("By default chosen by the key.", { minimum: 0 })),
+    timestamp: nullable(integer("Milliseconds since the Unix epoch. Defaults to now.", { minimum: -1 })),
+    delayMs: nullable(integer("Queues deliver the record this much later.", { minimum: 0 })),
+    topic: { description: "Ignored." },
+    offset: { description: "Ignored." },
+  },
+);
+
+const schema = {
+  operationId: "produce",
+  summary: "Store records",
+  description: "Takes one record, an array, or JSON lines, with any content type. If one record is invalid, none is stored.",
+  tags: ["records"],
+  params: topicParams,
+  querystring: object(
+    {},
+    {
+      input: text("json-value stores each JSON text whole, as a record's value.", { enum: ["json", "json-value"], default: "json" }),
+      repartition: boolean("Ignores the records' partitions.", { default: false }),
+    },
+  ),
+  body: { [documentationOnly]: true, anyOf: [envelope, array(envelope)], examples: [{ key: "c42", value: { total: 19.9 } }] },
+  response: responses({
+    200: object({
+      topic: text(),
+      records: array(object({ partition: integer(), offset: nullable(integer()) }), "In the request's order."),
+    }),
+  }),
+};
+
+export function produceRoute(app: FastifyInstance, { gateway, memory }: AppContext): void {
+  const { clock, metrics } = gateway.ports;
+  const stored = metrics.counter({ name: "varve_http_produced_records_total", help: "Records stored through the REST API." });
+  app.post<{ Params: { topic: string }; Querystring: { input: string; repartition: boolean } }>(
+    "/v1/topics/:topic/records",
+    { schema, config: { readsBody: true } },
+    async ({ caller, params: { topic }, query, raw }, reply) => {
+      using reservation = memory.reserve();
+      const body = await readBody(raw, recordsBodyBytesMax, reservation);
+      const records = await parseJsonRecords(body, clock, { isPlain: query.input === "json-value", repartition: query.repartition });
+      reservation.grow(records.length * recordOverheadBytes);
+      const deliveries = await produceRecords(gateway, caller, topic, records);
+      let receipts = "";
+      for (const delivery of deliveries) {
+        if (delivery instanceof DeliveryError) throw failureOf(delivery, deliveries);
+        receipts += `${receipts && ","}{"partition":${delivery.partition},"offset":${delivery.offset ?? null}}`;
+      }
+      stored.add(deliveries.length);
+      reply.type("application/json");
+      return `{"topic":"${topic}","records":[${receipts}]}\n`;
+    },
+  );
+}
+
+function failureOf(first: DeliveryError, deliveries: readonly Delivery[]): HttpError {
+  const records = deliveries.map((delivery) =>
+    delivery instanceof DeliveryError
+      ? { outcome: delivery.outcome, code: delivery.code }
+      : { outcome: "stored", partition: delivery.partition, offset: delivery.offset ?? null },
+  );
+  const count = (outcome: string) => records.filter((record) => record.outcome === outcome).length;
+  const counts = `${count("stored")} stored, ${count("refused")} not stored, ${count("unknown")} unknown`;
+  const advice = `${first.help} "records" has the outcome of each record; sending a stored or unknown one again may duplicate it.`;
+  const members = { records, ...(count("stored") > 0 && { retriable: false }) };
+  return new HttpError(statusOf(first.code), first.code, `${first.message} (${counts})`, { advice, members });
+}

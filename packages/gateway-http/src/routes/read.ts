@@ -1,0 +1,138 @@
+// GET /v1/topics/:topic/records: reads a page of records, or exports a range as JSON lines or CSV.
+
+import { Buffer } from "node:buffer";
+import { Readable } from "node:stream";
+import type { ConsumerRecord } from "@varve/client";
+import { compileBoundedFilter, encodeCursor, locateRange, pageRecordsMax, readPage, recordJson } from "@varve/gateway";
+import { ClusterError } from "@varve/model";
+import { type Clock, TimeSlicer } from "@varve/runtime";
+import type { FastifyInstance } from "fastify";
+import type { AppContext } from "../context.ts";
+import { csvHeader, csvRow } from "../records/csv.ts";
+import { exportPages, type ReadNextPage } from "../records/export.ts";
+import { parsePlace, parseStart } from "../records/positions.ts";
+import { ReadSlots } from "../records/read-slots.ts";
+import { array, boolean, int32Max, integer, object, recordSchema, responses, text, topicParams } from "../schemas.ts";
+
+interface ReadQuery {
+  readonly from: string;
+  readonly until: string;
+  readonly cursor?: string;
+  readonly partition?: readonly number[];
+  readonly limit?: number;
+  readonly filter?: string;
+  readonly values: "text" | "json";
+  readonly format?: "json" | keyof typeof exportTypes;
+}
+
+const exportTypes = { jsonl: "application/x-ndjson", csv: "text/csv" } as const;
+const defaultLimit = 100;
+
+const page = object(
+  {
+    records: array(recordSchema, "Oldest first."),
+    cursor: text("Continues with newer records."),
+    previous: text("A cursor for older records."),
+    more: boolean("The range goes on in the direction of the read, even if this page is short or empty."),
+    scanned: integer("Records read, including those that the page leaves out."),
+  },
+  { warning: text("The filter could not evaluate some records, or retention has overtaken the cursor.") },
+);
+
+const schema = {
+  operationId: "read",
+  summary: "Read a page of committed records, or export a range",
+  tags: ["records"],
+  params: topicParams,
+  querystring: object(
+    {},
+    {
+      from: text("start, end (the newest records), a time such as 2026-05-01T12:00:00Z or -2h, an offset, or offsets such as 0:17,2:40.", {
+        default: "start",
+      }),
+      until: text("A time or offset before which to stop.", { default: "end" }),
+      cursor: text("The `cursor` or `previous` of another page. It replaces `from` and `partition`."),
+      partition: { ...array(integer(undefined, { minimum: 0, maximum: int32Max }), "Default: all."), minItems: 1 },
+      limit: integer(`Default ${defaultLimit}, and a page has at most ${pageRecordsMax}. An export has no limit by default.`, {
+        minimum: 1,
+      }),
+      filter: text("A CEL expression over key, value, text, headers, partition, offset and timestamp."),
+      values: text("json embeds values that are JSON objects or arrays.", { enum: ["text", "json"], default: "text" }),
+      format: text("Defaults to the accept header's type, or json.", { enum: ["json", ...Object.keys(exportTypes)] }),
+    },
+  ),
+  response: responses({
+    200: {
+      description: "A page, or an export.",
+      content: { "application/json": { schema: page }, [exportTypes.jsonl]: { schema: {} }, [exportTypes.csv]: { schema: text() } },
+    },
+  }),
+};
+
+export function readRoute(app: FastifyInstance, { gateway, memory }: AppContext): void {
+  const { clock } = gateway.ports;
+  const slots = new ReadSlots();
+  app.get<{ Params: { topic: string }; Querystring: ReadQuery }>("/v1/topics/:topic/records", { schema }, async (request, reply) => {
+    const { caller, query, params } = request;
+    const { topic } = params;
+    const { signal } = caller;
+    // An empty range needs no fetch, which is what the brokers would deny.
+    const denial = caller.permissions.check("read", { type: "topic", name: topic });
+    if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
+    const start = parseStart(query, clock.wallMs());
+    const until = parsePlace("until", query.until, clock.wallMs());
+    const filter = query.filter?.trim() ? await compileBoundedFilter(query.filter) : undefined;
+    const varve = await caller.client();
+    const range = await locateRange(varve, { topic, start, until, partitions: query.partition }, signal);
+    const read: ReadNextPage = (part, limit) => slots.run(signal, (within) => readPage(varve, part, { limit, filter }, within));
+    const toJson = (record: ConsumerRecord) => recordJson(record, { embedsJson: query.values === "json" });
+
+    // Holds the text that the client has not read yet.
+    const reservation = memory.reserve();
+    signal.addEventListener("abort", () => reservation[Symbol.dispose]());
+    const hold = (body: string) => {
+      signal.throwIfAborted();
+      const bytes = Buffer.from(body);
+      reservation[Symbol.dispose]();
+      reservation.grow(bytes.length);
+      return bytes;
+    };
+
+    const format = query.format ?? formatOf(request.headers.accept);
+    if (format === "json") {
+      const { records, newer, older, more, scanned } = await read(range, Math.min(query.limit ?? defaultLimit, pageRecordsMax));
+      const expired = range.expired > 0 ? `retention has deleted ${range.expired} offsets after the cursor` : undefined;
+      const warning = [expired, filter?.warning()].filter(Boolean).join("; ") || undefined;
+      const rest = JSON.stringify({ cursor: encodeCursor(newer), previous: encodeCursor(older), more, scanned, warning });
+      const lines = await render(clock, records, toJson);
+      return reply.type("application/json; charset=utf-8").send(hold(`{"records":[${lines.join(",\n")}],${rest.slice(1)}\n`));
+    }
+
+    const toLine = format === "csv" ? csvRow : (record: ConsumerRecord) => `${toJson(record)}\n`;
+    const limit = query.limit ?? (range.cursor.direction === "older" ? defaultLimit : Number.POSITIVE_INFINITY);
+    async function* chunks(): AsyncGenerator<Buffer> {
+      let head = format === "csv" ? csvHeader : "";
+      for await (const records of exportPages(range, limit, read)) {
+        yield hold(head + (await render(clock, records, toLine)).join(""));
+        head = "";
+      }
+    }
+    reply.type(`${exportTypes[format]}; charset=utf-8`).header("content-disposition", `attachment; filename="${topic}.${format}"`);
+    return reply.send(Readable.from(chunks(), { objectMode: false }));
+  });
+}
+
+function formatOf(accept = ""): NonNullable<ReadQuery["format"]> {
+  if (accept.includes("application/json")) return "json";
+  return accept.includes(exportTypes.csv) ? "csv" : accept.includes(exportTypes.jsonl) ? "jsonl" : "json";
+}
+
+async function render(clock: Clock, records: readonly ConsumerRecord[], toText: (record: ConsumerRecord) => string): Promise<string[]> {
+  const slicer = new TimeSlicer(clock);
+  const texts: string[] = [];
+  for (const record of records) {
+    texts.push(toText(record));
+    if (slicer.shouldYield) await slicer.yieldNow();
+  }
+  return texts;
+}

@@ -1,0 +1,95 @@
+// /v1/session: who the caller is, and the login and logout of browsers.
+
+import { Buffer } from "node:buffer";
+import { ClusterError } from "@varve/model";
+import type { Principal } from "@varve/security";
+import type { FastifyInstance } from "fastify";
+import { loginCookie, loginIdOf } from "../access/cookie.ts";
+import type { AppContext } from "../context.ts";
+import { HttpError } from "../problem.ts";
+import { integer, noContent, nullable, object, responses, text } from "../schemas.ts";
+
+type Credentials = { readonly username: string; readonly password: string } | { readonly token: string };
+
+const sessionSchema = object({
+  user: text(),
+  mechanism: text('How the user logged in: "PLAIN", "OAUTHBEARER", "certificate" or "none".'),
+  accessControl: text(undefined, { enum: ["off", "permissive", "enforce"] }),
+  expiresMs: nullable(integer("When the login ends, in Unix time.")),
+  nodeId: integer("The node that responded."),
+});
+
+const secret = text(undefined, { minLength: 1, maxLength: 16_384 });
+const credentialsSchema = { anyOf: [object({ username: text(undefined, { minLength: 1 }), password: secret }), object({ token: secret })] };
+
+export function sessionRoutes(app: FastifyInstance, { options, gateway, connections, logins }: AppContext): void {
+  const { accessControl } = options;
+  const tags = ["session"];
+  const describe = ({ user, mechanism }: Principal, expiresMs: number | undefined) => ({
+    user,
+    mechanism,
+    accessControl,
+    expiresMs: expiresMs ?? null,
+    nodeId: gateway.nodeId,
+  });
+
+  app.get(
+    "/v1/session",
+    { schema: { operationId: "getSession", summary: "Describe the caller", tags, response: responses({ 200: sessionSchema }) } },
+    async ({ caller }) => describe(caller.principal, caller.expiresMs),
+  );
+
+  app.post<{ Body: Credentials }>(
+    "/v1/session",
+    {
+      config: { isPublic: true },
+      schema: {
+        operationId: "logIn",
+        summary: "Log in with a password or a JWT, for a cookie that only this node accepts",
+        tags,
+        security: [],
+        body: credentialsSchema,
+        response: responses({ 200: sessionSchema }),
+      },
+    },
+    async ({ raw, body }, reply) => {
+      if (accessControl === "off") {
+        throw new HttpError(409, "SECURITY_DISABLED", "this node runs with access.control=off", { advice: "Use it without a login." });
+      }
+      const session = await connections.gateOf(raw.socket).headerSession(authorizationOf(body));
+      logins.end(loginIdOf(raw), "the browser has logged in again");
+      const { id, expiresMs } = logins.begin(session);
+      reply.header("set-cookie", loginCookie(raw, id, connections.securityOf(raw.socket).isTls));
+      return describe(session.principal, expiresMs);
+    },
+  );
+
+  app.delete(
+    "/v1/session",
+    {
+      config: { isPublic: true },
+      schema: {
+        operationId: "logOut",
+        summary: "End the cookie's login and its streams",
+        tags,
+        security: [],
+        response: responses({ 204: noContent }),
+      },
+    },
+    async ({ raw }, reply) => {
+      logins.end(loginIdOf(raw), "the user has logged out");
+      return reply
+        .header("set-cookie", loginCookie(raw, undefined, connections.securityOf(raw.socket).isTls))
+        .code(204)
+        .send();
+    },
+  );
+}
+
+function authorizationOf(credentials: Credentials): string {
+  if ("token" in credentials) return `Bearer ${credentials.token.trim()}`;
+  const { username, password } = credentials;
+  // Basic cannot carry such a name.
+  if (username.includes(":")) throw new ClusterError("SASL_AUTHENTICATION_FAILED", "a user name with a colon cannot log in over HTTP");
+  return `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`;
+}

@@ -1,0 +1,227 @@
+// /v1/topics: list, create, describe and delete topics, change their settings, and add partitions.
+
+import type { PartitionDescription, TopicSpec, Varve } from "@varve/client";
+import { ClusterError, internalTopicNames } from "@varve/model";
+import type { FastifyInstance } from "fastify";
+import { withinDeadline } from "../deadline.ts";
+import { array, boolean, int32Max, integer, noContent, nullable, object, responses, text, topicName, topicParams } from "../schemas.ts";
+
+interface TopicRequest {
+  Params: { readonly topic: string };
+}
+type SettingValue = string | number | boolean;
+
+const tags = ["topics"];
+const count = { minimum: 1, maximum: int32Max };
+const summary = object({ name: text(), topicId: text(), partitionCount: integer(), replicationFactor: integer() });
+const nodeIds = array(integer());
+const description = object({
+  name: text(),
+  topicId: text(),
+  partitions: array(
+    object({
+      partition: integer(),
+      leader: nullable(integer()),
+      leaderEpoch: integer(),
+      replicas: nodeIds,
+      inSyncReplicas: nodeIds,
+      targetReplicas: array(integer(), "The target of a reassignment in progress."),
+      startOffset: nullable(integer("Null if the leader did not respond.")),
+      endOffset: nullable(integer("The high watermark. Null if the leader did not respond.")),
+    }),
+  ),
+});
+const settings = object({
+  settings: array(object({ key: text(), value: text(), isSet: boolean(), defaultValue: text(), about: text() })),
+});
+const settingTypes = ["string", "number", "boolean"];
+
+/** A description does not wait longer for offsets, so that it stays quick during an outage. */
+const offsetsMs = 2_000;
+
+export function topicRoutes(app: FastifyInstance): void {
+  app.get<{ Querystring: { search: string; after: string; limit: number; internal: boolean } }>(
+    "/v1/topics",
+    {
+      schema: {
+        operationId: "listTopics",
+        summary: "List topics by name",
+        tags,
+        querystring: object(
+          {},
+          {
+            search: text("Only names that contain this text, in any case.", { default: "" }),
+            after: text("The `next` of the previous page.", { default: "" }),
+            limit: integer(undefined, { default: 100, minimum: 1, maximum: 10_000 }),
+            internal: boolean("Includes the cluster's own topics.", { default: false }),
+          },
+        ),
+        response: responses({
+          200: object({ topics: array(summary), total: integer("Matches in all pages."), next: nullable(text("Null on the last page.")) }),
+        }),
+      },
+    },
+    async ({ caller, query: { search, after, limit, internal } }) => {
+      const { admin } = await caller.client();
+      const wanted = search.toLowerCase();
+      const all = await admin.listTopics({ signal: caller.signal });
+      const matches = all.filter(({ name }) => (internal || !internalTopicNames.includes(name)) && name.toLowerCase().includes(wanted));
+      const rest = matches.filter(({ name }) => name > after);
+      return { topics: rest.slice(0, limit), total: matches.length, next: rest.length > limit ? rest[limit - 1]!.name : null };
+    },
+  );
+
+  app.post<{ Body: TopicSpec }>(
+    "/v1/topics",
+    {
+      schema: {
+        operationId: "createTopic",
+        summary: "Create a topic",
+        tags,
+        body: object(
+          { name: topicName },
+          {
+            partitions: integer("Defaults to the cluster's setting.", count),
+            replicationFactor: integer("Defaults to the cluster's setting.", { minimum: 1, maximum: 32_767 }),
+            config: { type: "object", description: "Topic settings.", additionalProperties: { type: settingTypes } },
+          },
+        ),
+        response: responses({ 201: summary }),
+      },
+    },
+    async ({ caller, body }, reply) => {
+      const { admin } = await caller.client();
+      const created = await admin.createTopic(body, { signal: caller.signal });
+      return reply.code(201).header("location", `/v1/topics/${created.name}`).send(created);
+    },
+  );
+
+  app.get<TopicRequest>(
+    "/v1/topics/:topic",
+    {
+      schema: {
+        operationId: "describeTopic",
+        summary: "Describe a topic's partitions, with leader, ISR and offsets",
+        tags,
+        params: topicParams,
+        response: responses({ 200: description }),
+      },
+    },
+    async ({ caller, params }) => describeTopic(await caller.client(), params.topic, caller.signal),
+  );
+
+  app.delete<TopicRequest>(
+    "/v1/topics/:topic",
+    {
+      schema: {
+        operationId: "deleteTopic",
+        summary: "Delete a topic and its records",
+        tags,
+        params: topicParams,
+        response: responses({ 204: noContent }),
+      },
+    },
+    async ({ caller, params }, reply) => {
+      const { admin } = await caller.client();
+      await admin.deleteTopic(params.topic, { signal: caller.signal });
+      return reply.code(204).send();
+    },
+  );
+
+  app.get<TopicRequest>(
+    "/v1/topics/:topic/settings",
+    {
+      schema: {
+        operationId: "getTopicSettings",
+        summary: "List a topic's settings",
+        tags,
+        params: topicParams,
+        response: responses({ 200: settings }),
+      },
+    },
+    async ({ caller, params }) => {
+      const { admin } = await caller.client();
+      return { settings: await admin.describeConfigs(params.topic, { signal: caller.signal }) };
+    },
+  );
+
+  app.patch<TopicRequest & { Body: Readonly<Record<string, SettingValue | null>> }>(
+    "/v1/topics/:topic/settings",
+    {
+      schema: {
+        operationId: "changeTopicSettings",
+        summary: "Change the given settings; null resets one to its default",
+        tags,
+        params: topicParams,
+        body: { type: "object", additionalProperties: { type: [...settingTypes, "null"] }, examples: [{ "retention.ms": "1d" }] },
+        response: responses({ 204: noContent }),
+      },
+    },
+    async ({ caller, params, body }, reply) => {
+      const { admin } = await caller.client();
+      const set = Object.fromEntries(Object.entries(body).filter((entry): entry is [string, SettingValue] => entry[1] !== null));
+      const unset = Object.keys(body).filter((key) => body[key] === null);
+      await admin.alterConfigs(params.topic, { set, unset }, { signal: caller.signal });
+      return reply.code(204).send();
+    },
+  );
+
+  app.post<TopicRequest & { Body: { readonly partitions: number } }>(
+    "/v1/topics/:topic/partitions",
+    {
+      schema: {
+        operationId: "addPartitions",
+        summary: "Add partitions, which changes the partition of most keys",
+        tags,
+        params: topicParams,
+        body: object({ partitions: integer("The new total.", count) }),
+        response: responses({ 204: noContent }),
+      },
+    },
+    async ({ caller, params, body }, reply) => {
+      const { admin } = await caller.client();
+      await admin.createPartitions(params.topic, body.partitions, { signal: caller.signal });
+      return reply.code(204).send();
+    },
+  );
+}
+
+async function describeTopic(varve: Varve, name: string, signal: AbortSignal) {
+  const { topicId, partitions } = await varve.admin.describeTopic(name, { signal });
+  const led = partitions.filter(({ leader }) => leader !== undefined);
+  const offsetsAt = async (position: "earliest" | "latest") => {
+    const byLeader = [...Map.groupBy(led, ({ leader }) => leader).values()];
+    return new Map((await Promise.all(byLeader.map((some) => listOffsets(varve, name, some, position, signal)))).flat());
+  };
+  const [starts, ends] = await Promise.all([offsetsAt("earliest"), offsetsAt("latest")]);
+  return {
+    name,
+    topicId,
+    partitions: partitions.map((one) => ({
+      ...one,
+      leader: one.leader ?? null,
+      startOffset: starts.get(one.partition) ?? null,
+      endOffset: ends.get(one.partition) ?? null,
+    })),
+  };
+}
+
+/** Empty if the leader does not respond. */
+async function listOffsets(
+  varve: Varve,
+  topic: string,
+  some: readonly PartitionDescription[],
+  position: "earliest" | "latest",
+  signal: AbortSignal,
+) {
+  const partitions = some.map(({ partition }) => partition);
+  try {
+    const listed = await withinDeadline(offsetsMs, "listing offsets", signal, (within) =>
+      varve.admin.listOffsets(topic, position, { partitions, signal: within }),
+    );
+    return listed.map(({ partition, offset }) => [partition, offset] as const);
+  } catch (error) {
+    if (error instanceof ClusterError && !signal.aborted) return [];
+    throw error;
+  }
+}

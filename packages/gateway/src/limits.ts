@@ -1,0 +1,31 @@
+// The limits that all gateway protocols share. See docs/limits.md.
+
+/** SDK clients per node, one for each user and address. One more closes the longest idle, or is rejected. */
+export const gatewayClientsMax = 1_024;
+/** An unused client is closed after this long. */
+export const gatewayClientIdleMs = 60_000;
+/** A lookup, a change or a page of records fails after this long. */
+export const gatewayRequestMs = 10_000;
+/** A record that is not acknowledged after this long fails. */
+export const gatewayDeliveryMs = 20_000;
+
+/** Levels of arrays and objects in one JSON text. */
+export const jsonDepthMax = 128;
+/** Records in one produce request. */
+export const produceRecordsMax = 100_000;
+/** Headers of one record that is given as JSON. */
+export const recordHeadersMax = 1_000;
+
+/** Records in one page. */
+export const pageRecordsMax = 10_000;
+/** Keys, values and headers in one page. The last record may exceed it. */
+export const pageBytesMax = 2_097_152;
+/** A page stops scanning after this many fetched and decompressed bytes, and returns a cursor. */
+export const scanBytesMax = 16_777_216;
+/** The same for time. */
+export const scanMsMax = 1_000;
+
+/** Characters of a filter. */
+export const filterLengthMax = 2_000;
+/** Operators, calls, names and literals in a filter. */
+export const filterTermsMax = 100;

@@ -1,0 +1,75 @@
+// Resolves where a read starts and ends in each partition.
+
+import type { Position, Varve } from "@varve/client";
+import { ClusterError, type LogPlace } from "@varve/model";
+import { type Cursor, topicTagLength } from "./cursor.ts";
+
+/** "latest" reads older records; any other place newer ones. `offsets` names the partitions to read. */
+export type Start = LogPlace | { readonly offsets: ReadonlyMap<number, number> } | { readonly cursor: Cursor };
+
+export interface RangeQuery {
+  readonly topic: string;
+  readonly start: Start;
+  /** Default: all. */
+  readonly partitions?: readonly number[] | undefined;
+  /** Where the range ends, exclusive. Default "latest": the last stable offsets. */
+  readonly until?: LogPlace | undefined;
+}
+
+export interface ReadRange {
+  readonly topic: string;
+  /** Within the bounds. */
+  readonly cursor: Cursor;
+  /** By partition. `end` is exclusive. */
+  readonly bounds: ReadonlyMap<number, { readonly start: number; readonly end: number }>;
+  /** Offsets after the given cursor that retention has deleted. */
+  readonly expired: number;
+}
+
+/** @throws {ClusterError} also UNKNOWN_TOPIC_OR_PARTITION, and INCONSISTENT_TOPIC_ID for a cursor of another topic. */
+export async function locateRange({ admin }: Varve, query: RangeQuery, signal: AbortSignal): Promise<ReadRange> {
+  const { topic, start, until = "latest" } = query;
+  const described = await admin.describeTopic(topic, { signal });
+  const topicTag = described.topicId.slice(0, topicTagLength);
+  const given = typeof start === "object" && "cursor" in start ? start.cursor : undefined;
+  if (given !== undefined && given.topicTag !== topicTag) {
+    throw new ClusterError("INCONSISTENT_TOPIC_ID", `the cursor is for another topic, or ${topic} was deleted and created again`);
+  }
+  const explicit = given?.offsets ?? (typeof start === "object" && "offsets" in start ? start.offsets : undefined);
+  const selection = given?.isWholeTopic ? undefined : (explicit?.keys() ?? query.partitions);
+  const partitions = choosePartitions(topic, described.partitions.length, selection);
+
+  const list = async (position: Position) =>
+    (await admin.listOffsets(topic, position, { partitions, isolation: "read-committed", signal })).map(({ offset }) => offset);
+  const [starts, ends] = await Promise.all([list("earliest"), list("latest")]);
+  const clamp = (offset: number | undefined, at: number) => Math.min(Math.max(offset ?? ends[at]!, starts[at]!), ends[at]!);
+  const resolve = async (place: LogPlace): Promise<readonly number[]> => {
+    if (typeof place === "string") return (place === "earliest" ? starts : ends).map(clamp);
+    return ("offset" in place ? partitions.map(() => place.offset) : await list(place)).map(clamp);
+  };
+  const untils = await resolve(until);
+  const wanted = explicit === undefined ? await resolve(start as LogPlace) : partitions.map((partition) => explicit.get(partition) ?? 0);
+  const direction = given?.direction ?? (start === "latest" ? "older" : "newer");
+  const isResumed = given?.direction === "newer";
+  return {
+    topic,
+    cursor: {
+      topicTag,
+      direction,
+      isWholeTopic: selection === undefined,
+      // A cursor never moves back, even if a new leader reports an earlier end.
+      offsets: new Map(
+        partitions.map((partition, at) => [partition, Math.max(starts[at]!, isResumed ? wanted[at]! : Math.min(wanted[at]!, untils[at]!))]),
+      ),
+    },
+    bounds: new Map(partitions.map((partition, at) => [partition, { start: starts[at]!, end: untils[at]! }])),
+    expired: isResumed ? wanted.reduce((sum, offset, at) => sum + Math.max(0, starts[at]! - offset), 0) : 0,
+  };
+}
+
+function choosePartitions(topic: string, count: number, selection: Iterable<number> | undefined): readonly number[] {
+  if (selection === undefined) return Array.from({ length: count }, (_, partition) => partition);
+  const chosen = [...new Set(selection)].sort((one, other) => one - other);
+  if (chosen.at(-1)! < count) return chosen;
+  throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} has partitions 0 to ${count - 1}, not ${chosen.at(-1)}`);
+}

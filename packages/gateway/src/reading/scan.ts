@@ -1,0 +1,114 @@
+// Scans offset ranges of a topic for the records that pass a filter, within a budget.
+
+import type { ConsumerRecord, Varve } from "@varve/client";
+import { ClusterError } from "@varve/model";
+import type { RecordFilter } from "@varve/replay";
+import { type Clock, TimeSlicer } from "@varve/runtime";
+import { scanBytesMax, scanMsMax } from "../limits.ts";
+
+/** One partition's part of a scan. */
+export interface Span {
+  readonly partition: number;
+  /** The first offset that is not scanned yet. */
+  next: number;
+  /** Exclusive. */
+  readonly end: number;
+  /** @returns false to end the span after this record. */
+  found(record: ConsumerRecord): boolean;
+}
+
+/** What a record object costs beyond its bytes. */
+const recordOverheadBytes = 64;
+const fetchBytesMax = 1_048_576;
+
+export function sizeOf({ key, value, headers }: ConsumerRecord): number {
+  let bytes = recordOverheadBytes + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += recordOverheadBytes + header.key.length + (header.value?.length ?? 0);
+  return bytes;
+}
+
+export class Scanner {
+  /** Records that were read so far, whether they passed the filter or not. */
+  scanned = 0;
+  /** Until this is set, the budget is not enforced, so that every page makes progress. */
+  mayStop = false;
+  readonly #varve: Varve;
+  readonly #clock: Clock;
+  readonly #topic: string;
+  readonly #filter: RecordFilter | undefined;
+  readonly #slicer: TimeSlicer;
+  readonly #untilMs: number;
+  #fetchedBytes = 0;
+  #decodedBytes = 0;
+
+  constructor(varve: Varve, topic: string, filter: RecordFilter | undefined) {
+    this.#varve = varve;
+    this.#clock = varve.raw.ports.clock;
+    this.#topic = topic;
+    this.#filter = filter;
+    this.#slicer = new TimeSlicer(this.#clock);
+    this.#untilMs = this.#clock.monotonicMs() + scanMsMax;
+  }
+
+  /** Fetched or decompressed so far, whichever is more. */
+  get bytes(): number {
+    return Math.max(this.#fetchedBytes, this.#decodedBytes);
+  }
+
+  get isSpent(): boolean {
+    return this.mayStop && (this.bytes >= scanBytesMax || this.#clock.monotonicMs() >= this.#untilMs);
+  }
+
+  /**
+   * Advances the spans until each has ended or the budget is spent.
+   * @param progress is called after a span has advanced.
+   */
+  async scan(spans: readonly Span[], progress: (span: Span) => void, signal: AbortSignal): Promise<void> {
+    const open = new Map(spans.filter(({ next, end }) => next < end).map((span) => [span.partition, span]));
+    if (open.size === 0) return;
+    const topic = this.#topic;
+    const assignments = [...open.values()].map(({ partition, next }) => ({ topic, partition, from: { offset: next } }));
+    const partitionMaxBytes = this.#filter === undefined ? Math.ceil(fetchBytesMax / 4 / open.size) : fetchBytesMax / 4;
+    // The spans are committed already, so a long poll would only delay the result.
+    const options = {
+      maxWaitMs: 20,
+      maxBytes: fetchBytesMax,
+      partitionMaxBytes,
+      prefetchBytes: fetchBytesMax,
+      onOutOfRange: "earliest",
+    } as const;
+    await using consumer = this.#varve.consume(assignments, options);
+    while (open.size > 0 && !this.isSpent) {
+      const batch = await consumer.take({ signal });
+      if (batch === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "this node is shutting down");
+      const span = open.get(batch.partition);
+      if (span === undefined) continue;
+      const isWanted = await this.#visit(span, batch, progress);
+      this.#fetchedBytes += batch.byteLength;
+      if (isWanted) span.next = Math.max(span.next, Math.min(batch.nextOffset, span.end));
+      progress(span);
+      if (isWanted && span.next < span.end) continue;
+      open.delete(span.partition);
+      consumer.pause(span.partition);
+    }
+  }
+
+  /** @returns false if it stopped early. */
+  async #visit(span: Span, records: Iterable<ConsumerRecord>, progress: (span: Span) => void): Promise<boolean> {
+    for (const record of records) {
+      const { offset, timestamp, key, value } = record;
+      if (offset >= span.end) break;
+      if (offset < span.next) continue;
+      this.scanned += 1;
+      this.#decodedBytes += sizeOf(record);
+      span.next = offset + 1;
+      const passes = this.#filter?.matches(span.partition, { offset, timestamp, key, value, headers: () => record.headers }) ?? true;
+      if (passes && !span.found(record)) return false;
+      if (!this.#slicer.shouldYield) continue;
+      progress(span);
+      if (this.isSpent) return false;
+      await this.#slicer.yieldNow();
+    }
+    return true;
+  }
+}

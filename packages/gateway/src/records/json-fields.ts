@@ -1,0 +1,48 @@
+// Converts the JSON source of a key, a value or headers to what is stored. See docs/input.md.
+// All functions take valid JSON, and throw a `ClusterError` with the code INVALID_RECORD.
+
+import { ClusterError } from "@varve/model";
+import { compact, excerpt, membersOf, partsOf, unquote } from "./json-source.ts";
+
+type Field = string | Uint8Array | null;
+
+/** Spacing and escapes must not move a structured key to another partition. */
+export function toKey(source: string): Field {
+  if (source[0] === '"') return toField(source);
+  const unescaped = source.replaceAll(/(?:\\u[\da-f]{4})+|\\./gi, (escaped) => JSON.stringify(JSON.parse(`"${escaped}"`)).slice(1, -1));
+  return toField(compact(unescaped));
+}
+
+/** A string gives its text, `{"b64": …}` its bytes, and any other JSON its source. */
+export function toField(source: string): Field {
+  if (source === "null") return null;
+  if (source[0] === '"') return toText(source);
+  const parts = /^\{\s*"b64"\s*:\s*"/.test(source) ? partsOf(source) : [];
+  return parts.length === 2 ? fromBase64(unquote(parts[1]!)) : source;
+}
+
+export function toHeaders(source: string): readonly (readonly [name: string, value: Field])[] {
+  if (source === "null") return [];
+  if (source[0] === "{") return membersOf(source).map(([name, value]) => [name, toField(value)]);
+  return (source[0] === "[" ? partsOf(source) : [source]).map((pair) => {
+    const parts = pair[0] === "[" ? partsOf(pair) : [];
+    if (parts.length === 2 && parts[0]![0] === '"') return [toText(parts[0]!), toField(parts[1]!)];
+    throw new ClusterError("INVALID_RECORD", 'headers are pairs, as in [["tenant","a"]], or an object');
+  });
+}
+
+function toText(source: string): string {
+  const text = unquote(source);
+  if (text.isWellFormed()) return text;
+  throw new ClusterError("INVALID_RECORD", `${excerpt(text)} has half of a surrogate pair, which UTF-8 cannot store`);
+}
+
+/** Takes either alphabet, with or without padding and line ends. */
+function fromBase64(encoded: string): Uint8Array {
+  const digits = encoded.replaceAll(/[\r\n]/g, "").replace(/==?$/, "");
+  if (/[^\w+/-]/.test(digits) || digits.length % 4 === 1) throw new ClusterError("INVALID_RECORD", `${excerpt(encoded)} is not base64`);
+  const binary = atob(digits.replaceAll("-", "+").replaceAll("_", "/"));
+  const bytes = new Uint8Array(binary.length);
+  for (let at = 0; at < bytes.length; at += 1) bytes[at] = binary.charCodeAt(at);
+  return bytes;
+}

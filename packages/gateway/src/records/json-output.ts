@@ -1,0 +1,43 @@
+// Writes a record as one line of JSON, in the form that the produce request and `varve produce` read.
+
+import type { ConsumerRecord } from "@varve/client";
+import { ascii, checkJson } from "./json-scanner.ts";
+
+export interface RecordJsonOptions {
+  /** Writes a value that is a JSON object or array on one line as itself, instead of as a string. */
+  readonly embedsJson?: boolean | undefined;
+}
+
+const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+export function recordJson(record: ConsumerRecord, { embedsJson = false }: RecordJsonOptions = {}): string {
+  const { topic, partition, offset, timestamp, key, value } = record;
+  const headers = record.headers.map((header) => `[${JSON.stringify(header.key)},${fieldJson(header.value)}]`);
+  const valueJson = (embedsJson && value !== null ? embeddable(value) : undefined) ?? fieldJson(value);
+  const place = `"topic":"${topic}","partition":${partition},"offset":${offset},"timestamp":${timestamp}`;
+  return `{${place},"key":${fieldJson(key)},"value":${valueJson},"headers":[${headers.join(",")}]}`;
+}
+
+/** A string where the bytes are UTF-8, else `{"b64":…}`. */
+export function fieldJson(bytes: Uint8Array | null): string {
+  if (bytes === null) return "null";
+  try {
+    return JSON.stringify(strictUtf8.decode(bytes));
+  } catch {
+    let binary = "";
+    for (let at = 0; at < bytes.length; at += 4096) binary += String.fromCharCode(...bytes.subarray(at, at + 4096));
+    return `{"b64":"${btoa(binary)}"}`;
+  }
+}
+
+/** The value's text, if sending it back as JSON stores the same bytes. */
+function embeddable(value: Uint8Array): string | undefined {
+  if ((value[0] !== ascii.openBrace && value[0] !== ascii.openBracket) || value.at(-1)! <= 32) return undefined;
+  try {
+    checkJson(value);
+    const text = strictUtf8.decode(value);
+    return /[\r\n]|^\{\s*"b64"/.test(text) ? undefined : text;
+  } catch {
+    return undefined;
+  }
+}

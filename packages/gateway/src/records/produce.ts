@@ -1,0 +1,110 @@
+// Produces the records of one request for a caller, and reports what became of each.
+
+import { DeliveryError, type ProducerRecord, type Receipt, type Settled } from "@varve/client";
+import { ClusterError, failureOf } from "@varve/model";
+import { TimeSlicer } from "@varve/runtime";
+import type { Session } from "@varve/security";
+import type { ClientLease } from "../client-pool.ts";
+import type { Gateway } from "../gateway.ts";
+import { RecordError } from "./record-error.ts";
+import { TopicRules } from "./topic-rules.ts";
+
+export interface GatewayRecord extends ProducerRecord {
+  /** Queues deliver the record no earlier than this long from now. */
+  readonly delayMs?: number | undefined;
+}
+
+export type Delivery = Receipt | DeliveryError;
+
+/** The clock is read once per this many records. */
+const sliceRecords = 256;
+
+/**
+ * Checks all records, then sends them in order with acks=all.
+ * @param signal stops the sending. Records that were sent before are still awaited.
+ * @returns one result per record, once each is stored or has failed.
+ * @throws {RecordError} or another `ClusterError`, only if nothing was sent.
+ */
+export async function produceRecords(
+  gateway: Gateway,
+  caller: Pick<Session<unknown>, "principal" | "permissions">,
+  topic: string,
+  records: readonly GatewayRecord[],
+  signal?: AbortSignal,
+): Promise<readonly Delivery[]> {
+  // The leaders check again. This check keeps `gateway.topic` from revealing a topic.
+  const denial = caller.permissions.check("write", { type: "topic", name: topic });
+  if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
+  const { clock } = gateway.ports;
+  const rules = new TopicRules(await gateway.topic(topic), clock.wallMs());
+  using lease = await gateway.acquire(caller.principal);
+  const slicer = new TimeSlicer(clock);
+  const checked: ProducerRecord[] = [];
+  for (const given of records) {
+    const record = given.delayMs === undefined ? given : await withDelay(lease, topic, given, checked.length);
+    const failure = rules.check(record);
+    if (failure !== undefined) throw new RecordError(failure.code, checked.length, failure.message);
+    if (checked.push(record) % sliceRecords === 0 && slicer.shouldYield) await slicer.yieldNow();
+  }
+  return await send(lease, topic, checked, slicer, signal);
+}
+
+async function withDelay(
+  { varve }: ClientLease,
+  topic: string,
+  { delayMs, ...record }: GatewayRecord,
+  index: number,
+): Promise<ProducerRecord> {
+  try {
+    return await varve.delayed(topic, record, { delayMs });
+  } catch (error) {
+    const { code, message } = failureOf(error);
+    throw code === "INVALID_REQUEST" || code === "INVALID_CONFIG" ? new RecordError("INVALID_RECORD", index, message) : error;
+  }
+}
+
+async function send(
+  lease: ClientLease,
+  topic: string,
+  records: readonly ProducerRecord[],
+  slicer: TimeSlicer,
+  signal: AbortSignal | undefined,
+): Promise<readonly Delivery[]> {
+  const { producer } = lease;
+  const deliveries = new Array<Delivery>(records.length);
+  const allSettled = Promise.withResolvers<void>();
+  // One for the loop below, and one per record in flight.
+  let pending = 1;
+  const settledAt =
+    (index: number): Settled =>
+    (error, receipt) => {
+      deliveries[index] = error ?? receipt!;
+      if (--pending === 0) allSettled.resolve();
+    };
+  let index = 0;
+  while (index < records.length) {
+    try {
+      await producer.ready({ signal });
+      let hasSpace = true;
+      do {
+        pending += 1;
+        try {
+          hasSpace = producer.post(topic, records[index]!, settledAt(index));
+        } catch (error) {
+          pending -= 1;
+          // Another request has filled the buffer since `ready` resolved.
+          if (failureOf(error).code === "THROTTLING_QUOTA_EXCEEDED") break;
+          throw error;
+        }
+      } while (++index < records.length && hasSpace && index % sliceRecords !== 0);
+      if (index < records.length && slicer.shouldYield) await slicer.yieldNow();
+    } catch (error) {
+      const { code, message } = failureOf(error);
+      if (!signal?.aborted) lease.replaceProducer(producer);
+      deliveries.fill(new DeliveryError(code, message, { topic, partition: undefined, outcome: "refused" }), index);
+      break;
+    }
+  }
+  if (--pending > 0) await allSettled.promise;
+  return deliveries;
+}

@@ -1,0 +1,61 @@
+// Parses positions in a log, as the command line and the gateways take them.
+
+import { parseDuration } from "./config/units.ts";
+
+export type LogPlace = "earliest" | "latest" | { readonly offset: number } | { readonly timestamp: number };
+
+const dateTime =
+  /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:\.(\d+))?)?)?(?: ?(?:Z|UTC|GMT)|(?<=:.*) ?([+-])(\d\d)(?::?(\d\d))?)?$/i;
+
+/**
+ * Takes `start`, `end`, `@42`, `now`, `-1h30m`, `2026-05-01T12:00:00Z` (UTC without a zone), or
+ * milliseconds since the Unix epoch.
+ * @param name names the flag or parameter in the problem.
+ */
+export function parseLogPlace(name: string, text: string, nowMs: number): { readonly place: LogPlace } | { readonly problem: string } {
+  if (text === "start" || text === "earliest") return { place: "earliest" };
+  if (text === "end" || text === "latest") return { place: "latest" };
+  if (/^@\d+$/.test(text) && Number.isSafeInteger(Number(text.slice(1)))) return { place: { offset: Number(text.slice(1)) } };
+  const timestamp = parseTime(text, nowMs);
+  if (timestamp !== undefined) return { place: { timestamp } };
+  const forms = "start, end, @offset, a time as in 2026-05-01T12:00:00Z, or how long ago as in -2h";
+  return { problem: `${name} is ${forms}, not ${JSON.stringify(text)}${hint(text)}` };
+}
+
+function parseTime(text: string, nowMs: number): number | undefined {
+  if (text === "now") return nowMs;
+  // The years 2001 to 2286. Other lengths are more likely offsets, seconds or microseconds.
+  if (/^\d{13}$/.test(text)) return Number(text);
+  if (!text.startsWith("-")) return parseDateTime(text);
+  const agoMs = parseDuration(text.slice(1).trim());
+  return agoMs === undefined ? undefined : Math.max(0, nowMs - agoMs);
+}
+
+function parseDateTime(text: string): number | undefined {
+  const match = dateTime.exec(text);
+  if (match === null) return undefined;
+  const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0, , , zoneHours = 0, zoneMinutes = 0] = match
+    .slice(1)
+    .map((digits) => Number(digits ?? 0));
+  const millisecond = Number((match[7] ?? "").padEnd(3, "0").slice(0, 3));
+  const timeMs = ((hour * 60 + minute) * 60 + second) * 1_000 + millisecond;
+  const days = daysBefore(year, month) + day - 1;
+  if (month < 1 || month > 12 || day < 1 || days >= daysBefore(year, month + 1)) return undefined;
+  if (minute > 59 || second > 59 || timeMs > 86_400_000 || zoneHours > 23 || zoneMinutes > 59) return undefined;
+  return days * 86_400_000 + timeMs - (match[8] === "-" ? -1 : 1) * (zoneHours * 60 + zoneMinutes) * 60_000;
+}
+
+/** Days from 1970-01-01 to the first of a month, 1 to 13. Years count from March, which puts the leap day last. */
+function daysBefore(year: number, month: number): number {
+  const years = month <= 2 ? year - 1 : year;
+  const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400);
+  return years * 365 + leapDays + Math.floor((153 * ((month + 9) % 12) + 2) / 5) - 719_468;
+}
+
+function hint(text: string): string {
+  if (/^-\d+$/.test(text)) return `; add a unit, as in ${text}m or ${text}ms`;
+  if (/^\d{10}$/.test(text)) return `; write @${text} for an offset or ${text}000 for a Unix time`;
+  if (/^\d+$/.test(text)) return `; write @${text} for an offset`;
+  if (parseDuration(text) !== undefined) return `; did you mean -${text}?`;
+  return dateTime.test(text) ? "; that date or time does not exist" : "";
+}

@@ -1,0 +1,96 @@
+// Creates a broker's gateway on first use, and opens its HTTP listener if that is configured.
+
+import type { Broker } from "@varve/broker";
+import type { Gateway } from "@varve/gateway";
+import type { HttpGateway, HttpGatewayOptions } from "@varve/gateway-http";
+import { topicByName } from "@varve/metadata";
+import { hostOf, relayAddress, type ServerConfig } from "@varve/model";
+import type { AccessControl } from "@varve/security";
+import type { RelayEndpoint } from "./relay/endpoint.ts";
+import { RelayDialler } from "./relay/network.ts";
+import type { ServerPorts } from "./server-ports.ts";
+
+export type ServeGateway = (options: HttpGatewayOptions) => Promise<HttpGateway>;
+
+interface Served {
+  readonly broker: Broker;
+  readonly access: AccessControl;
+  readonly relay: RelayEndpoint;
+}
+
+export class Gateways {
+  readonly #config: ServerConfig;
+  readonly #ports: ServerPorts;
+  readonly #served: Served;
+  #gateway: Promise<Gateway> | undefined;
+  #http: HttpGateway | undefined;
+
+  constructor(config: ServerConfig, ports: ServerPorts, served: Served) {
+    this.#config = config;
+    this.#ports = ports;
+    this.#served = served;
+  }
+
+  get httpAddress(): string | undefined {
+    return this.#http?.address;
+  }
+
+  /** The pool of clients that all protocols share. The first call loads the SDK. */
+  load(): Promise<Gateway> {
+    this.#gateway ??= this.#create();
+    return this.#gateway;
+  }
+
+  /** @throws if the address is in use. */
+  async listen(serve: ServeGateway): Promise<void> {
+    const config = this.#config;
+    const address = config["gateway.listener"];
+    if (address === "") return;
+    const ownHosts = [address, ...config["advertised.listener"], ...config["advertised.kafka.listener"]].flatMap(
+      (own) => hostOf(own) ?? [],
+    );
+    this.#http = await serve({
+      address,
+      gateway: await this.load(),
+      gatekeeper: this.#served.access.bareGatekeeper(),
+      accessControl: config["access.control"],
+      tls: this.#ports.security?.tls?.clients,
+      allowedHosts: [...ownHosts, ...config["gateway.allowed.hosts"]],
+      allowedOrigins: config["gateway.allowed.origins"],
+    });
+  }
+
+  /** Finishes the HTTP requests in flight for at most `graceMs`. */
+  async drain(graceMs: number): Promise<void> {
+    await this.#http?.drain(graceMs);
+  }
+
+  async close(): Promise<void> {
+    await this.drain(0);
+    await (await this.#gateway)?.close();
+  }
+
+  async #create(): Promise<Gateway> {
+    const ports = this.#ports;
+    const { broker, relay } = this.#served;
+    const { Gateway } = ports.gateway ?? (await import("@varve/gateway"));
+    const network = await ports.loadNetwork();
+    const dialler = new RelayDialler({
+      endpoint: relay,
+      network,
+      clock: ports.clock,
+      tls: ports.security?.tls?.cluster,
+      image: () => broker.image,
+    });
+    return new Gateway({
+      ports: { ...ports, hashing: ports.security?.hashing },
+      nodeId: relay.nodeId,
+      bootstrap: relayAddress(relay.nodeId),
+      networkOf: (principal) => dialler.networkOf(principal),
+      topicOf(name) {
+        const topic = topicByName(broker.image, name);
+        return topic && { topicId: topic.topicId, partitionCount: topic.partitions.size, config: topic.config };
+      },
+    });
+  }
+}

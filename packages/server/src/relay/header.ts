@@ -1,0 +1,34 @@
+// The header with which a node opens a client's stream at a broker, on behalf of a principal.
+
+import { ClusterError, type NodeId } from "@varve/model";
+import type { Principal } from "@varve/security";
+
+/** The cluster listener's method for all relayed streams. Its messages are those of the method in the header. */
+export const relayMethod = "/varve.v1.Relay/Open";
+
+export interface RelayHeader {
+  readonly clusterId: string;
+  /** The broker that the sender expects at this address. */
+  readonly nodeId: NodeId;
+  readonly method: string;
+  readonly principal: Principal;
+}
+
+const scheme = "Relay ";
+
+export function encodeRelayHeader(header: RelayHeader): string {
+  return scheme + encodeURIComponent(JSON.stringify(header));
+}
+
+/** @throws {ClusterError} INVALID_REQUEST */
+export function decodeRelayHeader(authorization = ""): RelayHeader {
+  try {
+    const header = JSON.parse(decodeURIComponent(authorization.slice(scheme.length))) as RelayHeader;
+    const { user, mechanism, userId = "", host, protocol } = header.principal;
+    const texts = [header.clusterId, header.method, user, mechanism, userId, host, protocol];
+    if (authorization.startsWith(scheme) && texts.every((text) => typeof text === "string")) return header;
+  } catch {
+    // Reported below.
+  }
+  throw new ClusterError("INVALID_REQUEST", "the relay header is malformed");
+}

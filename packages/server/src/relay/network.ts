@@ -1,0 +1,108 @@
+// The network of a gateway's client: it reaches every broker's relay endpoint as one principal.
+
+import type { MetadataImage } from "@varve/metadata";
+import { certifiesNode, type NodeId, relayAddress } from "@varve/model";
+import type { ClientTls, Clock, ConnectOptions, MessageConnection, MessageNetwork, ServerTls, StreamStatus } from "@varve/runtime";
+import type { Principal } from "@varve/security";
+import type { RelayEndpoint } from "./endpoint.ts";
+import { encodeRelayHeader, relayMethod } from "./header.ts";
+import { LocalConnection } from "./local-connection.ts";
+
+export interface RelayDiallerOptions {
+  readonly endpoint: RelayEndpoint;
+  readonly network: MessageNetwork;
+  readonly clock: Clock;
+  /** This node's certificate toward other nodes. */
+  readonly tls: ServerTls | undefined;
+  readonly image: () => MetadataImage;
+}
+
+export class RelayDialler {
+  readonly #options: RelayDiallerOptions;
+  #localConnections = 0;
+
+  constructor(options: RelayDiallerOptions) {
+    this.#options = options;
+  }
+
+  /** Its addresses are those of `relayAddress`. */
+  networkOf(principal: Principal): MessageNetwork {
+    const { endpoint, network, clock } = this.#options;
+    return {
+      listen: (options, accept) => network.listen(options, accept),
+      connect: (address, options) => {
+        const nodeId = Number(/\d+/.exec(address)?.[0]);
+        const connection: MessageConnection =
+          nodeId === endpoint.nodeId
+            ? new LocalConnection(endpoint, clock, address, `local:${++this.#localConnections}`)
+            : this.#remote(nodeId, options);
+        return {
+          address,
+          get receivedBytes() {
+            return connection.receivedBytes ?? 0;
+          },
+          open: (method, events) =>
+            connection.open(relayMethod, events, encodeRelayHeader({ clusterId: endpoint.clusterId, nodeId, method, principal })),
+          close: () => connection.close(),
+        };
+      },
+    };
+  }
+
+  /** Follows the broker to a new cluster address. */
+  #remote(nodeId: NodeId, options: ConnectOptions): MessageConnection {
+    const { network, image, clock } = this.#options;
+    const connecting = { ...options, isData: true, tls: this.#tlsTo(nodeId) };
+    let connection: MessageConnection | undefined;
+    let isClosed = false;
+    return {
+      address: relayAddress(nodeId),
+      get receivedBytes() {
+        return connection?.receivedBytes ?? 0;
+      },
+      open(method, events, authorization) {
+        const address = image().brokers.get(nodeId)?.clusterAddress;
+        if (isClosed || !address) {
+          clock.defer(() =>
+            events.closed({ status: isClosed ? "CANCELLED" : "UNAVAILABLE", message: `no connection to broker ${nodeId}` }),
+          );
+          return { write: () => true, pause() {}, resume() {}, end() {}, cancel() {} };
+        }
+        if (connection?.address !== address) {
+          void connection?.close();
+          connection = network.connect(address, connecting);
+        }
+        const relayed = {
+          message: (bytes: Uint8Array) => events.message(bytes),
+          room: () => events.room(),
+          ended: () => events.ended(),
+          closed: (status: StreamStatus) => events.closed(asClientStatus(nodeId, status)),
+        };
+        return connection.open(method, relayed, authorization);
+      },
+      async close() {
+        isClosed = true;
+        await connection?.close();
+      },
+    };
+  }
+
+  #tlsTo(nodeId: NodeId): ClientTls | undefined {
+    const { tls, endpoint } = this.#options;
+    return (
+      tls && {
+        material: () => tls.material(),
+        allowPlaintext: tls.allowPlaintext,
+        checkIdentity: ({ uris }) =>
+          certifiesNode(uris, nodeId, endpoint.clusterId) ? undefined : `the certificate is not for node ${nodeId}`,
+      }
+    );
+  }
+}
+
+/** A problem between the nodes is an outage, and must not look like the caller's failed login or bad request. */
+function asClientStatus(nodeId: NodeId, status: StreamStatus): StreamStatus {
+  if (status.isTlsFailure) return { status: "UNAVAILABLE", message: status.message };
+  const isOld = status.status === "UNIMPLEMENTED" && status.message.includes(relayMethod);
+  return isOld ? { status: "UNAVAILABLE", message: `broker ${nodeId} is too old to serve a gateway; upgrade it` } : status;
+}
