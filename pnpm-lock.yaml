@@ -777,9 +777,6 @@ importers:
       '@varve/coordinator':
         specifier: workspace:*
         version: link:../coordinator
-      '@varve/metadata':
-        specifier: workspace:*
-        version: link:../metadata
       '@varve/model':
         specifier: workspace:*
         version: link:../model

@@ -46,6 +46,7 @@ export interface Rig {
   readonly broker: Broker;
   readonly controller: FakeController;
   readonly logs: LogStore;
+  readonly metrics: { value(name: `varve_${string}`, labels?: Record<string, string>): number };
   /** Virtual time passes. */
   sleep(ms: number): Promise<void>;
   /** Resolves when the controller has committed `records` and they are in force on the broker. */
@@ -94,7 +95,7 @@ export async function withBroker<T>(
       await broker.api(0).alterConfigs({ topicName: "", set: new Map(), unset: [], validateOnly: false }, signal);
       await sleep(1);
     };
-    const value = await script({ broker, controller, logs, sleep, commit });
+    const value = await script({ broker, controller, logs, metrics, sleep, commit });
     broker.close();
     await logs.close();
     return value;

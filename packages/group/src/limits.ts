@@ -24,6 +24,8 @@ export const classicProtocolsMax = 32;
 export const classicPartitionsMax = 100_000;
 /** Member ids that one shard has issued and that have not joined yet. */
 export const pendingMembersMax = 2_000;
+/** Offsets of one group that wait for the end of their transactions. */
+export const pendingOffsetsMax = 100_000;
 /** How long a fetch of offsets waits for a transaction before UNSTABLE_OFFSET_COMMIT. */
 export const pendingOffsetsWaitMsMax = 1_000;
 /** Members that one LeaveGroup request names. */

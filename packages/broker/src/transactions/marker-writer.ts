@@ -73,7 +73,10 @@ export class MarkerWriter {
       if (!isOrphan()) return;
       const { epoch: producerEpoch, coordinatorEpoch } = producer;
       const marker = { outcome: "ABORT", producerId, producerEpoch, coordinatorEpoch: Math.max(0, coordinatorEpoch) } as const;
-      if (this.#append(leadership, marker) === undefined) this.#onOrphan(nameOf(partition), producerId);
+      if (this.#append(leadership, marker) !== undefined) return;
+      const guard = this.#guards.of(leadership, producerId);
+      if (guard.verified?.producerEpoch === producerEpoch) guard.verified = undefined;
+      this.#onOrphan(nameOf(partition), producerId);
     });
   }
 
@@ -87,7 +90,7 @@ export class MarkerWriter {
     const admission = partition.whenWritable(markerBytes, () => {
       const current = partition.led(marker.leaderEpoch);
       if (current.kind === "failed") return done(current.failure);
-      const failure = this.#appendOnce(partition, current.leadership, marker);
+      const failure = this.#appendOnce(partition, current.leadership, marker) ?? this.#unsyncedAbort(partition, current.leadership, marker);
       if (failure !== undefined) return done(failure);
       const wait = current.leadership.whenCommitted(partition.log.logEnd, done);
       if (wait !== undefined) waits.push(wait);
@@ -111,9 +114,21 @@ export class MarkerWriter {
     const outcome = marker.outcome === "commit" && !endsOrphan ? "COMMIT" : "ABORT";
     const failure = this.#append(leadership, { outcome, producerId, producerEpoch, coordinatorEpoch });
     if (failure !== undefined) return failure;
-    guard.ended = { coordinatorEpoch, transactionNumber };
+    guard.ended = { coordinatorEpoch, transactionNumber, endOffset: partition.log.logEnd };
     if (endsOrphan) this.#onOrphan(nameOf(partition), producerId);
     return undefined;
+  }
+
+  /**
+   * With `durability=replicated`, a committed marker can be lost. If an abort keeps the producer's
+   * epoch (protocol 1), the aborted records would then commit with its next transaction, and nothing
+   * could tell. The coordinator therefore retries such a marker until the ISR has fsynced it.
+   */
+  #unsyncedAbort({ config, log }: Partition, leadership: Leadership, { outcome, producerId }: TransactionMarker): Failure | undefined {
+    if (outcome !== "abort" || config.durability !== "replicated" || !log.producer(producerId)?.lastSequences.length) return undefined;
+    const { ended } = this.#guards.of(leadership, producerId);
+    if (ended === undefined || (leadership.durableEnd ?? 0) >= ended.endOffset) return undefined;
+    return { code: "NOT_ENOUGH_REPLICAS_AFTER_APPEND", message: "the abort marker is not fsynced yet" };
   }
 
   #append(leadership: Leadership, marker: EndTransactionMarker): Failure | undefined {

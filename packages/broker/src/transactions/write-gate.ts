@@ -80,7 +80,10 @@ export class WriteGate {
   }
 
   #accept(gated: GatedBatch, guard: ProducerGuard, transactionalId: string, outcome: Outcome<TransactionStamp>): Failure | undefined {
+    const { partition, leadership, batch } = gated;
+    const producerId = producerIdOf(batch, 0);
     if (outcome.kind === "failed") {
+      this.#guards.release(leadership, producerId);
       const { code, message } = outcome.failure;
       // Kafka clients expect neither of these codes in a Produce response.
       return {
@@ -88,8 +91,6 @@ export class WriteGate {
         message,
       };
     }
-    const { partition, leadership, batch } = gated;
-    const producerId = producerIdOf(batch, 0);
     const producerEpoch = producerEpochOf(batch, 0);
     if (isAfter(outcome.value, guard.verified)) guard.verified = { ...outcome.value, transactionalId, producerEpoch };
     // The coordinator has completed the transactions of earlier epochs, so an open one has lost its marker.

@@ -2,17 +2,22 @@
 // As in Kafka, the last write to a partition wins, whether or not it was in a transaction.
 
 import type { ProducerIdentity, TransactionMarker } from "@varve/api";
+import { ClusterError } from "@varve/model";
+import { pendingOffsetsMax } from "../limits.ts";
 import type { GroupRecord, OffsetRecord, PendingOffsetRecord } from "../records/record.ts";
 import { type Group, offsetKey, type PendingOffset, pendingKey } from "../state.ts";
 import { isOvertaken } from "./commit-offsets.ts";
 
-/** Turns the records of a plain commit into pending ones. */
+/** Turns the records of a plain commit into pending ones. @throws {ClusterError} POLICY_VIOLATION */
 export function asPending(
   group: Group | undefined,
   commits: readonly OffsetRecord[],
   { producerId, producerEpoch }: ProducerIdentity,
   transactionNumber: number,
 ): GroupRecord[] {
+  if ((group?.pending.size ?? 0) + commits.length > pendingOffsetsMax) {
+    throw new ClusterError("POLICY_VIOLATION", `a group can have at most ${pendingOffsetsMax} offsets in open transactions`);
+  }
   return commits.flatMap((commit): GroupRecord[] => {
     if (isOvertaken(commit.value, group?.pending.get(pendingKey({ ...commit, producerId }))?.value)) return [];
     return [{ ...commit, kind: "pending", producerId, value: { ...commit.value, producerEpoch, transactionNumber } }];
