@@ -34,6 +34,7 @@ const steps: Readonly<Record<string, Step>> = {
   patches: (pass) => (pass === 0 ? [command("test/sim/bugs/check-patches.ts")] : []),
   clusters: seeded(100, (count, first) => `test/sim/main.ts --cluster --seeds ${count} --first-seed ${first}`),
   kafka: seeded(50, (count, first) => `test/sim/main.ts --cluster --kafka --seeds ${count} --first-seed ${first}`),
+  delivery: seeded(100, (count, first) => `test/sim/main.ts --cluster --delivery --seeds ${count} --first-seed ${first}`),
   secure: seeded(50, (count, first) => `test/sim/main.ts --cluster --secure --seeds ${count} --first-seed ${first}`),
   brokers: seeded(200, (count, first) => `test/sim/main.ts --seeds ${count} --first-seed ${first}`),
   logs: seeded(1_000, (count, first) => `packages/log/test/history/main.ts ${count} ${first}`),

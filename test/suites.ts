@@ -29,6 +29,7 @@ export const suites: readonly Suite[] = [
       { name: "sim clusters", args: ["test/sim/main.ts", "--cluster", "--seeds", "20", "--jobs", "1"] },
       { name: "sim kafka", args: ["test/sim/main.ts", "--cluster", "--kafka", "--seeds", "3", "--jobs", "1"] },
       { name: "sim secure", args: ["test/sim/main.ts", "--cluster", "--secure", "--seeds", "2", "--jobs", "1"] },
+      { name: "sim delivery", args: ["test/sim/main.ts", "--cluster", "--delivery", "--seeds", "10", "--jobs", "1"] },
       { name: "kafka fuzz", args: ["test/kafka/fuzz/main.ts", "--frames", "20000"] },
       { name: "sim seeds", args: ["test/sim/main.ts", "--seeds", "20", "--jobs", "1"] },
     ],

@@ -5,6 +5,7 @@ import { defaults, type ServerConfig, serverConfigTable } from "@varve/model";
 import { drawDiskFaults, drawNetworkFaults, healthyDisk, healthyNetwork, type Random, type WorldFaults } from "@varve/sim";
 import type { Value } from "../workload/history.ts";
 import { type ConsumerPlan, draw, drawConsumer, drawProducers, type ProducerPlan } from "./client-plans.ts";
+import type { DeliveryPlan } from "./delivery/plan.ts";
 import { type FaultKind, serverFaultKinds } from "./faults/kinds.ts";
 import type { GroupsPlan } from "./groups/plan.ts";
 import type { KafkaPlan } from "./kafka/plan.ts";
@@ -68,6 +69,8 @@ export interface Configuration {
   readonly kafka?: KafkaPlan;
   /** Secure seeds only. */
   readonly security?: SecurityPlan;
+  /** Delivery seeds only. */
+  readonly delivery?: DeliveryPlan;
   readonly adminPauseMs: number;
   readonly faults: FaultPlan;
   /** Whether to verify fsync before ack. It is slow, so only some seeds do. */

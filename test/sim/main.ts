@@ -13,7 +13,7 @@ import { runSeeds } from "./workers.ts";
 /** One seed in this many runs twice, to check determinism. */
 const seedsPerRepeat = 100;
 const usage =
-  "npm run sim -- [--seeds N] [--cluster [--kafka | --secure]] [--first-seed N] [--jobs N] [--trace], or --bugs [part of a name …]";
+  "npm run sim -- [--seeds N] [--cluster [--kafka | --secure | --delivery]] [--first-seed N] [--jobs N] [--trace], or --bugs [part of a name …]";
 const traceDirectory = "node_modules/.cache/varve-sim";
 
 async function main(): Promise<number> {
@@ -26,6 +26,7 @@ async function main(): Promise<number> {
       cluster: { type: "boolean", default: false },
       kafka: { type: "boolean", default: false },
       secure: { type: "boolean", default: false },
+      delivery: { type: "boolean", default: false },
       trace: { type: "boolean", default: false },
       bugs: { type: "boolean", default: false },
     },
@@ -34,11 +35,12 @@ async function main(): Promise<number> {
   const count = countOf("seeds", values.seeds);
   const first = countOf("first-seed", values["first-seed"]);
   const seeds = Array.from({ length: count }, (_, at) => first + at);
-  if (values.kafka && values.secure) {
-    process.stderr.write(`--kafka and --secure cannot be combined\nusage: ${usage}\n`);
+  const variants = (["kafka", "secure", "delivery"] as const).filter((name) => values[name]);
+  if (variants.length > 1) {
+    process.stderr.write(`--${variants.join(" and --")} cannot be combined\nusage: ${usage}\n`);
     return 2;
   }
-  const kind = values.kafka ? "kafka" : values.secure ? "secure" : values.cluster ? "cluster" : "broker";
+  const kind = variants[0] ?? (values.cluster ? "cluster" : "broker");
   if (values.trace) return trace(first, kind);
   const jobs = Math.max(1, countOf("jobs", values.jobs));
   const report = new Report(kind, performance.now(), (text) => process.stdout.write(text));

@@ -11,6 +11,7 @@ const faultKinds: Readonly<Record<SeedKind, readonly (FaultKind | GroupFaultKind
   cluster: allFaultKinds,
   kafka: allFaultKinds,
   secure: allFaultKinds,
+  delivery: [...serverFaultKinds, ...clusterFaultKinds],
 };
 
 /** Counters of the simulated disks, network and clocks. */

@@ -1,8 +1,10 @@
 // The phases of a seed: workload under faults, recovery, a final restart, a full read and shutdown.
 
-import { offsetsTopicName } from "@varve/model";
+import { internalTopicNames } from "@varve/model";
 import { acknowledgedMin } from "../workload/checker/inconclusive.ts";
 import { FinalReader } from "./clients/final-reader.ts";
+import { topicSpecs } from "./delivery/topics.ts";
+import type { DeliveryWorkload } from "./delivery/workload.ts";
 import { scheduleFaults } from "./faults/schedule.ts";
 import { groupTopics } from "./groups/plan.ts";
 import { differenceBetweenReplicas } from "./health.ts";
@@ -42,16 +44,7 @@ export async function runPhases(sim: Simulation): Promise<void> {
   // Requests with acks=none can still be in flight after their client has finished.
   await world.runFor(inFlightMs);
   await finalRestart(sim);
-  await sim.pollUntil(
-    "equal",
-    () =>
-      differenceBetweenReplicas(
-        sim.observer,
-        (id) => sim.isCorrupt(id),
-        (id) => sim.invariants.compactedEnd(id),
-      ),
-    settleMsMax,
-  );
+  await awaitEqualReplicas(sim);
   sim.invariants.readLogs({ isFinal: true });
   const finalReader = new FinalReader(world, sim.shared);
   finalReader.start();
@@ -62,11 +55,27 @@ export async function runPhases(sim: Simulation): Promise<void> {
   await shutDown(sim);
 }
 
-/** Usually stops or crashes all servers once more, so that the final read tests recovery too. */
-async function finalRestart(sim: Simulation): Promise<void> {
-  const { world, servers } = sim;
-  const end = world.random.stream("last").pick(["none", "clean", "process", "power", "power"] as const);
-  // Wait until records acked with acks=leader are committed.
+export async function runDeliveryPhases(sim: Simulation, workload: DeliveryWorkload): Promise<void> {
+  const { world, servers, configuration } = sim;
+  for (const server of servers) server.start();
+  workload.start();
+  let isHealed = false;
+  scheduleFaults(sim.faultContext, configuration, () => {
+    isHealed = true;
+  });
+  await world.runUntil(() => isHealed);
+  await sim.awaitHealthy(recoveryMsMax);
+  await sim.waitFor("too few transactions or jobs succeed", () => world.nowMs >= configuration.timing.busyMs && workload.hasProgressed);
+  sim.end();
+  await workload.converge();
+  await finalRestart(sim);
+  await workload.audit();
+  await awaitEqualReplicas(sim);
+  sim.invariants.readLogs({ isFinal: true });
+  await shutDown(sim);
+}
+
+async function awaitEqualReplicas(sim: Simulation): Promise<void> {
   await sim.pollUntil(
     "equal",
     () =>
@@ -77,6 +86,14 @@ async function finalRestart(sim: Simulation): Promise<void> {
       ),
     settleMsMax,
   );
+}
+
+/** Usually stops or crashes all servers once more, so that the final read tests recovery too. */
+async function finalRestart(sim: Simulation): Promise<void> {
+  const { world, servers } = sim;
+  const end = world.random.stream("last").pick(["none", "clean", "process", "power", "power"] as const);
+  // Wait until records acked with acks=leader are committed.
+  await awaitEqualReplicas(sim);
   if (end === "none") return;
   for (const server of servers) {
     if (end === "clean") server.stop();
@@ -105,7 +122,8 @@ async function shutDown(sim: Simulation): Promise<void> {
 /** Checks that no directory of a deleted topic remains. */
 function checkDirectories(sim: Simulation): void {
   const topicIds = new Set<string | undefined>(sim.topics.all.map(({ topicId }) => topicId));
-  for (const name of [...groupTopics, offsetsTopicName]) topicIds.add(sim.observer.topic(name)?.topicId);
+  const deliveryTopics = sim.configuration.delivery ? topicSpecs(sim.configuration.delivery).map(({ name }) => name) : [];
+  for (const name of [...groupTopics, ...deliveryTopics, ...internalTopicNames]) topicIds.add(sim.observer.topic(name)?.topicId);
   for (const { name, node } of sim.servers) {
     for (const directory of node.disk.root.names()) {
       const topicId = /^(.{22})-\d+$/.exec(directory)?.[1];

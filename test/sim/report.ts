@@ -72,8 +72,8 @@ export class Report {
   }
 
   get #mustBeComplete(): boolean {
-    // Kafka seeds lack the SDK's groups, so they cannot take every path.
-    return this.#kind !== "kafka" && this.#outcomes.size >= completeSeedsMin;
+    // Kafka and delivery seeds lack some of the clients, so they cannot take every path.
+    return this.#kind !== "kafka" && this.#kind !== "delivery" && this.#outcomes.size >= completeSeedsMin;
   }
 
   #table(): readonly string[] {
@@ -87,7 +87,7 @@ export class Report {
   /** Prints immediately, so that a long batch shows failures early. */
   #fail(seed: number, lines: readonly string[]): void {
     this.#failures++;
-    const options = { broker: "", cluster: "--cluster ", kafka: "--cluster --kafka ", secure: "--cluster --secure " }[this.#kind];
+    const options = this.#kind === "broker" ? "" : this.#kind === "cluster" ? "--cluster " : `--cluster --${this.#kind} `;
     const text = [`seed ${seed} FAILED; again: npm run sim -- ${options}--first-seed ${seed} --trace`, ...lines.map((line) => `  ${line}`)];
     this.#print(`${text.join("\n")}\n`);
   }

@@ -6,20 +6,22 @@ import { whyInconclusive } from "../workload/checker/inconclusive.ts";
 import type { HistoryEvent } from "../workload/history.ts";
 import { drawClusterConfiguration } from "./cluster-configuration.ts";
 import { type Configuration, drawConfiguration } from "./configuration.ts";
+import { drawDeliveryConfiguration } from "./delivery/plan.ts";
 import { drawKafkaConfiguration } from "./kafka/plan.ts";
-import { runPhases } from "./phases.ts";
+import { runDeliveryPhases, runPhases } from "./phases.ts";
 import { drawSecureConfiguration } from "./security/plan.ts";
 import { failedSendsAfterRecovery } from "./sends-after-recovery.ts";
 import { Simulation } from "./simulation.ts";
 
-/** A "kafka" seed is a cluster seed with Kafka clients, and a "secure" seed one with access control. */
-export type SeedKind = "broker" | "cluster" | "kafka" | "secure";
+/** The last three are clusters too: with Kafka clients, with access control, and with transactions and queues. */
+export type SeedKind = "broker" | "cluster" | "kafka" | "secure" | "delivery";
 
 const drawers = {
   broker: drawConfiguration,
   cluster: drawClusterConfiguration,
   kafka: drawKafkaConfiguration,
   secure: drawSecureConfiguration,
+  delivery: drawDeliveryConfiguration,
 } as const;
 
 export interface SeedOutcome {
@@ -49,7 +51,7 @@ export async function runSeed(seed: number, kind: SeedKind): Promise<SeedRecord>
   using sim = new Simulation(seed, configuration);
   const { world, violations } = sim;
   try {
-    await runPhases(sim);
+    await (sim.delivery === undefined ? runPhases(sim) : runDeliveryPhases(sim, sim.delivery));
     violations.push(...verdict(sim));
   } catch (error) {
     violations.push(error instanceof SimulationError ? describe(error) : `the simulation itself failed: ${describe(error)}`);
@@ -70,7 +72,7 @@ export async function runSeed(seed: number, kind: SeedKind): Promise<SeedRecord>
 }
 
 /** Collects the violations in the history, the fsync proof and the server logs. */
-function verdict({ world, servers, history, topics, proof, expectedFailures }: Simulation): readonly string[] {
+function verdict({ world, servers, history, topics, proof, expectedFailures, delivery }: Simulation): readonly string[] {
   const anomalies = check(history.events).anomalies.map(({ type, key, what }) => `${type}: key ${key}: ${what}`);
   const serverErrors: string[] = [];
   for (const { name, node } of servers) {
@@ -80,6 +82,8 @@ function verdict({ world, servers, history, topics, proof, expectedFailures }: S
       else if (!expectedFailures.mayLogError(line)) serverErrors.push(`at ${timeMs.toFixed(3)} ms ${name} logged an error: ${message}`);
     }
   }
+  // A delivery seed has checkers of its own, and only faults in its history.
+  if (delivery !== undefined) return serverErrors;
   const inconclusive = whyInconclusive(history.events).map((why) => `the history is inconclusive: ${why}`);
   return [
     ...anomalies,

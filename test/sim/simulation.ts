@@ -15,6 +15,7 @@ import type { SharedState } from "./clients/shared-state.ts";
 import { Topics } from "./clients/topics.ts";
 import { ClusterObserver } from "./cluster-observer.ts";
 import type { Configuration } from "./configuration.ts";
+import { DeliveryWorkload } from "./delivery/workload.ts";
 import { ExpectedFailures } from "./expected-failures.ts";
 import { CorruptionInjector } from "./faults/corruption.ts";
 import type { FaultContext } from "./faults/server-faults.ts";
@@ -50,6 +51,7 @@ export class Simulation implements Disposable {
   readonly groups: GroupWorkload | undefined;
   readonly kafka: KafkaWorkload | undefined;
   readonly security: SecurityWorkload | undefined;
+  readonly delivery: DeliveryWorkload | undefined;
   readonly violations: string[] = [];
   readonly #killableClients: readonly SimClient[];
   readonly #corruption: CorruptionInjector;
@@ -107,10 +109,12 @@ export class Simulation implements Disposable {
     const client = (name: string, loop: ConstructorParameters<typeof SimClient>[3]) => new SimClient(name, world, this.shared, loop);
     const administrator = client("admin", adminLoop);
     this.kafka = configuration.kafka && new KafkaWorkload(this, configuration.kafka);
+    this.delivery = configuration.delivery && new DeliveryWorkload(this, configuration.delivery);
     this.#killableClients = [
       ...configuration.producers.map((plan, at) => client(`producer-${at}`, producerLoop(plan))),
       ...configuration.consumers.map((plan, at) => client(`consumer-${at}`, consumerLoop(plan))),
       ...(this.kafka?.clients ?? []),
+      ...(this.delivery?.clients ?? []),
     ];
     this.security = configuration.security && new SecurityWorkload(this, configuration.security);
     this.clients = [administrator, ...this.#killableClients, client("operator", uncleanElectionLoop), ...(this.security?.clients ?? [])];

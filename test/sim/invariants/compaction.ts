@@ -1,7 +1,7 @@
 // C1 to C3: compares the replicas of a compacted partition with its full history. Records enter
 // the history when they are committed, which is before any cleaner may touch them.
 
-import { readRecords } from "@varve/record";
+import { attributesOf, isControl, isTransactional, producerIdOf, readControlBatch, readRecords } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import type { StoredBatches } from "./stored-batches.ts";
 import { failInvariant } from "./table.ts";
@@ -13,6 +13,10 @@ export interface KeyedRecord {
   readonly key: string;
   /** Null for a tombstone. */
   readonly value: string | null;
+  /** Set if the record belongs to a transaction. */
+  readonly producerId?: number | undefined;
+  /** Set if it ends one. */
+  readonly marker?: string | undefined;
 }
 
 /** What a replica holds of the offsets from `start` up to `end`. */
@@ -31,9 +35,21 @@ export function readRange(stored: StoredBatches, start: number, end: number): Re
   for (let batch = stored.next(end); batch !== undefined && batch.baseOffset <= next; batch = stored.next(end)) {
     // During a swap, a cleaned segment overlaps the segments that it replaces.
     if (batch.lastOffset < next) continue;
-    for (const { offset, timestamp, key, value } of readRecords(stored.bytesOf(batch), 0, nodeCompression)) {
+    const bytes = stored.bytesOf(batch);
+    const attributes = attributesOf(bytes, 0);
+    const producerId = isTransactional(attributes) ? producerIdOf(bytes, 0) : undefined;
+    const marker = isControl(attributes) ? readControlBatch(bytes, 0, nodeCompression)[0]?.type : undefined;
+    for (const { offset, timestamp, key, value } of readRecords(bytes, 0, nodeCompression)) {
       if (offset >= next)
-        records.push({ offset, leaderEpoch: batch.leaderEpoch, timestamp, key: text(key!), value: value ? text(value) : null });
+        records.push({
+          offset,
+          leaderEpoch: batch.leaderEpoch,
+          timestamp,
+          key: text(key!),
+          value: value ? text(value) : null,
+          producerId,
+          marker,
+        });
     }
     next = batch.lastOffset + 1;
   }
@@ -46,6 +62,8 @@ export class CompactedHistory {
   #end = 0;
   readonly #byOffset = new Map<number, KeyedRecord>();
   readonly #latest = new Map<string, KeyedRecord>();
+  /** The records of open transactions, by producer id. */
+  readonly #open = new Map<number, KeyedRecord[]>();
 
   get end(): number {
     return this.#end;
@@ -55,8 +73,18 @@ export class CompactedHistory {
     this.#end = end;
     for (const record of records) {
       this.#byOffset.set(record.offset, record);
-      this.#latest.set(record.key, record);
+      const { producerId, marker } = record;
+      if (producerId === undefined) this.#publish(record);
+      else if (marker === undefined) this.#open.getOrInsert(producerId, []).push(record);
+      else {
+        if (marker === "COMMIT") for (const written of this.#open.get(producerId) ?? []) this.#publish(written);
+        this.#open.delete(producerId);
+      }
     }
+  }
+
+  #publish(record: KeyedRecord): void {
+    if (record.offset > (this.#latest.get(record.key)?.offset ?? -1)) this.#latest.set(record.key, record);
   }
 
   /** @returns whether the replica has dropped a tombstone. @throws {Error} on a violation. */

@@ -7,8 +7,6 @@ export interface Invariant {
   readonly checkedBy: readonly string[];
   /** Patch names in test/sim/bugs, without the extension. */
   readonly provenBy: readonly string[];
-  /** The missing feature, if the invariant cannot be checked yet. */
-  readonly waitsFor?: string;
 }
 
 const metadata = "test/sim/invariants/metadata.ts";
@@ -23,7 +21,9 @@ const groups = "test/sim/groups/group-checker.ts";
 const groupWorkload = "test/sim/groups/workload.ts";
 const compaction = "test/sim/invariants/compaction.ts";
 const security = "test/sim/security/workload.ts";
-const transactions = "transactions";
+const transactions = "test/sim/delivery/transaction-checker.ts";
+const queues = "test/sim/delivery/queue-checker.ts";
+const delivery = "test/sim/delivery/workload.ts";
 
 export const invariantTable = {
   I1: { statement: "At most one leader per term.", checkedBy: [metadata, raft], provenBy: ["59-half-counts-as-majority"] },
@@ -105,14 +105,14 @@ export const invariantTable = {
     checkedBy: [leadership],
     provenBy: [],
   },
-  P11: { statement: "The last stable offset is at most the high watermark.", checkedBy: [], provenBy: [], waitsFor: transactions },
+  P11: { statement: "The last stable offset is at most the high watermark.", checkedBy: [delivery], provenBy: [] },
   P12: {
     statement: "A producer's accepted sequences are contiguous; a duplicate batch is acked with its original offset.",
     checkedBy: [histories, logHistories],
     provenBy: ["33-lost-producer-state", "36-deduplication-window-too-small"],
   },
-  P13: { statement: "No append of an older producer epoch.", checkedBy: [], provenBy: [], waitsFor: transactions },
-  P14: { statement: "Transactions are atomic.", checkedBy: [], provenBy: [], waitsFor: transactions },
+  P13: { statement: "No append of an older producer epoch.", checkedBy: [transactions], provenBy: [] },
+  P14: { statement: "Transactions are atomic.", checkedBy: [transactions], provenBy: [] },
   P15: {
     statement: "The log start never decreases; retention takes nothing at or above the high watermark.",
     checkedBy: [bounds, histories],
@@ -134,6 +134,14 @@ export const invariantTable = {
   C1: { statement: "Compaction keeps the latest value of each key.", checkedBy: [compaction], provenBy: ["115-expiry-drops-live-records"] },
   C2: { statement: "A deleted key never comes back.", checkedBy: [compaction], provenBy: ["114-tombstone-expires-before-replicas-clean"] },
   C3: { statement: "Compaction does not change the records that it keeps.", checkedBy: [compaction], provenBy: [] },
+  T1: { statement: "Nothing of an open or aborted transaction is read as committed.", checkedBy: [transactions, queues], provenBy: [] },
+  T2: { statement: "A read-committed consumer sees every committed record once, in order.", checkedBy: [transactions], provenBy: [] },
+  T3: { statement: "A pipeline processes each record exactly once.", checkedBy: [transactions, delivery], provenBy: [] },
+  Q1: { statement: "Every job ends accepted or dead-lettered.", checkedBy: [queues], provenBy: [] },
+  Q2: { statement: "A confirmed accept is final, and a stale one fails.", checkedBy: [queues], provenBy: [] },
+  Q3: { statement: "No job is delivered before it is due.", checkedBy: [queues], provenBy: [] },
+  Q4: { statement: "The jobs of a key run in order.", checkedBy: [queues], provenBy: [] },
+  Q5: { statement: "A delivery count is never reused.", checkedBy: [queues], provenBy: [] },
   K1: { statement: "A Kafka client gets no fatal error without cause.", checkedBy: ["test/sim/kafka/network-client.ts"], provenBy: [] },
   K2: { statement: "A Kafka consumer detects truncation only after data loss.", checkedBy: ["test/sim/kafka/consumer.ts"], provenBy: [] },
   K3: {
@@ -173,8 +181,9 @@ export const invariantTable = {
   L2: { statement: "Every partition accepts writes after the faults.", checkedBy: ["test/sim/sends-after-recovery.ts"], provenBy: [] },
   L3: { statement: "Everything acknowledged reaches every replica.", checkedBy: [health], provenBy: [] },
   L4: { statement: "Groups converge.", checkedBy: [groupWorkload], provenBy: [] },
-  L5: { statement: "No transaction is stuck.", checkedBy: [], provenBy: [], waitsFor: transactions },
+  L5: { statement: "No transaction is stuck.", checkedBy: [delivery], provenBy: [] },
   L6: { statement: "Servers hold no resources for disconnected clients.", checkedBy: ["test/sim/phases.ts"], provenBy: [] },
+  L7: { statement: "Queues drain.", checkedBy: [delivery], provenBy: [] },
 } as const satisfies Readonly<Record<string, Invariant>>;
 
 export type InvariantId = keyof typeof invariantTable;

@@ -1,0 +1,23 @@
+// The topics of a delivery seed.
+
+import type { TopicSpec } from "@varve/client";
+import type { DeliveryPlan } from "./plan.ts";
+
+/** Written in transactions, and compacted. Every key is unique, so compaction removes only aborted records and markers. */
+export const ledgerTopic = "ledger";
+/** The pipeline's copy of the ledger. */
+export const copyTopic = "copy";
+export const jobsTopic = "jobs";
+export const deadLetterTopic = "dead";
+export const partitionCount = 2;
+
+export function topicSpecs({ segmentMs }: DeliveryPlan): readonly TopicSpec[] {
+  const config = { "min.insync.replicas": 2, "segment.ms": segmentMs };
+  const compacted = { ...config, "cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0.01 };
+  return [
+    { name: ledgerTopic, partitions: partitionCount, config: compacted },
+    { name: copyTopic, partitions: partitionCount, config },
+    { name: jobsTopic, partitions: partitionCount, config },
+    { name: deadLetterTopic, partitions: 1, config },
+  ].map((spec) => ({ ...spec, replicationFactor: 3 }));
+}
