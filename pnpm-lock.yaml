@@ -39,6 +39,9 @@ catalogs:
     ajv:
       specifier: 8.20.0
       version: 8.20.0
+    amqplib:
+      specifier: 2.4.4
+      version: 2.4.4
     commander:
       specifier: 15.1.0
       version: 15.1.0
@@ -249,6 +252,9 @@ importers:
       '@varve/transport-grpc':
         specifier: workspace:*
         version: link:../packages/transport-grpc
+      amqplib:
+        specifier: 'catalog:'
+        version: 2.4.4
       kafkajs:
         specifier: 'catalog:'
         version: 2.2.4
@@ -1851,6 +1857,10 @@ packages:
 
   ajv@8.20.0:
     resolution: {integrity: sha512-Thbli+OlOj+iMPYFBVBfJ3OmCAnaSyNn4M1vz9T6Gka5Jt9ba/HIR56joy65tY6kx/FCF5VXNB819Y7/GUrBGA==}
+
+  amqplib@2.4.4:
+    resolution: {integrity: sha512-IY11nvnVG1rGFqWt6Wb6HST5DjEF0lkstjqonhyfVFn4ASsQwcAqPUdgP0lpCxHRYU8w+BaVz8ZCqkxrhrnI4Q==}
+    engines: {node: '>=18'}
 
   ansi-regex@5.0.1:
     resolution: {integrity: sha512-quJQXlTSUGL2LH9SUXo8VwsY4soanhgo6LNSm84E1LBcE8s3O0wpdiRzyR9z/ZZJMlMWv37qOOb9pdJlMUEKFQ==}
@@ -3814,6 +3824,8 @@ snapshots:
       fast-uri: 3.1.9
       json-schema-traverse: 1.0.0
       require-from-string: 2.0.2
+
+  amqplib@2.4.4: {}
 
   ansi-regex@5.0.1: {}
 

@@ -17,6 +17,7 @@ catalog:
   "@platformatic/kafka": 2.12.1
   "@types/node": 26.6.6
   ajv: 8.20.0
+  amqplib: 2.4.4
   commander: 15.1.0
   csv-parse: 7.0.3
   diff: 10.0.1

@@ -10,11 +10,13 @@ import { createPartitions, manyPartitions } from "./many-partitions.ts";
 import { partitions100 } from "./partitions.ts";
 import { idle, restart, start } from "./process.ts";
 import { produce16k, produce128k } from "./produce.ts";
+import { queueDelayed, queueVersusKafka, queueVersusRabbitMq } from "./queues.ts";
 import { replay } from "./replay.ts";
 import { replicated, replicatedLatency } from "./replicated.ts";
 import { oneInFlight } from "./sdk.ts";
 import { secureAcls, secureProduce } from "./security.ts";
 import { sustained } from "./sustained.ts";
+import { transactionCommit, transactionProduce } from "./transactions.ts";
 
 export const rows: readonly Row[] = [
   produce16k,
@@ -40,4 +42,9 @@ export const rows: readonly Row[] = [
   idleGroups,
   compaction,
   sustained,
+  transactionProduce,
+  transactionCommit,
+  queueVersusRabbitMq,
+  queueVersusKafka,
+  queueDelayed,
 ];

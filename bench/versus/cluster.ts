@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { startKafkaBroker } from "../../scripts/kafka/broker.ts";
+import type { Properties } from "../../scripts/kafka/jvm.ts";
 import { Subprocess } from "../../scripts/kafka/subprocess.ts";
 import { varveProgram } from "../broker-process.ts";
 import { until } from "./polling.ts";
@@ -47,19 +48,21 @@ export class Cluster implements AsyncDisposable {
   readonly system: System;
   readonly directory: string;
   readonly nodes: readonly Addresses[];
+  readonly #properties: Properties;
   readonly #processes: Subprocess[] = [];
 
-  private constructor(system: System, directory: string, nodes: readonly Addresses[]) {
+  private constructor(system: System, directory: string, nodes: readonly Addresses[], properties: Properties) {
+    this.#properties = { ...kafkaProperties, ...properties };
     this.system = system;
     this.directory = directory;
     this.nodes = nodes;
   }
 
-  /** The nodes may not serve yet when this resolves. */
-  static async start(system: System, nodeCount: number, parentDirectory: string): Promise<Cluster> {
+  /** The nodes may not serve yet when this resolves. @param properties more settings for Kafka. */
+  static async start(system: System, nodeCount: number, parentDirectory: string, properties: Properties = {}): Promise<Cluster> {
     const nodes: Addresses[] = [];
     while (nodes.length < nodeCount) nodes.push({ kafka: await freeAddress(), grpc: await freeAddress(), controller: await freeAddress() });
-    const cluster = new Cluster(system, mkdtempSync(join(parentDirectory, system)), nodes);
+    const cluster = new Cluster(system, mkdtempSync(join(parentDirectory, system)), nodes, properties);
     const starts = await Promise.allSettled(nodes.map((_, index) => cluster.startNode(index)));
     const failure = starts.find((start) => start.status === "rejected");
     if (failure === undefined) return cluster;
@@ -87,7 +90,7 @@ export class Cluster implements AsyncDisposable {
     const directory = join(this.directory, `node-${nodeId}`);
     const controllers = this.nodes.map((node) => node.controller);
     if (this.system === "Kafka") {
-      const options = { directory, nodeId, controllers, listener: kafka, properties: kafkaProperties, jvmOptions: kafkaJvmOptions };
+      const options = { directory, nodeId, controllers, listener: kafka, properties: this.#properties, jvmOptions: kafkaJvmOptions };
       this.#processes[index] = await startKafkaBroker(options);
       return;
     }
@@ -120,7 +123,7 @@ export class Cluster implements AsyncDisposable {
 /** Below the ephemeral range, so that an outgoing connection cannot take a killed node's port. */
 let lastPort = randomInt(10_000, 14_000);
 
-async function freeAddress(): Promise<string> {
+export async function freeAddress(): Promise<string> {
   await until("a free port", async () => {
     await using probe = createServer().listen(++lastPort, "127.0.0.1");
     await once(probe, "listening");

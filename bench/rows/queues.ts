@@ -1,0 +1,59 @@
+// Queue throughput against RabbitMQ and Kafka's share groups, and the memory of delayed jobs.
+
+import { connect } from "@varve/client";
+import { residentBytes } from "@varve/load";
+import { queueHeaders } from "@varve/model";
+import { spawnBroker } from "../broker-process.ts";
+import { drainVarve, fill, jobValue, partitionCount, workerCount } from "../delivery/jobs.ts";
+import { startKafka } from "../delivery/kafka.ts";
+import { pairedRow } from "../delivery/paired-row.ts";
+import { startRabbitMq } from "../delivery/rabbitmq.ts";
+import { type Row, rowOfPairs } from "../row.ts";
+
+const workload = `${workerCount} workers drain a backlog of 1 KiB jobs, one broker with fsync`;
+
+export const queueVersusRabbitMq: Row = pairedRow(
+  "queue-rabbitmq",
+  `${workload}: the SDK against amqplib on a RabbitMQ quorum queue`,
+  { unit: "jobs/s", goal: { kind: "ratio at least", ratio: 2 } },
+  async ({ bootstrap, directory, resources, isQuick }) => {
+    const drain = await startRabbitMq(directory, resources);
+    const count = isQuick ? 2_000 : 50_000;
+    return [(topic) => drainVarve(bootstrap, topic, count), (queue) => drain(queue, count)];
+  },
+);
+
+export const queueVersusKafka: Row = pairedRow(
+  "queue-kafka",
+  `${workload}: the SDK against Java's share consumer on Kafka`,
+  { unit: "jobs/s", goal: { kind: "ratio at least", ratio: 1 } },
+  async ({ bootstrap, directory, resources, isQuick }) => {
+    const java = await startKafka(directory, resources);
+    const count = isQuick ? 2_000 : 200_000;
+    return [(topic) => drainVarve(bootstrap, topic, count), (topic) => java("drain", topic, count)];
+  },
+);
+
+export const queueDelayed: Row = rowOfPairs(
+  {
+    name: "queue-delayed",
+    about: "growth of one broker's resident memory while a queue reads past a million 1 KiB jobs that are delayed for a day",
+    pairs: 1,
+    longSeconds: 3,
+    measures: { memory: { unit: "MB", goal: { kind: "at most", value: 100 } } },
+  },
+  async ({ directory, isQuick }) => {
+    await using resources = new AsyncDisposableStack();
+    const broker = resources.adopt(await spawnBroker({ directory }), async (started) => void (await started.end("SIGTERM")));
+    const varve = resources.use(await connect([broker.address]));
+    await fill(varve, "jobs", isQuick ? 10_000 : 1_000_000, { [queueHeaders.deliverAt]: String(Date.now() + 86_400_000) });
+    for (let partition = 0; partition < partitionCount; partition++) await varve.send("jobs", { value: jobValue, partition });
+    const before = residentBytes(broker.pid);
+    let left = partitionCount;
+    for await (const job of varve.work("jobs", { group: "bench", deadLetter: false })) {
+      await job.accept();
+      if (--left === 0) break;
+    }
+    return { memory: { value: (residentBytes(broker.pid) - before) / 1e6 } };
+  },
+);
