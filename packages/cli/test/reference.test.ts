@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { type ErrorCode, errorTable, type Property, printValue, serverConfigTable, topicConfigTable } from "@varve/model";
+import { type ErrorCode, errorTable, type Property, printValue, queueConfigTable, serverConfigTable, topicConfigTable } from "@varve/model";
 import { expect, test } from "vitest";
 import { exitCodes, exitOf } from "../src/process/exit-codes.ts";
 import { referencePage, serverExitTable } from "./reference.ts";
@@ -24,7 +24,7 @@ test("docs/cli.md matches the command tree", async () => {
   await expect(referencePage()).toMatchFileSnapshot(page("cli.md"));
 });
 
-test("docs/settings.md lists the server and topic settings", async () => {
+test("docs/settings.md lists the server, topic and queue settings", async () => {
   const sections = [
     "# Settings",
     "Generated from the tables in `packages/model/src/config`. [Operations](operations.md) explains how to set them.",
@@ -32,6 +32,9 @@ test("docs/settings.md lists the server and topic settings", async () => {
     settingsTable("setting", serverConfigTable),
     "## Topic",
     settingsTable("setting", topicConfigTable),
+    "## Queue",
+    "Each queue has its own. `varve queue config` shows and changes them.",
+    settingsTable("setting", queueConfigTable),
   ];
   await expect(`${sections.join("\n\n")}\n`).toMatchFileSnapshot(page("settings.md"));
 });

@@ -24,6 +24,9 @@ export type {
   RebalanceCause,
   TopicDescription,
   TopicSummary,
+  TransactionDescription,
+  TransactionState,
+  TransactionSummary,
 } from "@varve/api";
 export { ClusterError, type Codec, type ErrorCode, type Failure, type Offset, type TopicId, toOffset } from "@varve/model";
 export type { RecordField, RecordHeader } from "@varve/record";
@@ -82,4 +85,5 @@ export type * from "./queue-admin/index.ts";
 export type { GroupRun, HandlerContext, RecordHandler, RetryOptions, RunOptions } from "./run/run-options.ts";
 export type * from "./security-admin/index.ts";
 export * from "./transaction/index.ts";
+export type { TransactionAdmin } from "./transaction-admin.ts";
 export { Varve, type VarveSendOptions } from "./varve.ts";

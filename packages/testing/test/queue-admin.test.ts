@@ -67,7 +67,7 @@ test("a redrive ends although its jobs fail again, and writes to no topic that t
   expect(await cluster.run(queues.redrive("mailer", { skipOrphans: true }))).toMatchObject({ redriven: 1, orphans: 1, more: false });
   expect(await cluster.run(recordsOf(varve, "other"))).toEqual([]);
 
-  varve.work("mail", { group: "mailer", retry: { attempts: 1 }, onError() {} }, () => Promise.reject(new Error("again")));
+  void varve.work("mail", { group: "mailer", retry: { attempts: 1 }, onError() {} }, () => Promise.reject(new Error("again")));
   await cluster.pass(3_000);
   expect(await cluster.run(queues.redrive("mailer"))).toMatchObject({ redriven: 2 });
   await cluster.pass(3_000);
@@ -78,7 +78,7 @@ test("peek finds delayed jobs among finished ones, and purge keeps to its scope"
   await using cluster = await startCluster({ brokers: 3, clock: "virtual", config });
   const varve = await startQueue(cluster);
   const { queues } = varve.admin;
-  varve.work("mail", { group: "mailer" }, () => {});
+  void varve.work("mail", { group: "mailer" }, () => {});
   for (const [at, partition] of [0, 0, 2].entries()) {
     await cluster.run(varve.send("mail", { value: `late ${at}`, partition }, { delayMs: 3_600_000 }));
     await cluster.run(varve.send("mail", Array(30).fill({ value: "x".repeat(50_000), partition })));

@@ -1,10 +1,10 @@
 // Reads group state from coordinators: the list of groups, one group, and its committed offsets.
 
-import type { GroupApi, GroupDescription, GroupSummary, Outcome } from "@varve/api";
+import type { GroupDescription, GroupSummary } from "@varve/api";
 import { ClusterError, type Offset, offsetsTopicName } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
-import { callLeaders, type LeaderCall, type TopicPartition } from "../leader-calls.ts";
-import { describeTopics, partitionsOf } from "./partition-ranges.ts";
+import type { TopicPartition } from "../leader-calls.ts";
+import { listShards, type ShardListing } from "../list-shards.ts";
 
 /** A group's committed position in one partition. */
 export interface GroupOffset extends TopicPartition {
@@ -41,34 +41,18 @@ export async function fetchOffsets(
     .sort((a, b) => compareText(a.topic, b.topic) || a.partition - b.partition);
 }
 
-export async function listGroups(context: ClientContext, signal: AbortSignal | undefined): Promise<readonly GroupSummary[]> {
-  // The offsets topic does not exist until the first group is used.
-  const partitions = partitionsOf(await describeTopics(context, [offsetsTopicName], "skip", signal));
-  const operation: LeaderCall<TopicPartition, number, readonly GroupSummary[]> = {
-    what: "listing groups",
-    entryOf: ({ partition }) => partition,
-    async call({ groups }, led, within) {
-      const outcomes = [];
-      for (const partition of led) outcomes.push(await listPartition(groups, partition, within));
-      return outcomes;
-    },
-  };
-  return (await callLeaders(context, operation, partitions, signal)).flat().sort((a, b) => compareText(a.groupId, b.groupId));
-}
+const listing: ShardListing<GroupSummary> = {
+  what: "listing groups",
+  topic: offsetsTopicName,
+  idOf: ({ groupId }) => groupId,
+  async page(connection, partition, after, signal) {
+    const { groups, more } = await connection.groups.listGroups(partition, after, signal);
+    return { items: groups, more };
+  },
+};
 
-async function listPartition(api: GroupApi, partition: number, signal: AbortSignal): Promise<Outcome<readonly GroupSummary[]>> {
-  const groups: GroupSummary[] = [];
-  try {
-    for (;;) {
-      const page = await api.listGroups(partition, groups.at(-1)?.groupId ?? "", signal);
-      groups.push(...page.groups);
-      if (!page.more || page.groups.length === 0) return { kind: "ok", value: groups };
-    }
-  } catch (error) {
-    if (!(error instanceof ClusterError) || (error.code !== "NOT_COORDINATOR" && error.code !== "COORDINATOR_NOT_AVAILABLE")) throw error;
-    // This code makes `callLeaders` refresh the partition's leader.
-    return { kind: "failed", failure: { code: "NOT_LEADER_OR_FOLLOWER", message: error.message } };
-  }
+export function listGroups(context: ClientContext, signal: AbortSignal | undefined): Promise<readonly GroupSummary[]> {
+  return listShards(context, listing, signal);
 }
 
 function compareText(a: string, b: string): number {

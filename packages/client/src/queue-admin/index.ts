@@ -1,7 +1,6 @@
-// The public types of `varve.admin.queues` and `varve.admin.transactions`.
+// The public types of `varve.admin.queues`.
 
-export type { JobState, QueueMember, QueueSummary, TransactionDescription, TransactionState, TransactionSummary } from "@varve/api";
-export type { TransactionAdmin } from "../transaction-admin.ts";
+export type { JobState, QueueMember, QueueSummary } from "@varve/api";
 export type { QueueDetails, QueuePartition, QueueScope } from "./describe.ts";
 export type { PeekedJob, PeekOptions } from "./peek.ts";
 export type { PurgedPartition, QueueAdmin } from "./queue-admin.ts";

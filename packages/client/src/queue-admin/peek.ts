@@ -4,7 +4,7 @@ import type { JobState, JobSummary } from "@varve/api";
 import { ClusterError, type Offset, offsetZero, type PartitionId } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { Consumer } from "../consumer/consumer.ts";
-import type { ConsumerRecord } from "../consumer/consumer-record.ts";
+import { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "../leader-calls.ts";
 import { DeadLetters, originOf } from "./dead-letters.ts";
 import { partitionsIn, type QueueDetails, type QueueScope } from "./describe.ts";
@@ -60,7 +60,7 @@ export async function peekDeadLetters(
     if (scope.topics?.includes(originOf(record, "topic") ?? "") === false) continue;
     if (scope.partitions?.includes(Number(originOf(record, "partition"))) === false) continue;
     const deliveryCount = Number(originOf(record, "attempts")) || 0;
-    jobs.push({ record, state: "dead-lettered", deliveryCount, dueTimeMs: undefined, error: originOf(record, "error") });
+    jobs.push({ record: detached(record), state: "dead-lettered", deliveryCount, dueTimeMs: undefined, error: originOf(record, "error") });
     if (jobs.length === limit) break;
   }
   return jobs;
@@ -101,7 +101,13 @@ async function withRecords(
     for (const record of records) {
       const job = byOffset.get(record.offset);
       if (job !== undefined)
-        jobs.push({ record, state: job.state, deliveryCount: job.deliveryCount, dueTimeMs: job.dueTimeMs, error: undefined });
+        jobs.push({
+          record: detached(record),
+          state: job.state,
+          deliveryCount: job.deliveryCount,
+          dueTimeMs: job.dueTimeMs,
+          error: undefined,
+        });
     }
     const next = summaries.find(({ offset }) => offset >= nextOffset);
     if (next === undefined) break;
@@ -109,4 +115,11 @@ async function withRecords(
     if (next.offset > nextOffset) await consumer.seek(partition, next.offset, { signal });
   }
   return jobs;
+}
+
+/** A copy, since each record would otherwise keep its whole fetch response in memory. */
+function detached({ topic, partition, offset, timestamp, key, value, headers, leaderEpoch }: ConsumerRecord): ConsumerRecord {
+  const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes);
+  const copiedHeaders = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
+  return new ConsumerRecord(topic, partition, offset, timestamp, copy(key), copy(value), copiedHeaders, leaderEpoch);
 }
