@@ -421,6 +421,9 @@ importers:
       '@varve/model':
         specifier: workspace:*
         version: link:../model
+      '@varve/record':
+        specifier: workspace:*
+        version: link:../record
       '@varve/replay':
         specifier: workspace:*
         version: link:../replay

@@ -25,7 +25,7 @@ ENV VARVE_DATA_DIR=/data \
     NODE_COMPILE_CACHE=/opt/varve/node_modules/.cache/varve-bundle/image/compiled
 VOLUME /data
 USER 1000:1000
-EXPOSE 7070 7071 9092 9644
+EXPOSE 7070 7071 8080 9092 9644
 STOPSIGNAL SIGTERM
 # The probe stays on loopback and sends no secret. It skips verification, because the certificate
 # need not name 127.0.0.1.

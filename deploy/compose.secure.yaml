@@ -12,10 +12,11 @@
 #                  from this machine               from containers in this network
 #   SDK and CLI    127.0.0.1:7070, :7170, :7270    n1:7070, n2:7070, n3:7070
 #   Kafka clients  127.0.0.1:9092, :9093, :9094    n1:9092, n2:9092, n3:9092
+#   Console, HTTP  127.0.0.1:8080, :8081, :8082    n1:8080, n2:8080, n3:8080
 #
 # Kafka clients use SASL_SSL with SCRAM-SHA-256. If a port is taken on this machine, set VARVE_PORT_1
-# to _3 or VARVE_KAFKA_PORT_1 to _3. `down` keeps the data and the secrets, `down --volumes` deletes
-# them. The nodes' certificates last a year; this renews them without a restart:
+# to _3, VARVE_KAFKA_PORT_1 to _3 or VARVE_GATEWAY_PORT_1 to _3. `down` keeps the data and the secrets,
+# `down --volumes` deletes them. The nodes' certificates last a year; this renews them without a restart:
 #
 #   docker compose -f deploy/compose.secure.yaml run --rm -e RENEW=true init
 version: "3.8"
@@ -38,6 +39,7 @@ x-settings: &settings # Shared by all nodes and unique per cluster: `varve clust
   VARVE_LISTENER: 0.0.0.0:7070,0.0.0.0:7072
   VARVE_KAFKA_LISTENER: 0.0.0.0:9092,0.0.0.0:19092
   VARVE_AUTO_CREATE_TOPICS_ENABLE: ${VARVE_AUTO_CREATE_TOPICS_ENABLE:-true}
+  VARVE_GATEWAY_LISTENER: 0.0.0.0:8080
   VARVE_HTTP_LISTENER: 0.0.0.0:9644
   VARVE_TLS_CERT_FILE: /secrets/node.crt
   VARVE_TLS_KEY_FILE: /secrets/node.key
@@ -87,7 +89,10 @@ services:
       VARVE_ADVERTISED_CLUSTER_LISTENER: n1:7071
       VARVE_ADVERTISED_LISTENER: n1:7070,127.0.0.1:${VARVE_PORT_1:-7070}
       VARVE_ADVERTISED_KAFKA_LISTENER: n1:9092,127.0.0.1:${VARVE_KAFKA_PORT_1:-9092}
-    ports: ["127.0.0.1:${VARVE_PORT_1:-7070}:7072", "127.0.0.1:${VARVE_KAFKA_PORT_1:-9092}:19092"]
+    ports:
+      - "127.0.0.1:${VARVE_PORT_1:-7070}:7072"
+      - "127.0.0.1:${VARVE_KAFKA_PORT_1:-9092}:19092"
+      - "127.0.0.1:${VARVE_GATEWAY_PORT_1:-8080}:8080"
     volumes: ["n1-data:/data", "n1-secrets:/secrets:ro"]
 
   n2:
@@ -98,7 +103,10 @@ services:
       VARVE_ADVERTISED_CLUSTER_LISTENER: n2:7071
       VARVE_ADVERTISED_LISTENER: n2:7070,127.0.0.1:${VARVE_PORT_2:-7170}
       VARVE_ADVERTISED_KAFKA_LISTENER: n2:9092,127.0.0.1:${VARVE_KAFKA_PORT_2:-9093}
-    ports: ["127.0.0.1:${VARVE_PORT_2:-7170}:7072", "127.0.0.1:${VARVE_KAFKA_PORT_2:-9093}:19092"]
+    ports:
+      - "127.0.0.1:${VARVE_PORT_2:-7170}:7072"
+      - "127.0.0.1:${VARVE_KAFKA_PORT_2:-9093}:19092"
+      - "127.0.0.1:${VARVE_GATEWAY_PORT_2:-8081}:8080"
     volumes: ["n2-data:/data", "n2-secrets:/secrets:ro"]
 
   n3:
@@ -109,7 +117,10 @@ services:
       VARVE_ADVERTISED_CLUSTER_LISTENER: n3:7071
       VARVE_ADVERTISED_LISTENER: n3:7070,127.0.0.1:${VARVE_PORT_3:-7270}
       VARVE_ADVERTISED_KAFKA_LISTENER: n3:9092,127.0.0.1:${VARVE_KAFKA_PORT_3:-9094}
-    ports: ["127.0.0.1:${VARVE_PORT_3:-7270}:7072", "127.0.0.1:${VARVE_KAFKA_PORT_3:-9094}:19092"]
+    ports:
+      - "127.0.0.1:${VARVE_PORT_3:-7270}:7072"
+      - "127.0.0.1:${VARVE_KAFKA_PORT_3:-9094}:19092"
+      - "127.0.0.1:${VARVE_GATEWAY_PORT_3:-8082}:8080"
     volumes: ["n3-data:/data", "n3-secrets:/secrets:ro"]
 
 volumes:

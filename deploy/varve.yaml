@@ -11,6 +11,7 @@ listener: 10.0.0.1:7070
 cluster.listener: 10.0.0.1:7071
 kafka.listener: 10.0.0.1:9092
 http.listener: 10.0.0.1:9644
+# gateway.listener: 10.0.0.1:8080
 # broker.rack: zone-a
 
 data.dir: /var/lib/varve

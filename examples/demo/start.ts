@@ -9,6 +9,7 @@ import { join } from "node:path";
 import process from "node:process";
 import {
   adminFlags,
+  curlExample,
   exitCodes,
   failureOf,
   failureText,
@@ -55,6 +56,7 @@ class Nodes {
       areRolesApart: false,
       port: isTerminal ? 7070 : 0,
       kafkaPort: "auto",
+      gatewayPort: "auto",
       program: {
         file: process.execPath,
         args,
@@ -71,7 +73,7 @@ class Nodes {
       },
       say: (line) => process.stderr.write(`${line}\n`),
     });
-    const { layout, supervisor, bootstrap, kafkaBootstrap } = cluster;
+    const { layout, supervisor, bootstrap, kafkaBootstrap, gatewayUrl } = cluster;
     this.#lines = new NodeLines(layout, isTerminal, (line) => process.stderr.write(`${line}\n`));
     process.once("exit", () => supervisor.killAll());
     supervisor.start();
@@ -87,6 +89,7 @@ class Nodes {
       `${bold(bootstrap)} · ${processes} · data in ${folder} ${dim(`(up in ${grouped(performance.now() - startedMs)} ms)`)}`,
     );
     if (kafkaBootstrap !== undefined) report("kafka", `${bold(kafkaBootstrap)} · bootstrap servers for Kafka clients`);
+    if (gatewayUrl !== undefined) report("console", `${bold(gatewayUrl)} · also the HTTP API`);
     return cluster;
   }
 }
@@ -244,7 +247,7 @@ async function demonstrate(cluster: LocalCluster, signal: AbortSignal): Promise<
   return isEqual;
 }
 
-function printNextSteps({ bootstrap, kafkaBootstrap, supervisor, security }: LocalCluster): void {
+function printNextSteps({ bootstrap, kafkaBootstrap, gatewayUrl, supervisor, security }: LocalCluster): void {
   const to = reachingFlags({ bootstrap, security }, new Map(Object.entries(process.env as Record<string, string>)));
   const kcat = security === undefined ? `kcat -b ${kafkaBootstrap?.split(",")[0]}` : `kcat -F ${shellWord(security.kcatConfigFile)}`;
   say("\n  In a second terminal:");
@@ -253,7 +256,9 @@ function printNextSteps({ bootstrap, kafkaBootstrap, supervisor, security }: Loc
   say(`    npm run -s varve -- group why ${groupId}${to}`);
   say(`    npm run -s varve -- topic create notes${to} && echo hello | npm run -s varve -- produce notes${to}`);
   if (kafkaBootstrap !== undefined) say(`    ${kcat} -C -t ${topic} -c 3    # or any Kafka client`);
+  if (gatewayUrl !== undefined) say(`    ${curlExample(gatewayUrl, topic, security)}`);
   say(`    kill -9 ${supervisor.pidOf(supervisor.nodeIds[0]!)}    # kill a node and watch it restart`);
+  if (gatewayUrl !== undefined) say(`\n  The console is at ${bold(gatewayUrl)}`);
   say("\n  Press Ctrl-C to stop.");
 }
 

@@ -6,7 +6,7 @@ export { groups, tree } from "./definition/tree.ts";
 export { type LocalLayout, type LocalNode, nodeFolder } from "./local-cluster/layout.ts";
 export { LocalCluster, type LocalClusterOptions } from "./local-cluster/local-cluster.ts";
 export { NodeLines } from "./local-cluster/node-lines.ts";
-export { reachingFlags } from "./local-cluster/report.ts";
+export { curlExample, reachingFlags } from "./local-cluster/report.ts";
 export { adminFlags } from "./local-cluster/security-files.ts";
 export { readSettingsFile } from "./parsing/settings-file.ts";
 export { exitCodes } from "./process/exit-codes.ts";

@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nodeDisk } from "@varve/runtime/node";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import { parseKafkaPort } from "../src/local-cluster/kafka-ports.ts";
 import { type LocalLayout, rolesOf, serverArguments } from "../src/local-cluster/layout.ts";
 import { LocalCluster, type LocalClusterOptions } from "../src/local-cluster/local-cluster.ts";
+import { parsePortChoice } from "../src/local-cluster/optional-ports.ts";
 import { takeDown } from "../src/local-cluster/take-down.ts";
 import { failureOf } from "../src/process/failure.ts";
 import { standIn } from "./stand-in.ts";
@@ -129,8 +129,20 @@ describe("Kafka ports", () => {
     expect(await kafkaPorts({ kafkaPort: taken })).toEqual(chosen);
   });
 
+  test("are distinct from the gateway's, which also skip a taken port", async () => {
+    const [taken] = await kafkaPorts({ kafkaPort: 0 });
+    const stranger = createServer().listen(taken, "127.0.0.1");
+    await once(stranger, "listening");
+    const cluster = await openCluster({ kafkaPort: "auto", gatewayPort: taken });
+    await close(cluster);
+    await once(stranger.close(), "close");
+    const ports = cluster.layout.nodes.flatMap(({ ports }) => [ports.kafka, ports.gateway]);
+    expect(new Set([taken, undefined, ...ports]).size).toBe(8);
+    expect(cluster.gatewayUrl).toBe(`http://127.0.0.1:${ports[1]}`);
+  });
+
   test.each(["", "no", "-1", "65536", "localhost:9092"])("--kafka-port %j is rejected", (text) => {
-    expect(() => parseKafkaPort(text)).toThrow("--kafka-port must be a port");
+    expect(() => parsePortChoice("kafka", text)).toThrow("--kafka-port must be a port");
   });
 });
 

@@ -1,5 +1,6 @@
 // Serves callers that send single messages to any node, in any protocol. Design: docs/decisions/0025-gateway.md.
 
+export { compact, excerpt, membersOf, toField, toHeaders, toKey } from "@varve/record";
 export type { ClientLease } from "./client-pool.ts";
 export { Gateway, type GatewayOptions, type GatewayPorts, type KnownTopic } from "./gateway.ts";
 export * from "./limits.ts";
@@ -7,10 +8,8 @@ export { compileBoundedFilter } from "./reading/bounded-filter.ts";
 export { type Cursor, decodeCursor, encodeCursor } from "./reading/cursor.ts";
 export { type Page, type PageQuery, readPage } from "./reading/page.ts";
 export { locateRange, type RangeQuery, type ReadRange, type Start } from "./reading/range.ts";
-export { toField, toHeaders, toKey } from "./records/json-fields.ts";
 export { type JsonInputOptions, parseJsonRecords } from "./records/json-input.ts";
 export { fieldJson, type RecordJsonOptions, recordJson } from "./records/json-output.ts";
 export { checkJson } from "./records/json-scanner.ts";
-export { compact, excerpt, membersOf } from "./records/json-source.ts";
 export { type Delivery, type GatewayRecord, produceRecords } from "./records/produce.ts";
 export { RecordError } from "./records/record-error.ts";

@@ -29,15 +29,18 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { startNodeServer } = await import("@varve/server/node");
   try {
     const server = await startNodeServer({ config, pretty: flags.pretty || process.stderr.isTTY === true }, signal);
-    const { address, addresses, kafkaAddresses, httpAddress, clusterId } = server;
+    const { address, addresses, kafkaAddresses, httpAddress, gatewayAddress, clusterId } = server;
     if (flags.format === "json")
-      output.json({ address, kafkaAddress: kafkaAddresses[0], httpAddress, clusterId, nodeId: config["node.id"] });
+      output.json({ address, kafkaAddress: kafkaAddresses[0], httpAddress, gatewayAddress, clusterId, nodeId: config["node.id"] });
     else {
       // A controller-only node has no client listener.
       const what = addresses.length === 0 ? "controls the cluster" : `listens on ${addresses.join(", ")}`;
       const kafka = kafkaAddresses.length === 0 ? "" : `, Kafka on ${kafkaAddresses.join(", ")}`;
       const scheme = config["tls.cert.file"] === "" ? "http" : "https";
-      output.print(`varve ${what}${kafka}${httpAddress === undefined ? "" : `, health and metrics on ${scheme}://${httpAddress}`}`);
+      const gateway = gatewayAddress === undefined ? "" : `, HTTP API and console on ${scheme}://${gatewayAddress}`;
+      output.print(
+        `varve ${what}${kafka}${gateway}${httpAddress === undefined ? "" : `, health and metrics on ${scheme}://${httpAddress}`}`,
+      );
     }
     await output.flush();
     await aborted(signal);

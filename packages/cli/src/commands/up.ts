@@ -4,10 +4,10 @@ import process from "node:process";
 import type { Invocation } from "../definition/command.ts";
 import { dataDirFlags, type formatFlags, type upFlags } from "../definition/flag-tables.ts";
 import { startInBackground, withLogSizeLimit } from "../local-cluster/background.ts";
-import { parseKafkaPort } from "../local-cluster/kafka-ports.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { isPasswordStale } from "../local-cluster/local-security.ts";
 import { NodeLines } from "../local-cluster/node-lines.ts";
+import { parsePortChoice } from "../local-cluster/optional-ports.ts";
 import { type ClusterReport, reachingFlags, reportOf, reportText } from "../local-cluster/report.ts";
 import { Startup } from "../local-cluster/startup.ts";
 import { CommandError } from "../process/failure.ts";
@@ -23,7 +23,8 @@ const shutdownGrace = "5s";
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, output, say, signal } = invocation;
   const folder = flags["data-dir"];
-  const kafkaPort = parseKafkaPort(flags["kafka-port"]);
+  const kafkaPort = parsePortChoice("kafka", flags["kafka-port"]);
+  const gatewayPort = parsePortChoice("gateway", flags["gateway-port"]);
   const dataDirFlag = folder === dataDirFlags["data-dir"].default ? "" : ` --data-dir ${shellWord(folder)}`;
   // Unlike the invocation's environment, this has the variables that the printed commands will read.
   const environment = new Map(Object.entries(process.env as Record<string, string>));
@@ -52,6 +53,7 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     areRolesApart: flags["roles-apart"],
     port: flags.port,
     kafkaPort,
+    gatewayPort,
     isSecure: flags.secure,
     program: {
       file: process.execPath,

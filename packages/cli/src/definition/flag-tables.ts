@@ -95,6 +95,12 @@ export const upFlags = {
     default: "auto",
     about: "First port to try for Kafka clients; 0 picks random ones; auto is the last choice, or else 9092 (0 with --port 0)",
   },
+  "gateway-port": {
+    kind: "text",
+    value: "n|auto|off",
+    default: "auto",
+    about: "First port to try for the HTTP API and the console; as --kafka-port, but from 8080",
+  },
   secure: { kind: "switch", about: "Use TLS, logins and ACLs, with generated certificates and an admin; later starts stay secure" },
   detach: { kind: "switch", about: "Run in the background until varve down" },
 } as const;

@@ -7,14 +7,22 @@ import { securitySettings } from "./security-files.ts";
 export interface LocalNode {
   readonly nodeId: NodeId;
   readonly roles: readonly ("broker" | "controller")[];
-  /** Loopback ports. Only brokers have `client` and `kafka`, and only multi-node clusters have `cluster`. */
-  readonly ports: { readonly client?: number; readonly kafka?: number; readonly cluster?: number; readonly http: number };
+  /** Loopback ports. Only brokers have `client`, `kafka` and `gateway`, and only multi-node clusters have `cluster`. */
+  readonly ports: {
+    readonly client?: number;
+    readonly kafka?: number;
+    readonly gateway?: number;
+    readonly cluster?: number;
+    readonly http: number;
+  };
 }
 
 export interface LocalLayout {
   readonly clusterId: string;
   /** The choice from which the Kafka ports were assigned; absent until one is made. */
   readonly kafkaPort?: number | "off" | undefined;
+  /** The same for the HTTP gateway. */
+  readonly gatewayPort?: number | "off" | undefined;
   /** Set by `varve up --secure`, and never cleared. */
   readonly isSecure?: true;
   readonly nodes: readonly LocalNode[];
@@ -53,6 +61,11 @@ export function kafkaBootstrapOf({ nodes }: LocalLayout): string | undefined {
   return nodes.flatMap(({ ports }) => (ports.kafka === undefined ? [] : [addressOf(ports.kafka)])).join(",") || undefined;
 }
 
+/** The URL of a node's HTTP API and console, if it serves them. */
+export function gatewayUrlOf({ isSecure }: LocalLayout, { ports }: LocalNode): string | undefined {
+  return ports.gateway === undefined ? undefined : `${isSecure ? "https" : "http"}://${addressOf(ports.gateway)}`;
+}
+
 /** A node's data directory. */
 export function nodeFolder(directory: string, nodeId: NodeId): string {
   return join(directory, `node-${nodeId}`);
@@ -73,6 +86,7 @@ export function serverArguments(
   };
   if (ports.client !== undefined) settings.listener = addressOf(ports.client);
   if (ports.kafka !== undefined) settings["kafka-listener"] = addressOf(ports.kafka);
+  if (ports.gateway !== undefined) settings["gateway-listener"] = addressOf(ports.gateway);
   if (ports.cluster !== undefined) {
     const voters = nodes.filter((node) => node.roles.includes("controller"));
     settings.roles = roles.join(",");

@@ -12,9 +12,9 @@ import { Supervisor } from "../supervisor/supervisor.ts";
 import { generateClusterId } from "./cluster-id.ts";
 import { claimDirectory, stopOrphans } from "./directory-lock.ts";
 import { freePort, isFree } from "./free-ports.ts";
-import { type KafkaPortChoice, withKafkaPorts } from "./kafka-ports.ts";
-import { bootstrapOf, kafkaBootstrapOf, type LocalLayout, type LocalNode, rolesOf, serverArguments } from "./layout.ts";
+import { bootstrapOf, gatewayUrlOf, kafkaBootstrapOf, type LocalLayout, type LocalNode, rolesOf, serverArguments } from "./layout.ts";
 import { adminCredentials, type LocalSecurity, openSecurity } from "./local-security.ts";
+import { type PortChoice, withPorts } from "./optional-ports.ts";
 import {
   markNewCluster,
   readLayout,
@@ -35,7 +35,9 @@ export interface LocalClusterOptions {
   /** The first port that a new cluster tries; 0 picks random ports. */
   readonly port: number;
   /** If omitted, a new cluster serves no Kafka clients and an existing one stays as it is. */
-  readonly kafkaPort?: KafkaPortChoice | undefined;
+  readonly kafkaPort?: PortChoice | undefined;
+  /** The same for the HTTP API and the console. */
+  readonly gatewayPort?: PortChoice | undefined;
   /** Secures a new or existing cluster. One that was secured stays so without it. */
   readonly isSecure?: boolean;
   /** How to run `varve`. Its environment also locates the profiles file. */
@@ -85,7 +87,7 @@ export class LocalCluster {
    * @throws {CommandError}
    */
   static async open(options: LocalClusterOptions): Promise<LocalCluster> {
-    const { folder, kafkaPort, say } = options;
+    const { folder, kafkaPort, gatewayPort, say } = options;
     mkdirSync(folder, { recursive: true });
     const lock = await claimDirectory(folder);
     try {
@@ -94,7 +96,7 @@ export class LocalCluster {
       const existing = readLayout(folder);
       if (existing !== undefined) await stopOrphans(folder, existing, say);
       const base = existing === undefined ? await newLayout(options) : await reuseLayout(existing, options);
-      const ported = kafkaPort === undefined ? base : await withKafkaPorts(base, kafkaPort);
+      const ported = await withPorts(await withPorts(base, "kafka", kafkaPort), "gateway", gatewayPort);
       const layout: LocalLayout = options.isSecure ? { ...ported, isSecure: true } : ported;
       writeLayout(folder, layout);
       if (existing === undefined) markNewCluster(folder);
@@ -114,6 +116,11 @@ export class LocalCluster {
   /** `bootstrap.servers` for Kafka clients; undefined if the cluster does not serve them. */
   get kafkaBootstrap(): string | undefined {
     return kafkaBootstrapOf(this.layout);
+  }
+
+  /** The first broker's HTTP API and console; undefined if the cluster does not serve them. */
+  get gatewayUrl(): string | undefined {
+    return gatewayUrlOf(this.layout, this.layout.nodes[0]!);
   }
 
   /** The options with which `connect` logs in as the admin; empty unless the cluster is secure. */
@@ -180,7 +187,7 @@ async function reuseLayout(layout: LocalLayout, { folder, brokers, areRolesApart
   const updated: LocalNode[] = [];
   for (const node of nodes) {
     const ports = { ...node.ports };
-    for (const kind of ["client", "cluster", "http", "kafka"] as const) {
+    for (const kind of ["client", "cluster", "http", "kafka", "gateway"] as const) {
       const port = ports[kind];
       if (port !== undefined && !(await isFree(port))) ports[kind] = await freePort(port, taken);
     }

@@ -4,7 +4,7 @@ import type { NodeId } from "@varve/model";
 import { connectionFlags } from "../definition/flag-tables.ts";
 import type { Supervisor } from "../supervisor/supervisor.ts";
 import { shellWord } from "../terminal/shell-word.ts";
-import { addressOf, bootstrapOf, kafkaBootstrapOf, type LocalLayout } from "./layout.ts";
+import { addressOf, bootstrapOf, gatewayUrlOf, kafkaBootstrapOf, type LocalLayout } from "./layout.ts";
 import { hasDefaultProfile } from "./local-profile.ts";
 import type { LocalSecurity } from "./local-security.ts";
 import { adminFlags } from "./security-files.ts";
@@ -18,6 +18,8 @@ export interface NodeReport {
   readonly address: string | null;
   /** Null for a node without a Kafka listener. */
   readonly kafkaAddress: string | null;
+  /** Null for a node without the HTTP API. */
+  readonly gatewayUrl: string | null;
   readonly httpAddress: string;
 }
 
@@ -27,21 +29,32 @@ export interface ClusterReport {
   readonly bootstrap: string;
   /** Null with `--kafka-port off`. */
   readonly kafkaBootstrap: string | null;
+  /** The HTTP API and console of a node that is up. Null with `--gateway-port off`. */
+  readonly gatewayUrl: string | null;
   readonly nodes: readonly NodeReport[];
   /** Only for a secure cluster. Holds paths, but no secrets. */
   readonly security?: LocalSecurity;
 }
 
 export function reportOf(folder: string, layout: LocalLayout, supervisor: Supervisor): ClusterReport {
-  const nodes = layout.nodes.map(({ nodeId, roles, ports }) => ({
+  const nodes = layout.nodes.map(({ nodeId, roles, ports }, at) => ({
     nodeId,
     roles,
     pid: supervisor.stateOf(nodeId).kind === "serving" ? supervisor.pidOf(nodeId)! : null,
     address: ports.client === undefined ? null : addressOf(ports.client),
     kafkaAddress: ports.kafka === undefined ? null : addressOf(ports.kafka),
+    gatewayUrl: gatewayUrlOf(layout, layout.nodes[at]!) ?? null,
     httpAddress: addressOf(ports.http),
   }));
-  return { clusterId: layout.clusterId, folder, bootstrap: bootstrapOf(layout), kafkaBootstrap: kafkaBootstrapOf(layout) ?? null, nodes };
+  const gatewayUrl = nodes.find(({ pid }) => pid !== null)?.gatewayUrl ?? null;
+  return {
+    clusterId: layout.clusterId,
+    folder,
+    bootstrap: bootstrapOf(layout),
+    kafkaBootstrap: kafkaBootstrapOf(layout) ?? null,
+    gatewayUrl,
+    nodes,
+  };
 }
 
 /** The flags, each after a space, with which a printed command reaches the cluster. */
@@ -59,21 +72,30 @@ export function reachingFlags(
 }
 
 export function reportText(report: ClusterReport, environment: ReadonlyMap<string, string>, footer: string): string {
-  const { folder, bootstrap, kafkaBootstrap, nodes, security } = report;
+  const { folder, bootstrap, kafkaBootstrap, gatewayUrl, nodes, security } = report;
   const up = nodes.filter(({ pid }) => pid !== null);
   const to = reachingFlags(report, environment);
   const lines = [
     `\n${up.length === nodes.length ? up.length : `${up.length} of ${nodes.length}`} ${nodes.length === 1 ? "node is" : "nodes are"} up at ${bootstrap}, data in ${folder}`,
-    kafkaBootstrap === null ? "" : `Kafka clients connect to ${kafkaBootstrap}\n`,
+    ...(kafkaBootstrap === null ? [] : [`Kafka clients connect to ${kafkaBootstrap}`]),
+    ...(gatewayUrl === null ? [] : [`The console and the HTTP API are at ${gatewayUrl}`]),
+    "",
     `  varve topic create orders --partitions 6${to}`,
     `  seq 1000 | varve produce orders${to}`,
     `  varve topic desc orders${to}`,
+    ...(gatewayUrl === null ? [] : [`  ${curlExample(gatewayUrl, "orders", security)}`]),
   ];
   const victim = up.findLast(({ address }) => address !== null);
   if (nodes.length > 1 && victim !== undefined)
     lines.push(`  kill -9 ${victim.pid}    # node ${victim.nodeId}: its partitions fail over, and it restarts`);
   if (security !== undefined) lines.push(...securityLines(report, security, to));
   return [...lines, `\n${footer}`].join("\n");
+}
+
+/** A command that produces one record. In a secure cluster, curl asks for the password. */
+export function curlExample(gatewayUrl: string, topic: string, security: LocalSecurity | undefined): string {
+  const login = security === undefined ? "" : ` --cacert ${shellWord(security.caFile)} -u ${security.user}`;
+  return `curl${login} ${gatewayUrl}/v1/topics/${topic}/records -d '{"key":"c42","value":{"total":19.90}}'`;
 }
 
 function securityLines({ bootstrap, kafkaBootstrap }: ClusterReport, security: LocalSecurity, to: string): readonly string[] {

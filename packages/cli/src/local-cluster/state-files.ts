@@ -29,7 +29,13 @@ export function readLayout(directory: string): LocalLayout | undefined {
   if (text === undefined) return undefined;
   const layout = tryParseJson(text) as (LocalLayout & { readonly version?: unknown }) | undefined;
   if (layout && layout.version === versionOf(layout) && typeof layout.clusterId === "string" && Array.isArray(layout.nodes))
-    return { clusterId: layout.clusterId, kafkaPort: layout.kafkaPort, ...(layout.isSecure && { isSecure: true }), nodes: layout.nodes };
+    return {
+      clusterId: layout.clusterId,
+      kafkaPort: layout.kafkaPort,
+      gatewayPort: layout.gatewayPort,
+      ...(layout.isSecure && { isSecure: true }),
+      nodes: layout.nodes,
+    };
   throw new CommandError(
     "failed",
     `${path} is corrupt or from another version of varve. The nodes' data is untouched: restore the file, or run the version that wrote it`,

@@ -1,8 +1,9 @@
 // `-i csv`: one record per row. Cells stay text, so 007 and 1,50 are stored as written.
 
+import { excerpt } from "@varve/record";
 import { counted } from "../terminal/table.ts";
 import { type Row, readRows } from "./csv-rows.ts";
-import { excerpt, InputError, type InputRecord, type InputRecords, type Source } from "./input-record.ts";
+import { InputError, type InputRecord, type InputRecords, type Source } from "./input-record.ts";
 import type { Warnings } from "./warnings.ts";
 
 export interface CsvOptions {

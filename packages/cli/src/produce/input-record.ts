@@ -46,8 +46,3 @@ export function tooLong(line: number, bytesMax: number, hint = ""): InputError {
 export function notUtf8(line: number): InputError {
   return new InputError(line, "invalid UTF-8; name the encoding, as in --encoding windows-1252");
 }
-
-/** Quotes the start of a piece of input for a message. */
-export function excerpt(text: string): string {
-  return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
-}

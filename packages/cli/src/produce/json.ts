@@ -1,18 +1,10 @@
 // `-i json` and `-i json-value`. A JSON text is either a record's value or an envelope: an object
 // with the record's fields, as `consume --format json` writes it.
 
-import { Buffer, isUtf8 } from "node:buffer";
-import {
-  excerpt,
-  type Field,
-  type Headers,
-  InputError,
-  type InputRecord,
-  type InputRecords,
-  notUtf8,
-  type Source,
-} from "./input-record.ts";
-import { compact, membersOf, partsOf, unquote } from "./json-source.ts";
+import { isUtf8 } from "node:buffer";
+import { failureOf } from "@varve/model";
+import { compact, excerpt, membersOf, toField, toHeaders, toKey } from "@varve/record";
+import { type Field, InputError, type InputRecord, type InputRecords, notUtf8, type Source } from "./input-record.ts";
 import { JsonSplitter, type JsonText } from "./json-splitter.ts";
 import type { Warnings } from "./warnings.ts";
 
@@ -69,7 +61,7 @@ function isEnvelope(json: string): boolean {
 function keyMember(json: string, keyColumn: string, line: number): Field {
   const member = membersOf(json).findLast(([name]) => name === keyColumn);
   if (member === undefined) throw new InputError(line, `there is no field ${excerpt(keyColumn)} for --key-column`);
-  return toKey(member[1], line);
+  return convert(toKey, member[1], line);
 }
 
 function fromEnvelope(json: string, line: number, inputBytes: number, warnings: Warnings): InputRecord {
@@ -88,53 +80,27 @@ function fromEnvelope(json: string, line: number, inputBytes: number, warnings: 
     line,
     inputBytes,
     key: key === undefined ? undefined : envelopeKey(key, line, warnings),
-    value: toField(value ?? "null", line),
-    headers: toHeaders(headers, line),
+    value: convert(toField, value ?? "null", line),
+    headers: convert(toHeaders, headers, line),
     timestamp: toNumber("timestamp", timestamp, line),
     partition: toNumber("partition", partition, line),
   };
 }
 
-/** Spacing and escapes must not move a structured key to another partition. */
-function toKey(source: string, line: number): Field {
-  if (source[0] === '"') return toField(source, line);
-  const unescaped = source.replaceAll(/(?:\\u[\da-f]{4})+|\\./gi, (escaped) => JSON.stringify(JSON.parse(`"${escaped}"`)).slice(1, -1));
-  return toField(compact(unescaped), line);
-}
-
 /** The first release parsed and printed keys that are not strings, apart from long integers. */
 function envelopeKey(source: string, line: number, warnings: Warnings): Field {
-  const key = toKey(source, line);
+  const key = convert(toKey, source, line);
   const isJson = source[0] !== '"' && typeof key === "string";
   if (isJson && !/\d{16}/.test(key) && key !== JSON.stringify(JSON.parse(key))) warnings.add("keySpelling", line);
   return key;
 }
 
-/** A string gives its text, `{"b64": …}` its bytes, and any other JSON its source. */
-function toField(source: string, line: number): Field {
-  if (source === "null") return null;
-  if (source[0] === '"') {
-    const text = unquote(source);
-    if (text.isWellFormed()) return text;
-    throw new InputError(line, `${excerpt(text)} has half of a surrogate pair, which UTF-8 cannot store`);
+function convert<Result>(to: (source: string) => Result, source: string, line: number): Result {
+  try {
+    return to(source);
+  } catch (error) {
+    throw new InputError(line, failureOf(error).message);
   }
-  const parts = /^\{\s*"b64"\s*:\s*"/.test(source) ? partsOf(source) : [];
-  if (parts.length !== 2) return source;
-  const encoded = unquote(parts[1]!);
-  // Buffer.from skips what it cannot decode.
-  const digits = encoded.replaceAll(/[\r\n]/g, "").replace(/==?$/, "");
-  if (/[^\w+/-]/.test(digits) || digits.length % 4 === 1) throw new InputError(line, `${excerpt(encoded)} is not base64`);
-  return Buffer.from(digits, "base64");
-}
-
-function toHeaders(source: string, line: number): Headers {
-  if (source === "null") return [];
-  if (source[0] === "{") return membersOf(source).map(([name, value]) => [name, toField(value, line)]);
-  return (source[0] === "[" ? partsOf(source) : [source]).map((pair) => {
-    const parts = pair[0] === "[" ? partsOf(pair) : [];
-    if (parts.length === 2 && parts[0]![0] === '"') return [unquote(parts[0]!), toField(parts[1]!, line)];
-    throw new InputError(line, 'headers are pairs, as in [["tenant","a"]], or an object');
-  });
 }
 
 function toNumber(name: string, source: string, line: number): number | undefined {

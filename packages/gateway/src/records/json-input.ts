@@ -2,11 +2,10 @@
 // The rules are those of `varve produce -i json`, except that doubtful input is an error.
 
 import { ClusterError } from "@varve/model";
+import { compact, excerpt, toField, toHeaders, toKey, unquote } from "@varve/record";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import { produceRecordsMax, recordHeadersMax } from "../limits.ts";
-import { toField, toHeaders, toKey } from "./json-fields.ts";
 import { ascii, endOfInput, JsonScanner, spells } from "./json-scanner.ts";
-import { compact, excerpt, unquote } from "./json-source.ts";
 import type { GatewayRecord } from "./produce.ts";
 import { RecordError } from "./record-error.ts";
 

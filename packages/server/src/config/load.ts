@@ -20,7 +20,7 @@ export type LoadedConfig =
   | { readonly kind: "problems"; readonly problems: readonly string[] };
 
 /** Variables meant for the client, the launcher, the tests or deploy/compose.yaml. */
-const otherVariables = /^VARVE_(?:BOOTSTRAP|CONFIG|FORMAT|TIMEOUT|TEST_.*|UP_.*|IMAGE|(?:KAFKA_|HTTP_)?PORT_[1-3])$/;
+const otherVariables = /^VARVE_(?:BOOTSTRAP|CONFIG|FORMAT|TIMEOUT|TEST_.*|UP_.*|IMAGE|(?:KAFKA_|GATEWAY_)?PORT_[1-3])$/;
 /** The client's credentials. */
 const loginVariables = /^VARVE_(?:PROFILE|PROFILES_FILE|TLS(?:_CA|_CERT|_KEY|_SERVER_NAME)?|USER|MECHANISM|(?:PASSWORD|TOKEN)(?:_FILE)?)$/;
 /**

@@ -2,7 +2,7 @@
 // All functions take valid JSON, and throw a `ClusterError` with the code INVALID_RECORD.
 
 import { ClusterError } from "@varve/model";
-import { compact, excerpt, membersOf, partsOf, unquote } from "./json-source.ts";
+import { compact, excerpt, membersOf, partsOf, unquote } from "./source.ts";
 
 type Field = string | Uint8Array | null;
 
