@@ -78,6 +78,12 @@ catalogs:
     pino:
       specifier: 10.4.0
       version: 10.4.0
+    playwright-core:
+      specifier: 1.66.1
+      version: 1.66.1
+    preact:
+      specifier: 11.3.0
+      version: 11.3.0
     prom-client:
       specifier: 15.1.3
       version: 15.1.3
@@ -108,6 +114,9 @@ catalogs:
     typescript:
       specifier: 7.0.2
       version: 7.0.2
+    uplot:
+      specifier: 1.6.32
+      version: 1.6.32
     vitest:
       specifier: 5.1.1
       version: 5.1.1
@@ -167,6 +176,9 @@ importers:
       pino:
         specifier: 10.4.0
         version: 10.4.0
+      preact:
+        specifier: 11.3.0
+        version: 11.3.0
       prom-client:
         specifier: 15.1.3
         version: 15.1.3
@@ -185,6 +197,9 @@ importers:
       snappy:
         specifier: 7.4.3
         version: 7.4.3
+      uplot:
+        specifier: 1.6.32
+        version: 1.6.32
       yaml:
         specifier: 2.9.1
         version: 2.9.1
@@ -372,6 +387,18 @@ importers:
         specifier: 'catalog:'
         version: 4.10.2
 
+  packages/console:
+    dependencies:
+      preact:
+        specifier: 'catalog:'
+        version: 11.3.0
+      rolldown:
+        specifier: 'catalog:'
+        version: 1.2.19
+      uplot:
+        specifier: 'catalog:'
+        version: 1.6.32
+
   packages/controller:
     dependencies:
       '@varve/api':
@@ -446,6 +473,9 @@ importers:
       '@varve/client':
         specifier: workspace:*
         version: link:../client
+      '@varve/console':
+        specifier: workspace:*
+        version: link:../console
       '@varve/gateway':
         specifier: workspace:*
         version: link:../gateway
@@ -920,6 +950,9 @@ importers:
       kafkajs:
         specifier: 'catalog:'
         version: 2.2.4
+      playwright-core:
+        specifier: 'catalog:'
+        version: 1.66.1
       protobufjs:
         specifier: 7.6.5
         version: 7.6.5
@@ -2628,9 +2661,22 @@ packages:
     resolution: {integrity: sha512-bk1ZMTwG/Vymx+zPoa28MhNzucFvXJWp3csrSuxuHPSMeUettaCoQ5Jvg07mtC4JGNpcfTwz41oVCnNgBK9+vA==}
     hasBin: true
 
+  playwright-core@1.66.1:
+    resolution: {integrity: sha512-lP5efAl+gYWinAxY57w9Nmrx84KG5xTxwNkMp+wygEFVXHLLjSIoVqRqW0DgJlLcTdr4qOKjyiyMb3tLHxJBAg==}
+    engines: {node: '>=20'}
+    hasBin: true
+
   postcss@8.5.33:
     resolution: {integrity: sha512-RVHEU9/Pp1Fnjr/MpAJsZoADukCKhfIi15OunEYiGktIkYLkPVvC1sioWolGDS7XByMTx9m/IGbro0Js13zhnQ==}
     engines: {node: ^10 || ^12 || >=14}
+
+  preact@11.3.0:
+    resolution: {integrity: sha512-wVrk8JgYg6prRFvdGssPI+ZDFNKc5sAlihtovQ/9ZiLYgqctQMGCzlXuPUeYuAO7WwjTPLhvsrD+xMrHZqdKfg==}
+    peerDependencies:
+      preact-render-to-string: '>=6.7.0'
+    peerDependenciesMeta:
+      preact-render-to-string:
+        optional: true
 
   prelude-ls@1.1.2:
     resolution: {integrity: sha512-ESF23V4SKG6lVSGZgYNpbsiaAkdab6ZgOxe52p7+Kid3W3u3bxR4Vfd/o21dmN7jSt0IwgZ4v5MUd26FEtXE9w==}
@@ -2975,6 +3021,9 @@ packages:
   undici@8.14.1:
     resolution: {integrity: sha512-mZ8eZekRw1Cv94xAigmXNwZJqvLz8VSt4w61TYkf61twqjTMog818vNzOIbnnuUeyWE5VrKQHG3607WVwRHEGQ==}
     engines: {node: '>=22.19.0'}
+
+  uplot@1.6.32:
+    resolution: {integrity: sha512-KIMVnG68zvu5XXUbC4LQEPnhwOxBuLyW1AHtpm6IKTXImkbLgkMy+jabjLgSLMasNuGGzQm/ep3tOkyTxpiQIw==}
 
   util-deprecate@1.0.2:
     resolution: {integrity: sha512-EPD5q1uXyFxJpCrLnCc1nHnq3gOa6DZBocAIiI2TaSCA7VCJ1UJDMagCzIkXNsUYfD1daK//LTEQ8xiIbrHtcw==}
@@ -4558,11 +4607,15 @@ snapshots:
       sonic-boom: 4.2.1
       thread-stream: 4.2.1
 
+  playwright-core@1.66.1: {}
+
   postcss@8.5.33:
     dependencies:
       nanoid: 3.3.20
       picocolors: 1.1.1
       source-map-js: 1.2.4
+
+  preact@11.3.0: {}
 
   prelude-ls@1.1.2: {}
 
@@ -4989,6 +5042,8 @@ snapshots:
   undici-types@8.9.0: {}
 
   undici@8.14.1: {}
+
+  uplot@1.6.32: {}
 
   util-deprecate@1.0.2: {}
 

@@ -30,6 +30,8 @@ catalog:
   lz4-napi: 2.10.0
   node: 26.10.0
   pino: 10.4.0
+  playwright-core: 1.66.1
+  preact: 11.3.0
   prom-client: 15.1.3
   protobufjs: 7.6.5
   protobufjs-cli: 1.3.3
@@ -41,6 +43,7 @@ catalog:
   snappy: 7.4.3
   testcontainers: 12.2.2
   typescript: 7.0.2
+  uplot: 1.6.32
   vitest: 5.1.1
   yaml: 2.9.1
 

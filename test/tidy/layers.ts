@@ -18,6 +18,7 @@ const belowServer = [
 
 export const packageRules: Readonly<Record<string, PackageRule>> = {
   model: { layer: 0, job: "shared types: ids, offsets, error table, configuration tables", mayImport: [] },
+  console: { layer: 0, job: "the web console, which knows only the REST API", mayImport: [] },
   runtime: { layer: 1, job: "the outside world as ports, and their Node implementations", mayImport: ["model"] },
   record: { layer: 1, job: "record batches as bytes", mayImport: ["model"] },
   raft: { layer: 1, job: "consensus; no I/O, no clock, no promises", mayImport: ["model"] },
@@ -75,7 +76,7 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
   "gateway-http": {
     layer: 8,
     job: "the gateway over HTTP",
-    mayImport: ["model", "runtime", "api", "security", "client", "replay", "gateway"],
+    mayImport: ["model", "runtime", "api", "security", "client", "replay", "gateway", "console"],
   },
   server: { layer: 9, job: "composes one process from configuration", mayImport: ["gateway", "gateway-http", ...belowServer] },
   cli: { layer: 10, job: "the varve command", mayImport: ["server", "client", "replay", "load", "gateway", ...belowServer] },
