@@ -29,14 +29,16 @@ const isControl = (name: string) => name.endsWith("no-op.patch");
 /** Patches with lower numbers run against a single broker. */
 const firstClusterPatch = 70;
 const firstSecurePatch = 120;
+const firstDeliveryPatch = 130;
 
 function seedKindOf(name: string): SeedKind {
   const number = Number.parseInt(name, 10);
+  if (number >= firstDeliveryPatch) return "delivery";
   if (number >= firstSecurePatch) return "secure";
   return number >= firstClusterPatch ? "cluster" : "broker";
 }
 
-/** Group, compaction and security bugs, numbered from 110, must be found by seeds alone. */
+/** Bugs numbered from 110 must be found by seeds alone. */
 const usesHistories = (name: string) => Number.parseInt(name, 10) < 110;
 
 /** Errors from a patch that uses a stale identifier. They do not count as detecting the bug. */
