@@ -25,7 +25,7 @@ const createGroup = (groupId: string) =>
 async function fetchJobs(client: WireClient, groupId: string, memberId: string) {
   const request = { groupId, memberId, maxRecords: 10, maxWaitMs: 10_000, topics: [{ topicId, partitions: [{ partitionIndex: 0 }] }] };
   const { responses, throttleTimeMs } = await client.call(schemas.ShareFetch, 2, request);
-  return { throttleTimeMs, ranges: responses[0]?.partitions[0]!.acquiredRecords };
+  return { throttleTimeMs, ranges: responses[0]?.partitions[0]?.acquiredRecords };
 }
 
 test("the jobs of a member whose connection closes go to another member at once", async () => {

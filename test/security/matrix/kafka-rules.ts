@@ -52,6 +52,8 @@ const fetchOffsets = ({ group: groupId, topic: name, topicId }: Target) => {
   const topics = [{ name, topicId, partitionIndexes: [0] }];
   return { groupId, topics, groups: [{ groupId, topics }] };
 };
+const groupResource = ({ group }: Target) => ({ resourceType: 32, resourceName: group });
+const shareSession = ({ group: groupId }: Target) => ({ groupId, memberId: "member" });
 
 export const kafkaRules: Rules<WireClient> = {
   ApiVersions: rule(schemas.ApiVersions, "nothing", () => ({ clientSoftwareName: "matrix", clientSoftwareVersion: "1" })),
@@ -75,7 +77,10 @@ export const kafkaRules: Rules<WireClient> = {
       { or: ["create cluster"] },
     ),
   ],
-  Produce: [12, 13].map((version) => rule(schemas.Produce, ["write topic"], produce, { version })),
+  Produce: [
+    ...[12, 13].map((version) => rule(schemas.Produce, ["write topic"], produce, { version })),
+    rule(schemas.Produce, ["write transactional-id", "write topic"], (target) => ({ ...produce(target), ...target.producer })),
+  ],
   Fetch: [12, 13].map((version) => rule(schemas.Fetch, ["read topic"], fetch, { version })),
   ListOffsets: rule(schemas.ListOffsets, ["describe topic"], ({ topic: name }) => ({
     replicaId: -1,
@@ -84,11 +89,87 @@ export const kafkaRules: Rules<WireClient> = {
   OffsetForLeaderEpoch: rule(schemas.OffsetForLeaderEpoch, ["describe topic"], ({ topic }) => ({
     topics: [{ topic, partitions: [{ partition: 0, leaderEpoch: 0 }] }],
   })),
-  InitProducerId: rule(schemas.InitProducerId, ["idempotent-write cluster"], () => ({ transactionalId: null }), { or: ["write topic"] }),
+  InitProducerId: [
+    rule(schemas.InitProducerId, ["idempotent-write cluster"], () => ({ transactionalId: null }), { or: ["write topic"] }),
+    rule(schemas.InitProducerId, ["write transactional-id"], ({ transactionalId }) => ({
+      transactionalId,
+      transactionTimeoutMs: timeoutMs,
+    })),
+  ],
 
-  FindCoordinator: [3, 4].map((version) =>
-    rule(schemas.FindCoordinator, ["describe group"], ({ group }) => ({ key: group, coordinatorKeys: [group] }), { version }),
-  ),
+  AddPartitionsToTxn: rule(schemas.AddPartitionsToTxn, ["write transactional-id", "write topic"], ({ producer, topic: name }) => ({
+    v3AndBelowTransactionalId: producer.transactionalId,
+    v3AndBelowProducerId: producer.producerId,
+    v3AndBelowProducerEpoch: producer.producerEpoch,
+    v3AndBelowTopics: [{ name, partitions: [0] }],
+  })),
+  AddOffsetsToTxn: rule(schemas.AddOffsetsToTxn, ["write transactional-id", "read group"], ({ producer, group }) => ({
+    ...producer,
+    groupId: group,
+  })),
+  TxnOffsetCommit: rule(schemas.TxnOffsetCommit, ["write transactional-id", "read group", "read topic"], (target) => ({
+    ...target.producer,
+    ...commit(target),
+  })),
+  EndTxn: rule(schemas.EndTxn, ["write transactional-id"], ({ producer }) => producer),
+  DescribeTransactions: rule(schemas.DescribeTransactions, ["describe transactional-id"], ({ transactionalId }) => ({
+    transactionalIds: [transactionalId],
+  })),
+  ListTransactions: rule(schemas.ListTransactions, ["describe transactional-id"], () => ({}), { lists: "transactionalId" }),
+
+  ShareGroupHeartbeat: rule(schemas.ShareGroupHeartbeat, ["read group", "describe topic"], (target) => ({
+    ...shareSession(target),
+    subscribedTopicNames: [target.topic],
+  })),
+  ShareFetch: rule(schemas.ShareFetch, ["read group", "read topic"], (target) => ({
+    ...shareSession(target),
+    maxRecords: 1,
+    topics: [{ topicId: target.topicId, partitions: [{ partitionIndex: 0 }] }],
+  })),
+  ShareAcknowledge: {
+    needs: ["read group", "read topic"],
+    async call(client, target) {
+      await client.call(schemas.ShareFetch, 2, shareSession(target));
+      const partitions = [{ partitionIndex: 0, acknowledgementBatches: [{ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [1] }] }];
+      return client.call(schemas.ShareAcknowledge, 2, {
+        ...shareSession(target),
+        shareSessionEpoch: 1,
+        topics: [{ topicId: target.topicId, partitions }],
+      });
+    },
+  },
+  ShareGroupDescribe: rule(schemas.ShareGroupDescribe, ["describe group"], ({ group }) => ({ groupIds: [group] })),
+  DescribeShareGroupOffsets: [
+    rule(schemas.DescribeShareGroupOffsets, ["describe group", "describe topic"], ({ group, topic }) => ({
+      groups: [{ groupId: group, topics: [{ topicName: topic, partitions: [0] }] }],
+    })),
+    rule(
+      schemas.DescribeShareGroupOffsets,
+      ["describe group", "describe topic"],
+      ({ group }) => ({ groups: [{ groupId: group, topics: null }] }),
+      { lists: "topic" },
+    ),
+  ],
+  AlterShareGroupOffsets: rule(schemas.AlterShareGroupOffsets, ["read group", "read topic"], ({ group, topic }) => ({
+    groupId: group,
+    topics: [{ topicName: topic, partitions: [{ partitionIndex: 0, startOffset: 1 }] }],
+  })),
+  DeleteShareGroupOffsets: rule(schemas.DeleteShareGroupOffsets, ["delete group", "read topic"], ({ group, topic }) => ({
+    groupId: group,
+    topics: [{ topicName: topic }],
+  })),
+
+  FindCoordinator: [
+    ...[3, 4].map((version) =>
+      rule(schemas.FindCoordinator, ["describe group"], ({ group }) => ({ key: group, coordinatorKeys: [group] }), { version }),
+    ),
+    rule(
+      schemas.FindCoordinator,
+      ["describe transactional-id"],
+      ({ transactionalId }) => ({ keyType: 1, coordinatorKeys: [transactionalId] }),
+      { or: ["alter cluster"] },
+    ),
+  ],
   JoinGroup: rule(schemas.JoinGroup, ["read group"], ({ group }) => ({
     groupId: group,
     sessionTimeoutMs: timeoutMs,
@@ -150,17 +231,31 @@ export const kafkaRules: Rules<WireClient> = {
     rule(schemas.DescribeConfigs, ["describe-configs topic"], (target) => ({
       resources: [{ ...topicResource(target), configurationKeys: null }],
     })),
+    rule(schemas.DescribeConfigs, ["describe-configs group"], (target) => ({
+      resources: [{ ...groupResource(target), configurationKeys: null }],
+    })),
     rule(schemas.DescribeConfigs, ["describe-configs cluster"], () => ({ resources: [{ ...brokerResource, configurationKeys: null }] })),
   ],
   AlterConfigs: rule(schemas.AlterConfigs, ["alter-configs topic"], (target) => ({
     resources: [{ ...topicResource(target), configs: [retention] }],
   })),
-  IncrementalAlterConfigs: rule(schemas.IncrementalAlterConfigs, ["alter-configs topic"], (target) => ({
-    resources: [{ ...topicResource(target), configs: [{ ...retention, configOperation: 0 }] }],
-  })),
-  ListConfigResources: rule(schemas.ListConfigResources, ["describe-configs cluster", "describe topic"], () => ({ resourceTypes: [2] }), {
-    lists: "topic",
-  }),
+  IncrementalAlterConfigs: [
+    rule(schemas.IncrementalAlterConfigs, ["alter-configs topic"], (target) => ({
+      resources: [{ ...topicResource(target), configs: [{ ...retention, configOperation: 0 }] }],
+    })),
+    rule(schemas.IncrementalAlterConfigs, ["alter-configs group", "write topic"], (target) => ({
+      resources: [{ ...groupResource(target), configs: [{ name: "errors.deadletterqueue.topic.name", value: target.topic }] }],
+    })),
+  ],
+  ListConfigResources: [
+    rule(schemas.ListConfigResources, ["describe-configs cluster", "describe topic"], () => ({ resourceTypes: [2] }), {
+      lists: "topic",
+    }),
+    rule(schemas.ListConfigResources, ["describe-configs cluster", "describe group"], () => ({ resourceTypes: [32] }), {
+      or: ["describe cluster"],
+      lists: "group",
+    }),
+  ],
 
   DescribeCluster: rule(schemas.DescribeCluster, "login", () => ({})),
   DescribeQuorum: rule(schemas.DescribeQuorum, ["describe cluster"], () => ({
