@@ -234,6 +234,8 @@ public class Driver {
           // Other acknowledgements travel with the next fetch.
           if (!accepted.isEmpty() && consumer.commitSync().values().stream().allMatch(Optional::isEmpty)) events.addAll(accepted);
         }
+        // The client waits out this timeout if it had a session on a broker that has left its metadata.
+        consumer.close(Duration.ofSeconds(3));
       }
     }
 
