@@ -25,6 +25,7 @@ export const queueSections: readonly Section[] = [
       constant(broker, "acquireBytesMax", "Bytes per acquire response, after the first job", "capped"),
       constant(broker, "acquireWaitMsMax", "Long poll for jobs", "capped"),
       constant(broker, "jobBytesMax", "Decompressed size of a job", "never delivered; treated as rejected"),
+      constant(broker, "jobHeadersMax", "Headers of a job", "never delivered; dead-lettered without its headers"),
       constant(model, "acknowledgementsMax", "Ranges per acknowledge request", "INVALID_REQUEST"),
       constant(broker, "acknowledgedOffsetsMax", "Offsets per acknowledge request", "INVALID_REQUEST"),
       constant(broker, "peekJobsMax", "Jobs per peek", "capped"),

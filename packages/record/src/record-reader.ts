@@ -87,6 +87,10 @@ export class RecordReader {
     return this.#cursor.bytes.subarray(this.#fieldsAt, this.#cursor.end);
   }
 
+  get headerCount(): number {
+    return this.#headerCount;
+  }
+
   /** The current record's headers, decoded at every call; the values are views. */
   headers(): readonly RecordHeader[] {
     if (this.#headerCount === 0) return noHeaders;

@@ -7,6 +7,7 @@ import {
   baseOffsetOf,
   batchSize,
   CommittedFilter,
+  consumerRatioMax,
   type LogRecord,
   lastOffsetOf,
   leaderEpochOf,
@@ -14,10 +15,16 @@ import {
   stampBatch,
 } from "@varve/record";
 import { unreadable } from "../handlers/unreadable.ts";
+import { jobHeadersMax } from "./limits.ts";
+
+export interface JobRecord extends LogRecord {
+  /** Above `jobHeadersMax`, `headers` is empty. */
+  readonly headerCount: number;
+}
 
 export interface CommittedRecords {
   /** Those in [from, nextOffset), without transaction markers and aborted data. */
-  readonly records: readonly LogRecord[];
+  readonly records: readonly JobRecord[];
   readonly nextOffset: number;
   /** No batch below `nextOffset` has a higher one. */
   readonly leaderEpoch: number;
@@ -30,6 +37,8 @@ export interface CommittedRecords {
 const readBytes = 262_144;
 /** Decoding stops at the first batch boundary after this much memory. */
 const decodedBytesTarget = 1_048_576;
+/** Decoding stops inside a batch whose record objects take this much. Resuming decompresses it again. */
+const batchObjectBytesMax = 16_777_216;
 const recordOverheadBytes = 400;
 const headerOverheadBytes = 200;
 
@@ -52,14 +61,18 @@ export async function readCommittedRecords(
     return { ...nothing, nextOffset: Math.min(read.resumeAt, leadership.lastStableOffset), corruption: read.error.message };
   }
   const filter = new CommittedFilter(read.aborted);
-  const reader = new RecordReader(compression);
-  const result = { ...nothing, records: [] as LogRecord[], bytes: read.byteLength };
+  const reader = new RecordReader(compression, consumerRatioMax);
+  const result = { ...nothing, records: [] as JobRecord[], bytes: read.byteLength };
   for (const chunk of read.chunks) {
     for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
       const end = { nextOffset: lastOffsetOf(chunk, at) + 1, leaderEpoch: leaderEpochOf(chunk, at) };
       const recordCount = result.records.length;
       try {
-        if (!filter.drops(chunk, at)) result.bytes += decode(reader, chunk, at, from, result.records);
+        if (!filter.drops(chunk, at)) {
+          const { bytes, resumeAt } = decode(reader, chunk, at, from, result.records);
+          result.bytes += bytes;
+          if (resumeAt !== undefined) return { ...result, ...end, nextOffset: resumeAt };
+        }
       } catch (error) {
         const { code, message } = failureOf(error);
         result.records.length = recordCount;
@@ -75,21 +88,32 @@ export async function readCommittedRecords(
   return result;
 }
 
-/** @returns the memory that the batch's records take beyond the chunk. */
-function decode(reader: RecordReader, chunk: Uint8Array, at: number, from: number, records: LogRecord[]): number {
+interface Decoded {
+  /** The memory that the records take beyond the chunk. */
+  readonly bytes: number;
+  /** The first offset that was left for the next step. */
+  readonly resumeAt: number | undefined;
+}
+
+function decode(reader: RecordReader, chunk: Uint8Array, at: number, from: number, records: JobRecord[]): Decoded {
   let bytes = 0;
+  let resumeAt: number | undefined;
   let buffer: ArrayBufferLike | undefined;
   // The log verifies checksums when it appends a batch and when it reads one from disk.
   reader.open(chunk, at, { verify: false });
   while (reader.next()) {
-    const { offset, timestamp } = reader;
+    const { offset, timestamp, headerCount } = reader;
     if (offset < from) continue;
-    const headers = reader.headers();
+    if (bytes >= batchObjectBytesMax) {
+      resumeAt = offset;
+      break;
+    }
+    const headers = headerCount > jobHeadersMax ? [] : reader.headers();
     buffer ??= reader.encodedFields.buffer;
-    records.push({ offset, timestamp, key: reader.key, value: reader.value, headers });
+    records.push({ offset, timestamp, key: reader.key, value: reader.value, headers, headerCount });
     bytes += recordOverheadBytes + headers.length * headerOverheadBytes;
   }
-  return bytes + (buffer === undefined || buffer === chunk.buffer ? 0 : buffer.byteLength);
+  return { bytes: bytes + (buffer === undefined || buffer === chunk.buffer ? 0 : buffer.byteLength), resumeAt };
 }
 
 /** About what the record adds to a batch. */

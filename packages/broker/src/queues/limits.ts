@@ -6,6 +6,8 @@ export const recordCacheBytesMax = 33_554_432;
 export const acquireBytesMax = 4_194_304;
 /** A record that decompresses to more is dead-lettered, since no client could receive it. */
 export const jobBytesMax = 12_582_000;
+/** A record with more is dead-lettered without them: a decoded header is a hundred times its smallest encoding. */
+export const jobHeadersMax = 10_000;
 export const acquireWaitMsMax = 60_000;
 /** Offsets that the ranges of one acknowledge request cover. */
 export const acknowledgedOffsetsMax = 250_000;

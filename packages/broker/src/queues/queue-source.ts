@@ -7,8 +7,8 @@ import type { Leadership, Partition } from "@varve/partition";
 import type { LogRecord } from "@varve/record";
 import { type Logger, turn } from "@varve/runtime";
 import { type JobQueue, type NewJob, toJob } from "@varve/share";
-import { type CommittedRecords, readCommittedRecords, recordBytes } from "./committed-records.ts";
-import { jobBytesMax } from "./limits.ts";
+import { type CommittedRecords, type JobRecord, readCommittedRecords, recordBytes } from "./committed-records.ts";
+import { jobBytesMax, jobHeadersMax } from "./limits.ts";
 import type { QueueContext } from "./queue-context.ts";
 import type { LossCause } from "./queue-metrics.ts";
 import type { RecordCache } from "./record-cache.ts";
@@ -120,9 +120,13 @@ export class QueueSource {
     return jobs.slice(0, limit);
   }
 
-  #toJob(record: LogRecord): NewJob | undefined {
+  #toJob(record: JobRecord): NewJob | undefined {
     const job = toJob(record, this.#place.groupId, this.retentionMs, this.#context.broker.clock.wallMs());
-    if (job === undefined || recordBytes(record) <= jobBytesMax) return job;
+    if (job === undefined) return undefined;
+    if (record.headerCount > jobHeadersMax) {
+      return { ...job, cause: `the record has ${record.headerCount} headers, which are left out here; the limit is ${jobHeadersMax}` };
+    }
+    if (recordBytes(record) <= jobBytesMax) return job;
     return { ...job, isDelayed: false, cause: `the record exceeds ${jobBytesMax} bytes when it is decompressed` };
   }
 
