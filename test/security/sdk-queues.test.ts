@@ -20,6 +20,22 @@ test("a worker needs only read permissions once an administrator has configured 
   });
 });
 
+test("only a user who may read a queue's topics can choose its dead-letter topic", async () => {
+  await using stage = await startUserCluster({ secrets: 1, mine: 1 });
+  const { allow, failure, root, run, user } = stage;
+  const tuner = await user("tuner");
+  await allow("tuner", "alter-configs", "group", "mailer");
+  await allow("tuner", "all", "topic", "mine");
+  await run(root.work("secrets", { group: "mailer" }, () => {}).ready());
+  const configure = (key: string, value: string) => tuner.admin.queues.configure("mailer", { set: { [key]: value } });
+  const denial = await failure(configure("errors.deadletterqueue.topic.name", "mine"));
+  expect(denial).toMatchObject({ code: "TOPIC_AUTHORIZATION_FAILED", message: expect.not.stringContaining("secrets") });
+  await run(configure("share.delivery.count.limit", "3"));
+  await allow("tuner", "read", "topic", "secrets");
+  await run(configure("errors.deadletterqueue.topic.name", "mine"));
+  expect(await run(root.admin.queues.config("mailer"))).toMatchObject({ "errors.deadletterqueue.topic.name": "mine" });
+});
+
 test("a permission revoked during a poll withholds the job, and costs it no delivery", async () => {
   await using stage = await startUserCluster({ mail: 1 });
   const { allow, cluster, root, run, user } = stage;

@@ -1,7 +1,7 @@
 // The permission that each queue operation needs. A share group is a `group` resource (KIP-932).
 
 import type { AcquiredJobs, AcquireRequest, BrokerQueueApi, Outcome, QueueSummary } from "@varve/api";
-import { type AclOperation, clusterResource, type PartitionId, type QueueConfigKey } from "@varve/model";
+import { type AclOperation, clusterResource, failureOf, type PartitionId, type QueueConfigKey } from "@varve/model";
 import { type Caller, throwIfFailed } from "../acl/caller.ts";
 import { auditOne, describeSettings, runAllowed } from "./batches.ts";
 import type { TopicAccess } from "./topic-access.ts";
@@ -17,6 +17,18 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
     requireGroup("read", groupId);
     await topics.learn([id], signal);
     throwIfFailed(topics.check("read", id));
+  }
+
+  /** The broker copies records to a dead-letter topic with its own authority, so its choice needs the same access. */
+  async function requireCopier(groupId: string, deadLetterTopic: string, signal: AbortSignal): Promise<void> {
+    caller.require("write", { type: "topic", name: deadLetterTopic });
+    if (caller.isUnrestricted) return;
+    const queue = await queues.describeQueue(groupId, signal).catch((error) => {
+      if (failureOf(error).code !== "GROUP_ID_NOT_FOUND") throw error;
+    });
+    const sources = queue?.partitions.map(({ id }) => id) ?? [];
+    await topics.learn(sources, signal);
+    for (const id of sources) throwIfFailed(topics.check("read", id));
   }
 
   /** A permission may have been revoked during the long poll. Its jobs then go back to the queue. */
@@ -79,9 +91,8 @@ export function guardQueues(queues: BrokerQueueApi, caller: Caller, topics: Topi
     },
     async alterQueueConfig(request, signal) {
       requireGroup("alter-configs", request.groupId);
-      // The broker writes dead letters with its own authority.
       const deadLetterTopic = request.set.get(deadLetterTopicKey)?.trim();
-      if (deadLetterTopic) caller.require("write", { type: "topic", name: deadLetterTopic });
+      if (deadLetterTopic) await requireCopier(request.groupId, deadLetterTopic, signal);
       const change = queues.alterQueueConfig(request, signal);
       return request.validateOnly
         ? change
