@@ -89,6 +89,21 @@ test("a group whose offset lies beyond the last stable offset is at its end, not
     await end("abort");
   }));
 
+test.each([{}, { group: "g" }])("a reset to the latest offset keeps an open transaction whole (%j)", (options) =>
+  withOrders(async (varve, cluster) => {
+    const end = await begin(varve, "open");
+    await varve.admin.deleteRecords("orders", [{ partition: 0, before: 4 }]);
+    const next = varve
+      .consume("orders", { ...options, from: { offset: 0 }, onOutOfRange: "latest" })
+      [Symbol.asyncIterator]()
+      .next();
+    await cluster.pass(5_000);
+    await end("commit");
+    await varve.send("orders", { value: "later" });
+    expect((await next).value.text()).toBe("open");
+  }),
+);
+
 test("a new leader hides the same aborted and open transactions", () =>
   withOrders(async (varve, cluster) => {
     const end = await begin(varve, "open");

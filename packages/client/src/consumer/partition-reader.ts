@@ -317,7 +317,9 @@ export class PartitionReader implements BatchSource {
       this.#stop(position, new ClusterError("OFFSET_OUT_OF_RANGE", message + advice));
       return;
     }
-    const offset = onOutOfRange === "earliest" ? logStart : highWatermark;
+    // The high watermark may lie inside an open transaction, so the last stable offset is looked up.
+    const latest = this.#isolation === "read-uncommitted" ? highWatermark : undefined;
+    const offset = onOutOfRange === "earliest" ? logStart : latest;
     if (offset !== undefined) this.#resetTo(position, offset);
     else void this.#locateAndReset(position, onOutOfRange).catch((error: unknown) => this.#end({ kind: "failed", error }));
   }
