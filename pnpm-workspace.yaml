@@ -9,6 +9,7 @@ catalog:
   "@arethetypeswrong/core": 0.18.5
   "@biomejs/biome": 2.6.8
   "@fastify/swagger": 9.9.5
+  "@fastify/websocket": 11.3.8
   "@grpc/grpc-js": 1.14.7
   "@grpc/proto-loader": 0.8.1
   "@marcbachmann/cel-js": 8.0.0
@@ -16,11 +17,13 @@ catalog:
   "@peculiar/x509": 3.1.0
   "@platformatic/kafka": 2.12.1
   "@types/node": 26.6.6
+  "@types/ws": 8.18.2
   ajv: 8.20.0
   amqplib: 2.4.4
   commander: 15.1.0
   csv-parse: 7.0.3
   diff: 10.0.1
+  eventsource: 5.1.7
   fast-check: 4.10.2
   fastify: 5.12.10
   hdr-histogram-js: 3.0.1
