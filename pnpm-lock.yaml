@@ -472,10 +472,6 @@ importers:
       '@varve/security':
         specifier: workspace:*
         version: link:../security
-    devDependencies:
-      '@varve/testing':
-        specifier: workspace:*
-        version: link:../testing
 
   packages/gateway-http:
     dependencies:
@@ -669,6 +665,9 @@ importers:
       '@varve/runtime':
         specifier: workspace:*
         version: link:../runtime
+      re2js:
+        specifier: 'catalog:'
+        version: 2.10.0
     devDependencies:
       '@varve/testing':
         specifier: workspace:*

@@ -6,6 +6,7 @@ import { SiteCheck } from "./access/site-check.ts";
 import { parseJsonBodies } from "./body.ts";
 import type { AppContext } from "./context.ts";
 import { httpHeaderBytesMax, httpHeadersMs, httpIdleMs, httpRequestMs } from "./limits.ts";
+import { holdResponses } from "./memory-budget.ts";
 import { registerOpenApi } from "./openapi.ts";
 import { HttpError, rejectMalformed, sendProblem } from "./problem.ts";
 import { type RouteModule, routeModules } from "./routes.ts";
@@ -42,6 +43,7 @@ export async function createApp(context: AppContext): Promise<FastifyInstance> {
   app.setErrorHandler((error, _request, reply) => sendProblem(reply, error, logger));
   parseJsonBodies(app, context);
   addChecks(app, context);
+  holdResponses(app, context.memory);
   addMetrics(app, context);
   addNotFound(app);
   await registerOpenApi(app);

@@ -17,6 +17,11 @@ const publicBodyBytesMax = 32_768;
 
 export function parseJsonBodies(app: FastifyInstance, { memory }: AppContext): void {
   app.removeAllContentTypeParsers();
+  // Fastify would reject a malformed type, such as "json".
+  app.addHook("onRequest", ({ raw }, _reply, done) => {
+    if (raw.headers["content-type"] !== undefined) raw.headers["content-type"] = "application/json";
+    done();
+  });
   app.addContentTypeParser("*", async (request: FastifyRequest) => {
     const { readsBody, isPublic } = request.routeOptions.config;
     if (readsBody || request.is404) return undefined;

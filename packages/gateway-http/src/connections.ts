@@ -6,7 +6,7 @@ import { isLoopback } from "@varve/model";
 import { type ConnectionSecurity, formatAddress, plaintextConnection, splitAddress } from "@varve/runtime";
 import { type TlsAcceptor, tlsAcceptor } from "@varve/runtime/node";
 import type { Gate } from "@varve/security";
-import { httpConnectionsMax } from "./limits.ts";
+import { httpConnectionsMax, httpPipelinedRequestsMax } from "./limits.ts";
 import type { HttpGatewayOptions } from "./options.ts";
 import { HttpError, writeProblem } from "./problem.ts";
 
@@ -57,7 +57,7 @@ export class Connections {
   /** @throws {HttpError} if the socket has closed. */
   gateOf(socket: Socket): Gate<unknown> {
     const connection = this.#open.get(socket);
-    if (connection === undefined || socket.remoteAddress === undefined)
+    if (connection === undefined || socket.destroyed || socket.remoteAddress === undefined)
       throw new HttpError(400, "NETWORK_EXCEPTION", "the connection has closed");
     if (connection.gate !== undefined) return connection.gate;
     const address = formatAddress(socket.remoteAddress, socket.remotePort);
@@ -71,6 +71,7 @@ export class Connections {
     const connection = this.#open.get(socket);
     if (connection === undefined) return;
     connection.requests += 1;
+    if (connection.requests > httpPipelinedRequestsMax) socket.destroy();
     response.once("close", () => {
       connection.requests -= 1;
       if (this.#isDraining && connection.requests === 0) socket.destroySoon();

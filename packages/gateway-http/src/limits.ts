@@ -2,8 +2,10 @@
 
 /** Open connections. One more closes the oldest that has no request in progress, or else itself. */
 export const httpConnectionsMax = 10_000;
+/** Pipelined requests of one connection that await their responses. One more closes the connection. */
+export const httpPipelinedRequestsMax = 32;
 /** The request line and headers, which may hold a cursor and a filter. */
-export const httpHeaderBytesMax = 65_536;
+export const httpHeaderBytesMax = 32_768;
 /** Time to send them. */
 export const httpHeadersMs = 10_000;
 /** Time to send a whole request. */

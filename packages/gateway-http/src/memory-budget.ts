@@ -1,5 +1,6 @@
 // Bounds the memory that all requests hold together.
 
+import type { FastifyInstance } from "fastify";
 import { HttpError } from "./problem.ts";
 
 /** One request's part of the budget, given back when it is disposed. */
@@ -38,4 +39,16 @@ export class MemoryBudget {
       },
     };
   }
+}
+
+/** Counts a large response to a GET until the client has read it. Other responses report changes, so they are never dropped. */
+export function holdResponses(app: FastifyInstance, memory: MemoryBudget): void {
+  app.addHook("onSend", (request, _reply, payload, done) => {
+    if (typeof payload !== "string" || payload.length <= smallRequestBytes || request.method !== "GET" || !request.caller) return done();
+    const { signal } = request.caller;
+    const reservation = memory.reserve();
+    if (!signal.aborted) reservation.grow(payload.length);
+    signal.addEventListener("abort", () => reservation[Symbol.dispose]());
+    done();
+  });
 }

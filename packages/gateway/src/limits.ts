@@ -29,3 +29,9 @@ export const scanMsMax = 1_000;
 export const filterLengthMax = 2_000;
 /** Operators, calls, names and literals in a filter. */
 export const filterTermsMax = 100;
+/** Uses of `+` in a filter, each of which may copy a part of the record. */
+export const filterAdditionsMax = 8;
+/** Characters of a filter's regular expressions, with their repeats written out. */
+export const filterRegexSizeMax = 200;
+/** A filter with a loop or a regular expression skips larger records, with a warning. */
+export const filterLoopBytesMax = 65_536;

@@ -2,6 +2,7 @@
 
 import type { Environment } from "@marcbachmann/cel-js";
 import { ClusterError, type RecordView } from "@varve/client";
+import { useRe2 } from "./filter-regex.ts";
 
 /** Records that a filter left out because it could not evaluate them. */
 export interface FilterFailures {
@@ -31,9 +32,13 @@ const variableTypes = {
   timestamp: "int",
 } as const;
 
-/** @throws {ClusterError} INVALID_CONFIG for bad syntax, an unknown name or a non-boolean result. */
-export async function compileFilter(expression: string): Promise<RecordFilter> {
+/**
+ * @param recordBytesMax a record with a larger key, value and headers counts as a failure.
+ * @throws {ClusterError} INVALID_CONFIG for bad syntax, an unknown name or a non-boolean result.
+ */
+export async function compileFilter(expression: string, recordBytesMax?: number): Promise<RecordFilter> {
   const environment = await loadEnvironment();
+  const redirectMatches = expression.includes("matches") ? await useRe2(environment) : undefined;
   const { error, type } = environment.check(expression);
   if (error !== undefined) {
     const hint = error.code === "unknown_variable" ? `\nA filter can use ${Object.keys(variableTypes).join(", ")}.` : "";
@@ -43,12 +48,15 @@ export async function compileFilter(expression: string): Promise<RecordFilter> {
     throw new ClusterError("INVALID_CONFIG", `invalid filter: ${expression} has type ${type}; a filter must be true or false`);
   }
   const evaluate = environment.parse(expression);
+  redirectMatches?.(evaluate.ast);
   const failures: FilterFailures = { notJson: 0, missingField: 0, otherError: 0 };
   let first: string | undefined;
   return {
     failures,
     matches(partition, record) {
       try {
+        if (recordBytesMax !== undefined && sizeOf(record) > recordBytesMax)
+          throw new RangeError(`this filter takes records of at most ${recordBytesMax} bytes`);
         const result: unknown = evaluate(new Variables(partition, record));
         if (typeof result !== "boolean") throw new TypeError("the result is not true or false");
         return result;
@@ -67,6 +75,11 @@ export async function compileFilter(expression: string): Promise<RecordFilter> {
       return `the filter skipped records that it could not evaluate: ${parts.join(", ")} (first at ${first})`;
     },
   };
+}
+
+function sizeOf(record: RecordView): number {
+  const fields = [record.key, record.value, ...record.headers().flatMap(({ key, value }) => [key, value])];
+  return fields.reduce((bytes, field) => bytes + (field?.length ?? 0), 0);
 }
 
 async function loadEnvironment(): Promise<Environment> {

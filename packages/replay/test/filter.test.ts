@@ -28,6 +28,8 @@ test.each([
   ["has(value.refund) && value.refund > 0", "{}", false],
   ['key.startsWith("c") && headers.tenant == "a" && !("trace" in headers)', "not JSON", true],
   ['value.total > 1 || text.contains("JSON")', "not JSON", true],
+  ['key.matches("^c[0-9]+$") && text.matches("JS")', "not JSON", true],
+  ['value.exists(x, x.matches("^(a+)+$"))', `["${"a".repeat(100)}!"]`, false],
   ["partition == 3 && offset == 7 && timestamp >= 1000", "", true],
   ["value == null && key != null", null, true],
 ])("%s on %s is %s", async (expression, value, expected) => {
@@ -46,6 +48,7 @@ test.each([
   ["value.total >", /invalid filter/],
   ["", /invalid filter/],
   ["total > 1", /Unknown variable: total.*can use key, value/s],
+  ['key.matches("(?=a)")', /invalid filter/],
   ["offset + 1", /must be true or false/],
 ])("the filter %j is rejected", async (expression, message) => {
   await expect(compileFilter(expression)).rejects.toThrow(message);

@@ -1,7 +1,7 @@
 // POST /v1/topics/:topic/records: stores records, and responds once they are durable.
 
 import { DeliveryError } from "@varve/client";
-import { type Delivery, parseJsonRecords, produceRecords } from "@varve/gateway";
+import { type Delivery, type GatewayRecord, parseJsonRecords, produceRecords } from "@varve/gateway";
 import type { FastifyInstance } from "fastify";
 import { readBody } from "../body.ts";
 import type { AppContext } from "../context.ts";
@@ -12,6 +12,9 @@ import { documentationOnly } from "../validation.ts";
 
 /** The objects that hold a record until its response is written. */
 const recordOverheadBytes = 512;
+
+const endOf1970Ms = Date.UTC(1971, 0);
+const secondsWarning = "a record is dated 1970, so retention may soon delete it; timestamps are in milliseconds, not seconds";
 
 const field = { description: 'A string is stored as its text, {"b64":…} as bytes, and other JSON as written.' };
 const envelope = object(
@@ -42,10 +45,13 @@ const schema = {
   ),
   body: { [documentationOnly]: true, anyOf: [envelope, array(envelope)], examples: [{ key: "c42", value: { total: 19.9 } }] },
   response: responses({
-    200: object({
-      topic: text(),
-      records: array(object({ partition: integer(), offset: nullable(integer()) }), "In the request's order."),
-    }),
+    200: object(
+      {
+        topic: text(),
+        records: array(object({ partition: integer(), offset: nullable(integer()) }), "In the request's order."),
+      },
+      { warning: text() },
+    ),
   }),
 };
 
@@ -67,10 +73,15 @@ export function produceRoute(app: FastifyInstance, { gateway, memory }: AppConte
         receipts += `${receipts && ","}{"partition":${delivery.partition},"offset":${delivery.offset ?? null}}`;
       }
       stored.add(deliveries.length);
+      const warning = records.some(isDated1970) ? `,"warning":"${secondsWarning}"` : "";
       reply.type("application/json");
-      return `{"topic":"${topic}","records":[${receipts}]}\n`;
+      return `{"topic":"${topic}","records":[${receipts}]${warning}}\n`;
     },
   );
+}
+
+function isDated1970({ timestamp = -1 }: GatewayRecord): boolean {
+  return timestamp >= 0 && timestamp < endOf1970Ms;
 }
 
 function failureOf(first: DeliveryError, deliveries: readonly Delivery[]): HttpError {

@@ -87,17 +87,6 @@ export function readRoute(app: FastifyInstance, { gateway, memory }: AppContext)
     const read: ReadNextPage = (part, limit) => slots.run(signal, (within) => readPage(varve, part, { limit, filter }, within));
     const toJson = (record: ConsumerRecord) => recordJson(record, { embedsJson: query.values === "json" });
 
-    // Holds the text that the client has not read yet.
-    const reservation = memory.reserve();
-    signal.addEventListener("abort", () => reservation[Symbol.dispose]());
-    const hold = (body: string) => {
-      signal.throwIfAborted();
-      const bytes = Buffer.from(body);
-      reservation[Symbol.dispose]();
-      reservation.grow(bytes.length);
-      return bytes;
-    };
-
     const format = query.format ?? formatOf(request.headers.accept);
     if (format === "json") {
       const { records, newer, older, more, scanned } = await read(range, Math.min(query.limit ?? defaultLimit, pageRecordsMax));
@@ -105,7 +94,8 @@ export function readRoute(app: FastifyInstance, { gateway, memory }: AppContext)
       const warning = [expired, filter?.warning()].filter(Boolean).join("; ") || undefined;
       const rest = JSON.stringify({ cursor: encodeCursor(newer), previous: encodeCursor(older), more, scanned, warning });
       const lines = await render(clock, records, toJson);
-      return reply.type("application/json; charset=utf-8").send(hold(`{"records":[${lines.join(",\n")}],${rest.slice(1)}\n`));
+      reply.type("application/json; charset=utf-8");
+      return `{"records":[${lines.join(",\n")}],${rest.slice(1)}\n`;
     }
 
     const toLine = format === "csv" ? csvRow : (record: ConsumerRecord) => `${toJson(record)}\n`;
@@ -113,7 +103,11 @@ export function readRoute(app: FastifyInstance, { gateway, memory }: AppContext)
     async function* chunks(): AsyncGenerator<Buffer> {
       let head = format === "csv" ? csvHeader : "";
       for await (const records of exportPages(range, limit, read)) {
-        yield hold(head + (await render(clock, records, toLine)).join(""));
+        const chunk = Buffer.from(head + (await render(clock, records, toLine)).join(""));
+        using reservation = memory.reserve();
+        // The previous chunk may still be in the socket's buffer.
+        reservation.grow(2 * chunk.length);
+        yield chunk;
         head = "";
       }
     }

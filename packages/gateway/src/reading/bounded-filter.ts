@@ -3,12 +3,12 @@
 import type { ASTNode } from "@marcbachmann/cel-js";
 import { ClusterError } from "@varve/model";
 import { compileFilter, type RecordFilter } from "@varve/replay";
-import { filterLengthMax, filterTermsMax } from "../limits.ts";
+import { filterAdditionsMax, filterLengthMax, filterLoopBytesMax, filterRegexSizeMax, filterTermsMax } from "../limits.ts";
 
 const loops = ["exists", "all", "exists_one", "filter"];
 // biome-ignore format: keeps the list compact
 const functions = [
-  "has", "size", "contains", "startsWith", "endsWith", "lowerAscii", "upperAscii", "trim",
+  "has", "size", "contains", "startsWith", "endsWith", "matches", "lowerAscii", "upperAscii", "trim",
   "int", "uint", "double", "string", "bool", "type", "dyn", "hasValue", "orValue",
 ];
 /** The variables that can be as large as the record. */
@@ -18,33 +18,66 @@ const recordVariables = ["key", "value", "text", "headers"];
 export async function compileBoundedFilter(expression: string): Promise<RecordFilter> {
   if (expression.length > filterLengthMax) throw costly(`it has ${expression.length} characters, the limit is ${filterLengthMax}`);
   const { Environment } = await import("@marcbachmann/cel-js");
-  const filter = await compileFilter(expression).catch((error: Error) => {
+  const check = new CostCheck();
+  try {
+    check.visit(new Environment({ enableOptionalTypes: true }).parse(expression).ast, []);
+  } catch (error) {
+    throw error instanceof ClusterError ? error : new ClusterError("INVALID_REQUEST", `invalid filter: ${(error as Error).message}`);
+  }
+  return compileFilter(expression, check.hasLoop ? filterLoopBytesMax : undefined).catch((error: Error) => {
     throw new ClusterError("INVALID_REQUEST", error.message);
   });
-  new CostCheck().visit(new Environment({ enableOptionalTypes: true }).parse(expression).ast, []);
-  return filter;
 }
 
 class CostCheck {
+  /** It runs a loop or a regular expression, which take many steps per byte. */
+  hasLoop = false;
   #terms = 0;
+  #additions = 0;
+  #regexSize = 0;
 
   /** @param items the variables of the enclosing loops, innermost last. */
   visit(node: ASTNode, items: readonly string[]): void {
     if (++this.#terms > filterTermsMax) throw costly(`it has more than ${filterTermsMax} terms`);
     if (node.op === "value") return;
     if (node.op === "id") return checkVariable(node.args, items);
+    if (node.op === "+" && ++this.#additions > filterAdditionsMax) throw costly(`it uses + more than ${filterAdditionsMax} times`);
     if (node.op === "rcall" && loops.includes(node.args[0])) return this.#visitLoop(node.args, items);
+    if (node.op === "rcall" && node.args[0] === "matches") this.#checkPattern(node.args[2][0]);
     if ((node.op === "call" || node.op === "rcall") && !functions.includes(node.args[0])) {
-      throw costly(`it calls ${node.args[0]}; a filter can call ${[...functions, ...loops].join(", ")}`);
+      throw new ClusterError("INVALID_REQUEST", `a filter cannot call ${node.args[0]}, only ${[...functions, ...loops].join(", ")}`);
     }
     for (const child of [node.args].flat(2)) if (typeof child === "object") this.visit(child, items);
   }
 
-  #visitLoop([name, list, [item, body]]: readonly [string, ASTNode, readonly ASTNode[]], items: readonly string[]): void {
-    if (items.length > 0 && rootOf(list) !== items.at(-1)) throw costly(`a nested ${name} must loop over a field of ${items.at(-1)}`);
+  #visitLoop([name, list, [item, ...body]]: readonly [string, ASTNode, readonly ASTNode[]], items: readonly string[]): void {
+    const root = rootOf(list);
+    if (root === undefined || root !== (items.at(-1) ?? root))
+      throw costly(`${name} must loop over a field of ${items.at(-1) ?? "the record"}`);
+    this.hasLoop = true;
     this.visit(list, items);
-    this.visit(body!, [...items, String(item!.args)]);
+    for (const node of body) this.visit(node, [...items, String(item!.args)]);
   }
+
+  #checkPattern(node: ASTNode | undefined): void {
+    if (node?.op !== "value" || typeof node.args !== "string") throw costly("the pattern of matches must be a string literal");
+    // Wide Unicode classes take up to a second to compile.
+    if (/\\p|\\x\{|-[^ -~]/i.test(node.args)) throw costly("its pattern has a Unicode class or range");
+    this.hasLoop = true;
+    this.#regexSize += expandedSize(node.args);
+    if (this.#regexSize > filterRegexSizeMax) throw costly("its patterns are too long, or their repeat counts too large");
+  }
+}
+
+/** An upper bound for a pattern's length with its repeats written out. */
+function expandedSize(pattern: string): number {
+  let [size, factor] = [pattern.length, 1];
+  for (const [, before, min, max] of pattern.matchAll(/(\)?)\{(\d+)(?:,(\d*))?\}/g)) {
+    const count = Math.max(1, Number(min), Number(max ?? 0));
+    if (before === ")") factor *= count;
+    else size += count;
+  }
+  return size * factor;
 }
 
 /** A loop that used anything large besides its own item would take quadratic time. */
@@ -53,9 +86,9 @@ function checkVariable(name: string, items: readonly string[]): void {
   throw costly(`the loop over ${items.at(-1)} also reads ${name}; inside a loop, use only its own variable`);
 }
 
-/** The variable of a path such as `a.b.c`. */
+/** The variable of a path such as `a.b[0].c`. */
 function rootOf(node: ASTNode): string | undefined {
-  return node.op === "id" ? node.args : node.op === "." ? rootOf(node.args[0]) : undefined;
+  return node.op === "id" ? node.args : node.op === "." || node.op === "[]" ? rootOf(node.args[0]) : undefined;
 }
 
 function costly(problem: string): ClusterError {

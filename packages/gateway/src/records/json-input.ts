@@ -32,7 +32,7 @@ export async function parseJsonRecords(bytes: Uint8Array, clock: Clock, options:
   // A view of a Buffer takes much longer to create.
   const view = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   const scanner = new JsonScanner(view);
-  const reader = new RecordReader(view, scanner, options);
+  const reader = new RecordReader(view, scanner, options, clock.wallMs());
   const slicer = new TimeSlicer(clock);
   const records: GatewayRecord[] = [];
   if (scanner.peek() === endOfInput) throw new ClusterError("INVALID_REQUEST", 'the body is empty; send a record, as in {"value":"hello"}');
@@ -61,6 +61,8 @@ class RecordReader {
   readonly #bytes: Uint8Array;
   readonly #scanner: JsonScanner;
   readonly #options: JsonInputOptions;
+  /** The default timestamp, which saves the producer a clock read per record. */
+  readonly #nowMs: number;
   /** Where each field's JSON starts and ends in the current envelope. */
   readonly #starts = new Int32Array(fields.length);
   readonly #ends = new Int32Array(fields.length);
@@ -69,7 +71,8 @@ class RecordReader {
   #escaped = 0;
   #spansLines = false;
 
-  constructor(bytes: Uint8Array, scanner: JsonScanner, options: JsonInputOptions) {
+  constructor(bytes: Uint8Array, scanner: JsonScanner, options: JsonInputOptions, nowMs: number) {
+    this.#nowMs = nowMs;
     this.#bytes = bytes;
     this.#scanner = scanner;
     this.#options = options;
@@ -90,7 +93,7 @@ class RecordReader {
     const next = this.#bytes[scanner.at] ?? 32;
     if (value.at(-1) !== ascii.closeBrace && next > 32 && next !== ascii.comma && next !== ascii.closeBracket)
       throw scanner.unexpected("a line end after the value");
-    return { value: hasLines ? compact(decoder.decode(value)) : value };
+    return { value: hasLines ? compact(decoder.decode(value)) : value, timestamp: this.#nowMs };
   }
 
   #readEnvelope(): GatewayRecord {
@@ -110,7 +113,7 @@ class RecordReader {
       key: this.#has(keyField) ? (this.#plainText(keyField) ?? toKey(this.#source(keyField))) : null,
       value: this.#plainText(valueField) ?? this.#plainJson() ?? toField(this.#source(valueField)),
       headers: this.#headers(),
-      timestamp: this.#integer(timestampField, -1),
+      timestamp: this.#integer(timestampField, -1) ?? this.#nowMs,
       partition: this.#options.repartition ? undefined : this.#integer(partitionField, 0),
       delayMs: this.#integer(delayField, 0),
     };

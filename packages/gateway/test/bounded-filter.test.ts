@@ -1,0 +1,49 @@
+// Which filters a caller may run on a broker.
+
+import { expect, test } from "vitest";
+import { compileBoundedFilter } from "../src/index.ts";
+
+function record(value: unknown) {
+  return { offset: 0, timestamp: 0, key: null, value: new TextEncoder().encode(JSON.stringify(value)), headers: () => [] };
+}
+
+const order = record({ id: "ab-12", items: [{ count: 2, tags: ["new"] }] });
+
+test.each([
+  'has(value.id) && value.id.startsWith("ab") && value.?refund.orValue(0) == 0',
+  'value.id.matches("^[a-z]{2}-\\\\d+$")',
+  'value.items.exists(item, item.count > partition && item.tags.all(tag, tag in ["new", "used"]))',
+])("%s is accepted", async (expression) => {
+  expect((await compileBoundedFilter(expression)).matches(0, order)).toBe(true);
+});
+
+test.each([
+  ["value.id ==", "invalid filter"],
+  ["total > 1", "Unknown variable"],
+  ["value.all(a, value.all(b, a == b))", "must loop over a field of a"],
+  ["value.all(a, a in value)", "also reads value"],
+  ["value.all(a, a.all(b, b in a))", "also reads a"],
+  ["[1, 2].all(a, true)", "must loop over a field of the record"],
+  ["value.map(a, a + a).size() > 0", "cannot call map"],
+  ["cel.bind(a, text + text, a + a) == text", "cannot call bind"],
+  ['text.split("").join(text) == text', "cannot call join"],
+  [`text${" + text".repeat(9)} == ""`, "uses + more than"],
+  [`true${" || true".repeat(60)}`, "more than 100 terms"],
+  ["(".repeat(1_500), "invalid filter"],
+  [" ".repeat(2_001), "2001 characters"],
+  ["text.matches(key)", "string literal"],
+  ['text.matches("(abc){1000}")', "repeat counts"],
+  ['text.matches("\\\\pL")', "Unicode class"],
+])("a bad or costly filter is rejected (%#)", async (expression, message) => {
+  await expect(compileBoundedFilter(expression)).rejects.toMatchObject({
+    code: "INVALID_REQUEST",
+    message: expect.stringContaining(message),
+  });
+});
+
+test("only a filter with a loop skips a large record, and says so", async () => {
+  const large = record(Array(40_000).fill(1));
+  const looping = await compileBoundedFilter("value.exists(item, item == 1)");
+  expect([looping.matches(0, large), looping.warning()]).toEqual([false, expect.stringContaining("at most 65536 bytes")]);
+  expect((await compileBoundedFilter("1 in value")).matches(0, large)).toBe(true);
+});
