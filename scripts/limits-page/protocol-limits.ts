@@ -142,6 +142,7 @@ export const protocolSections: readonly Section[] = [
       constant(kafkaLimits, "shareSessionsMax", "Share sessions per broker", "SHARE_SESSION_LIMIT_REACHED"),
       constant(kafkaLimits, "connectionShareSessionsMax", "Share sessions per connection", "SHARE_SESSION_LIMIT_REACHED"),
       constant(kafkaLimits, "shareSessionPartitionsMax", "Partitions in all share sessions", "SHARE_SESSION_LIMIT_REACHED; session closed"),
+      constant(kafkaLimits, "shareSubscriptionLengthMax", "Characters of topic names in a share subscription", "INVALID_REQUEST"),
       constant(kafkaLimits, "autoCreatedTopicsMax", "Topics created per Metadata request", "the client's retry creates the rest"),
       constant(kafkaLimits, "adminTimeoutMsMax", "Requested admin timeout; also the default", "capped"),
       constant(kafkaLimits, "changedTopicsMax", "Topics changed per admin request", "POLICY_VIOLATION for all of them"),

@@ -35,6 +35,8 @@ export const shareSessionsMax = 2_000;
 export const connectionShareSessionsMax = 8;
 /** Partitions in all share sessions of one broker. A session that would exceed it is closed. */
 export const shareSessionPartitionsMax = 200_000;
+/** Characters of topic names in the subscription of a share group member, which its connection keeps. */
+export const shareSubscriptionLengthMax = 65_536;
 
 /** An admin request with a longer timeout, or none, gets this one. */
 export const adminTimeoutMsMax = 120_000;

@@ -139,6 +139,12 @@ test("the member epoch rises with each assignment, and continues on another conn
   expect(queues.queueHeartbeat.mock.lastCall[0].isLeaving).toBe(true);
 });
 
+test("a heartbeat with an oversized subscription is rejected", async () => {
+  const { call } = await start();
+  const subscribedTopicNames = Array(300).fill("t".repeat(249));
+  expect(codeOf(await call(ShareGroupHeartbeat, { subscribedTopicNames }))).toBe("INVALID_REQUEST");
+});
+
 const memberOf = (memberId, user = "alice") => ({ groupId: "mail", memberId: String(memberId), user });
 const newConnection = () => new AbortController().signal;
 

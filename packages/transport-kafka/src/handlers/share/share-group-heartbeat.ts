@@ -4,6 +4,7 @@
 
 import { ClusterError } from "@varve/model";
 import type { ConnectionAddresses, Handler, RequestContext } from "../../handler.ts";
+import { shareSubscriptionLengthMax } from "../../limits.ts";
 import { ShareGroupHeartbeat } from "../../schemas/index.ts";
 import type { Request, Response } from "../../wire/schema.ts";
 import { errorOf } from "../groups/errors.ts";
@@ -46,6 +47,9 @@ async function heartbeat(
   if (memberEpoch < leavingEpoch) throw new ClusterError("INVALID_REQUEST", `${memberEpoch} is not a member epoch`);
   if (memberEpoch === 0 && subscribedTopicNames === null)
     throw new ClusterError("INVALID_REQUEST", "a joining member must name its topics");
+  if ((subscribedTopicNames?.join().length ?? 0) > shareSubscriptionLengthMax) {
+    throw new ClusterError("INVALID_REQUEST", `the subscribed topic names exceed ${shareSubscriptionLengthMax} characters`);
+  }
   const isLeaving = memberEpoch === leavingEpoch;
   const last = subscriptions.get(connection);
   const known = memberEpoch > 0 && last?.groupId === groupId && last.memberId === memberId ? last : undefined;
