@@ -14,12 +14,20 @@ export class ComposeCluster {
   /** Addresses for clients outside the containers. */
   readonly bootstrap: string;
   readonly kafkaBootstrap: string;
+  readonly gatewayUrls: readonly string[];
   readonly #project: string;
   readonly #environment: StartedDockerComposeEnvironment;
 
-  private constructor(bootstrap: string, kafkaBootstrap: string, project: string, environment: StartedDockerComposeEnvironment) {
+  private constructor(
+    bootstrap: string,
+    kafkaBootstrap: string,
+    gatewayUrls: readonly string[],
+    project: string,
+    environment: StartedDockerComposeEnvironment,
+  ) {
     this.bootstrap = bootstrap;
     this.kafkaBootstrap = kafkaBootstrap;
+    this.gatewayUrls = gatewayUrls;
     this.#project = project;
     this.#environment = environment;
   }
@@ -29,9 +37,12 @@ export class ComposeCluster {
     const generator = new RandomPortGenerator();
     const ports = await Promise.all(nodeIds.map(() => generator.generatePort()));
     const kafkaPorts = await Promise.all(nodeIds.map(() => generator.generatePort()));
+    const gatewayPorts = await Promise.all(nodeIds.map(() => generator.generatePort()));
+    const gatewayUrls = gatewayPorts.map((port) => `${file.includes("secure") ? "https" : "http"}://127.0.0.1:${port}`);
     const project = `varve-test-${process.pid}`;
     const variables = Object.fromEntries(nodeIds.map((nodeId, at) => [`VARVE_PORT_${nodeId}`, String(ports[at])]));
     for (const [at, nodeId] of nodeIds.entries()) variables[`VARVE_KAFKA_PORT_${nodeId}`] = String(kafkaPorts[at]);
+    for (const [at, nodeId] of nodeIds.entries()) variables[`VARVE_GATEWAY_PORT_${nodeId}`] = String(gatewayPorts[at]);
     const described = new DockerComposeEnvironment(directory, file)
       .withProjectName(project)
       // Health is awaited below. A failure here would remove the containers and their logs.
@@ -39,7 +50,7 @@ export class ComposeCluster {
       .withEnvironment({ ...variables, VARVE_IMAGE: image });
     if (isComposeStandalone()) described.withClientOptions({ executable: { standalone: true, executablePath: "docker-compose" } });
     const addresses = (list: readonly number[]) => list.map((port) => `127.0.0.1:${port}`).join(",");
-    const cluster = new ComposeCluster(addresses(ports), addresses(kafkaPorts), project, await described.up());
+    const cluster = new ComposeCluster(addresses(ports), addresses(kafkaPorts), gatewayUrls, project, await described.up());
     try {
       for (const nodeId of nodeIds) await cluster.#whenHealthy(nodeId);
       return cluster;

@@ -1,6 +1,9 @@
 // Checks that deploy/compose.secure.yaml starts healthy, keeps its keys apart and requires a login.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { get } from "node:https";
+import { text } from "node:stream/consumers";
 import { connect } from "@varve/client";
 import kafkajs from "kafkajs";
 import { ComposeCluster } from "./compose-cluster.ts";
@@ -49,6 +52,11 @@ async function checkClients(cluster: ComposeCluster): Promise<void> {
   const login = ["--tls-ca", "/secrets/ca.crt", "--user", "admin", "--password-file", "/secrets/admin.password"];
   const consumed = await cluster.exec(2, "varve", "consume", "orders", "--bootstrap", "n1:7070", ...login);
   assert.deepEqual(consumed.split("\n"), Array(3).fill("from the host"));
+
+  // The node reaches the other leaders inside the network, where the host's addresses mean nothing.
+  const request = get(`${cluster.gatewayUrls[2]}/v1/topics/orders/records`, { ca, auth: `admin:${auth.password}`, agent: false });
+  const page = await text((await once(request, "response"))[0]);
+  assert.equal(JSON.parse(page).records.length, 3);
 
   const anonymous = async () => {
     await using client = await connect(cluster.bootstrap, { tls: { ca } });
