@@ -74,6 +74,17 @@ test("a redrive ends although its jobs fail again, and writes to no topic that t
   expect(await cluster.run(queues.peek("mailer", { deadLetters: true }))).toMatchObject([{ error: "again" }, { error: "again" }]);
 });
 
+test("a redrive puts back a job that fits its topic only when it is compressed", async () => {
+  await using cluster = await startCluster({ brokers: 3, clock: "virtual", config });
+  const varve = await startQueue(cluster);
+  const value = Array.from({ length: 100_000 }, (_, at) => `row ${at} of many`).join();
+  await cluster.run(varve.producer({ compression: "gzip", batchBytesMax: 4_000_000 }).send("mail", { value }));
+  void varve.work("mail", { group: "mailer", deadLetter: "dlq.mailer" }, (job) => job.reject("no"));
+  await cluster.pass(3_000);
+  expect(await cluster.run(varve.admin.queues.redrive("mailer"))).toMatchObject({ redriven: 1 });
+  expect((await cluster.run(recordsOf(varve, "mail"))).map((record) => record.text() === value)).toEqual([true, true]);
+});
+
 test("peek finds delayed jobs among finished ones, and purge keeps to its scope", async () => {
   await using cluster = await startCluster({ brokers: 3, clock: "virtual", config });
   const varve = await startQueue(cluster);

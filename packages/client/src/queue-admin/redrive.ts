@@ -43,7 +43,9 @@ export async function redrive(context: ClientContext, queue: QueueDetails, optio
   const topics = new Set(queue.partitions.map(({ topic }) => topic));
   const partitions = new Set(queue.partitions.map(keyOf));
   const letters = await DeadLetters.open(context, queue, signal);
-  const producer = new Producer(context, { batchBytesMax: producerBounds.batchBytesMax.max, stopOnError: true }, () => {});
+  // A job may have fitted its topic only compressed, or only without the header that a redrive adds.
+  const producerOptions = { batchBytesMax: producerBounds.batchBytesMax.max, compression: "gzip", stopOnError: true } as const;
+  const producer = new Producer(context, producerOptions, () => {});
   const result = { deadLetterTopic: letters.topic, redriven: 0, skipped: 0, orphans: 0, more: false };
 
   /** @returns the first record that is left for a later redrive. */
