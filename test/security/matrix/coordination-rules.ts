@@ -90,7 +90,7 @@ export const coordinationRules: Rules<GrpcClient> = {
       call: ({ queues }, target) => queues.alterQueueConfig(changeOf(target, "share.order", "key"), signal),
     },
     {
-      needs: ["alter-configs group", "write topic"],
+      needs: ["alter-configs group", "write topic", "read topic"],
       call: ({ queues }, target) =>
         queues.alterQueueConfig(changeOf(target, "errors.deadletterqueue.topic.name", `${target.topic}-dead`), signal),
     },

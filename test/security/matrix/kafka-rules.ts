@@ -243,7 +243,7 @@ export const kafkaRules: Rules<WireClient> = {
     rule(schemas.IncrementalAlterConfigs, ["alter-configs topic"], (target) => ({
       resources: [{ ...topicResource(target), configs: [{ ...retention, configOperation: 0 }] }],
     })),
-    rule(schemas.IncrementalAlterConfigs, ["alter-configs group", "write topic"], (target) => ({
+    rule(schemas.IncrementalAlterConfigs, ["alter-configs group", "write topic", "read topic"], (target) => ({
       resources: [{ ...groupResource(target), configs: [{ name: "errors.deadletterqueue.topic.name", value: target.topic }] }],
     })),
   ],
