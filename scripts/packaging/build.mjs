@@ -55,6 +55,16 @@ const foreignLoaders = {
   },
 };
 
+/** With a class of its own, a library's `instanceof ClusterError` would miss the SDK's errors. */
+const sharedErrorClass = {
+  name: "shared-error-class",
+  transform: {
+    filter: { id: /model[\\/]src[\\/]errors\.ts$/ },
+    handler: (code) =>
+      code.replace(/^export class ClusterError .*?^}/ms, 'import { ClusterError } from "@varve/client";\nexport { ClusterError };'),
+  },
+};
+
 export function inputOptions({ directory, kind, shares }) {
   const entry = kind === "library" ? "index" : "main";
   const isBundled = (specifier) => isAbsolute(specifier) || /^(?:\.|@varve\/|@oxc-project\/)/.test(specifier);
@@ -76,7 +86,7 @@ export async function buildPackage(source, outputDirectory) {
     ...inputOptions(source),
     // Below node_modules, a search would find the application's tsconfig.json.
     tsconfig: join(root, "tsconfig.json"),
-    plugins: [workspacePackages, isLibrary && foreignLoaders],
+    plugins: [workspacePackages, source.shares.includes("@varve/client") && sharedErrorClass, isLibrary && foreignLoaders],
     transform: {
       target: "es2023",
       // Keep in step with `lib` in tsconfig.json, which hides the other built-ins after ES2023.

@@ -179,7 +179,8 @@ describe("read", () => {
     const copy = await create("copy");
     await call(`POST ${copy}?repartition=true`, text);
     expect(valuesOf((await call(`GET ${copy}?limit=1000`)).json)).toEqual(all);
-    expect((await call(`GET ${path}?format=jsonl&from=end&limit=2`)).text).toMatch(/^\{.*"298".*\n\{.*"299".*\n$/);
+    const newest = (await call(`GET ${path}?format=jsonl&from=end&limit=270`)).text.trim().split("\n");
+    expect(newest.map((line) => JSON.parse(line).value)).toEqual(all.slice(30));
   });
 
   test("CSV cells cannot be formulas", async () => {

@@ -15,3 +15,8 @@ for (const name of ["@varve/client", "@varve/replay", "@varve/testing"]) {
 const { runScenario } = await import("./scenario.cjs");
 await runScenario({ brokers: 3, disk: "folder", ports: true });
 assert.deepEqual(names(), before);
+
+// The gateway in @varve/testing must recognize the errors of @varve/client.
+const cluster = await (await import("@varve/testing")).startCluster({ brokers: 1, http: true });
+assert.equal((await fetch(`${cluster.httpUrls[0]}/v1/topics/absent`)).status, 404);
+await cluster[Symbol.asyncDispose]();

@@ -84,10 +84,11 @@ export function readRoute(app: FastifyInstance, { gateway, memory }: AppContext)
     const filter = query.filter?.trim() ? await compileBoundedFilter(query.filter) : undefined;
     const varve = await caller.client();
     const range = await locateRange(varve, { topic, start, until, partitions: query.partition }, signal);
-    const read: ReadNextPage = (part, limit) => slots.run(signal, (within) => readPage(varve, part, { limit, filter }, within));
+    const format = query.format ?? formatOf(request.headers.accept);
+    const read: ReadNextPage = (part, limit) =>
+      slots.run(signal, (within) => readPage(varve, part, { limit, filter, mayBeShort: format !== "json" }, within));
     const toJson = (record: ConsumerRecord) => recordJson(record, { embedsJson: query.values === "json" });
 
-    const format = query.format ?? formatOf(request.headers.accept);
     if (format === "json") {
       const { records, newer, older, more, scanned } = await read(range, Math.min(query.limit ?? defaultLimit, pageRecordsMax));
       const expired = range.expired > 0 ? `retention has deleted ${range.expired} offsets after the cursor` : undefined;

@@ -10,6 +10,8 @@ import { Scanner, type Span, sizeOf } from "./scan.ts";
 
 export interface PageQuery {
   readonly limit: number;
+  /** Allows a shorter page, so that less of what it scans is left for the next page to scan again. */
+  readonly mayBeShort?: boolean | undefined;
   readonly filter?: RecordFilter | undefined;
 }
 
@@ -33,18 +35,19 @@ class Lane {
   frontier: number;
   /** How many of `records` are in the page. */
   taken = 0;
-  readonly #limit: number;
+  readonly #recordsMax: number;
+  readonly #bytesMax: number;
   #bytes = 0;
 
-  constructor(partition: number, frontier: number, limit: number) {
+  constructor(partition: number, frontier: number, recordsMax: number, bytesMax: number) {
     this.partition = partition;
     this.frontier = frontier;
-    this.#limit = limit;
+    this.#recordsMax = recordsMax;
+    this.#bytesMax = bytesMax;
   }
 
-  /** It could fill the page on its own. */
   get isFull(): boolean {
-    return this.records.length >= this.#limit || this.#bytes >= pageBytesMax;
+    return this.records.length >= this.#recordsMax || this.#bytes >= this.#bytesMax;
   }
 
   add(record: ConsumerRecord): void {
@@ -57,13 +60,21 @@ class Lane {
 const firstWindowOffsets = 16;
 /** What the windows of one round should hold together. */
 const roundBytes = 4_194_304;
+/** With smaller shares of a page, each lane would fetch more than it keeps. */
+const sharesMax = 8;
 
 /** The records keep their fetch responses in memory, so render them soon. */
-export async function readPage(varve: Varve, range: ReadRange, { limit, filter }: PageQuery, signal: AbortSignal): Promise<Page> {
+export async function readPage(
+  varve: Varve,
+  range: ReadRange,
+  { limit, mayBeShort, filter }: PageQuery,
+  signal: AbortSignal,
+): Promise<Page> {
   const { cursor, bounds } = range;
   const isForward = cursor.direction === "newer";
   const scanner = new Scanner(varve, range.topic, filter);
-  const lanes = [...cursor.offsets].map(([partition, offset]) => new Lane(partition, offset, limit));
+  const shares = mayBeShort ? Math.min(sharesMax, cursor.offsets.size) : 1;
+  const lanes = [...cursor.offsets].map(([partition, offset]) => new Lane(partition, offset, limit / shares, pageBytesMax / shares));
   await (isForward ? scanForward : scanBackward)(scanner, lanes, range, signal);
   const records = merge(lanes, limit, isForward ? 1 : -1);
   const offsets = new Map(
@@ -144,6 +155,8 @@ function merge(lanes: readonly Lane[], limit: number, sign: 1 | -1): ConsumerRec
     records.push(record);
     bytes += sizeOf(record);
     if (lane.taken < lane.records.length) heads.splice(heads.findLastIndex((head) => rank(head) >= rank(lane)) + 1, 0, lane);
+    // Its next record is not known, and may come before those of the other lanes.
+    else if (lane.isFull) break;
   }
   return records;
 }
