@@ -10,6 +10,7 @@ import { loginFailure } from "./login/encoding.ts";
 import type { Identity } from "./login/exchange.ts";
 import { type SessionTokens, sessionTokenPrefix } from "./login/session-tokens.ts";
 import type { UserDirectory } from "./login/user-directory.ts";
+import { unlimited } from "./open-gatekeeper.ts";
 import type { Quotas, Usage } from "./quotas.ts";
 
 /** What the gates of a node share. */
@@ -209,7 +210,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
       services: this.#bind(caller),
       permissions: caller,
       produceQuota: usage.produce,
-      fetchQuota: usage.fetch,
+      fetchQuota: this.#connection.relayed?.isSharedReader === true ? unlimited : usage.fetch,
       expiresMs,
       ended: ending.signal,
       token: () => tokens.issue(identity),

@@ -24,6 +24,11 @@ export interface Principal {
   /** The caller's IP address. Empty while access control is off. */
   readonly host: string;
   readonly protocol: ClientConnection["protocol"];
+  /**
+   * The node itself, reading for many subscribers: it may read any topic without a quota, and do
+   * nothing else. The node applies each subscriber's ACLs and quota.
+   */
+  readonly isSharedReader?: boolean | undefined;
 }
 
 /** Admits the clients of one listener. */

@@ -3,7 +3,7 @@
 import { anonymousUser, ClusterError } from "@varve/model";
 import type { Gate, Gatekeeper, RateQuota, Session } from "./gatekeeper.ts";
 
-const unlimited: RateQuota = { bytesPerSecond: Number.POSITIVE_INFINITY, charge() {}, delayMs: () => 0 };
+export const unlimited: RateQuota = { bytesPerSecond: Number.POSITIVE_INFINITY, charge() {}, delayMs: () => 0 };
 
 export function openGatekeeper<Services>(services: Services): Gatekeeper<Services> {
   const noLogin = (): never => {

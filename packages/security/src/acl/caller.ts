@@ -30,6 +30,7 @@ const errorCodes: Readonly<Record<AclResourceType, ErrorCode>> = {
   cluster: "CLUSTER_AUTHORIZATION_FAILED",
   "transactional-id": "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
 };
+const sharedRead: AccessDecision = { allowed: true, reason: "super-user" };
 const revoked: AccessDecision = { allowed: false, reason: "default-deny" };
 
 export class Caller implements Permissions, Requester {
@@ -97,6 +98,9 @@ export class Caller implements Permissions, Requester {
   }
 
   #decide(operation: AclOperation, resource: AclResource): AccessDecision {
+    if (this.#connection.relayed?.isSharedReader === true) {
+      return resource.type === "topic" && (operation === "read" || operation === "describe") ? sharedRead : revoked;
+    }
     return this.#isRevoked ? revoked : this.policy.authorizer.decide(this, operation, resource);
   }
 
