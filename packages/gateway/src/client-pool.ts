@@ -47,7 +47,7 @@ export class ClientPool {
     if (this.#isClosed) throw shuttingDown();
     const { user, mechanism, userId = "", host, protocol } = principal;
     // Only the user name can contain a space.
-    const key = `${protocol} ${mechanism} ${userId} ${host} ${user}`;
+    const key = principal.isSharedReader ? "shared reader" : `${protocol} ${mechanism} ${userId} ${host} ${user}`;
     const client = this.#clients.get(key) ?? this.#add(key, principal);
     client.leases += 1;
     try {

@@ -6,6 +6,7 @@ import { type Logger, type MessageNetwork, type Metrics, sleep } from "@varve/ru
 import type { Principal } from "@varve/security";
 import { type ClientLease, ClientPool } from "./client-pool.ts";
 import { gatewayRequestMs } from "./limits.ts";
+import { Subscriptions } from "./subscriptions/subscriptions.ts";
 
 export interface GatewayPorts extends Omit<ClientPorts, "network"> {
   readonly logger: Logger;
@@ -27,6 +28,8 @@ export interface GatewayOptions {
   readonly networkOf: (principal: Principal) => MessageNetwork;
   /** From this node's metadata, without regard to ACLs. */
   readonly topicOf: (name: string) => KnownTopic | undefined;
+  /** From the same metadata. Each member is replaced when its contents change. */
+  readonly catalog: () => { readonly topicIds: { keys(): Iterable<string> }; readonly acls: object };
 }
 
 /** Long enough for a topic that was just created through another node to arrive here. */
@@ -38,10 +41,11 @@ const metadataMaxAgeMs = 2_000;
 export class Gateway {
   readonly ports: GatewayPorts;
   readonly nodeId: NodeId;
+  readonly subscriptions: Subscriptions;
   readonly #topicOf: GatewayOptions["topicOf"];
   readonly #pool: ClientPool;
 
-  constructor({ ports, nodeId, bootstrap, networkOf, topicOf }: GatewayOptions) {
+  constructor({ ports, nodeId, bootstrap, networkOf, topicOf, catalog }: GatewayOptions) {
     const { clock, entropy, compression, hashing } = ports;
     this.ports = ports;
     this.nodeId = nodeId;
@@ -54,6 +58,7 @@ export class Gateway {
         unknownTopicMs,
       }),
     );
+    this.subscriptions = new Subscriptions({ gateway: this, topicOf, catalog });
     ports.metrics.gauge({ name: "varve_gateway_clients", help: "SDK clients that act for the gateway's callers." }, () => this.#pool.size);
   }
 
@@ -83,6 +88,7 @@ export class Gateway {
 
   /** Closes all clients. Their unacknowledged records fail. */
   close(): Promise<void> {
+    this.subscriptions.close();
     return this.#pool.close();
   }
 }

@@ -13,3 +13,4 @@ export { fieldJson, type RecordJsonOptions, recordJson } from "./records/json-ou
 export { checkJson } from "./records/json-scanner.ts";
 export { type Delivery, type GatewayRecord, produceRecords } from "./records/produce.ts";
 export { RecordError } from "./records/record-error.ts";
+export * from "./subscriptions/index.ts";

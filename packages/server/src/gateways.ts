@@ -87,6 +87,7 @@ export class Gateways {
       nodeId: relay.nodeId,
       bootstrap: relayAddress(relay.nodeId),
       networkOf: (principal) => dialler.networkOf(principal),
+      catalog: () => broker.image,
       topicOf(name) {
         const topic = topicByName(broker.image, name);
         return topic && { topicId: topic.topicId, partitionCount: topic.partitions.size, config: topic.config };

@@ -1,0 +1,125 @@
+// Decodes a fetched batch into chunks of records that all subscribers of the topic share.
+
+import type { ConsumedBatch, ConsumerRecord } from "@varve/client";
+import { DamagedRecordsError } from "@varve/client";
+import type { RecordFilter } from "@varve/replay";
+import { type Clock, TimeSlicer } from "@varve/runtime";
+import { sizeOf } from "../reading/scan.ts";
+import type { GapReason } from "./contract.ts";
+
+export type RecordEncoder<Encoded extends string | Uint8Array> = (record: ConsumerRecord) => Encoded;
+
+/** The objects around a record's bytes. */
+const recordObjectBytes = 400;
+/** A batch that decodes to more is split. */
+const chunkBytesMax = 2_097_152;
+
+/** Everything that a partition holds from `from` up to but excluding `next`. */
+export class Chunk {
+  readonly from: number;
+  next: number;
+  /** Set if the offsets cannot be read. */
+  readonly gap: GapReason | undefined;
+  readonly records: SharedRecord[] = [];
+  /** The memory that the chunk keeps alive. */
+  bytes: number = recordObjectBytes;
+  /** The total of the cache that holds the chunk. */
+  account: { bytes: number } | undefined;
+
+  constructor(from: number, next: number, gap?: GapReason) {
+    this.from = from;
+    this.next = next;
+    this.gap = gap;
+  }
+
+  grow(bytes: number): void {
+    this.bytes += bytes;
+    if (this.account !== undefined) this.account.bytes += bytes;
+  }
+
+  /** The index of the first record at or after `offset`. */
+  indexOf(offset: number): number {
+    return countWhile(this.records, ({ record }) => record.offset < offset);
+  }
+}
+
+export class SharedRecord {
+  readonly record: ConsumerRecord;
+  /** What the record counts against a quota and an event's size. */
+  readonly bytes: number;
+  readonly #chunk: Chunk;
+  /** Alternately an encoder and its result. */
+  #encodings: readonly unknown[] | undefined;
+  #filter: RecordFilter | undefined;
+  #matches = false;
+
+  constructor(record: ConsumerRecord, chunk: Chunk) {
+    this.record = record;
+    this.bytes = sizeOf(record);
+    this.#chunk = chunk;
+  }
+
+  /** @param encoder runs once for all subscribers that pass the same function. */
+  encoded<Encoded extends string | Uint8Array>(encoder: RecordEncoder<Encoded>): Encoded {
+    const at = this.#encodings?.indexOf(encoder) ?? -1;
+    if (at >= 0) return this.#encodings![at + 1] as Encoded;
+    const encoded = encoder(this.record);
+    this.#encodings = this.#encodings?.concat([encoder, encoded]) ?? [encoder, encoded];
+    this.#chunk.grow(encoded.length + recordObjectBytes / 2);
+    return encoded;
+  }
+
+  /** Remembers the result of the last filter, which the next subscriber often has too. */
+  matches(filter: RecordFilter): boolean {
+    if (filter !== this.#filter) {
+      const { partition, offset, timestamp, key, value, headers } = this.record;
+      this.#matches = filter.matches(partition, { offset, timestamp, key, value, headers: () => headers });
+      this.#filter = filter;
+    }
+    return this.#matches;
+  }
+}
+
+/** The chunks are contiguous. They end early with a gap if the batch holds corrupt records. */
+export async function* chunksOf(fetched: ConsumedBatch, clock: Clock): AsyncGenerator<Chunk, void> {
+  // The copy keeps the rest of the fetch response from staying in memory.
+  const batch = fetched.copy();
+  const slicer = new TimeSlicer(clock);
+  let chunk = new Chunk(batch.from, batch.nextOffset);
+  let decodedBytes = 0;
+  let buffer: ArrayBufferLike | undefined;
+  try {
+    for (const record of batch) {
+      if (decodedBytes >= chunkBytesMax) {
+        chunk.next = record.offset;
+        yield chunk;
+        [chunk, decodedBytes, buffer] = [new Chunk(record.offset, batch.nextOffset), 0, undefined];
+      }
+      const shared = new SharedRecord(record, chunk);
+      decodedBytes += shared.bytes + recordObjectBytes;
+      chunk.bytes += recordObjectBytes * (1 + record.headers.length);
+      // Fields are views, which keep the whole fetched or decompressed buffer alive.
+      const viewed = (record.value ?? record.key ?? record.headers.find(({ value }) => value)?.value)?.buffer ?? buffer;
+      if (viewed !== buffer) chunk.bytes += viewed!.byteLength;
+      buffer = viewed;
+      if (chunk.records.push(shared) % 64 === 0 && slicer.shouldYield) await slicer.yieldNow();
+    }
+  } catch (error) {
+    if (!(error instanceof DamagedRecordsError)) throw error;
+    chunk.next = error.from;
+    if (chunk.next > chunk.from) yield chunk;
+    chunk = new Chunk(error.from, error.resumeAt, "corruption");
+  }
+  yield chunk;
+}
+
+/** By binary search. `isBefore` must hold for a prefix of the items. */
+export function countWhile<Item>(items: readonly Item[], isBefore: (item: Item) => boolean): number {
+  let low = 0;
+  for (let high = items.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(items[middle]!)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

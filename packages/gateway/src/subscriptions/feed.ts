@@ -1,0 +1,164 @@
+// The one live read of a topic on this node. It advances only while a subscriber waits for records.
+
+import type { Consumer } from "@varve/client";
+import { ClusterError } from "@varve/model";
+import { type Clock, sleep } from "@varve/runtime";
+import { type ChunkCache, FeedPartition } from "./chunk-cache.ts";
+import { isTransient, type TopicReader } from "./topic-reader.ts";
+
+export interface Waiter {
+  resume(): void;
+}
+
+const retryMs = 200;
+/** The feed jumps to a subscriber that is further ahead. Those in between then use catch-up reads. */
+const aheadOffsetsMax = 1_000;
+
+export class Feed {
+  readonly reader: TopicReader;
+  /** Empty until the end offsets are known. */
+  readonly partitions: FeedPartition[] = [];
+  /** Set when the feed has stopped for good. */
+  failure: unknown;
+  /** Subscriptions that use the feed. */
+  users = 0;
+  readonly #clock: Clock;
+  readonly #cache: ChunkCache;
+  readonly #closing = new AbortController();
+  readonly #waiters = new Set<Waiter>();
+  #partitionCount: number;
+  #reading: AbortController | undefined;
+  #consumer: Consumer | undefined;
+  #onDemand: (() => void) | undefined;
+  #runningLookup: Promise<unknown> = Promise.resolve();
+  #nextLookup: Promise<readonly number[]> | undefined;
+
+  constructor(reader: TopicReader, partitionCount: number, clock: Clock, cache: ChunkCache) {
+    this.reader = reader;
+    this.#partitionCount = partitionCount;
+    this.#clock = clock;
+    this.#cache = cache;
+    void this.#run();
+  }
+
+  get isClosed(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
+  /** Aborts when the feed closes. */
+  get signal(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /** The last stable offsets, from a lookup that starts after this call. Concurrent callers share it. */
+  ends(): Promise<readonly number[]> {
+    this.#nextLookup ??= this.#runningLookup.then(() => {
+      this.#nextLookup = undefined;
+      const lookup = this.#lookUpEnds();
+      this.#runningLookup = lookup.catch(() => {});
+      return lookup;
+    });
+    return this.#nextLookup;
+  }
+
+  /** Resumes the waiter once, when there is something new. */
+  wait(waiter: Waiter): void {
+    this.#waiters.add(waiter);
+    this.#onDemand?.();
+  }
+
+  forget(waiter: Waiter): void {
+    this.#waiters.delete(waiter);
+  }
+
+  /** A subscriber waits for `offset`, which the live read has not reached. */
+  want(partition: FeedPartition, offset: number): void {
+    if (offset - partition.head <= aheadOffsetsMax || offset > partition.end || this.#consumer === undefined) return;
+    partition.head = offset;
+    // A seek to an offset cannot fail.
+    void this.#consumer.seek(partition.partition, offset);
+    this.#wake();
+  }
+
+  /** @returns whether that adds partitions. */
+  grow(partitionCount: number): boolean {
+    if (partitionCount <= this.#partitionCount) return false;
+    this.#partitionCount = partitionCount;
+    this.#stopReading();
+    return true;
+  }
+
+  close(): void {
+    this.#closing.abort(new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${this.reader.topic} is no longer read`));
+    this.#stopReading();
+  }
+
+  #stopReading(): void {
+    this.#consumer = undefined;
+    this.#reading?.abort();
+    this.#onDemand?.();
+  }
+
+  async #lookUpEnds(): Promise<readonly number[]> {
+    const all = Array.from({ length: this.#partitionCount }, (_, partition) => partition);
+    const ends = (await this.reader.list("latest", all, this.signal)) as readonly number[];
+    const isFirst = this.partitions.length === 0;
+    for (const [partition, end] of ends.entries()) {
+      if (isFirst) this.partitions.push(new FeedPartition(partition, end));
+      const known = this.partitions[partition];
+      if (known !== undefined) known.end = Math.max(known.end, end);
+    }
+    return ends;
+  }
+
+  async #run(): Promise<void> {
+    while (!this.isClosed) {
+      this.#reading = new AbortController();
+      const { signal } = this.#reading;
+      try {
+        if (this.partitions.length === 0) await this.ends();
+        await this.#read(signal);
+      } catch (error) {
+        if (signal.aborted) continue;
+        this.#consumer = undefined;
+        if (isTransient(error)) await sleep(this.#clock, retryMs, signal).catch(() => {});
+        else this.#fail(error);
+      }
+    }
+  }
+
+  async #read(signal: AbortSignal): Promise<void> {
+    const { partitions } = this;
+    while (partitions.length < this.#partitionCount) partitions.push(new FeedPartition(partitions.length, 0));
+    this.#consumer = undefined;
+    this.#wake();
+    const heads = new Map(partitions.map(({ partition, head }) => [partition, head]));
+    const opened = (consumer: Consumer) => {
+      if (!signal.aborted) this.#consumer = consumer;
+    };
+    for await (const { partition: index, chunk } of this.reader.read(heads, signal, opened)) {
+      signal.throwIfAborted();
+      const partition = partitions[index]!;
+      const consumer = this.#consumer!;
+      this.#cache.add(partition, chunk);
+      partition.head = Math.max(partition.head, chunk.next);
+      partition.end = Math.max(partition.end, consumer.position(index) + (consumer.lag(index) ?? 0));
+      this.#wake();
+      await new Promise<void>((resolve) => {
+        this.#onDemand = resolve;
+      });
+      this.#onDemand = undefined;
+    }
+  }
+
+  #wake(): void {
+    for (const waiter of this.#waiters) waiter.resume();
+    this.#waiters.clear();
+  }
+
+  #fail(error: unknown): void {
+    this.failure = error;
+    this.close();
+    this.#wake();
+  }
+}

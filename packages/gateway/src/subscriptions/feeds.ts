@@ -1,0 +1,135 @@
+// The feeds of a node's subscribed topics, and what they share: one client, the caches and the metadata.
+
+import type { TopicId, Varve } from "@varve/client";
+import { ClusterError } from "@varve/model";
+import type { Principal } from "@varve/security";
+import type { ClientLease } from "../client-pool.ts";
+import type { Gateway, GatewayOptions, KnownTopic } from "../gateway.ts";
+import { CatchUpReads } from "./catch-up.ts";
+import { ChunkCache } from "./chunk-cache.ts";
+import { Feed } from "./feed.ts";
+import { streamCacheBytesMax, subscribedTopicsMax } from "./limits.ts";
+import { matcherOf } from "./selector.ts";
+import { TopicReader } from "./topic-reader.ts";
+
+export interface FeedsOptions extends Pick<GatewayOptions, "topicOf" | "catalog"> {
+  readonly gateway: Pick<Gateway, "ports" | "acquire" | "topic">;
+  /** Default `streamCacheBytesMax`. */
+  readonly cacheBytes?: number | undefined;
+}
+
+/** A subscriber's own client would let its quota or a revoked ACL stall all the others. */
+const sharedReader: Principal = { user: "(shared reader)", mechanism: "certificate", host: "", protocol: "http", isSharedReader: true };
+
+export class Feeds {
+  readonly catchUp: CatchUpReads;
+  readonly #options: FeedsOptions;
+  /** Apart, so that subscribers that lag cannot evict the records that the others are about to get. */
+  readonly #liveCache: ChunkCache;
+  readonly #catchUpCache: ChunkCache;
+  readonly #feeds = new Map<TopicId, Feed>();
+  /** The names that each pattern matches, until the next `refresh`. */
+  readonly #matches = new Map<string, readonly string[]>();
+  #catalog: ReturnType<GatewayOptions["catalog"]> | undefined;
+  /** Since the last `refresh`. */
+  #hasGrown = false;
+  #lease: Promise<ClientLease> | undefined;
+
+  constructor(options: FeedsOptions) {
+    const { gateway, cacheBytes = streamCacheBytesMax } = options;
+    const { clock, metrics } = gateway.ports;
+    this.#options = options;
+    this.#liveCache = new ChunkCache(clock, cacheBytes);
+    this.#catchUpCache = new ChunkCache(clock, cacheBytes);
+    const reads = metrics.counter({ name: "varve_stream_catch_up_reads_total", help: "Reads for subscribers that lag behind the cache." });
+    this.catchUp = new CatchUpReads(clock, this.#catchUpCache, reads);
+    metrics.gauge({ name: "varve_stream_topics", help: "Topics that this node reads for subscribers." }, () => this.#feeds.size);
+    const cached = () => this.#liveCache.bytes + this.#catchUpCache.bytes;
+    metrics.gauge({ name: "varve_stream_cache_bytes", help: "Records that are kept for subscribers." }, cached);
+  }
+
+  topicOf(name: string): KnownTopic | undefined {
+    return this.#options.topicOf(name);
+  }
+
+  /** As `Gateway.topic`, which waits a moment for a topic that another node already knows. */
+  awaitTopic(name: string): Promise<KnownTopic> {
+    return this.#options.gateway.topic(name);
+  }
+
+  namesMatching(pattern: string): readonly string[] {
+    const names = this.#matches.get(pattern) ?? [...this.#options.catalog().topicIds.keys()].filter(matcherOf(pattern));
+    this.#matches.set(pattern, names);
+    return names;
+  }
+
+  /**
+   * Decrement the feed's `users` when done with it.
+   * @throws {ClusterError} THROTTLING_QUOTA_EXCEEDED
+   */
+  use(name: string, { topicId, partitionCount }: KnownTopic): Feed {
+    let feed = this.#feeds.get(topicId);
+    if (feed === undefined || feed.isClosed) {
+      if (this.#feeds.size >= subscribedTopicsMax) {
+        throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `this node streams ${subscribedTopicsMax} topics, which is the limit`);
+      }
+      const reader = new TopicReader(name, topicId, () => this.#client());
+      feed = new Feed(reader, partitionCount, this.#options.gateway.ports.clock, this.#liveCache);
+      this.#feeds.set(topicId, feed);
+    }
+    this.#grow(feed, partitionCount);
+    feed.users += 1;
+    return feed;
+  }
+
+  /**
+   * Applies the current metadata, closes unused feeds and expires cached records.
+   * @returns whether topics, their partition counts or ACLs have changed.
+   */
+  refresh(): boolean {
+    const catalog = this.#options.catalog();
+    const hasChanged = catalog.topicIds !== this.#catalog?.topicIds || catalog.acls !== this.#catalog.acls;
+    this.#catalog = catalog;
+    this.#matches.clear();
+    for (const [topicId, feed] of this.#feeds) {
+      const topic = this.topicOf(feed.reader.topic);
+      if (topic?.topicId !== topicId || feed.users === 0 || feed.isClosed) {
+        feed.close();
+        this.#feeds.delete(topicId);
+      } else {
+        this.#grow(feed, topic.partitionCount);
+      }
+    }
+    this.#liveCache.trim();
+    this.#catchUpCache.trim();
+    const hasGrown = this.#hasGrown;
+    this.#hasGrown = false;
+    return hasChanged || hasGrown;
+  }
+
+  /** Frees everything. `use` still works afterwards. */
+  clear(): void {
+    for (const feed of this.#feeds.values()) feed.close();
+    this.#feeds.clear();
+    this.#matches.clear();
+    this.#liveCache.clear();
+    this.#catchUpCache.clear();
+    this.#lease?.then((lease) => lease[Symbol.dispose]()).catch(() => {});
+    this.#lease = undefined;
+  }
+
+  #grow(feed: Feed, partitionCount: number): void {
+    if (feed.grow(partitionCount)) this.#hasGrown = true;
+  }
+
+  async #client(): Promise<Varve> {
+    this.#lease ??= this.#options.gateway.acquire(sharedReader);
+    const lease = this.#lease;
+    try {
+      return (await lease).varve;
+    } catch (error) {
+      if (this.#lease === lease) this.#lease = undefined;
+      throw error;
+    }
+  }
+}

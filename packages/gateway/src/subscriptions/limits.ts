@@ -1,0 +1,26 @@
+// The limits of live subscriptions. See docs/limits.md.
+
+/** Subscriptions per node. */
+export const subscriptionsMax = 20_000;
+/** Topics per node that have subscribers. */
+export const subscribedTopicsMax = 500;
+/** Different filters per node that subscribers use. */
+export const subscriptionFiltersMax = 1_000;
+/** Names and patterns in one subscription, and also the topics that they match. */
+export const subscriptionTopicsMax = 256;
+/** Occurrences of `*` in all patterns of one subscription. */
+export const subscriptionWildcardsMax = 16;
+/** Characters to which a subscription's cursor could grow. This allows about 4,000 partitions. */
+export const streamCursorLengthMax = 49_152;
+
+/** Keys, values and headers in one event. Its last record may exceed it. */
+export const streamEventBytesMax = 32_768;
+/** An idle subscription reports its position this often. */
+export const streamKeepaliveMs = 15_000;
+
+/** Records that a node keeps for its subscribers: this much from live reads, and as much from catch-up reads. */
+export const streamCacheBytesMax = 33_554_432;
+/** A record leaves the cache after this long. */
+export const streamCacheMs = 10_000;
+/** Reads at a time for subscribers whose next record is not in the cache. */
+export const catchUpReadsMax = 8;

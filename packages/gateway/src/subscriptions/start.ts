@@ -1,0 +1,85 @@
+// Resolves where a new subscription starts in each partition, from its start position or its cursor.
+
+import { ClusterError } from "@varve/model";
+import type { KnownTopic } from "../gateway.ts";
+import type { SubscriptionQuery } from "./contract.ts";
+import type { Feed } from "./feed.ts";
+import type { Feeds } from "./feeds.ts";
+import { decodeStreamCursor, offsetsOf, type TopicPosition } from "./stream-cursor.ts";
+import { goneError, type Track, type Tracks, wholeTopic } from "./tracks.ts";
+
+/**
+ * Adds the subscription's topics to `tracks`. Close `tracks` if this fails.
+ * @throws {ClusterError}
+ */
+export async function locateStart(tracks: Tracks, feeds: Feeds, query: SubscriptionQuery): Promise<void> {
+  const { selector } = tracks;
+  for (const name of selector.names) tracks.check(name);
+  if (query.cursor !== undefined) {
+    const positions = decodeStreamCursor(selector, query.cursor);
+    const topics = await Promise.all(positions.map((position) => topicAt(position, tracks, feeds)));
+    for (const [at, position] of positions.entries()) tracks.add(position, topics[at]);
+    await Promise.all(tracks.all.map(checkResumable));
+    return;
+  }
+  const { start } = query;
+  const chosen = typeof start === "object" && "offsets" in start ? [...start.offsets.keys()] : query.partitions;
+  if (chosen !== undefined && (selector.onlyName === undefined || chosen.length === 0)) {
+    throw new ClusterError("INVALID_REQUEST", "partitions can be chosen only in a subscription to one named topic, and at least one");
+  }
+  const named = await Promise.all(selector.names.map((name) => feeds.awaitTopic(name)));
+  for (const [at, name] of selector.names.entries()) tracks.add(choose(name, named[at]!, chosen), named[at]);
+  for (const [name, topic] of tracks.unfollowed()) tracks.add(wholeTopic(name, topic), topic);
+  await Promise.all(tracks.all.map((track) => moveTo(track, track.feed!, start)));
+}
+
+/** Undefined for a pattern's topic that is denied or gone, which the subscription then reports. */
+async function topicAt({ name, topicTag }: TopicPosition, tracks: Tracks, feeds: Feeds): Promise<KnownTopic | undefined> {
+  if (!tracks.allows(name)) return undefined;
+  const topic = await feeds.awaitTopic(name).catch(() => undefined);
+  if (topic?.topicId.startsWith(topicTag)) return topic;
+  if (tracks.selector.names.includes(name)) throw goneError(name, topic);
+  return undefined;
+}
+
+/** Waiting at an offset beyond the end would silently skip the records before it. */
+async function checkResumable({ name, offsets, feed }: Track): Promise<void> {
+  if (feed === undefined || offsets.every((offset = 0, partition) => offset <= (feed.partitions[partition]?.end ?? 0))) return;
+  for (const [partition, end] of (await feed.ends()).entries()) {
+    const offset = offsets[partition] ?? 0;
+    if (offset <= end) continue;
+    const problem = `the cursor is at offset ${offset} of ${name}-${partition}, which ends at ${end}`;
+    throw new ClusterError("OFFSET_OUT_OF_RANGE", `${problem}; was the log truncated by an unclean election?`);
+  }
+}
+
+function choose(name: string, topic: KnownTopic, partitions: readonly number[] | undefined): TopicPosition {
+  if (partitions === undefined) return wholeTopic(name, topic);
+  const unknown = partitions.find((partition) => !Number.isInteger(partition) || partition < 0 || partition >= topic.partitionCount);
+  if (unknown !== undefined) {
+    throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} has partitions 0 to ${topic.partitionCount - 1}, not ${unknown}`);
+  }
+  return { ...wholeTopic(name, topic), isWholeTopic: false, offsets: offsetsOf(partitions.map((partition) => [partition, 0])) };
+}
+
+/** An offset beyond the end means the end. One that retention has deleted is reported as a gap. */
+async function moveTo({ offsets }: Track, feed: Feed, start: SubscriptionQuery["start"]): Promise<void> {
+  const partitions = offsets.flatMap((_, partition) => partition);
+  // The ends come first, so that no record is skipped that arrives during a timestamp lookup.
+  const ends = await feed.ends();
+  const wanted = await wantedOffsets(feed, partitions, start);
+  for (const [at, partition] of partitions.entries()) {
+    const end = ends[partition] ?? 0;
+    offsets[partition] = Math.min(wanted[at] ?? end, end);
+  }
+}
+
+async function wantedOffsets(
+  { reader, signal }: Feed,
+  partitions: readonly number[],
+  start: SubscriptionQuery["start"],
+): Promise<readonly (number | undefined)[]> {
+  if (start === "latest") return [];
+  if (start === "earliest" || "timestamp" in start) return reader.list(start, partitions, signal);
+  return partitions.map((partition) => ("offset" in start ? start.offset : start.offsets.get(partition)));
+}

@@ -1,0 +1,85 @@
+// A subscription's position in each of its topics, and the text from which any node can resume it.
+
+import { ClusterError } from "@varve/model";
+import { decodeCursor } from "../reading/cursor.ts";
+import { streamCursorLengthMax, subscriptionTopicsMax } from "./limits.ts";
+import type { TopicSelector } from "./selector.ts";
+
+export interface TopicPosition {
+  readonly name: string;
+  /** As in a page's cursor. */
+  readonly topicTag: string;
+  /** Partitions that are added later are read too, from offset 0. */
+  readonly isWholeTopic: boolean;
+  /** The next offset by partition, with holes for partitions that are not read. */
+  readonly offsets: (number | undefined)[];
+}
+
+/** A pattern that matches nothing yet needs a cursor too: topics that appear later are read from their start. */
+const noTopics = "none";
+
+/** As in `audit:naQk3fZa.0,orders:naX81bQe.1c.2f`. A subscription to one named topic has a page's cursor. */
+export function encodeStreamCursor(selector: TopicSelector, positions: readonly TopicPosition[]): string {
+  return positions.map((position) => encodeTopic(selector, position)).join(",") || noTopics;
+}
+
+/** @returns a function that gives the cursor for any offset in one partition, without encoding the others again. */
+export function cursorTemplate(
+  selector: TopicSelector,
+  positions: readonly TopicPosition[],
+  moving: TopicPosition,
+  partition: number,
+): (offset: number) => string {
+  const marked = positions.map((position) => encodeTopic(selector, position, position === moving ? partition : undefined));
+  const [before, after] = marked.join(",").split("?");
+  return (offset) => before + offset.toString(36) + after;
+}
+
+function encodeTopic({ onlyName }: TopicSelector, { name, topicTag, isWholeTopic, offsets }: TopicPosition, marked?: number): string {
+  let text = `${onlyName === undefined ? `${name}:` : ""}n${isWholeTopic ? "a" : "p"}${topicTag}`;
+  for (let partition = 0; partition < offsets.length; partition += 1) {
+    text += partition === marked ? ".?" : `.${offsets[partition]?.toString(36) ?? ""}`;
+  }
+  return text;
+}
+
+/** @throws {ClusterError} INVALID_REQUEST */
+export function decodeStreamCursor(selector: TopicSelector, text: string): readonly TopicPosition[] {
+  if (text.length > streamCursorLengthMax) throw invalid("is too long");
+  const positions = (text === noTopics ? [] : text.split(",")).map((part): TopicPosition => {
+    const colon = part.indexOf(":");
+    const { topicTag, isWholeTopic, direction, offsets } = decodeCursor(part.slice(colon + 1));
+    const name = colon < 0 ? selector.onlyName : part.slice(0, colon);
+    if (name === undefined || !/^[\w.-]+$/.test(name) || !selector.selects(name)) throw invalid("is for other topics");
+    if (direction === "older") throw invalid("leads to older records; use a page's `cursor`, not its `previous`");
+    return { name, topicTag, isWholeTopic, offsets: offsetsOf(offsets) };
+  });
+  const names = new Set(positions.map(({ name }) => name));
+  if (names.size < positions.length || !selector.names.every((name) => names.has(name))) throw invalid("is for other topics");
+  return positions;
+}
+
+export function offsetsOf(byPartition: Iterable<readonly [partition: number, offset: number]>): (number | undefined)[] {
+  const offsets: (number | undefined)[] = [];
+  for (const [partition, offset] of byPartition) offsets[partition] = offset;
+  return offsets;
+}
+
+/**
+ * Checks that the cursor will always fit in a request header, however far the offsets advance.
+ * @throws {ClusterError} INVALID_REQUEST
+ */
+export function checkCursorSize(topics: readonly { readonly name: string; readonly offsets: { readonly length: number } }[]): void {
+  const length = topics.reduce((sum, { name, offsets }) => sum + name.length + 10 + offsets.length * 11, 0);
+  if (topics.length <= subscriptionTopicsMax && length <= streamCursorLengthMax) return;
+  const partitions = topics.reduce((sum, { offsets }) => sum + offsets.length, 0);
+  const limit = `${subscriptionTopicsMax} topics and about 4,000 partitions`;
+  throw new ClusterError(
+    "INVALID_REQUEST",
+    `the subscription has ${topics.length} topics and ${partitions} partitions; the limit is ${limit}`,
+  );
+}
+
+function invalid(problem: string): ClusterError {
+  return new ClusterError("INVALID_REQUEST", `the cursor ${problem}`);
+}

@@ -1,0 +1,232 @@
+// One subscriber's progress through its partitions. It holds offsets and no records, and each step
+// sends it at most one event's worth from the shared cache.
+
+import type { RecordFilter } from "@varve/replay";
+import type { Clock, Timer } from "@varve/runtime";
+import type { RateQuota } from "@varve/security";
+import type { CatchUpReads } from "./catch-up.ts";
+import type { SharedRecord } from "./chunk.ts";
+import type { FeedPartition } from "./chunk-cache.ts";
+import type { GapReason, StreamEvent, StreamSink } from "./contract.ts";
+import { streamEventBytesMax, streamKeepaliveMs } from "./limits.ts";
+import type { Sampler } from "./sampler.ts";
+import type { Scheduler } from "./scheduler.ts";
+import { cursorTemplate, encodeStreamCursor } from "./stream-cursor.ts";
+import type { Track, Tracks } from "./tracks.ts";
+
+/** What the subscriptions of a node share. */
+export interface SubscriptionHost {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly catchUp: CatchUpReads;
+  sent(event: StreamEvent): void;
+}
+
+export interface SubscriptionOptions {
+  readonly tracks: Tracks;
+  readonly quota: RateQuota;
+  readonly filter: RecordFilter | undefined;
+  readonly sampler: Sampler | undefined;
+  /** Called once, when the subscription ends. */
+  readonly release: () => void;
+}
+
+/** Progress past filtered records is reported at most this often. */
+const progressMs = 1_000;
+
+export class Subscription {
+  readonly #host: SubscriptionHost;
+  readonly #options: SubscriptionOptions;
+  #sink: StreamSink | undefined;
+  #ending: { readonly error: unknown } | undefined;
+  /** The track and the partition whose turn is next. */
+  #nextTrack = 0;
+  #nextPartition = 0;
+  #sentMs = Number.NEGATIVE_INFINITY;
+  #hasUnsentProgress = false;
+  #isPositionDue = true;
+  #isReconcileDue = true;
+  #isSkipDue = false;
+  #isCatchingUp = false;
+  /** Runs while the quota or the sample rate is used up. */
+  #delay: Timer | undefined;
+
+  constructor(host: SubscriptionHost, options: SubscriptionOptions) {
+    this.#host = host;
+    this.#options = options;
+  }
+
+  start(sink: StreamSink): void {
+    this.#sink = sink;
+    if (this.#ending === undefined) this.resume();
+    else sink.end(this.#ending.error);
+  }
+
+  resume(): void {
+    this.#host.scheduler.schedule(this);
+  }
+
+  /** Idempotent. */
+  end(error: unknown): void {
+    if (this.#ending !== undefined) return;
+    this.#ending = { error };
+    this.#delay?.cancel();
+    for (const { feed } of this.#options.tracks.all) feed?.forget(this);
+    this.#options.release();
+    this.#sink?.end(error);
+  }
+
+  /** The host calls this a few times per second. */
+  tick(nowMs: number, hasMetadataChanged: boolean): void {
+    this.#isReconcileDue ||= hasMetadataChanged;
+    this.#isPositionDue ||= nowMs - this.#sentMs >= (this.#hasUnsentProgress ? progressMs : streamKeepaliveMs);
+    if ((this.#isReconcileDue || this.#isPositionDue) && this.#isWritable) this.resume();
+  }
+
+  /** The scheduler calls this. */
+  step(): void {
+    try {
+      if (this.#isWritable && this.#isPositionDue) this.#send({ kind: "position" });
+      if (this.#isWritable && this.#isReconcileDue) this.#reconcile();
+      if (this.#delay !== undefined) return;
+      if (this.#isWritable && this.#isSkipDue) this.#skipAhead();
+      if (this.#isWritable && this.#sink!.credit > 0) this.#advance();
+    } catch (error) {
+      this.end(error);
+    }
+  }
+
+  get #isWritable(): boolean {
+    return this.#ending === undefined && this.#sink?.isWritable === true;
+  }
+
+  #send(event: StreamEvent): void {
+    const { selector, all } = this.#options.tracks;
+    this.#sentMs = this.#host.clock.monotonicMs();
+    this.#isPositionDue = false;
+    this.#hasUnsentProgress = false;
+    this.#host.sent(event);
+    this.#sink!.send(event, encodeStreamCursor(selector, all));
+  }
+
+  #reconcile(): void {
+    for (const event of this.#options.tracks.reconcile()) {
+      this.#send(event);
+      if (!this.#isWritable) return;
+    }
+    this.#isReconcileDue = false;
+  }
+
+  /** Serves the next partition that has cached records, or else waits for the feeds. */
+  #advance(): void {
+    const { tracks, quota } = this.#options;
+    const delayMs = quota.delayMs();
+    // A short wait lets a raised quota take effect.
+    if (delayMs > 0) return this.#wait(Math.min(delayMs, progressMs));
+    for (const [track, partition] of this.#inTurn()) {
+      const offset = track.offsets[partition.partition]!;
+      if (partition.chunkAt(offset) !== undefined) {
+        if (tracks.allows(track.name)) this.#deliver(track, partition);
+        else this.#isReconcileDue = true;
+        return this.resume();
+      }
+      if (offset > partition.head) track.feed!.want(partition, offset);
+      else if (offset < partition.head && !this.#isCatchingUp) this.#catchUp(track, partition, offset);
+    }
+    for (const { feed } of tracks.all) {
+      if (feed?.failure !== undefined) throw feed.failure;
+      feed?.wait(this);
+    }
+  }
+
+  /** Each partition once, starting after the one that was served last. */
+  *#inTurn(): Generator<readonly [Track, FeedPartition]> {
+    const { all } = this.#options.tracks;
+    const [firstTrack, firstPartition] = [this.#nextTrack, this.#nextPartition];
+    for (let turn = 0; turn <= all.length && all.length > 0; turn += 1) {
+      const track = all[(firstTrack + turn) % all.length]!;
+      // A closed feed's topic is gone, which the next tick reports.
+      const partitions = track.feed === undefined || track.feed.isClosed ? [] : track.feed.partitions;
+      const end = turn === all.length ? Math.min(firstPartition, partitions.length) : partitions.length;
+      for (let at = turn === 0 ? firstPartition : 0; at < end; at += 1) if (track.offsets[at] !== undefined) yield [track, partitions[at]!];
+    }
+  }
+
+  #endTurn(track: Track, { partition }: FeedPartition): void {
+    this.#nextTrack = this.#options.tracks.all.indexOf(track);
+    this.#nextPartition = partition + 1;
+  }
+
+  #deliver(track: Track, source: FeedPartition): void {
+    const { tracks, quota, filter, sampler } = this.#options;
+    const { partition } = source;
+    let offset = track.offsets[partition]!;
+    let chunk = source.chunkAt(offset);
+    this.#endTurn(track, source);
+    if (chunk?.gap !== undefined) return this.#skip(track, partition, chunk.next, chunk.gap);
+    const recordsMax = Math.min(this.#sink!.credit, sampler?.allowance(this.#host.clock.monotonicMs()) ?? Number.POSITIVE_INFINITY);
+    const records: SharedRecord[] = [];
+    let bytes = 0;
+    const hasSpace = () => records.length < recordsMax && bytes < streamEventBytesMax;
+    for (; chunk !== undefined && chunk.gap === undefined && hasSpace(); chunk = source.chunkAt(offset)) {
+      let at = chunk.indexOf(offset);
+      for (; at < chunk.records.length && hasSpace(); at += 1) {
+        const shared = chunk.records[at]!;
+        bytes += shared.bytes;
+        if (filter === undefined || shared.matches(filter)) records.push(shared);
+      }
+      offset = chunk.records[at]?.record.offset ?? chunk.next;
+    }
+    track.offsets[partition] = offset;
+    this.#hasUnsentProgress = true;
+    // Filtered records count too, since they were read.
+    quota.charge(bytes);
+    if (sampler?.take(records.length)) {
+      this.#isSkipDue = true;
+      this.#wait(sampler.waitMs([...this.#inTurn()].length));
+    }
+    if (records.length === 0) return;
+    let cursorAt: ((offset: number) => string) | undefined;
+    const cursorAfter = ({ record }: SharedRecord) => {
+      cursorAt ??= cursorTemplate(tracks.selector, tracks.all, track, partition);
+      return cursorAt(record.offset + 1);
+    };
+    this.#send({ kind: "records", records, cursorAfter });
+  }
+
+  #skipAhead(): void {
+    const sampler = this.#options.sampler!;
+    const partitions = [...this.#inTurn()];
+    const backlog = partitions.reduce((sum, [{ offsets }, { partition, end }]) => sum + end - offsets[partition]!, 0);
+    const kept = sampler.kept(partitions.length);
+    for (const [track, { partition, end }] of sampler.shouldSkip(backlog) ? partitions : []) {
+      if (!this.#isWritable) return;
+      if (end - kept > track.offsets[partition]!) this.#skip(track, partition, end - kept, "sample");
+    }
+    this.#isSkipDue = false;
+  }
+
+  #skip({ name, offsets }: Track, partition: number, to: number, reason: GapReason): void {
+    const from = offsets[partition]!;
+    offsets[partition] = to;
+    this.#send({ kind: "gap", topic: name, partition, from, to, reason });
+  }
+
+  #catchUp(track: Track, partition: FeedPartition, offset: number): void {
+    this.#isCatchingUp = true;
+    this.#host.catchUp.request(track.feed!, partition, offset, (error) => {
+      this.#isCatchingUp = false;
+      if (error !== undefined) return this.end(error);
+      // After a failed read, other partitions go first.
+      if (partition.chunkAt(offset) === undefined && track.feed !== undefined) this.#endTurn(track, partition);
+      this.resume();
+    });
+  }
+
+  #wait(delayMs: number): void {
+    this.#delay = this.#host.clock.setTimer(delayMs, () => {
+      this.#delay = undefined;
+      this.resume();
+    });
+  }
+}

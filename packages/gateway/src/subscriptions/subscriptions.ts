@@ -1,0 +1,118 @@
+// A node's live subscriptions, for any protocol. Design: docs/streams.md.
+
+import { ClusterError } from "@varve/model";
+import type { Timer } from "@varve/runtime";
+import type { Subscriber, SubscriptionQuery } from "./contract.ts";
+import { Feeds, type FeedsOptions } from "./feeds.ts";
+import { type FilterLease, SharedFilters } from "./filters.ts";
+import { subscriptionsMax } from "./limits.ts";
+import { Sampler } from "./sampler.ts";
+import { Scheduler } from "./scheduler.ts";
+import { TopicSelector } from "./selector.ts";
+import { locateStart } from "./start.ts";
+import { Subscription, type SubscriptionHost } from "./subscription.ts";
+import { Tracks } from "./tracks.ts";
+
+/** How often metadata is compared while there are subscriptions. */
+const tickMs = 250;
+
+export class Subscriptions {
+  readonly #host: SubscriptionHost;
+  readonly #feeds: Feeds;
+  readonly #filters = new SharedFilters();
+  readonly #open = new Set<Subscription>();
+  /** Includes those that are still looking up their start. */
+  #count = 0;
+  #tick: Timer | undefined;
+  #isClosed = false;
+
+  constructor(options: FeedsOptions) {
+    const { clock, metrics } = options.gateway.ports;
+    const records = metrics.counter({ name: "varve_stream_records_total", help: "Records sent to subscribers." });
+    const skipped = metrics.counter({
+      name: "varve_stream_skipped_offsets_total",
+      help: "Offsets that were reported to subscribers as gaps.",
+      labels: ["reason"],
+    });
+    metrics.gauge({ name: "varve_stream_subscriptions", help: "Open live subscriptions." }, () => this.#open.size);
+    this.#feeds = new Feeds(options);
+    this.#host = {
+      clock,
+      scheduler: new Scheduler(clock),
+      catchUp: this.#feeds.catchUp,
+      sent(event) {
+        if (event.kind === "records") records.add(event.records.length);
+        else if (event.kind === "gap") skipped.add(event.to - event.from, { reason: event.reason });
+      },
+    };
+  }
+
+  /**
+   * Resolves once the start offsets are known. Events begin with `Subscription.start`.
+   * @param signal ends the subscription.
+   * @throws {ClusterError} for a bad query or cursor, a named topic that is unknown or denied, or a
+   * limit; the signal's reason.
+   */
+  async open(subscriber: Subscriber, query: SubscriptionQuery, signal: AbortSignal): Promise<Subscription> {
+    const { sample, filter: expression = "" } = query;
+    this.#checkOpen(signal);
+    if (this.#count >= subscriptionsMax) {
+      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `this node has ${subscriptionsMax} subscriptions, which is the limit`);
+    }
+    if (sample !== undefined && !(sample >= 1)) throw new ClusterError("INVALID_REQUEST", "sample must be at least 1 record per second");
+    const tracks = new Tracks(new TopicSelector(query.topics), this.#feeds, subscriber.permissions);
+    const lease: FilterLease | undefined = expression.trim() === "" ? undefined : this.#filters.use(expression);
+    let subscription: Subscription | undefined;
+    const abort = () => subscription?.end(signal.reason);
+    const release = () => {
+      signal.removeEventListener("abort", abort);
+      this.#open.delete(subscription!);
+      this.#count -= 1;
+      tracks.close();
+      lease?.[Symbol.dispose]();
+    };
+    this.#count += 1;
+    this.#scheduleTick();
+    try {
+      const filter = await lease?.compiled;
+      await locateStart(tracks, this.#feeds, query);
+      this.#checkOpen(signal);
+      const sampler = sample === undefined ? undefined : new Sampler(sample, this.#host.clock.monotonicMs());
+      subscription = new Subscription(this.#host, { tracks, quota: subscriber.fetchQuota, filter, sampler, release });
+    } catch (error) {
+      release();
+      if (this.#isClosed) this.#feeds.clear();
+      throw error;
+    }
+    this.#open.add(subscription);
+    signal.addEventListener("abort", abort);
+    return subscription;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#tick?.cancel();
+    for (const subscription of this.#open) subscription.end(shuttingDown());
+    this.#feeds.clear();
+  }
+
+  #checkOpen(signal: AbortSignal): void {
+    signal.throwIfAborted();
+    if (this.#isClosed) throw shuttingDown();
+  }
+
+  #scheduleTick(): void {
+    this.#tick ??= this.#host.clock.setTimer(tickMs, () => {
+      this.#tick = undefined;
+      if (this.#count === 0) return this.#feeds.clear();
+      const hasChanged = this.#feeds.refresh();
+      const nowMs = this.#host.clock.monotonicMs();
+      for (const subscription of this.#open) subscription.tick(nowMs, hasChanged);
+      this.#scheduleTick();
+    });
+  }
+}
+
+function shuttingDown(): ClusterError {
+  return new ClusterError("BROKER_NOT_AVAILABLE", "this node is shutting down");
+}

@@ -1,0 +1,83 @@
+// Reads one incarnation of a topic with the node's own client, for live and catch-up reads alike.
+
+import { type Consumer, DamagedRecordsError, type Position, type TopicId, type Varve } from "@varve/client";
+import { ClusterError, errorTable } from "@varve/model";
+import { Chunk, chunksOf } from "./chunk.ts";
+
+const fetchBytesMax = 262_144;
+
+export interface ReadChunk {
+  readonly partition: number;
+  readonly chunk: Chunk;
+}
+
+export class TopicReader {
+  readonly topic: string;
+  readonly topicId: TopicId;
+  readonly #client: () => Promise<Varve>;
+
+  constructor(topic: string, topicId: TopicId, client: () => Promise<Varve>) {
+    this.topic = topic;
+    this.topicId = topicId;
+    this.#client = client;
+  }
+
+  /** @returns an offset per partition; undefined if no record is as new as a timestamp. */
+  async list(position: Position, partitions: readonly number[], signal: AbortSignal): Promise<readonly (number | undefined)[]> {
+    const varve = await this.#client();
+    const listed = await varve.admin.listOffsets(this.topic, position, { partitions, isolation: "read-committed", signal });
+    await this.#checkIncarnation(varve, signal);
+    return listed.map(({ offset }) => offset);
+  }
+
+  /**
+   * Yields committed records. Ends after a gap, so call it again with the new offsets.
+   * @param offsets where to start, by partition.
+   * @param opened gets the consumer, to seek it and to see its lag.
+   * @throws {ClusterError} OFFSET_OUT_OF_RANGE if the log was truncated; the signal's reason.
+   */
+  async *read(offsets: ReadonlyMap<number, number>, signal: AbortSignal, opened?: (consumer: Consumer) => void): AsyncGenerator<ReadChunk> {
+    const { topic } = this;
+    const varve = await this.#client();
+    const assignments = [...offsets].map(([partition, offset]) => ({ topic, partition, from: { offset } }));
+    await using consumer = varve.consume(assignments, { maxBytes: fetchBytesMax, prefetchBytes: fetchBytesMax, signal });
+    await consumer.ready();
+    opened?.(consumer);
+    try {
+      let batch = await consumer.take();
+      await this.#checkIncarnation(varve, signal);
+      for (; batch !== undefined; batch = await consumer.take()) {
+        for await (const chunk of chunksOf(batch, varve.raw.ports.clock)) {
+          yield { partition: batch.partition, chunk };
+          if (chunk.gap !== undefined) return;
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof DamagedRecordsError) && (error as ClusterError).code !== "OFFSET_OUT_OF_RANGE") throw error;
+      yield* await this.#gapsOf(error as ClusterError, consumer, signal);
+    }
+  }
+
+  async #gapsOf(error: ClusterError, consumer: Consumer, signal: AbortSignal): Promise<readonly ReadChunk[]> {
+    if (error instanceof DamagedRecordsError)
+      return [{ partition: error.partition, chunk: new Chunk(error.from, error.resumeAt, "corruption") }];
+    const partitions = consumer.assignment.map(({ partition }) => partition);
+    const starts = await this.list("earliest", partitions, signal);
+    const gaps = partitions
+      .map((partition, at) => ({ partition, chunk: new Chunk(consumer.position(partition), starts[at]!, "retention") }))
+      .filter(({ chunk }) => chunk.from < chunk.next);
+    if (gaps.length === 0) throw error;
+    return gaps;
+  }
+
+  /** The SDK goes by name, so it may have read a newer topic. */
+  async #checkIncarnation({ admin }: Varve, signal: AbortSignal): Promise<void> {
+    const { topicId } = await admin.describeTopic(this.topic, { signal });
+    if (topicId !== this.topicId) throw new ClusterError("UNKNOWN_TOPIC_ID", `topic ${this.topic} was deleted and created again`);
+  }
+}
+
+/** A missing topic counts, because only this node's metadata decides that a topic is gone. */
+export function isTransient(error: unknown): boolean {
+  return error instanceof ClusterError && (errorTable[error.code].retriable || error.code.startsWith("UNKNOWN_TOPIC"));
+}

@@ -1,0 +1,132 @@
+// The topics that one subscription follows, kept in line with the metadata and the subscriber's ACLs.
+
+import { ClusterError, type Failure } from "@varve/model";
+import type { Permissions } from "@varve/security";
+import type { KnownTopic } from "../gateway.ts";
+import { topicTagLength } from "../reading/cursor.ts";
+import type { TopicEvent } from "./contract.ts";
+import type { Feed } from "./feed.ts";
+import type { Feeds } from "./feeds.ts";
+import type { TopicSelector } from "./selector.ts";
+import { checkCursorSize, type TopicPosition } from "./stream-cursor.ts";
+
+export interface Track extends TopicPosition {
+  /** Undefined while the subscriber may not read the topic. The position is kept in case it may again. */
+  feed: Feed | undefined;
+  /** The subscriber has been told that it may not read the topic. */
+  isDenied: boolean;
+}
+
+export class Tracks {
+  readonly selector: TopicSelector;
+  readonly all: Track[] = [];
+  readonly #feeds: Feeds;
+  readonly #permissions: Permissions;
+
+  constructor(selector: TopicSelector, feeds: Feeds, permissions: Permissions) {
+    this.selector = selector;
+    this.#feeds = feeds;
+    this.#permissions = permissions;
+  }
+
+  allows(name: string): boolean {
+    return this.#permissions.allows("read", { type: "topic", name });
+  }
+
+  /** Audits a denial. @throws {ClusterError} if the subscription names the topic and may not read it. */
+  check(name: string): Failure | undefined {
+    const denial = this.#permissions.check("read", { type: "topic", name });
+    if (denial !== undefined && this.selector.names.includes(name)) throw new ClusterError(denial.code, denial.message);
+    return denial;
+  }
+
+  /** The readable topics that match a pattern and are not followed yet. */
+  *unfollowed(): Generator<readonly [name: string, topic: KnownTopic]> {
+    const followed = new Set(this.all.map(({ name }) => name));
+    for (const pattern of this.selector.patterns) {
+      for (const name of this.#feeds.namesMatching(pattern)) {
+        const topic = followed.has(name) || !this.allows(name) ? undefined : this.#feeds.topicOf(name);
+        if (topic === undefined) continue;
+        followed.add(name);
+        yield [name, topic];
+      }
+    }
+  }
+
+  /**
+   * @param topic is given if the subscriber may read it.
+   * @throws {ClusterError} if that exceeds a limit.
+   */
+  add(position: TopicPosition, topic: KnownTopic | undefined): Track {
+    const track = { ...position, feed: undefined, isDenied: false };
+    this.all.push(track);
+    if (topic === undefined) checkCursorSize(this.all);
+    else this.#attach(track, topic);
+    return track;
+  }
+
+  /**
+   * Makes one change per event, so that the cursor always matches what the subscriber was told.
+   * @throws {ClusterError} if a named topic is gone or denied, or a limit is exceeded.
+   */
+  *reconcile(): Generator<TopicEvent> {
+    for (const track of [...this.all]) {
+      const change = this.#reconcile(track);
+      if (change !== undefined) yield { kind: "topic", topic: track.name, change };
+    }
+    for (const [name, topic] of this.unfollowed()) {
+      this.add(wholeTopic(name, topic), topic);
+      yield { kind: "topic", topic: name, change: "added" };
+    }
+  }
+
+  close(): void {
+    for (const track of this.all) detach(track);
+  }
+
+  #reconcile(track: Track): TopicEvent["change"] | undefined {
+    const { name } = track;
+    // Permissions come first, so that a forged cursor does not reveal whether a topic exists.
+    if (!this.allows(name)) {
+      if (track.isDenied) return undefined;
+      this.check(name);
+      detach(track);
+      track.isDenied = true;
+      return "denied";
+    }
+    const topic = this.#feeds.topicOf(name);
+    if (!topic?.topicId.startsWith(track.topicTag)) {
+      if (this.selector.names.includes(name)) throw goneError(name, topic);
+      detach(track);
+      this.all.splice(this.all.indexOf(track), 1);
+      return "deleted";
+    }
+    const wasDenied = track.isDenied;
+    this.#attach(track, topic);
+    return wasDenied ? "added" : undefined;
+  }
+
+  #attach(track: Track, topic: KnownTopic): void {
+    const { offsets, isWholeTopic } = track;
+    if (isWholeTopic) for (let partition = 0; partition < topic.partitionCount; partition += 1) offsets[partition] ??= 0;
+    if (track.feed === undefined || isWholeTopic) checkCursorSize(this.all);
+    track.feed ??= this.#feeds.use(track.name, topic);
+    track.isDenied = false;
+  }
+}
+
+/** A position before the first record of every partition. */
+export function wholeTopic(name: string, { topicId }: KnownTopic): TopicPosition {
+  return { name, topicTag: topicId.slice(0, topicTagLength), isWholeTopic: true, offsets: [] };
+}
+
+export function goneError(name: string, successor: KnownTopic | undefined): ClusterError {
+  return successor === undefined
+    ? new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} was deleted`)
+    : new ClusterError("INCONSISTENT_TOPIC_ID", `the cursor is for another topic, or ${name} was deleted and created again`);
+}
+
+function detach(track: Track): void {
+  if (track.feed !== undefined) track.feed.users -= 1;
+  track.feed = undefined;
+}
