@@ -10,6 +10,7 @@ import { holdResponses } from "./memory-budget.ts";
 import { registerOpenApi } from "./openapi.ts";
 import { HttpError, rejectMalformed, sendProblem } from "./problem.ts";
 import { type RouteModule, routeModules } from "./routes.ts";
+import { SelectiveUpgradeRequest } from "./streams/upgrade.ts";
 import { schemaError, schemaValidator } from "./validation.ts";
 
 /** A page may replace the policy. Under this one, a response that a browser renders can do nothing. */
@@ -24,7 +25,12 @@ const securityHeaders = {
 export async function createApp(context: AppContext): Promise<FastifyInstance> {
   const { logger } = context.gateway.ports;
   const app = Fastify({
-    http: { maxHeaderSize: httpHeaderBytesMax, headersTimeout: httpHeadersMs, connectionsCheckingInterval: 1_000 },
+    http: {
+      IncomingMessage: SelectiveUpgradeRequest,
+      maxHeaderSize: httpHeaderBytesMax,
+      headersTimeout: httpHeadersMs,
+      connectionsCheckingInterval: 1_000,
+    },
     requestTimeout: httpRequestMs,
     connectionTimeout: httpIdleMs,
     keepAliveTimeout: httpIdleMs,

@@ -3,3 +3,4 @@
 export * from "./limits.ts";
 export { type HttpGateway, serveGateway } from "./listener.ts";
 export type { HttpGatewayOptions } from "./options.ts";
+export * from "./streams/limits.ts";

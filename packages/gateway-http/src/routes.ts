@@ -6,6 +6,7 @@ import { produceRoute } from "./routes/produce.ts";
 import { readRoute } from "./routes/read.ts";
 import { sessionRoutes } from "./routes/session.ts";
 import { topicRoutes } from "./routes/topics.ts";
+import { streamRoutes } from "./streams/routes.ts";
 
 export type RouteModule = (app: FastifyInstance, context: AppContext) => void | Promise<void>;
 
@@ -21,6 +22,7 @@ export const routeModules: readonly RouteModule[] = [
   // Groups, queues, replay and the cluster
 
   // Live streams
+  streamRoutes,
 
   // The console
 ];

@@ -4,12 +4,14 @@ import type { ServerResponse } from "node:http";
 import type { Varve } from "@varve/client";
 import type { ClientLease, Gateway } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
-import type { Permissions, Principal, Session } from "@varve/security";
+import type { Permissions, Principal, RateQuota, Session } from "@varve/security";
 
 export class Caller {
   readonly principal: Principal;
   /** This node's view of the ACLs. The brokers check every call of `client` themselves. */
   readonly permissions: Permissions;
+  /** For records that this node sends from a shared read. The brokers charge the calls of `client` themselves. */
+  readonly fetchQuota: RateQuota;
   /** When the login expires, in Unix time. */
   readonly expiresMs: number | undefined;
   readonly #gateway: Gateway;
@@ -22,6 +24,7 @@ export class Caller {
   constructor(gateway: Gateway, session: Session<unknown>, response: ServerResponse, login?: { ended: AbortSignal; expiresMs: number }) {
     this.principal = session.principal;
     this.permissions = session.permissions;
+    this.fetchQuota = session.fetchQuota;
     this.expiresMs = login?.expiresMs ?? session.expiresMs;
     this.#gateway = gateway;
     this.#response = response;

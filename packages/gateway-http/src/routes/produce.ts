@@ -11,7 +11,7 @@ import { array, boolean, integer, nullable, object, responses, text, topicParams
 import { documentationOnly } from "../validation.ts";
 
 /** The objects that hold a record until its response is written. */
-const recordOverheadBytes = 512;
+export const recordOverheadBytes = 512;
 
 const endOf1970Ms = Date.UTC(1971, 0);
 const secondsWarning = "a record is dated 1970, so retention may soon delete it; timestamps are in milliseconds, not seconds";
@@ -67,17 +67,23 @@ export function produceRoute(app: FastifyInstance, { gateway, memory }: AppConte
       const records = await parseJsonRecords(body, clock, { isPlain: query.input === "json-value", repartition: query.repartition });
       reservation.grow(records.length * recordOverheadBytes);
       const deliveries = await produceRecords(gateway, caller, topic, records);
-      let receipts = "";
-      for (const delivery of deliveries) {
-        if (delivery instanceof DeliveryError) throw failureOf(delivery, deliveries);
-        receipts += `${receipts && ","}{"partition":${delivery.partition},"offset":${delivery.offset ?? null}}`;
-      }
+      const receipts = receiptsJson(deliveries);
       stored.add(deliveries.length);
       const warning = records.some(isDated1970) ? `,"warning":"${secondsWarning}"` : "";
       reply.type("application/json");
-      return `{"topic":"${topic}","records":[${receipts}]${warning}}\n`;
+      return `{"topic":"${topic}","records":${receipts}${warning}}\n`;
     },
   );
+}
+
+/** @throws {HttpError} with each record's outcome, if one has failed. */
+export function receiptsJson(deliveries: readonly Delivery[]): string {
+  let receipts = "";
+  for (const delivery of deliveries) {
+    if (delivery instanceof DeliveryError) throw failureOf(delivery, deliveries);
+    receipts += `${receipts && ","}{"partition":${delivery.partition},"offset":${delivery.offset ?? null}}`;
+  }
+  return `[${receipts}]`;
 }
 
 function isDated1970({ timestamp = -1 }: GatewayRecord): boolean {

@@ -1,0 +1,13 @@
+// What the SSE streams and WebSockets of a listener share.
+
+import type { AppContext } from "../context.ts";
+import type { Problem } from "../problem.ts";
+import type { Outlets } from "./outlet.ts";
+
+export interface StreamsContext extends AppContext {
+  readonly outlets: Outlets;
+  /** The streams to end when `draining` aborts. */
+  readonly open: Set<{ shutDown(reason: unknown): void }>;
+  /** As `problemOf`, and logs an unexpected error. */
+  report(error: unknown): Problem;
+}

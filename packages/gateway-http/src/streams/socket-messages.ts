@@ -1,0 +1,71 @@
+// Parses and validates the messages that a WebSocket client sends.
+
+import type { Buffer } from "node:buffer";
+import { checkJson, excerpt, membersOf } from "@varve/gateway";
+import { ClusterError } from "@varve/model";
+import { int32Max, integer, object, text, topicName } from "../schemas.ts";
+import { schemaError, schemaValidator } from "../validation.ts";
+import { optionSchemas, partitionsSchema, type StreamOptions, topicsSchema } from "./query.ts";
+
+/** Chosen by the client, and repeated in the responses. */
+export type MessageId = string | number;
+
+export interface SubscribeMessage extends StreamOptions {
+  readonly type: "subscribe";
+  readonly id: MessageId;
+  readonly topics: readonly string[];
+  readonly partitions?: readonly number[];
+  readonly credit: number;
+}
+
+export interface ProduceMessage {
+  readonly type: "produce";
+  readonly id: MessageId;
+  readonly topic: string;
+  /** JSON text, since parsing it would round numbers. */
+  readonly records: string;
+}
+
+export type ClientMessage =
+  | SubscribeMessage
+  | ProduceMessage
+  | { readonly type: "credit"; readonly id: MessageId; readonly credit: number }
+  | { readonly type: "unsubscribe"; readonly id: MessageId };
+
+/** A message whose other fields are not validated yet. */
+export type Envelope = Readonly<Record<string, unknown>> & { readonly id: MessageId };
+
+const idLengthMax = 100;
+const common = { type: text(), id: {} };
+const credit = integer(undefined, { minimum: 0, maximum: int32Max });
+const schemas = {
+  subscribe: object({ ...common, topics: topicsSchema, credit }, { ...optionSchemas, partitions: partitionsSchema }),
+  credit: object({ ...common, credit }),
+  unsubscribe: object(common),
+  produce: object({ ...common, topic: topicName, records: text() }),
+};
+const compile = schemaValidator();
+const validators = new Map(
+  Object.entries(schemas).map(([type, schema]) => [type, compile({ schema, httpPart: "body", method: "GET", url: "" })]),
+);
+
+/** @throws {ClusterError} if there is no id to which an error could refer. */
+export function parseEnvelope(bytes: Buffer): Envelope {
+  checkJson(bytes);
+  const members = membersOf(bytes.toString().trim());
+  const message = Object.fromEntries(members.map(([name, source]) => [name, name === "records" ? source : JSON.parse(source)]));
+  if (Number.isSafeInteger(message.id) || (typeof message.id === "string" && message.id.length <= idLengthMax)) return message as Envelope;
+  throw new ClusterError("INVALID_REQUEST", `a message is a JSON object whose "id" is an integer or up to ${idLengthMax} characters`);
+}
+
+/** Fills in defaults. @throws {ClusterError} INVALID_REQUEST */
+export function validateMessage(envelope: Envelope): ClientMessage {
+  const validate = validators.get(envelope.type as string);
+  if (validate === undefined) {
+    const given = excerpt(typeof envelope.type === "string" ? envelope.type : "");
+    throw new ClusterError("INVALID_REQUEST", `the type ${given} is not one of ${Object.keys(schemas).join(", ")}`);
+  }
+  const result = validate(envelope);
+  if (result === true) return envelope as ClientMessage;
+  throw schemaError((result as { error: Parameters<typeof schemaError>[0] }).error, "body");
+}

@@ -1,0 +1,109 @@
+// The subscriptions of one WebSocket, each with its own credit.
+
+import type { StreamSink, Subscription } from "@varve/gateway";
+import { ClusterError } from "@varve/model";
+import type { Caller } from "../access/caller.ts";
+import type { StreamsContext } from "./context.ts";
+import { socketSubscriptionsMax } from "./limits.ts";
+import type { Outlet } from "./outlet.ts";
+import { encoders, queryOf, recordsJson } from "./query.ts";
+import type { MessageId, SubscribeMessage } from "./socket-messages.ts";
+
+interface Entry {
+  readonly ending: AbortController;
+  /** Records that the client has asked for and not received. */
+  credit: number;
+  /** Undefined until its start is known. */
+  subscription: Subscription | undefined;
+}
+
+const unsubscribed = new ClusterError("NETWORK_EXCEPTION", "the subscription has ended");
+
+export class SocketSubscriptions {
+  readonly #context: StreamsContext;
+  readonly #caller: Caller;
+  readonly #outlet: Outlet;
+  /** Least recently served first, so that a busy subscription cannot take all of the socket's capacity. */
+  readonly #entries = new Map<MessageId, Entry>();
+  /** Includes those that were unsubscribed before their start was known. */
+  #opening = 0;
+
+  constructor(context: StreamsContext, caller: Caller, outlet: Outlet) {
+    this.#context = context;
+    this.#caller = caller;
+    this.#outlet = outlet;
+  }
+
+  /** @throws {ClusterError} */
+  async subscribe(message: SubscribeMessage): Promise<void> {
+    const { id, topics, partitions, credit } = message;
+    const { subscriptions, ports } = this.#context.gateway;
+    if (this.#entries.has(id)) throw new ClusterError("DUPLICATE_RESOURCE", "a subscription with this id is open, and stays open");
+    if (Math.max(this.#entries.size, this.#opening) >= socketSubscriptionsMax) {
+      throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `this socket has ${socketSubscriptionsMax} subscriptions, which is the limit`);
+    }
+    const query = queryOf(topics, partitions, message, ports.clock.wallMs());
+    const entry: Entry = { ending: new AbortController(), credit, subscription: undefined };
+    this.#entries.set(id, entry);
+    this.#opening += 1;
+    try {
+      entry.subscription = await subscriptions.open(this.#caller, query, entry.ending.signal);
+    } catch (error) {
+      if (entry.ending.signal.aborted) return;
+      this.#entries.delete(id);
+      throw error;
+    } finally {
+      this.#opening -= 1;
+    }
+    entry.subscription.start(this.#sinkOf(entry, message));
+  }
+
+  /** An unknown id is ignored, because the subscription may have just ended. */
+  grant(id: MessageId, credit: number): void {
+    const entry = this.#entries.get(id);
+    if (entry === undefined) return;
+    entry.credit += credit;
+    entry.subscription?.resume();
+  }
+
+  unsubscribe(id: MessageId): void {
+    this.#entries.get(id)?.ending.abort(unsubscribed);
+    this.#entries.delete(id);
+  }
+
+  resume(): void {
+    for (const { subscription } of this.#entries.values()) subscription?.resume();
+  }
+
+  close(): void {
+    for (const id of this.#entries.keys()) this.unsubscribe(id);
+  }
+
+  #sinkOf(entry: Entry, { id, values }: SubscribeMessage): StreamSink {
+    const outlet = this.#outlet;
+    const recordsHead = `{"type":"records","id":${JSON.stringify(id)}`;
+    return {
+      get isWritable() {
+        return outlet.isWritable;
+      },
+      get credit() {
+        return entry.credit;
+      },
+      send: (event, cursor) => {
+        this.#entries.delete(id);
+        this.#entries.set(id, entry);
+        if (event.kind === "records") {
+          entry.credit -= event.records.length;
+          return outlet.write(`${recordsHead},"cursor":"${cursor}","records":${recordsJson(event, encoders[values])}}`);
+        }
+        const { kind: type, ...details } = event;
+        outlet.write(JSON.stringify({ type, id, cursor, ...details }));
+      },
+      end: (error) => {
+        if (entry.ending.signal.aborted) return;
+        this.#entries.delete(id);
+        outlet.write(JSON.stringify({ type: "problem", id, problem: this.#context.report(error) }));
+      },
+    };
+  }
+}

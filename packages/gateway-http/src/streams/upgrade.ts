@@ -1,0 +1,24 @@
+// Decides which requests may upgrade their connection.
+
+import { IncomingMessage } from "node:http";
+
+export const socketPath = "/v1/socket";
+
+/**
+ * Once a server takes upgrades, Node stops parsing HTTP after any request that offers one. That
+ * would lose the body of a POST from Java's client, which offers h2c. Node 20 has no
+ * `shouldUpgradeCallback`, so the request itself declines.
+ */
+export class SelectiveUpgradeRequest extends IncomingMessage {
+  /** Set by the base class, before a field could be initialized. */
+  declare private offersUpgrade: boolean;
+
+  get upgrade(): boolean {
+    const isSocket = () => this.method === "GET" && this.url?.split("?")[0] === socketPath;
+    return this.offersUpgrade && (this.method === "CONNECT" || (isSocket() && this.headers.upgrade?.toLowerCase() === "websocket"));
+  }
+
+  set upgrade(offersUpgrade: boolean) {
+    this.offersUpgrade = offersUpgrade;
+  }
+}
