@@ -61,6 +61,16 @@ export interface ClusterHealth {
   readonly belowMinInSync: AffectedPartitions;
 }
 
+/** One broker's totals since it started. Replication is not counted. */
+export interface BrokerTraffic {
+  /** The broker's Unix time when it read the counters. */
+  readonly timeMs: number;
+  readonly producedRecords: number;
+  /** Of record batches, as stored. */
+  readonly producedBytes: number;
+  readonly fetchedBytes: number;
+}
+
 /** An offset range of one replica. */
 export interface ReplicaRange {
   readonly id: PartitionId;

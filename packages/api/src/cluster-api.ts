@@ -2,6 +2,7 @@
 
 import type { NodeId, Offset, PartitionId } from "@varve/model";
 import type {
+  BrokerTraffic,
   ClusterDescription,
   ClusterHealth,
   ConfigChange,
@@ -52,6 +53,8 @@ export interface ClusterApi {
   initProducerId(signal: AbortSignal): Promise<ProducerIdentity>;
 
   describeHealth(signal: AbortSignal): Promise<ClusterHealth>;
+  /** The receiving broker's counters. @throws {ClusterError} INVALID_REQUEST if `brokerId` is another broker. */
+  describeTraffic(brokerId: NodeId, signal: AbortSignal): Promise<BrokerTraffic>;
   /**
    * @param partitions empty for all partitions that need an election.
    * @returns each partition's leader.

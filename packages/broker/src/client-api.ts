@@ -15,6 +15,7 @@ import { listOffsets } from "./handlers/list-offsets.ts";
 import { produce } from "./handlers/produce.ts";
 import { removeBroker } from "./handlers/remove-broker.ts";
 import { describeCluster, describeConfigs, describeTopics, findTopic, listTopics } from "./handlers/topics.ts";
+import { describeTraffic } from "./handlers/traffic.ts";
 import type { WriteGate } from "./transactions/write-gate.ts";
 
 /** @param listener selects the broker addresses to advertise to these clients. */
@@ -57,6 +58,7 @@ export function clientApi(context: BrokerContext, gate: WriteGate, listener: Lis
     endOfEpoch: (lookup) => endOfEpoch(context, lookup),
     initProducerId: async () => ({ producerId: await producerIds.next(), producerEpoch: 0 }),
     describeHealth: (signal) => describeHealth(context, listener, signal),
+    describeTraffic: async (brokerId) => describeTraffic(context, brokerId),
     electLeaders: (partitions, kind, signal) => link.electLeaders(partitions, kind, signal),
     reassignPartitions: (changes, signal) => link.reassignPartitions(changes, signal),
     setDraining: (brokerId, isDraining) => setDraining(context, listener, brokerId, isDraining),

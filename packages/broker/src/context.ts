@@ -12,11 +12,27 @@ import type { Partitions } from "./partitions.ts";
 import type { ProducerIds } from "./producer-ids.ts";
 import type { RequestDeadlines } from "./request-deadlines.ts";
 
+/** A counter that DescribeTraffic reports too. */
+class ReadableCounter implements Counter {
+  total = 0;
+  readonly #counter: Counter;
+
+  constructor(metrics: Metrics, name: `varve_${string}`, help: string) {
+    this.#counter = metrics.counter({ name, help });
+  }
+
+  add(value: number): void {
+    this.total += value;
+    this.#counter.add(value);
+  }
+}
+
 export interface BrokerMetrics {
-  readonly producedBytes: Counter;
+  readonly producedRecords: ReadableCounter;
+  readonly producedBytes: ReadableCounter;
   readonly producedBatches: Counter;
   readonly rejectedBatches: Counter<"code">;
-  readonly fetchedBytes: Counter;
+  readonly fetchedBytes: ReadableCounter;
 }
 
 export interface BrokerContext {
@@ -40,13 +56,14 @@ export interface BrokerContext {
 
 export function brokerMetrics(metrics: Metrics): BrokerMetrics {
   return {
-    producedBytes: metrics.counter({ name: "varve_produced_bytes_total", help: "Bytes of record batches that were appended." }),
+    producedRecords: new ReadableCounter(metrics, "varve_produced_records_total", "Records that were appended."),
+    producedBytes: new ReadableCounter(metrics, "varve_produced_bytes_total", "Bytes of record batches that were appended."),
     producedBatches: metrics.counter({ name: "varve_produced_batches_total", help: "Record batches that were appended." }),
     rejectedBatches: metrics.counter({
       name: "varve_refused_batches_total",
       help: "Record batches rejected, by error code.",
       labels: ["code"],
     }),
-    fetchedBytes: metrics.counter({ name: "varve_fetched_bytes_total", help: "Bytes of record batches returned by fetches." }),
+    fetchedBytes: new ReadableCounter(metrics, "varve_fetched_bytes_total", "Bytes of record batches returned by fetches."),
   };
 }

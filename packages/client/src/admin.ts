@@ -2,6 +2,7 @@
 // may have taken effect even if its response is lost.
 
 import type {
+  BrokerTraffic,
   ClusterDescription,
   ClusterHealth,
   ConfigEntry,
@@ -242,6 +243,14 @@ export class Admin {
   /** Reports broker liveness and unhealthy partitions, as seen by one broker. */
   describeHealth(options: CallOptions = {}): Promise<ClusterHealth> {
     return this.#context.brokers.lookUp("describing cluster health", ({ admin }, signal) => admin.describeHealth(signal), options.signal);
+  }
+
+  /**
+   * One broker's produce and fetch totals since it started. Not retried.
+   * @throws {ClusterError} BROKER_NOT_AVAILABLE if the broker is unknown.
+   */
+  describeTraffic(brokerId: NodeId, options: CallOptions = {}): Promise<BrokerTraffic> {
+    return this.#callBroker(brokerId, ({ admin }, signal) => admin.describeTraffic(brokerId, signal), options.signal);
   }
 
   /**

@@ -203,6 +203,7 @@ export class FakeCluster implements BrokerHost {
         if (set.has("nonsense")) throw new ClusterError("INVALID_CONFIG", "nonsense is no key");
       },
       describeHealth: notPlayed,
+      describeTraffic: notPlayed,
       electLeaders: notPlayed,
       reassignPartitions: notPlayed,
       setDraining: notPlayed,

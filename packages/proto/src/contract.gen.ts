@@ -42,6 +42,7 @@ export interface AdminDefinition {
   DescribeConfigs: MethodDefinition<DescribeConfigsRequestInput, DescribeConfigsResponseInput, DescribeConfigsRequest, DescribeConfigsResponse>
   DescribeHealth: MethodDefinition<DescribeHealthRequestInput, DescribeHealthResponseInput, DescribeHealthRequest, DescribeHealthResponse>
   DescribeTopics: MethodDefinition<DescribeTopicsRequestInput, DescribeTopicsResponseInput, DescribeTopicsRequest, DescribeTopicsResponse>
+  DescribeTraffic: MethodDefinition<DescribeTrafficRequestInput, DescribeTrafficResponseInput, DescribeTrafficRequest, DescribeTrafficResponse>
   ElectLeaders: MethodDefinition<ElectLeadersRequestInput, ElectLeadersResponseInput, ElectLeadersRequest, ElectLeadersResponse>
   InitProducerId: MethodDefinition<InitProducerIdRequestInput, InitProducerIdResponseInput, InitProducerIdRequest, InitProducerIdResponse>
   ListOffsets: MethodDefinition<ListOffsetsRequestInput, ListOffsetsResponseInput, ListOffsetsRequest, ListOffsetsResponse>
@@ -511,6 +512,40 @@ export interface DescribeTopicsResponse {
    * In the order of the request, names first.
    */
   topics: readonly TopicDescription[];
+}
+
+export interface DescribeTrafficRequestInput {
+  /**
+   * Must be the broker that receives the request.
+   */
+  brokerId?: number | undefined;
+}
+
+export interface DescribeTrafficRequest {
+  /**
+   * Must be the broker that receives the request.
+   */
+  brokerId: number;
+}
+
+/**
+ * Totals since the broker started. Replication is not counted.
+ */
+export interface DescribeTrafficResponseInput {
+  timeMs?: number | undefined;
+  producedRecords?: number | undefined;
+  producedBytes?: number | undefined;
+  fetchedBytes?: number | undefined;
+}
+
+/**
+ * Totals since the broker started. Replication is not counted.
+ */
+export interface DescribeTrafficResponse {
+  timeMs: number;
+  producedRecords: number;
+  producedBytes: number;
+  fetchedBytes: number;
 }
 
 export interface EarliestInput {

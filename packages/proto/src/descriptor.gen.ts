@@ -56,6 +56,10 @@ export const descriptor: object = {
                   "requestType": "DescribeHealthRequest",
                   "responseType": "DescribeHealthResponse"
                 },
+                "DescribeTraffic": {
+                  "requestType": "DescribeTrafficRequest",
+                  "responseType": "DescribeTrafficResponse"
+                },
                 "ElectLeaders": {
                   "requestType": "ElectLeadersRequest",
                   "responseType": "ElectLeadersResponse"
@@ -894,6 +898,34 @@ export const descriptor: object = {
                 "error": {
                   "type": "Error",
                   "id": 1
+                }
+              }
+            },
+            "DescribeTrafficRequest": {
+              "fields": {
+                "brokerId": {
+                  "type": "int32",
+                  "id": 1
+                }
+              }
+            },
+            "DescribeTrafficResponse": {
+              "fields": {
+                "timeMs": {
+                  "type": "int64",
+                  "id": 1
+                },
+                "producedRecords": {
+                  "type": "int64",
+                  "id": 2
+                },
+                "producedBytes": {
+                  "type": "int64",
+                  "id": 3
+                },
+                "fetchedBytes": {
+                  "type": "int64",
+                  "id": 4
                 }
               }
             },

@@ -5915,6 +5915,270 @@ return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return ReassignedPartition;
 })();
+v1.DescribeTrafficRequest = (function() {
+function DescribeTrafficRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeTrafficRequest.prototype.brokerId = 0;
+DescribeTrafficRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
+w.uint32(8).int32(m.brokerId);
+return w;
+};
+DescribeTrafficRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeTrafficRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.brokerId = r.int32();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeTrafficRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DescribeTrafficRequest)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DescribeTrafficRequest: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DescribeTrafficRequest();
+if (d.brokerId != null) {
+m.brokerId = d.brokerId | 0;
+}
+return m;
+};
+DescribeTrafficRequest.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+d.brokerId = 0;
+}
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
+d.brokerId = m.brokerId;
+}
+return d;
+};
+DescribeTrafficRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DescribeTrafficRequest;
+})();
+v1.DescribeTrafficResponse = (function() {
+function DescribeTrafficResponse(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+DescribeTrafficResponse.prototype.timeMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+DescribeTrafficResponse.prototype.producedRecords = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+DescribeTrafficResponse.prototype.producedBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+DescribeTrafficResponse.prototype.fetchedBytes = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+DescribeTrafficResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.timeMs != null && Object.hasOwnProperty.call(m, "timeMs"))
+w.uint32(8).int64(m.timeMs);
+if (m.producedRecords != null && Object.hasOwnProperty.call(m, "producedRecords"))
+w.uint32(16).int64(m.producedRecords);
+if (m.producedBytes != null && Object.hasOwnProperty.call(m, "producedBytes"))
+w.uint32(24).int64(m.producedBytes);
+if (m.fetchedBytes != null && Object.hasOwnProperty.call(m, "fetchedBytes"))
+w.uint32(32).int64(m.fetchedBytes);
+return w;
+};
+DescribeTrafficResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.DescribeTrafficResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.timeMs = r.int64();
+break;
+}
+case 2: {
+m.producedRecords = r.int64();
+break;
+}
+case 3: {
+m.producedBytes = r.int64();
+break;
+}
+case 4: {
+m.fetchedBytes = r.int64();
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+DescribeTrafficResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.DescribeTrafficResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.DescribeTrafficResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.DescribeTrafficResponse();
+if (d.timeMs != null) {
+if ($util.Long)
+m.timeMs = $util.Long.fromValue(d.timeMs, false);
+else if (typeof d.timeMs === "string")
+m.timeMs = parseInt(d.timeMs, 10);
+else if (typeof d.timeMs === "number")
+m.timeMs = d.timeMs;
+else if (typeof d.timeMs === "object")
+m.timeMs = new $util.LongBits(d.timeMs.low >>> 0, d.timeMs.high >>> 0).toNumber();
+}
+if (d.producedRecords != null) {
+if ($util.Long)
+m.producedRecords = $util.Long.fromValue(d.producedRecords, false);
+else if (typeof d.producedRecords === "string")
+m.producedRecords = parseInt(d.producedRecords, 10);
+else if (typeof d.producedRecords === "number")
+m.producedRecords = d.producedRecords;
+else if (typeof d.producedRecords === "object")
+m.producedRecords = new $util.LongBits(d.producedRecords.low >>> 0, d.producedRecords.high >>> 0).toNumber();
+}
+if (d.producedBytes != null) {
+if ($util.Long)
+m.producedBytes = $util.Long.fromValue(d.producedBytes, false);
+else if (typeof d.producedBytes === "string")
+m.producedBytes = parseInt(d.producedBytes, 10);
+else if (typeof d.producedBytes === "number")
+m.producedBytes = d.producedBytes;
+else if (typeof d.producedBytes === "object")
+m.producedBytes = new $util.LongBits(d.producedBytes.low >>> 0, d.producedBytes.high >>> 0).toNumber();
+}
+if (d.fetchedBytes != null) {
+if ($util.Long)
+m.fetchedBytes = $util.Long.fromValue(d.fetchedBytes, false);
+else if (typeof d.fetchedBytes === "string")
+m.fetchedBytes = parseInt(d.fetchedBytes, 10);
+else if (typeof d.fetchedBytes === "number")
+m.fetchedBytes = d.fetchedBytes;
+else if (typeof d.fetchedBytes === "object")
+m.fetchedBytes = new $util.LongBits(d.fetchedBytes.low >>> 0, d.fetchedBytes.high >>> 0).toNumber();
+}
+return m;
+};
+DescribeTrafficResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.defaults) {
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.timeMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.timeMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.producedRecords = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.producedRecords = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.producedBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.producedBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+if ($util.Long) {
+var n = new $util.Long(0, 0, false);
+d.fetchedBytes = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber() : typeof BigInt !== "undefined" && o.longs === BigInt ? n.toBigInt() : n;
+} else
+d.fetchedBytes = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
+}
+if (m.timeMs != null && Object.hasOwnProperty.call(m, "timeMs")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.timeMs = typeof m.timeMs === "number" ? BigInt(m.timeMs) : $util.Long.fromBits(m.timeMs.low >>> 0, m.timeMs.high >>> 0, false).toBigInt();
+else if (typeof m.timeMs === "number")
+d.timeMs = o.longs === String ? String(m.timeMs) : m.timeMs;
+else
+d.timeMs = o.longs === String ? $util.Long.prototype.toString.call(m.timeMs) : o.longs === Number ? new $util.LongBits(m.timeMs.low >>> 0, m.timeMs.high >>> 0).toNumber() : m.timeMs;
+}
+if (m.producedRecords != null && Object.hasOwnProperty.call(m, "producedRecords")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.producedRecords = typeof m.producedRecords === "number" ? BigInt(m.producedRecords) : $util.Long.fromBits(m.producedRecords.low >>> 0, m.producedRecords.high >>> 0, false).toBigInt();
+else if (typeof m.producedRecords === "number")
+d.producedRecords = o.longs === String ? String(m.producedRecords) : m.producedRecords;
+else
+d.producedRecords = o.longs === String ? $util.Long.prototype.toString.call(m.producedRecords) : o.longs === Number ? new $util.LongBits(m.producedRecords.low >>> 0, m.producedRecords.high >>> 0).toNumber() : m.producedRecords;
+}
+if (m.producedBytes != null && Object.hasOwnProperty.call(m, "producedBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.producedBytes = typeof m.producedBytes === "number" ? BigInt(m.producedBytes) : $util.Long.fromBits(m.producedBytes.low >>> 0, m.producedBytes.high >>> 0, false).toBigInt();
+else if (typeof m.producedBytes === "number")
+d.producedBytes = o.longs === String ? String(m.producedBytes) : m.producedBytes;
+else
+d.producedBytes = o.longs === String ? $util.Long.prototype.toString.call(m.producedBytes) : o.longs === Number ? new $util.LongBits(m.producedBytes.low >>> 0, m.producedBytes.high >>> 0).toNumber() : m.producedBytes;
+}
+if (m.fetchedBytes != null && Object.hasOwnProperty.call(m, "fetchedBytes")) {
+if (typeof BigInt !== "undefined" && o.longs === BigInt)
+d.fetchedBytes = typeof m.fetchedBytes === "number" ? BigInt(m.fetchedBytes) : $util.Long.fromBits(m.fetchedBytes.low >>> 0, m.fetchedBytes.high >>> 0, false).toBigInt();
+else if (typeof m.fetchedBytes === "number")
+d.fetchedBytes = o.longs === String ? String(m.fetchedBytes) : m.fetchedBytes;
+else
+d.fetchedBytes = o.longs === String ? $util.Long.prototype.toString.call(m.fetchedBytes) : o.longs === Number ? new $util.LongBits(m.fetchedBytes.low >>> 0, m.fetchedBytes.high >>> 0).toNumber() : m.fetchedBytes;
+}
+return d;
+};
+DescribeTrafficResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return DescribeTrafficResponse;
+})();
 v1.SetDrainingRequest = (function() {
 function SetDrainingRequest(p) {
 if (p)

@@ -49,6 +49,7 @@ export const adminMethods: Codecs<AdminDefinition> = {
   ListOffsets: serviceMethod("Admin", "ListOffsets"),
   InitProducerId: serviceMethod("Admin", "InitProducerId"),
   DescribeHealth: serviceMethod("Admin", "DescribeHealth"),
+  DescribeTraffic: serviceMethod("Admin", "DescribeTraffic"),
   ElectLeaders: serviceMethod("Admin", "ElectLeaders"),
   ReassignPartitions: serviceMethod("Admin", "ReassignPartitions"),
   SetDraining: serviceMethod("Admin", "SetDraining"),

@@ -7,7 +7,7 @@ import type { Clock, MessageNetwork } from "@varve/runtime";
 import { checksumRecords } from "./admin/checksums.ts";
 import { describeCluster, initProducerId } from "./admin/cluster.ts";
 import { alterConfigs, describeConfigs } from "./admin/configs.ts";
-import { addController, describeHealth, removeBroker, setDraining } from "./admin/health.ts";
+import { addController, describeHealth, describeTraffic, removeBroker, setDraining } from "./admin/health.ts";
 import { deleteRecords, listOffsets } from "./admin/offsets.ts";
 import { electLeaders, reassignPartitions } from "./admin/partitions.ts";
 import { createPartitions, createTopics, deleteTopics, describeTopics, inRequestOrder, listTopics } from "./admin/topics.ts";
@@ -104,6 +104,7 @@ function adminCaller(calls: UnaryCalls): Omit<ClusterApi, "produce" | "fetch"> {
     listOffsets: (entries, signal) => call(listOffsets, entries, signal),
     initProducerId: (signal) => call(initProducerId, {}, signal),
     describeHealth: (signal) => call(describeHealth, {}, signal),
+    describeTraffic: (brokerId, signal) => call(describeTraffic, brokerId, signal),
     electLeaders: (partitions, kind, signal) => call(electLeaders, { partitions, kind }, signal),
     reassignPartitions: (changes, signal) => call(reassignPartitions, changes, signal),
     setDraining: (brokerId, isDraining, signal) => call(setDraining, { brokerId, isDraining }, signal),

@@ -118,6 +118,11 @@ const operations: readonly { name: keyof ClusterApi; args: readonly unknown[]; r
     ],
     result: [{ kind: "ok", value: undefined }, failed],
   },
+  {
+    name: "describeTraffic",
+    args: [2],
+    result: { timeMs: 1_798_000_000_000, producedRecords: 3, producedBytes: 2 ** 40, fetchedBytes: 0 },
+  },
   { name: "setDraining", args: [0, true], result: undefined },
   { name: "removeBroker", args: [4], result: undefined },
   {

@@ -119,6 +119,7 @@ export const grpcRules: Rules<GrpcClient> = {
     needs: ["alter cluster"],
     call: ({ admin }, { id }) => admin.reassignPartitions([{ id, replicas: [1] }], signal),
   },
+  "Admin/DescribeTraffic": { needs: ["describe cluster"], call: ({ admin }) => admin.describeTraffic(1, signal) },
   "Admin/SetDraining": { needs: ["alter cluster"], call: ({ admin }) => admin.setDraining(1, false, signal) },
   "Admin/RemoveBroker": { needs: ["alter cluster"], call: ({ admin }) => admin.removeBroker(9, signal) },
   "Admin/AddController": { needs: ["alter cluster"], call: ({ admin, address }) => admin.addController(9, address, signal) },

@@ -158,6 +158,7 @@ function append(
   const result = leadership.append(entry.batch, context.clock.wallMs());
   if (result.kind === "refused") return pending.fail(index, result.failure);
   if (result.kind === "appended") {
+    context.metrics.producedRecords.add(result.lastOffset - result.baseOffset + 1);
     context.metrics.producedBatches.add(1);
     context.metrics.producedBytes.add(entry.batch.length);
   }

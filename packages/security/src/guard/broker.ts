@@ -122,6 +122,10 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
         belowMinInSync: visible(belowMinInSync),
       };
     },
+    async describeTraffic(brokerId, signal) {
+      caller.require("describe", clusterResource);
+      return api.describeTraffic(brokerId, signal);
+    },
     electLeaders: (partitions, kind, signal) =>
       alterCluster(`elect-${kind}`, partitions.map(partitionLabel).join(", ") || "all", () => api.electLeaders(partitions, kind, signal)),
     async reassignPartitions(changes, signal) {

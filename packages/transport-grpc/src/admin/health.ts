@@ -1,6 +1,6 @@
-// DescribeHealth, SetDraining, RemoveBroker and AddController.
+// DescribeHealth, DescribeTraffic, SetDraining, RemoveBroker and AddController.
 
-import type { AffectedPartitions, ClusterHealth } from "@varve/api";
+import type { AffectedPartitions, BrokerTraffic, ClusterHealth } from "@varve/api";
 import type { NodeId } from "@varve/model";
 import { adminMethods, type contract } from "@varve/proto";
 import type { Nothing } from "./cluster.ts";
@@ -28,6 +28,19 @@ export const describeHealth: AdminOperation<Nothing, ClusterHealth> = operation(
     belowMinInSync: fromAffected(belowMinInSync),
   }),
   call: (api, _request, signal) => api.describeHealth(signal),
+});
+
+export const describeTraffic: AdminOperation<NodeId, BrokerTraffic> = operation(adminMethods.DescribeTraffic, {
+  toRequest: ({ brokerId }) => brokerId,
+  fromRequest: (brokerId) => ({ brokerId }),
+  toResult: ({ timeMs, producedRecords, producedBytes, fetchedBytes }) => ({
+    timeMs: toSafeInteger(timeMs, "time_ms"),
+    producedRecords: toSafeInteger(producedRecords, "produced_records"),
+    producedBytes: toSafeInteger(producedBytes, "produced_bytes"),
+    fetchedBytes: toSafeInteger(fetchedBytes, "fetched_bytes"),
+  }),
+  fromResult: (traffic) => traffic,
+  call: (api, brokerId, signal) => api.describeTraffic(brokerId, signal),
 });
 
 export interface SetDrainingRequest {

@@ -3,7 +3,7 @@
 import { checksumRecords } from "./checksums.ts";
 import { describeCluster, initProducerId } from "./cluster.ts";
 import { alterConfigs, describeConfigs } from "./configs.ts";
-import { addController, describeHealth, removeBroker, setDraining } from "./health.ts";
+import { addController, describeHealth, describeTraffic, removeBroker, setDraining } from "./health.ts";
 import { deleteRecords, listOffsets } from "./offsets.ts";
 import type { AdminOperation } from "./operation.ts";
 import { electLeaders, reassignPartitions } from "./partitions.ts";
@@ -27,6 +27,7 @@ export const operations: ReadonlyMap<string, AnyOperation> = new Map(
     listOffsets,
     initProducerId,
     describeHealth,
+    describeTraffic,
     electLeaders,
     reassignPartitions,
     setDraining,
