@@ -6,6 +6,7 @@ export type {
   AssignedTopic,
   BrokerDescription,
   BrokerHealth,
+  BrokerTraffic,
   ClusterDescription,
   ClusterHealth,
   ConfigEntry,
@@ -67,11 +68,14 @@ export type {
   RebalanceCallback,
   Subscription,
 } from "./group/group-options.ts";
+export { assignmentText } from "./group-admin/assignment-text.ts";
 export { GroupAdmin } from "./group-admin/group-admin.ts";
 export type { GroupLag, PartitionLag } from "./group-admin/lag.ts";
 export type { GroupOffset } from "./group-admin/queries.ts";
+export { rebalanceNotes } from "./group-admin/rebalance-notes.ts";
 export type { PartitionSeek, SeekOptions, SeekPlan } from "./group-admin/seek-plan.ts";
 export type { SeekOffset, SeekTarget } from "./group-admin/seek-target.ts";
+export { type HealthProblem, healthProblems } from "./health-problems.ts";
 export type { TopicPartition } from "./leader-calls.ts";
 export type { PartitionOffset, Position } from "./list-positions.ts";
 export { type Bounds, connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options.ts";
@@ -81,6 +85,7 @@ export { Producer, type ProducerOptions, type SendOptions, type WaitOptions } fr
 export type { HeadersInput, ProducerRecord } from "./producer/producer-record.ts";
 export type { RawBatch, RawClient } from "./producer/raw-client.ts";
 export * from "./queue/index.ts";
+export type { JobLocation, RawJobs, TakenJob, TakeOptions } from "./queue/raw-jobs.ts";
 export type * from "./queue-admin/index.ts";
 export type { GroupRun, HandlerContext, RecordHandler, RetryOptions, RunOptions } from "./run/run-options.ts";
 export type * from "./security-admin/index.ts";

@@ -1,7 +1,7 @@
 // `varve cluster health`: lists problems with advice, and exits with 7 if there are any.
 
+import { healthProblems } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
-import { problemLines, problemsOf } from "../cluster/health.ts";
 import { pollUntil } from "../cluster/polling.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, healthFlags, timeoutFlags } from "../definition/flag-tables.ts";
@@ -12,15 +12,15 @@ type Flags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags &
 export async function run(invocation: Invocation<Flags>): Promise<number> {
   const { flags, output, signal } = invocation;
   const health = await withCluster(invocation, ({ admin }) => {
-    const isDone = (seen: Awaited<ReturnType<typeof admin.describeHealth>>) => !flags.wait || problemsOf(seen).length === 0;
+    const isDone = (seen: Awaited<ReturnType<typeof admin.describeHealth>>) => !flags.wait || healthProblems(seen).length === 0;
     return pollUntil(() => admin.describeHealth({ signal }), isDone, { timeoutMs: flags.timeout, signal });
   });
-  const problems = problemsOf(health);
+  const problems = healthProblems(health);
   if (flags.format === "json")
     output.json({ isHealthy: problems.length === 0, problems, ...health, controllerId: health.controllerId ?? null });
   else if (problems.length === 0)
     output.print(`healthy: ${counted(health.brokers.length, "broker")}, ${counted(health.partitionCount, "partition")}, all in sync`);
-  else for (const line of problemLines(problems)) output.print(line);
+  else for (const { what, next } of problems) output.print(`- ${what}\n  ${next}`);
   return problems.length === 0 ? exitCodes.ok.code : exitCodes.conditionNotMet.code;
 }
 

@@ -1,8 +1,8 @@
 // `varve cluster info`: shows the cluster's id, active controller, size and health.
 
+import { healthProblems } from "@varve/client";
 import { featureLevels } from "@varve/model";
 import { withCluster } from "../cluster/connection.ts";
-import { problemsOf } from "../cluster/health.ts";
 import type { Invocation } from "../definition/command.ts";
 import type { connectionFlags, formatFlags, timeoutFlags } from "../definition/flag-tables.ts";
 
@@ -12,7 +12,7 @@ export async function run(invocation: Invocation<typeof formatFlags & typeof con
     Promise.all([admin.describeHealth({ signal }), admin.listTopics({ signal })]),
   );
   const { clusterId, controllerId, brokers, partitionCount, featureLevel = featureLevels.base } = health;
-  const problems = problemsOf(health).length;
+  const problems = healthProblems(health).length;
   const up = brokers.filter(({ isFenced }) => !isFenced).length;
   if (flags.format === "json") {
     const counts = { brokers: brokers.length, brokersUp: up, topics: topics.length, partitions: partitionCount };

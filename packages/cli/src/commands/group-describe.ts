@@ -1,8 +1,8 @@
 // `varve group desc`: shows a group's members, their partitions and its committed offsets.
 
+import { assignmentText } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import type { Invocation } from "../definition/command.ts";
-import { assignmentText } from "../group/assignment-text.ts";
 import type { GroupFlags } from "../group/flags.ts";
 import { counted, printable, table } from "../terminal/table.ts";
 

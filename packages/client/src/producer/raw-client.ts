@@ -6,6 +6,7 @@ import { uploadBytesPerMsMin } from "@varve/transport-grpc";
 import type { ClientContext, ClientPorts } from "../client-context.ts";
 import { abandonable } from "../deadline.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "../leader-calls.ts";
+import { RawJobs } from "../queue/raw-jobs.ts";
 
 export interface RawBatch extends TopicPartition {
   /** The batch never goes to a recreated topic of the same name. */
@@ -17,11 +18,13 @@ export interface RawBatch extends TopicPartition {
 export class RawClient {
   readonly ports: ClientPorts;
   readonly requestTimeoutMs: number;
+  readonly jobs: RawJobs;
   readonly #context: ClientContext;
 
   constructor(context: ClientContext) {
     this.#context = context;
     this.ports = context.ports;
+    this.jobs = new RawJobs(context);
     this.requestTimeoutMs = context.requestTimeoutMs;
   }
 

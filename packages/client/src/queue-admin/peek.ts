@@ -2,6 +2,7 @@
 
 import type { JobState, JobSummary } from "@varve/api";
 import { ClusterError, type Offset, offsetZero, type PartitionId } from "@varve/model";
+import { recordBytesBound } from "@varve/record";
 import type { ClientContext } from "../client-context.ts";
 import { Consumer } from "../consumer/consumer.ts";
 import { ConsumerRecord } from "../consumer/consumer-record.ts";
@@ -12,6 +13,8 @@ import { partitionsIn, type QueueDetails, type QueueScope } from "./describe.ts"
 export interface PeekOptions extends QueueScope {
   /** 1 to `peekedJobsMax`. Default 10. */
   readonly limit?: number | undefined;
+  /** Stops with the job whose key, value and headers bring the total to this size. Default: no limit. */
+  readonly maxBytes?: number | undefined;
   /** Shows the dead letters that a redrive would put back. The scope then selects by their origin. */
   readonly deadLetters?: boolean | undefined;
 }
@@ -30,40 +33,49 @@ export interface PeekedJob {
 /** Jobs, with their records, that one `peek` returns. */
 export const peekedJobsMax = 1_000;
 
-/** Partition by partition, lowest offset first. */
-export async function peekJobs(
-  context: ClientContext,
-  queue: QueueDetails,
-  limit: number,
-  scope: QueueScope,
-): Promise<readonly PeekedJob[]> {
-  const jobs: PeekedJob[] = [];
-  for (const partition of partitionsIn(queue, scope)) {
-    if (jobs.length === limit) break;
-    if (partition.error === undefined && (partition.status?.depth ?? 0) === 0) continue;
-    const summaries = await summariesOf(context, queue.groupId, partition, limit - jobs.length, scope.signal);
-    if (summaries.length > 0) jobs.push(...(await withRecords(context, partition, summaries, scope.signal)));
+/** The jobs found so far. */
+export class PeekedJobs {
+  readonly jobs: PeekedJob[] = [];
+  readonly #limit: number;
+  #freeBytes: number;
+
+  constructor(limit: number, maxBytes: number) {
+    this.#limit = limit;
+    this.#freeBytes = maxBytes;
   }
-  return jobs;
+
+  /** How many more fit. */
+  get free(): number {
+    return this.#freeBytes > 0 ? this.#limit - this.jobs.length : 0;
+  }
+
+  add(job: PeekedJob): void {
+    const { key, value, headers } = job.record;
+    this.jobs.push(job);
+    this.#freeBytes -= recordBytesBound(key, value, headers);
+  }
 }
 
-export async function peekDeadLetters(
-  context: ClientContext,
-  queue: QueueDetails,
-  limit: number,
-  scope: QueueScope,
-): Promise<readonly PeekedJob[]> {
+/** Partition by partition, lowest offset first. */
+export async function peekJobs(context: ClientContext, queue: QueueDetails, found: PeekedJobs, scope: QueueScope): Promise<void> {
+  for (const partition of partitionsIn(queue, scope)) {
+    if (found.free === 0) break;
+    if (partition.error === undefined && (partition.status?.depth ?? 0) === 0) continue;
+    const summaries = await summariesOf(context, queue.groupId, partition, found.free, scope.signal);
+    if (summaries.length > 0) await addRecords(context, partition, summaries, found, scope.signal);
+  }
+}
+
+export async function peekDeadLetters(context: ClientContext, queue: QueueDetails, found: PeekedJobs, scope: QueueScope): Promise<void> {
   const { consumer } = await DeadLetters.open(context, queue, scope.signal);
-  const jobs: PeekedJob[] = [];
   for await (const record of consumer) {
     if (originOf(record, "group") !== queue.groupId) continue;
     if (scope.topics?.includes(originOf(record, "topic") ?? "") === false) continue;
     if (scope.partitions?.includes(Number(originOf(record, "partition"))) === false) continue;
     const deliveryCount = Number(originOf(record, "attempts")) || 0;
-    jobs.push({ record: detached(record), state: "dead-lettered", deliveryCount, dueTimeMs: undefined, error: originOf(record, "error") });
-    if (jobs.length === limit) break;
+    found.add({ record: detached(record), state: "dead-lettered", deliveryCount, dueTimeMs: undefined, error: originOf(record, "error") });
+    if (found.free === 0) break;
   }
-  return jobs;
 }
 
 async function summariesOf(
@@ -87,34 +99,28 @@ async function summariesOf(
 }
 
 /** Leaves out jobs whose record has just been deleted. */
-async function withRecords(
+async function addRecords(
   context: ClientContext,
   { topic, partition }: TopicPartition,
   summaries: readonly JobSummary[],
+  found: PeekedJobs,
   signal: AbortSignal | undefined,
-): Promise<readonly PeekedJob[]> {
+): Promise<void> {
   const byOffset = new Map<Offset, JobSummary>(summaries.map((summary) => [summary.offset, summary]));
   const from = { offset: summaries[0]!.offset };
   const consumer = new Consumer(context, [{ topic, partition, from }], { until: "end", onOutOfRange: "earliest", signal }, () => {});
-  const jobs: PeekedJob[] = [];
   for await (const { records, nextOffset } of consumer.batches()) {
     for (const record of records) {
       const job = byOffset.get(record.offset);
-      if (job !== undefined)
-        jobs.push({
-          record: detached(record),
-          state: job.state,
-          deliveryCount: job.deliveryCount,
-          dueTimeMs: job.dueTimeMs,
-          error: undefined,
-        });
+      if (job === undefined) continue;
+      found.add({ record, state: job.state, deliveryCount: job.deliveryCount, dueTimeMs: job.dueTimeMs, error: undefined });
+      if (found.free === 0) return;
     }
     const next = summaries.find(({ offset }) => offset >= nextOffset);
     if (next === undefined) break;
     // Millions of finished jobs can lie between two delayed ones.
     if (next.offset > nextOffset) await consumer.seek(partition, next.offset, { signal });
   }
-  return jobs;
 }
 
 /** A copy, since each record would otherwise keep its whole fetch response in memory. */

@@ -9,7 +9,7 @@ import { describeTopics } from "../group-admin/partition-ranges.ts";
 import type { TopicPartition } from "../leader-calls.ts";
 import { withDefaults } from "../options.ts";
 import { deadLetterTopicKey, describeQueue, partitionsIn, type QueueDetails, type QueueScope } from "./describe.ts";
-import { type PeekedJob, type PeekOptions, peekDeadLetters, peekedJobsMax, peekJobs } from "./peek.ts";
+import { type PeekedJob, PeekedJobs, type PeekOptions, peekDeadLetters, peekedJobsMax, peekJobs } from "./peek.ts";
 import { type RedriveOptions, type RedriveResult, redrive } from "./redrive.ts";
 
 export interface PurgedPartition extends TopicPartition {
@@ -17,7 +17,10 @@ export interface PurgedPartition extends TopicPartition {
   readonly startOffset: Offset;
 }
 
-const peekBounds = { limit: { default: 10, min: 1, max: peekedJobsMax, about: "Jobs to return." } };
+const peekBounds = {
+  limit: { default: 10, min: 1, max: peekedJobsMax, about: "Jobs to return." },
+  maxBytes: { default: Number.MAX_SAFE_INTEGER, min: 1, max: Number.MAX_SAFE_INTEGER, about: "Bytes of jobs to return." },
+};
 const redriveBounds = { limit: { default: Number.MAX_SAFE_INTEGER, min: 1, max: Number.MAX_SAFE_INTEGER, about: "Jobs to put back." } };
 const parallelResetsMax = 16;
 
@@ -88,14 +91,12 @@ export class QueueAdmin {
 
   /** The first unfinished jobs, or dead letters, with their records. Changes nothing. */
   async peek(groupId: string, options: PeekOptions = {}): Promise<readonly PeekedJob[]> {
-    rejectUnknown("peek", options, ["limit", "deadLetters", "topics", "partitions"]);
-    const { limit } = withDefaults(peekBounds, options);
-    return (options.deadLetters ? peekDeadLetters : peekJobs)(
-      this.#context,
-      await this.describe(groupId, { signal: options.signal }),
-      limit,
-      options,
-    );
+    rejectUnknown("peek", options, ["limit", "maxBytes", "deadLetters", "topics", "partitions"]);
+    const { limit, maxBytes } = withDefaults(peekBounds, options);
+    const queue = await this.describe(groupId, { signal: options.signal });
+    const found = new PeekedJobs(limit, maxBytes);
+    await (options.deadLetters ? peekDeadLetters : peekJobs)(this.#context, queue, found, options);
+    return found.jobs;
   }
 
   /**

@@ -4,14 +4,13 @@
 // brokers each get a long poll. If several of those respond at once, the surplus jobs go back.
 
 import type { AcquiredJobs, Outcome, QueueStart } from "@varve/api";
-import { acquireRecordsMax, ClusterError, type NodeId, type Offset, toFailure } from "@varve/model";
-import { batchSize, leaderEpochOf, RecordReader } from "@varve/record";
+import { acquireRecordsMax, ClusterError, type NodeId, toFailure } from "@varve/model";
 import { Alarm } from "../alarm.ts";
 import type { ClientContext } from "../client-context.ts";
-import { ConsumerRecord } from "../consumer/consumer-record.ts";
 import { entriesPerCallMax } from "../leader-calls.ts";
 import { silentMsMax } from "../retry-state.ts";
 import type { Acknowledger } from "./acknowledger.ts";
+import { forEachJob } from "./acquired-jobs.ts";
 import { type Grant, Lease } from "./lease.ts";
 import type { Leases } from "./leases.ts";
 import type { PrefetchBuffer } from "./prefetch-buffer.ts";
@@ -20,7 +19,7 @@ import type { QueuePartition, QueuePartitions } from "./queue-partitions.ts";
 /** Closing waits for long polls, since cancelling one could strand the jobs in its response. */
 const longPollMs = 500;
 /** A broker holds the request of a user over its quota for up to this much longer. */
-const throttleMsMax = 5_000;
+export const throttleMsMax = 5_000;
 /** The size limit of an acquire response. The first job may exceed it. */
 export const acquireBytesMax = 1_048_576;
 /** A worker acquires no jobs while this many acks are unconfirmed. */
@@ -170,39 +169,19 @@ export class Acquirer {
   }
 
   /** @returns the number of jobs. @throws {ClusterError} CORRUPT_MESSAGE */
-  #receive(partition: QueuePartition, { ranges, batches, lockMs, waitedMs }: AcquiredJobs, sentAtMs: number): number {
+  #receive(partition: QueuePartition, jobs: AcquiredJobs, sentAtMs: number): number {
+    const { ranges, batches, lockMs, waitedMs } = jobs;
     const { context, leases, buffer } = this.#options;
     if (ranges.length === 0) return 0;
     const count = ranges.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0);
     const receivedAtMs = context.ports.clock.monotonicMs();
     const lockedAtMs = Math.min(sentAtMs + waitedMs, receivedAtMs);
     const grant: Grant = { partition, lockMs, lockedAtMs, receivedAtMs, jobBytes: Math.ceil(batches.length / count) };
-    const reader = new RecordReader(context.ports.compression);
-    let next = 0;
-    for (let at = 0; at < batches.length; at += batchSize(batches, at)) {
-      reader.open(batches, at);
-      const leaderEpoch = leaderEpochOf(batches, at);
-      while (reader.next()) {
-        const { timestamp, key, value } = reader;
-        const offset = reader.offset as Offset;
-        while (next < ranges.length && ranges[next]!.lastOffset < offset) next += 1;
-        const range = ranges[next];
-        if (range === undefined || offset < range.firstOffset) continue;
-        const record = new ConsumerRecord(
-          partition.topic,
-          partition.partition,
-          offset,
-          timestamp,
-          key,
-          value,
-          reader.headers(),
-          leaderEpoch,
-        );
-        const lease = new Lease(leases, grant, record, range.deliveryCount);
-        leases.add(lease);
-        buffer.push(lease);
-      }
-    }
+    forEachJob(context.ports.compression, partition, jobs, (record, deliveryCount) => {
+      const lease = new Lease(leases, grant, record, deliveryCount);
+      leases.add(lease);
+      buffer.push(lease);
+    });
     return count;
   }
 }

@@ -9,6 +9,9 @@ import type { WorkOptions } from "./work-options.ts";
 
 export type Settings = { readonly [Key in QueueConfigKey]?: string };
 
+/** Without a backoff, a short outage would use up a job's attempts. */
+export const newWorkGroup: Settings = { "share.retry.backoff.ms": "1000" };
+
 const deadLetterKey = "errors.deadletterqueue.topic.name";
 
 export class GroupSettings {

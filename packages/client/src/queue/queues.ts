@@ -3,7 +3,7 @@
 import { ClusterError, validateTopicName } from "@varve/model";
 import type { ClientContext } from "../client-context.ts";
 import { Delays } from "./delay.ts";
-import type { Settings } from "./group-settings.ts";
+import { newWorkGroup, type Settings } from "./group-settings.ts";
 import { runHandlers } from "./handler-lanes.ts";
 import { JobLoop, loopConcurrency } from "./job-loop.ts";
 import { QueueWorker } from "./queue-worker.ts";
@@ -12,8 +12,6 @@ import { type RequestHandler, RequestServer, type ServeOptions } from "./request
 import { Requester } from "./requester.ts";
 import type { JobHandler, JobStream, QueueRun, WorkOptions } from "./work-options.ts";
 
-/** Without a backoff, a short outage would use up a job's attempts. */
-const newWorkGroup: Settings = { "share.retry.backoff.ms": "1000" };
 /** The short lock lets another server respond in time if one dies. */
 const newServeGroup: Settings = {
   "share.retry.backoff.ms": "100",

@@ -1,9 +1,9 @@
 // Health problems and their advice.
 
-import type { AffectedPartitions, BrokerHealth, ClusterHealth } from "@varve/client";
+import type { AffectedPartitions, BrokerHealth, ClusterHealth } from "@varve/api";
 import { toTopicId } from "@varve/model";
 import { expect, test } from "vitest";
-import { problemLines, problemsOf } from "../src/cluster/health.ts";
+import { healthProblems } from "../src/health-problems.ts";
 
 const nobody: AffectedPartitions = { count: 0, first: [] };
 const topicId = toTopicId("wPIk15R3RjOaIXL3gASctQ");
@@ -24,7 +24,7 @@ function health(changes: Partial<ClusterHealth>): ClusterHealth {
 }
 
 test("a healthy cluster has no problems, even while a broker is draining", () => {
-  expect(problemsOf(health({ brokers: [{ ...broker(1, false), isDraining: true }] }))).toEqual([]);
+  expect(healthProblems(health({ brokers: [{ ...broker(1, false), isDraining: true }] }))).toEqual([]);
 });
 
 test.each([
@@ -36,5 +36,9 @@ test.each([
   [{ belowMinInSync: affected(2) }, /^- 2 partitions \(t-0, t-1\) have too few replicas in sync for writes\n/],
   [{ underReplicated: affected(7) }, /^- 7 partitions \(t-0, t-1, t-2, t-3, t-4, …\) have replicas that are not in sync\n/],
 ])("%j is reported with advice", (changes, expected) => {
-  expect(problemLines(problemsOf(health(changes))).join("\n")).toMatch(expected);
+  expect(
+    healthProblems(health(changes))
+      .map(({ what, next }) => `- ${what}\n  ${next}`)
+      .join("\n"),
+  ).toMatch(expected);
 });

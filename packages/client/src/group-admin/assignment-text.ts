@@ -1,6 +1,6 @@
 // Formats a member's partitions for tables and messages.
 
-import type { AssignedTopic } from "@varve/client";
+import type { AssignedTopic } from "@varve/api";
 
 /** `orders[0-2,5] refunds[1]`, or `-` for none. */
 export function assignmentText(topics: readonly AssignedTopic[]): string {

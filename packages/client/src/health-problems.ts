@@ -1,6 +1,6 @@
 // Describes a cluster's health problems, with advice for each.
 
-import type { AffectedPartitions, ClusterHealth } from "@varve/client";
+import type { AffectedPartitions, ClusterHealth } from "@varve/api";
 
 export interface HealthProblem {
   readonly what: string;
@@ -10,7 +10,8 @@ export interface HealthProblem {
 /** Maximum number of partitions listed per problem. */
 const namedMax = 5;
 
-export function problemsOf(health: ClusterHealth): readonly HealthProblem[] {
+/** Empty for a healthy cluster. The most severe come first. */
+export function healthProblems(health: ClusterHealth): readonly HealthProblem[] {
   const { controllerId, controllers, brokers, leaderless, belowMinInSync, underReplicated } = health;
   const problems: HealthProblem[] = [];
   const add = (what: string, next: string) => problems.push({ what, next });
@@ -45,8 +46,4 @@ function partitions({ count, first }: AffectedPartitions): string {
   const names = first.slice(0, namedMax).map(({ topicName, id }) => `${topicName}-${id.partition}`);
   const list = `${names.join(", ")}${count > names.length ? ", …" : ""}`;
   return count === 1 ? `1 partition (${list}) has` : `${count} partitions (${list}) have`;
-}
-
-export function problemLines(problems: readonly HealthProblem[]): readonly string[] {
-  return problems.flatMap(({ what, next }) => [`- ${what}`, `  ${next}`]);
 }
