@@ -493,6 +493,9 @@ importers:
       '@varve/model':
         specifier: workspace:*
         version: link:../model
+      '@varve/replay':
+        specifier: workspace:*
+        version: link:../replay
       '@varve/runtime':
         specifier: workspace:*
         version: link:../runtime

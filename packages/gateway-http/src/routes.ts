@@ -2,10 +2,19 @@
 
 import type { FastifyInstance } from "fastify";
 import type { AppContext } from "./context.ts";
+import { clusterRoutes } from "./routes/cluster.ts";
+import { diffRoute } from "./routes/diff.ts";
+import { groupRoutes } from "./routes/groups.ts";
 import { produceRoute } from "./routes/produce.ts";
+import { queueJobRoutes } from "./routes/queue-jobs.ts";
+import { queueRoutes } from "./routes/queues.ts";
 import { readRoute } from "./routes/read.ts";
+import { replayRoutes } from "./routes/replays.ts";
+import { seekRoute } from "./routes/seek.ts";
 import { sessionRoutes } from "./routes/session.ts";
 import { topicRoutes } from "./routes/topics.ts";
+import { transactionRoutes } from "./routes/transactions.ts";
+import { workerRoutes } from "./routes/workers.ts";
 import { streamRoutes } from "./streams/routes.ts";
 
 export type RouteModule = (app: FastifyInstance, context: AppContext) => void | Promise<void>;
@@ -20,6 +29,15 @@ export const routeModules: readonly RouteModule[] = [
   readRoute,
 
   // Groups, queues, replay and the cluster
+  clusterRoutes,
+  groupRoutes,
+  seekRoute,
+  queueRoutes,
+  queueJobRoutes,
+  workerRoutes,
+  transactionRoutes,
+  replayRoutes,
+  diffRoute,
 
   // Live streams
   streamRoutes,

@@ -2,7 +2,7 @@
 // target, the next is being staged as a checkpoint, and a third is being filled.
 
 import { ClusterError, type ConsumerRecord } from "@varve/client";
-import { type Clock, sleep } from "@varve/runtime";
+import { type Clock, sleep, TimeSlicer } from "@varve/runtime";
 import { type Checkpoint, commitCheckpoint, type ReplayCounts, stageCheckpoint } from "./checkpoint.ts";
 import type { Directory } from "./context.ts";
 import { Pacer } from "./pacer.ts";
@@ -32,6 +32,7 @@ interface CopyOptions {
 }
 
 const stepMsMax = 1_000;
+const recordsPerClockRead = 16;
 /** Each wait ends a step, so this bounds the checkpoints per second of a paced replay. */
 const waitMsMin = 10;
 /** Node's timers overflow at 2^31 ms. */
@@ -101,8 +102,11 @@ export class CopyLoop {
 
   async #copySlice({ partition, records, nextOffset }: Slice): Promise<void> {
     const { sink, counts } = this.#options;
+    const slicer = new TimeSlicer(this.#clock);
     for (const record of records) {
       if (record.offset >= nextOffset) break;
+      // A replay may share its event loop with a broker.
+      if (record.offset % recordsPerClockRead === 0 && slicer.shouldYield) await slicer.yieldNow();
       if (!this.#matches(record)) {
         counts.filtered += 1;
         this.#next[partition] = record.offset + 1;

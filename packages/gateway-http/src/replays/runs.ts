@@ -1,0 +1,146 @@
+// The replays that run on this node, and the latest that have ended. They live only in memory:
+// a replay keeps no checkpoint here, and a restart forgets it.
+
+import { ClusterError, uuidToText } from "@varve/model";
+import { type ReplayPlan, type ReplayProgress, type ReplaySpec, runReplay } from "@varve/replay";
+import { formatAddress, plaintextConnection } from "@varve/runtime";
+import type { Principal } from "@varve/security";
+import type { Caller } from "../access/caller.ts";
+import { endedReplaysMax, replayMsMax, runningReplaysMax, runningReplaysPerUserMax } from "../admin/limits.ts";
+import type { AppContext } from "../context.ts";
+import { HttpError, type Problem, problemOf } from "../problem.ts";
+import { rethrowAsProblem } from "./selection.ts";
+
+export interface Run {
+  readonly id: string;
+  readonly owner: Principal;
+  /** As the caller sent it. */
+  readonly request: unknown;
+  readonly startedMs: number;
+  readonly stop: AbortController;
+  state: "running" | "finished" | "failed" | "cancelled";
+  /** Undefined while the range is being resolved. */
+  plan?: ReplayPlan;
+  progress?: ReplayProgress;
+  endedMs?: number;
+  warning?: string | undefined;
+  error?: Problem;
+}
+
+const cancellation = new ClusterError("INVALID_REQUEST", "the replay was cancelled");
+
+export class ReplayRuns {
+  readonly #context: AppContext;
+  /** Oldest first. */
+  readonly #runs = new Set<Run>();
+  /** Of the running ones. These promises never reject. */
+  readonly #endings = new Map<Run, Promise<void>>();
+
+  constructor(context: AppContext) {
+    this.#context = context;
+    const { metrics } = context.gateway.ports;
+    metrics.gauge({ name: "varve_http_replays", help: "Running replays that were started over HTTP." }, () => this.#endings.size);
+    context.draining.addEventListener("abort", () => {
+      for (const { stop } of this.#endings.keys()) stop.abort(context.draining.reason);
+    });
+  }
+
+  /** The user's runs, newest first. A new user with the name of a removed one has none. */
+  of({ user, userId }: Principal): readonly Run[] {
+    return [...this.#runs].filter(({ owner, plan }) => plan !== undefined && owner.user === user && owner.userId === userId).reverse();
+  }
+
+  /** Resolves once the range is known, before the first write. @throws what keeps the replay from starting. */
+  async start(caller: Caller, spec: ReplaySpec, request: unknown): Promise<Run> {
+    const { clock, entropy } = this.#context.gateway.ports;
+    const { principal: owner, expiresMs = Number.POSITIVE_INFINITY } = caller;
+    this.#admit(owner);
+    const id = uuidToText(entropy.bytes(16));
+    const run: Run = { id, owner, request, startedMs: Math.floor(clock.wallMs()), stop: new AbortController(), state: "running" };
+    const planned = Promise.withResolvers<Run>();
+    this.#runs.add(run);
+    const ending = this.#execute(run, spec, expiresMs, () => planned.resolve(run))
+      .catch(rethrowAsProblem)
+      .then(
+        () => this.#end(run, undefined),
+        (error: unknown) => {
+          planned.reject(error);
+          this.#end(run, error);
+        },
+      );
+    this.#endings.set(run, ending);
+    return planned.promise;
+  }
+
+  /** Resolves when the run has ended. */
+  async cancel(run: Run): Promise<void> {
+    run.stop.abort(cancellation);
+    await this.#endings.get(run);
+  }
+
+  #admit({ user }: Principal): void {
+    this.#context.draining.throwIfAborted();
+    const own = [...this.#endings.keys()].filter(({ owner }) => owner.user === user).length;
+    if (own < runningReplaysPerUserMax && this.#endings.size < runningReplaysMax) return;
+    const running = own < runningReplaysPerUserMax ? `${runningReplaysMax} replays` : `${own} replays of ${user}`;
+    throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", `${running} are running on this node, which is the limit`, {
+      advice: "Wait for one to end, cancel one, or use another node or `varve replay run`.",
+    });
+  }
+
+  async #execute(run: Run, spec: ReplaySpec, expiresMs: number, onPlanned: () => void): Promise<void> {
+    const { gateway, options } = this.#context;
+    const { clock, logger } = gateway.ports;
+    const { owner, stop } = run;
+
+    // The request's session ends with its connection. This one reports the user's removal for the whole run.
+    const connection = { ...plaintextConnection, protocol: owner.protocol, address: formatAddress(owner.host, 0), relayed: owner };
+    const gate = options.gatekeeper.accept(connection, (cause) => stop.abort(new ClusterError("SASL_AUTHENTICATION_FAILED", cause)));
+    using _gate = { [Symbol.dispose]: () => gate.close() };
+    const { ended } = gate.implicitSession();
+    ended.addEventListener("abort", () => stop.abort(ended.reason));
+
+    const loginMs = Math.max(0, expiresMs - clock.wallMs());
+    const overdue =
+      loginMs < replayMsMax
+        ? new ClusterError("SASL_AUTHENTICATION_FAILED", "the login that started the replay has expired")
+        : new ClusterError("REQUEST_TIMED_OUT", `the replay has run for ${replayMsMax} ms, which is the limit`);
+    const timer = clock.setTimer(Math.min(loginMs, replayMsMax), () => stop.abort(overdue));
+    using _timer = { [Symbol.dispose]: () => timer.cancel() };
+
+    using lease = await gateway.acquire(owner);
+    const { filterWarning } = await runReplay(lease.varve, spec, {
+      signal: stop.signal,
+      onPlan(plan) {
+        run.plan = plan;
+        logger.info("replay started", { id: run.id, user: owner.user, source: plan.source, target: plan.target, offsets: plan.total });
+        onPlanned();
+      },
+      onProgress(progress) {
+        run.progress = progress;
+      },
+    });
+    run.warning = filterWarning;
+  }
+
+  #end(run: Run, error: unknown): void {
+    const { clock, logger } = this.#context.gateway.ports;
+    this.#endings.delete(run);
+    if (run.plan === undefined) return void this.#runs.delete(run);
+    run.endedMs = Math.floor(clock.wallMs());
+    run.state = error === undefined ? "finished" : run.stop.signal.reason === cancellation ? "cancelled" : "failed";
+    const fields = { id: run.id, state: run.state, written: run.progress?.written ?? 0 };
+    if (run.state === "failed") {
+      run.error = problemOf(run.stop.signal.reason ?? error);
+      logger.warn("replay ended", { ...fields, error: error instanceof Error ? error : String(error) });
+    } else logger.info("replay ended", fields);
+    this.#forgetOldest();
+  }
+
+  #forgetOldest(): void {
+    const ended = [...this.#runs].filter(({ state }) => state !== "running");
+    if (ended.length <= endedReplaysMax) return;
+    const [most] = [...Map.groupBy(ended, ({ owner }) => owner.user).values()].sort((a, b) => b.length - a.length);
+    this.#runs.delete(most![0]!);
+  }
+}

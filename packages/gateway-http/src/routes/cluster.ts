@@ -1,0 +1,152 @@
+// /v1/cluster: health and nodes, traffic counters, and the groups with the most lag.
+
+import { type AffectedPartitions, type ClusterHealth, healthProblems } from "@varve/client";
+import { ClusterError, clusterResource } from "@varve/model";
+import type { FastifyInstance } from "fastify";
+import { groupRow, withLag } from "../admin/group-rows.ts";
+import { listRowsMax } from "../admin/limits.ts";
+import { requirePermission } from "../admin/permissions.ts";
+import { topicPartition } from "../admin/schemas.ts";
+import { withinDeadline } from "../deadline.ts";
+import { array, boolean, integer, nullable, object, responses, text } from "../schemas.ts";
+
+const tags = ["cluster"];
+const affected = object({ count: integer(), first: array(topicPartition, "Up to 100, of the topics that the caller may see.") });
+const description = object({
+  clusterId: text(),
+  featureLevel: integer(),
+  controllerId: nullable(integer("The active controller.")),
+  status: text("unavailable: some reads, writes or changes fail.", { enum: ["healthy", "degraded", "unavailable"] }),
+  problems: array(object({ what: text(), next: text("What to do.") })),
+  nodes: array(
+    object({
+      nodeId: integer(),
+      isUp: boolean(),
+      isBroker: boolean(),
+      isController: boolean(),
+      isActiveController: boolean(),
+      isDraining: boolean(),
+      address: nullable(text("A broker's gRPC address.")),
+      rack: text(),
+      host: text(),
+    }),
+  ),
+  partitionCount: integer(),
+  leaderless: affected,
+  underReplicated: affected,
+  belowMinInSync: affected,
+});
+const counters = object({ timeMs: integer(), producedRecords: integer(), producedBytes: integer(), fetchedBytes: integer() });
+const traffic = object({
+  nodes: array(
+    object({ nodeId: integer(), counters: nullable(counters) }),
+    "The live brokers, with totals since each started. The counters of one that did not respond are null.",
+  ),
+});
+
+/** A stalled broker must not hold up a chart. */
+const trafficMs = 1_000;
+
+export function clusterRoutes(app: FastifyInstance): void {
+  app.get(
+    "/v1/cluster",
+    {
+      schema: {
+        operationId: "describeCluster",
+        summary: "Describe the cluster's health and nodes",
+        tags,
+        response: responses({ 200: description }),
+      },
+    },
+    async ({ caller }) => describe(await (await caller.client()).admin.describeHealth({ signal: caller.signal })),
+  );
+
+  app.get(
+    "/v1/cluster/traffic",
+    {
+      schema: {
+        operationId: "describeTraffic",
+        summary: "Read each broker's produce and fetch counters",
+        tags,
+        response: responses({ 200: traffic }),
+      },
+    },
+    async ({ caller }) => {
+      requirePermission(caller, "describe", clusterResource);
+      const { admin } = await caller.client();
+      const { brokers } = await admin.describeCluster({ signal: caller.signal });
+      const read = (id: number) =>
+        withinDeadline(trafficMs, "reading counters", caller.signal, (signal) => admin.describeTraffic(id, { signal })).catch((error) => {
+          if (error instanceof ClusterError) return null;
+          throw error;
+        });
+      return { nodes: await Promise.all(brokers.map(async ({ id }) => ({ nodeId: id, counters: await read(id) }))) };
+    },
+  );
+
+  app.get<{ Querystring: { limit: number } }>(
+    "/v1/cluster/lag",
+    {
+      schema: {
+        operationId: "listWorstLag",
+        summary: "List the groups with the most lag",
+        tags,
+        querystring: object({}, { limit: integer(undefined, { default: 5, minimum: 1, maximum: listRowsMax }) }),
+        response: responses({
+          200: object({
+            groups: array(groupRow, "Largest lag first."),
+            total: integer("Groups that the caller may list."),
+            measured: integer("Those whose lag was measured in time. Groups with members go first."),
+          }),
+        }),
+      },
+    },
+    async ({ caller, query }) => {
+      const { admin } = await caller.client();
+      const all = (await admin.groups.list({ signal: caller.signal })).toSorted((a, b) => b.memberCount - a.memberCount);
+      const measured = (await withLag(caller, all)).filter(({ lag }) => lag !== null).sort((a, b) => b.lag! - a.lag!);
+      return { groups: measured.slice(0, query.limit), total: all.length, measured: measured.length };
+    },
+  );
+}
+
+function describe(health: ClusterHealth) {
+  const { clusterId, featureLevel = 1, controllerId = null, partitionCount, leaderless, underReplicated, belowMinInSync } = health;
+  const problems = healthProblems(health);
+  const isUnavailable = controllerId === null || leaderless.count + belowMinInSync.count > 0;
+  return {
+    clusterId,
+    featureLevel,
+    controllerId,
+    status: isUnavailable ? "unavailable" : problems.length > 0 ? "degraded" : "healthy",
+    problems,
+    nodes: nodesOf(health),
+    partitionCount,
+    leaderless: named(leaderless),
+    underReplicated: named(underReplicated),
+    belowMinInSync: named(belowMinInSync),
+  };
+}
+
+function nodesOf({ brokers, controllers, controllerId }: ClusterHealth) {
+  const nodeIds = [...new Set([...brokers, ...controllers].map(({ id }) => id))].sort((a, b) => a - b);
+  return nodeIds.map((nodeId) => {
+    const broker = brokers.find(({ id }) => id === nodeId);
+    const controller = controllers.find(({ id }) => id === nodeId);
+    return {
+      nodeId,
+      isUp: broker?.isFenced !== true && controller?.isUp !== false,
+      isBroker: broker !== undefined,
+      isController: controller !== undefined,
+      isActiveController: nodeId === controllerId,
+      isDraining: broker?.isDraining ?? false,
+      address: broker?.address ?? null,
+      rack: broker?.rack ?? "",
+      host: broker?.host ?? "",
+    };
+  });
+}
+
+function named({ count, first }: AffectedPartitions) {
+  return { count, first: first.map(({ topicName, id }) => ({ topic: topicName, partition: id.partition })) };
+}

@@ -1,0 +1,162 @@
+// /v1/queues: list, describe and delete queues, and change their settings.
+
+import type { QueueDetails } from "@varve/client";
+import { printValue, queueConfigTable } from "@varve/model";
+import type { FastifyInstance } from "fastify";
+import { type ListQuery, listQuery, listSchema, measureEach, pageOf } from "../admin/listing.ts";
+import { type QueueRequest, queueParams } from "../admin/schemas.ts";
+import { array, integer, noContent, nullable, object, responses, text } from "../schemas.ts";
+import { changesOf, type SettingChanges, settingChanges, settingList } from "../settings.ts";
+
+const tags = ["queues"];
+const figures = {
+  depth: nullable(integer("Unfinished jobs. This and the next three are null if they are unknown.")),
+  locked: nullable(integer()),
+  delayed: nullable(integer()),
+  oldestAgeMs: nullable(integer("How long the oldest unfinished job has been due.")),
+};
+const unknownFigures = { depth: null, locked: null, delayed: null, oldestAgeMs: null };
+const summary = {
+  groupId: text(),
+  memberCount: integer("Workers that send heartbeats, which workers over HTTP do not."),
+  topics: array(text()),
+  deadLetterTopic: nullable(text()),
+  ...figures,
+};
+const description = object({
+  ...summary,
+  members: array(object({ memberId: text(), clientId: text(), clientHost: text(), topics: array(text()) })),
+  partitions: array(
+    object({
+      topic: text(),
+      partition: integer(),
+      startOffset: nullable(integer("Every job below it is finished.")),
+      ...figures,
+      error: nullable(text("Why the leader gave no figures.")),
+    }),
+  ),
+});
+
+export function queueRoutes(app: FastifyInstance): void {
+  app.get<{ Querystring: ListQuery }>(
+    "/v1/queues",
+    {
+      schema: {
+        operationId: "listQueues",
+        summary: "List queues by id, with their depth",
+        tags,
+        querystring: listQuery,
+        response: responses({ 200: listSchema("queues", object(summary)) }),
+      },
+    },
+    async ({ caller, query }) => {
+      const { queues } = (await caller.client()).admin;
+      const { rows, ...page } = pageOf(await queues.list({ signal: caller.signal }), ({ groupId }) => groupId, query);
+      const allowed = rows.filter(({ groupId }) => caller.permissions.allows("describe", { type: "group", name: groupId }));
+      const measured = await measureEach(allowed, caller.signal, async ({ groupId }, signal) =>
+        summarize(await queues.describe(groupId, { signal })),
+      );
+      return { queues: rows.map((row) => measured.get(row) ?? { ...row, topics: [], deadLetterTopic: null, ...unknownFigures }), ...page };
+    },
+  );
+
+  app.get<QueueRequest>(
+    "/v1/queues/:queue",
+    {
+      schema: {
+        operationId: "describeQueue",
+        summary: "Describe a queue's workers and the depth of each partition",
+        tags,
+        params: queueParams,
+        response: responses({ 200: description }),
+      },
+    },
+    async ({ caller, params }) => {
+      const { admin } = await caller.client();
+      const queue = await admin.queues.describe(params.queue, { signal: caller.signal });
+      return {
+        ...summarize(queue),
+        members: queue.members.map(({ topicNames, ...member }) => ({ ...member, topics: topicNames })),
+        partitions: queue.partitions.map(({ topic, partition, status, error }) => ({
+          topic,
+          partition,
+          ...(status ?? { startOffset: null, ...unknownFigures }),
+          error: error?.message ?? null,
+        })),
+      };
+    },
+  );
+
+  app.delete<QueueRequest>(
+    "/v1/queues/:queue",
+    {
+      schema: {
+        operationId: "deleteQueue",
+        summary: "Forget a queue's settings and which jobs it has finished",
+        tags,
+        params: queueParams,
+        response: responses({ 204: noContent }),
+      },
+    },
+    async ({ caller, params }, reply) => {
+      const { admin } = await caller.client();
+      await admin.queues.delete(params.queue, { signal: caller.signal });
+      return reply.code(204).send();
+    },
+  );
+
+  app.get<QueueRequest>(
+    "/v1/queues/:queue/settings",
+    {
+      schema: {
+        operationId: "getQueueSettings",
+        summary: "List a queue's settings; an unknown queue has the defaults",
+        tags,
+        params: queueParams,
+        response: responses({ 200: settingList }),
+      },
+    },
+    async ({ caller, params }) => {
+      const { admin } = await caller.client();
+      const stored = await admin.queues.config(params.queue, { signal: caller.signal });
+      const settings = Object.entries(queueConfigTable).map(([key, property]) => {
+        const defaultValue = printValue(property.default);
+        return { key, value: stored[key] ?? defaultValue, isSet: key in stored, defaultValue, about: property.about };
+      });
+      return { settings };
+    },
+  );
+
+  app.patch<QueueRequest & { Body: SettingChanges }>(
+    "/v1/queues/:queue/settings",
+    {
+      schema: {
+        operationId: "changeQueueSettings",
+        summary: "Change the given settings, and create the queue if needed; null resets one to its default",
+        tags,
+        params: queueParams,
+        body: settingChanges({ "share.delivery.count.limit": 3 }),
+        response: responses({ 204: noContent }),
+      },
+    },
+    async ({ caller, params, body }, reply) => {
+      const { admin } = await caller.client();
+      await admin.queues.configure(params.queue, changesOf(body), { signal: caller.signal });
+      return reply.code(204).send();
+    },
+  );
+}
+
+function summarize({ groupId, config, members, partitions }: QueueDetails) {
+  const statuses = partitions.flatMap(({ status }) => status ?? []);
+  const sum = (figure: "depth" | "locked" | "delayed") => statuses.reduce((total, status) => total + status[figure], 0);
+  const oldestAgeMs = statuses.reduce((oldest, status) => Math.max(oldest, status.oldestAgeMs), 0);
+  const isComplete = partitions.every(({ error }) => error === undefined);
+  return {
+    groupId,
+    memberCount: members.length,
+    topics: [...new Set(partitions.map(({ topic }) => topic))],
+    deadLetterTopic: config["errors.deadletterqueue.topic.name"] || null,
+    ...(isComplete ? { depth: sum("depth"), locked: sum("locked"), delayed: sum("delayed"), oldestAgeMs } : unknownFigures),
+  };
+}

@@ -1,0 +1,111 @@
+// A worker's routes: take jobs from a queue, and acknowledge them. The node keeps no state between the two.
+
+import { ClusterError, deadLetterCauseLengthMax } from "@varve/model";
+import type { FastifyInstance } from "fastify";
+import { sendJobs, type ValueFormat, valueFormat } from "../admin/job-list.ts";
+import { jobsPerRequestMax, takeWaitMsMax } from "../admin/limits.ts";
+import { requirePermission } from "../admin/permissions.ts";
+import { decodeReceipt, encodeReceipt } from "../admin/receipts.ts";
+import { type QueueRequest, queueParams } from "../admin/schemas.ts";
+import type { AppContext } from "../context.ts";
+import { HttpError, statusOf } from "../problem.ts";
+import { array, int32Max, integer, noContent, object, recordSchema, responses, text, topicName } from "../schemas.ts";
+
+interface Take {
+  readonly topic: string;
+  readonly limit: number;
+  readonly waitMs: number;
+  readonly from: "start" | "end";
+  readonly values: ValueFormat;
+}
+
+interface Acks {
+  readonly receipts: readonly string[];
+  readonly action: "accept" | "release" | "reject" | "renew";
+  readonly delayMs?: number;
+  readonly cause?: string;
+}
+
+const takeSchema = {
+  operationId: "takeJobs",
+  summary: "Lock and return jobs; the first take creates the queue",
+  tags: ["queues"],
+  params: queueParams,
+  body: object(
+    { topic: topicName },
+    {
+      limit: integer(undefined, { default: 1, minimum: 1, maximum: jobsPerRequestMax }),
+      waitMs: integer("How long to wait if there is no job.", { default: 0, minimum: 0, maximum: takeWaitMsMax }),
+      from: text("Where the queue starts in a topic that is new to it.", { enum: ["start", "end"], default: "start" }),
+      values: valueFormat,
+    },
+  ),
+  response: responses({
+    200: object({
+      jobs: array(
+        object({
+          receipt: text("Acknowledges this delivery, at any node."),
+          deliveryCount: integer("1 for the first delivery."),
+          lockMs: integer("Without an acknowledgement, the job returns to the queue after this long."),
+          record: recordSchema,
+        }),
+      ),
+    }),
+  }),
+};
+
+const acksSchema = {
+  operationId: "acknowledgeJobs",
+  summary: "Finish, release or reject jobs, or renew their locks",
+  tags: ["queues"],
+  params: queueParams,
+  body: object(
+    { receipts: { ...array(text(undefined, { maxLength: 500 })), minItems: 1, maxItems: jobsPerRequestMax, uniqueItems: true } },
+    {
+      action: text("release counts a failed attempt, and reject dead-letters the job at once.", {
+        enum: ["accept", "release", "reject", "renew"],
+        default: "accept",
+      }),
+      delayMs: integer("With release: when the job returns. Defaults to the queue's backoff.", { minimum: 0, maximum: int32Max }),
+      cause: text("With release or reject: goes into the dead letter.", { maxLength: deadLetterCauseLengthMax }),
+    },
+  ),
+  response: responses({ 204: noContent }),
+};
+
+export function workerRoutes(app: FastifyInstance, { memory, draining }: AppContext): void {
+  app.post<QueueRequest & { Body: Take }>("/v1/queues/:queue/take", { schema: takeSchema }, async ({ caller, params, body }, reply) => {
+    const { topic, limit, waitMs } = body;
+    // A take may create the queue and its dead-letter topic before a broker checks these.
+    requirePermission(caller, "read", { type: "group", name: params.queue });
+    requirePermission(caller, "read", { type: "topic", name: topic });
+    const { raw } = await caller.client();
+    const from = body.from === "start" ? "earliest" : "latest";
+    const taken = await raw.jobs.take(params.queue, topic, { limit, waitMs, from, stopWaiting: draining, signal: caller.signal });
+    const jobs = taken.map(({ location, ...job }) => ({ receipt: encodeReceipt(location), deliveryCount: location.deliveryCount, ...job }));
+    return sendJobs(reply, memory, jobs, body.values);
+  });
+
+  app.post<QueueRequest & { Body: Acks }>("/v1/queues/:queue/acks", { schema: acksSchema }, async ({ caller, params, body }, reply) => {
+    const { raw } = await caller.client();
+    const results = await raw.jobs.acknowledge(params.queue, body.receipts.map(decodeReceipt), actionOf(body), { signal: caller.signal });
+    const failed = results.flatMap((failure, index) => (failure === undefined ? [] : [{ index, ...failure }]));
+    if (failed.length === 0) return reply.code(204).send();
+    const { index, code, message } = failed[0]!;
+    const others = results.length === 1 ? "" : ` (${failed.length} of ${results.length} receipts failed)`;
+    throw new HttpError(statusOf(code), code, `receipts.${index}: ${message}${others}`, {
+      members: { failed: failed.map(({ index, code, outcome }) => ({ index, code, outcome })) },
+    });
+  });
+}
+
+function actionOf({ action: kind, delayMs, cause }: Acks) {
+  if (delayMs !== undefined && kind !== "release")
+    throw new ClusterError("INVALID_REQUEST", `delayMs needs the action release, not ${kind}`);
+  const given = cause?.slice(0, deadLetterCauseLengthMax).toWellFormed();
+  if (kind === "release") return { kind, delayMs, cause: given ?? "released by the worker" };
+  if (kind === "reject") return { kind, cause: given ?? "rejected by the worker" };
+  // The default action would finish a job that the worker meant to report as failed.
+  if (cause !== undefined) throw new ClusterError("INVALID_REQUEST", `cause needs the action release or reject, not ${kind}`);
+  return { kind };
+}

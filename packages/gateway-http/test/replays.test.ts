@@ -1,0 +1,107 @@
+// The replay routes: runs, their owners and limits, and diffs.
+
+import type { Varve } from "@varve/client";
+import { startCluster, type TestCluster } from "@varve/testing";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { basic, type Call, httpClient } from "./http.ts";
+
+const patiently = { timeout: 60_000 };
+const superUser = { username: "admin", password: "admin-password" };
+let cluster: TestCluster;
+let varve: Varve;
+let call: Call;
+beforeAll(async () => {
+  cluster = await startCluster({ brokers: 1, http: true, superUser });
+  varve = await cluster.connect();
+  call = httpClient(cluster.httpUrls[0]!, { headers: basic(superUser) });
+  await varve.admin.createTopic({ name: "orders", partitions: 2 });
+  await varve.send(
+    "orders",
+    Array.from({ length: 20 }, (_, id) => ({ partition: id % 2, key: `k${id}`, value: JSON.stringify({ id }) })),
+  );
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+const into = (topic: string, more = {}) => ({ topic: "orders", to: { topic }, ...more });
+const slowlyInto = (topic: string) => into(topic, { rate: 0.001 });
+const runOf = async (as: Call, id: string) => (await as(`GET /v1/replays/${id}`)).json;
+
+async function newUser(username: string): Promise<Call> {
+  const login = { username, password: `${username}-password` };
+  await varve.admin.security.createUser(username, login.password);
+  await varve.admin.security.createAcls([{ principal: `User:${username}`, operation: "all", resourceType: "topic", resourceName: "*" }]);
+  return httpClient(cluster.httpUrls[0]!, { headers: basic(login) });
+}
+
+test("a plan changes nothing, a run copies the selection, and a diff finds what it left out", async () => {
+  const spec = into("copy", { from: "2", filter: "value.id != 10" });
+  expect((await call("POST /v1/replays/plan", spec)).json).toMatchObject({ total: 16, partitions: [{ from: 2, until: 10 }, { from: 2 }] });
+  expect((await call("GET /v1/topics/copy")).status).toBe(404);
+  const { status, headers, json } = await call("POST /v1/replays", spec);
+  expect([status, headers.location, json.spec]).toEqual([202, `/v1/replays/${json.id}`, spec]);
+  await expect
+    .poll(() => runOf(call, json.id), patiently)
+    .toMatchObject({ state: "finished", progress: { written: 15, filtered: 1, remaining: 0 } });
+  expect((await call(`POST /v1/replays/${json.id}/cancel`)).json.state).toBe("finished");
+  expect((await call("POST /v1/replays/diff", { source: { topic: "orders", from: "2" }, target: { topic: "copy" } })).json).toMatchObject({
+    equal: false,
+    differences: [{ kind: "missing", key: "k10", source: { partition: 0, offset: 5 }, target: null }],
+  });
+});
+
+test.each([
+  { to: { file: "replayed.jsonl" } },
+  { to: { url: "replayed" } },
+  { to: { topic: "never", handler: "process.exit()" } },
+  { stateDirectory: "state" },
+  { filter: "value.a.exists(x, value.a.exists(y, x == y))" },
+  { from: "8", until: "2" },
+  { partitions: [5] },
+])("the replay %j is rejected and leaves nothing behind", async (change) => {
+  const before = (await call("GET /v1/replays")).json;
+  expect((await call("POST /v1/replays", into("never", change))).status).toBe(400);
+  expect((await call("GET /v1/replays")).json).toEqual(before);
+  expect((await call("GET /v1/topics/never")).status).toBe(404);
+});
+
+test("a run that the target rejects fails with the reason", async () => {
+  await varve.admin.createTopic({ name: "keyless", partitions: 1 });
+  await varve.admin.createTopic({ name: "compacted", partitions: 1, config: { "cleanup.policy": "compact" } });
+  await varve.send("keyless", { value: "a" });
+  const { id } = (await call("POST /v1/replays", { topic: "keyless", to: { topic: "compacted" } })).json;
+  await expect
+    .poll(() => runOf(call, id), patiently)
+    .toMatchObject({ state: "failed", error: { code: "INVALID_RECORD", detail: expect.stringContaining("offset 0 of keyless-0") } });
+});
+
+test("running replays are limited per user and per node, and a cancel frees a place", async () => {
+  const [ann, bob] = [await newUser("ann"), await newUser("bob")];
+  await varve.admin.createTopic({ name: "slow" });
+  const started = [];
+  for (const as of [ann, ann, ann, bob, bob, call]) started.push({ as, ...(await as("POST /v1/replays", slowlyInto("slow"))) });
+  expect(started.map(({ status }) => status)).toEqual([202, 202, 429, 202, 202, 429]);
+  for (const { as, json } of started.filter(({ status }) => status === 202)) {
+    expect((await call(`POST /v1/replays/${json.id}/cancel`)).status).toBe(404);
+    expect((await as(`POST /v1/replays/${json.id}/cancel`)).json).toMatchObject({ state: "cancelled", error: null });
+  }
+  expect((await ann("POST /v1/replays", into("slow"))).status).toBe(202);
+});
+
+test("removing a user ends its replays, and a new user of that name does not see them", async () => {
+  const eve = await newUser("eve");
+  for (const _ of [1, 2]) expect((await eve("POST /v1/replays", slowlyInto("orders"))).status).toBe(202);
+  await varve.admin.security.deleteUser("eve");
+  const successor = await newUser("eve");
+  expect((await successor("GET /v1/replays")).json).toEqual({ replays: [] });
+  // The limit counts by name, so this starts only once the others have ended.
+  await expect.poll(async () => (await successor("POST /v1/replays", into("after"))).status, patiently).toBe(202);
+});
+
+test("a restart ends and forgets a replay, and keeps what it wrote", async () => {
+  const { id } = (await call("POST /v1/replays", slowlyInto("partial"))).json;
+  await expect.poll(async () => (await runOf(call, id)).progress.written, patiently).toBe(1);
+  await cluster.kill(1);
+  await cluster.restart(1);
+  await expect.poll(() => runOf(call, id), patiently).toMatchObject({ status: 404, advice: expect.stringContaining("restart") });
+  expect((await call("GET /v1/topics/partial/records")).json.records).toHaveLength(1);
+});
