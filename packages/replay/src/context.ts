@@ -2,6 +2,7 @@
 
 import type { Varve } from "@varve/client";
 import { type Disk, DiskError, type DiskFile, syncWriteBytesMax } from "@varve/runtime";
+import type { RecordFilter } from "./filter.ts";
 
 export type Directory = Pick<Disk, "open" | "rename" | "syncDirectory" | "lock">;
 
@@ -19,6 +20,8 @@ export interface ReplayOptions {
   readonly signal?: AbortSignal | undefined;
   /** Replaces the file system and HTTP, for a simulation. */
   readonly ports?: ReplayPorts | undefined;
+  /** Replaces `compileFilter`, for a server that limits the cost of its callers' filters. */
+  readonly compileFilter?: ((expression: string) => Promise<RecordFilter>) | undefined;
 }
 
 export interface Context {

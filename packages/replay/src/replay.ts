@@ -30,7 +30,7 @@ export async function identifyReplay(context: Context, spec: ReplaySpec, options
   const { topic, from = "earliest", until = "latest", where, stateDirectory } = spec;
   checkPositive({ rate: spec.rate, speed: spec.speed });
   if (stateDirectory === "") throw new ReplayError("invalid", "the state directory must not be an empty string");
-  const filter = where === undefined ? undefined : await compileFilter(where);
+  const filter = where === undefined ? undefined : await (options.compileFilter ?? compileFilter)(where);
   const ports = options.ports ?? nodePorts;
   const source = await varve.admin.describeTopic(topic, { signal });
   const target = createTarget(context, ports, spec, source);

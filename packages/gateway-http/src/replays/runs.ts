@@ -1,6 +1,7 @@
 // The replays that run on this node, and the latest that have ended. They live only in memory:
 // a replay keeps no checkpoint here, and a restart forgets it.
 
+import { compileBoundedFilter } from "@varve/gateway";
 import { ClusterError, uuidToText } from "@varve/model";
 import { type ReplayPlan, type ReplayProgress, type ReplaySpec, runReplay } from "@varve/replay";
 import { formatAddress, plaintextConnection } from "@varve/runtime";
@@ -111,6 +112,7 @@ export class ReplayRuns {
     using lease = await gateway.acquire(owner);
     const { filterWarning } = await runReplay(lease.varve, spec, {
       signal: stop.signal,
+      compileFilter: compileBoundedFilter,
       onPlan(plan) {
         run.plan = plan;
         logger.info("replay started", { id: run.id, user: owner.user, source: plan.source, target: plan.target, offsets: plan.total });

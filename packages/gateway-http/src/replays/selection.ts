@@ -1,6 +1,5 @@
 // Turns a request's range and filter into replay's `Selection`, and replay's errors into problems.
 
-import { compileBoundedFilter } from "@varve/gateway";
 import type { ErrorCode } from "@varve/model";
 import { type Bound, ReplayError, type ReplayErrorKind, type Selection } from "@varve/replay";
 import type { Caller } from "../access/caller.ts";
@@ -38,12 +37,14 @@ export function selectionSchema(required: Readonly<Record<string, Schema>> = {},
   );
 }
 
-/** @throws {ClusterError} for a bad position, a costly filter, or a topic that the caller may not read. */
-export async function toSelection(caller: Caller, body: SelectionBody, nowMs: number): Promise<Selection> {
+/**
+ * The filter is unchecked: give replay `compileBoundedFilter` with it.
+ * @throws {ClusterError} for a bad position, or a topic that the caller may not read.
+ */
+export function toSelection(caller: Caller, body: SelectionBody, nowMs: number): Selection {
   const { topic, from = "start", until = "end", partitions, skipExpired } = body;
   requirePermission(caller, "read", { type: "topic", name: topic });
   const where = body.filter?.trim() || undefined;
-  if (where !== undefined) await compileBoundedFilter(where);
   const toBound = (name: string, given: typeof from): Bound => (typeof given === "string" ? parsePlace(name, given, nowMs) : given);
   return { topic, from: toBound("from", from), until: toBound("until", until), partitions, where, skipExpired };
 }

@@ -1,5 +1,6 @@
 // POST /v1/replays/diff: compares the keys, values, headers and order of two ranges.
 
+import { compileBoundedFilter } from "@varve/gateway";
 import { diffTopics } from "@varve/replay";
 import type { FastifyInstance } from "fastify";
 import { LongRequests } from "../admin/long-requests.ts";
@@ -56,9 +57,9 @@ export function diffRoute(app: FastifyInstance, { gateway }: AppContext): void {
   const diffs = new LongRequests("diff", "Compare a shorter range or fewer partitions, or use `varve replay diff`.");
   app.post<{ Body: Diff }>("/v1/replays/diff", { schema }, async ({ caller, body }) => {
     const nowMs = gateway.ports.clock.wallMs();
-    const [source, target] = [await toSelection(caller, body.source, nowMs), await toSelection(caller, body.target, nowMs)];
+    const [source, target] = [toSelection(caller, body.source, nowMs), toSelection(caller, body.target, nowMs)];
     const varve = await caller.client();
-    const options = { timestamps: body.timestamps, limit: body.limit, window: windowRecords };
+    const options = { timestamps: body.timestamps, limit: body.limit, window: windowRecords, compileFilter: compileBoundedFilter };
     const report = await diffs
       .run(caller.signal, (signal) => diffTopics(varve, source, target, { ...options, signal }))
       .catch(rethrowAsProblem);

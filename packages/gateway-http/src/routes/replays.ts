@@ -1,5 +1,6 @@
 // /v1/replays: plan, start, follow and cancel replays. The only target is a topic.
 
+import { compileBoundedFilter } from "@varve/gateway";
 import { planReplay, type ReplayPlan, type ReplaySpec } from "@varve/replay";
 import type { FastifyInstance } from "fastify";
 import type { Caller } from "../access/caller.ts";
@@ -58,10 +59,10 @@ export function replayRoutes(app: FastifyInstance, context: AppContext): void {
   const { nodeId, ports } = context.gateway;
   const runs = new ReplayRuns(context);
 
-  async function toSpec(caller: Caller, { to: { topic }, rate, speed, ...selection }: ReplayBody): Promise<ReplaySpec> {
+  function toSpec(caller: Caller, { to: { topic }, rate, speed, ...selection }: ReplayBody): ReplaySpec {
     // A run would create the target before a broker denies the first write.
     requirePermission(caller, "write", { type: "topic", name: topic });
-    return { ...(await toSelection(caller, selection, ports.clock.wallMs())), to: { topic }, rate, speed };
+    return { ...toSelection(caller, selection, ports.clock.wallMs()), to: { topic }, rate, speed };
   }
 
   function find({ principal }: Caller, id: string): Run {
@@ -92,8 +93,9 @@ export function replayRoutes(app: FastifyInstance, context: AppContext): void {
       },
     },
     async ({ caller, body }) => {
-      const replay = await toSpec(caller, body);
-      return describePlan(await planReplay(await caller.client(), replay, { signal: caller.signal }).catch(rethrowAsProblem));
+      const replay = toSpec(caller, body);
+      const options = { compileFilter: compileBoundedFilter, signal: caller.signal };
+      return describePlan(await planReplay(await caller.client(), replay, options).catch(rethrowAsProblem));
     },
   );
 
@@ -109,7 +111,7 @@ export function replayRoutes(app: FastifyInstance, context: AppContext): void {
       },
     },
     async ({ caller, body }, reply) => {
-      const run = await runs.start(caller, await toSpec(caller, body), body);
+      const run = await runs.start(caller, toSpec(caller, body), body);
       return reply.code(202).header("location", `/v1/replays/${run.id}`).send(describe(run));
     },
   );

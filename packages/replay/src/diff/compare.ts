@@ -2,7 +2,7 @@
 // or a share of the keys if the partition counts differ. Only buckets that differ are read again.
 
 import type { Varve } from "@varve/client";
-import { type Context, createContext } from "../context.ts";
+import { type Context, createContext, type ReplayOptions } from "../context.ts";
 import { compileFilter } from "../filter.ts";
 import { Hash } from "../hash.ts";
 import { resolveRange, withoutExpired } from "../range.ts";
@@ -11,7 +11,7 @@ import { align, Lookahead } from "./align.ts";
 import { type Fingerprint, readFingerprints, type Side } from "./fingerprints.ts";
 import { classify, type DiffReport } from "./report.ts";
 
-export interface DiffOptions {
+export interface DiffOptions extends Pick<ReplayOptions, "compileFilter"> {
   /** Whether timestamps must be equal too. Default false. */
   readonly timestamps?: boolean | undefined;
   /** Examples listed for each kind of difference. Default 10. */
@@ -28,7 +28,7 @@ export async function diffTopics(varve: Varve, source: Selection, target: Select
   const context = createContext(varve, options);
   const nowMs = varve.raw.ports.clock.wallMs();
   const resolve = async (selection: Selection): Promise<Side> => {
-    const filter = selection.where === undefined ? undefined : await compileFilter(selection.where);
+    const filter = selection.where === undefined ? undefined : await (options.compileFilter ?? compileFilter)(selection.where);
     const description = await varve.admin.describeTopic(selection.topic, { signal: context.signal });
     const range = await resolveRange(context, selection, description, nowMs);
     return { range: await withoutExpired(context, range, selection.skipExpired), filter };
