@@ -473,6 +473,37 @@ importers:
         specifier: workspace:*
         version: link:../security
 
+  packages/gateway-grpc:
+    dependencies:
+      '@varve/client':
+        specifier: workspace:*
+        version: link:../client
+      '@varve/gateway':
+        specifier: workspace:*
+        version: link:../gateway
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../model
+      '@varve/proto':
+        specifier: workspace:*
+        version: link:../proto
+      '@varve/runtime':
+        specifier: workspace:*
+        version: link:../runtime
+      '@varve/transport-grpc':
+        specifier: workspace:*
+        version: link:../transport-grpc
+      protobufjs:
+        specifier: 7.6.5
+        version: 7.6.5
+    devDependencies:
+      '@grpc/grpc-js':
+        specifier: 'catalog:'
+        version: 1.14.7
+      '@varve/testing':
+        specifier: workspace:*
+        version: link:../testing
+
   packages/gateway-http:
     dependencies:
       '@fastify/swagger':
@@ -739,6 +770,9 @@ importers:
       '@varve/gateway':
         specifier: workspace:*
         version: link:../gateway
+      '@varve/gateway-grpc':
+        specifier: workspace:*
+        version: link:../gateway-grpc
       '@varve/gateway-http':
         specifier: workspace:*
         version: link:../gateway-http

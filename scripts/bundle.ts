@@ -21,7 +21,11 @@ const occasionalModules =
 
 /** Each file costs half a millisecond at startup, so modules that load together share one. */
 const chunks = [
-  { name: "shared", test: /\/packages\/(?:model|record|runtime|proto|api|transport-grpc\/src\/(?!node\/))\b/, priority: 4 },
+  {
+    name: "shared",
+    test: /\/packages\/(?:model|record|runtime|proto(?!\/src\/reflection)|api|transport-grpc\/src\/(?!node\/))\b/,
+    priority: 4,
+  },
   { name: "http2", test: /\/transport-grpc\/src\/node\/(?!grpc-js\/|network\.ts)/, priority: 4 },
   { name: "grpc", test: /\/(?:@grpc\/grpc-js|transport-grpc\/src\/node)\//, priority: 3 },
   { name: "server", test: /\/packages\/(?:metadata|log|partition|controller|broker|server)\//, priority: 2 },

@@ -18,7 +18,11 @@ const occasionalModules =
 
 /** Each file costs half a millisecond at startup, so modules that load together share one. */
 const commandChunks = [
-  { name: "shared", test: /\/packages\/(?:model|record|runtime|proto|api|client|transport-grpc\/src\/(?!node\/))\b/, priority: 3 },
+  {
+    name: "shared",
+    test: /\/packages\/(?:model|record|runtime|proto(?!\/src\/reflection)|api|client|transport-grpc\/src\/(?!node\/))\b/,
+    priority: 3,
+  },
   { name: "server", test: /\/packages\/(?:raft|metadata|log|partition|controller|broker|server)\//, priority: 2 },
   { name: "command-line", test: /\/packages\/cli\/src\/(?!commands\/|main\.ts)/, except: occasionalModules, priority: 1 },
 ].map(({ test, except, ...chunk }) => ({

@@ -73,12 +73,21 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
     job: "produces and reads for callers that do not find leaders themselves, in no protocol",
     mayImport: ["model", "runtime", "record", "api", "security", "client", "replay"],
   },
+  "gateway-grpc": {
+    layer: 8,
+    job: "gRPC server reflection, and the gateway over gRPC",
+    mayImport: ["model", "runtime", "proto", "transport-grpc", "client", "gateway"],
+  },
   "gateway-http": {
     layer: 8,
     job: "the gateway over HTTP",
     mayImport: ["model", "runtime", "api", "security", "client", "replay", "gateway", "console"],
   },
-  server: { layer: 9, job: "composes one process from configuration", mayImport: ["gateway", "gateway-http", ...belowServer] },
+  server: {
+    layer: 9,
+    job: "composes one process from configuration",
+    mayImport: ["gateway", "gateway-grpc", "gateway-http", ...belowServer],
+  },
   cli: { layer: 10, job: "the varve command", mayImport: ["server", "client", "replay", "load", "gateway", ...belowServer] },
   testing: {
     layer: 10,

@@ -5242,6 +5242,344 @@ export const descriptor: object = {
                   "id": 2
                 }
               }
+            },
+            "Records": {
+              "methods": {
+                "Publish": {
+                  "requestType": "PublishRequest",
+                  "responseType": "PublishResponse"
+                },
+                "Subscribe": {
+                  "requestType": "SubscribeRequest",
+                  "responseType": "SubscribeResponse",
+                  "responseStream": true
+                }
+              }
+            },
+            "PublishRequest": {
+              "fields": {
+                "topic": {
+                  "type": "string",
+                  "id": 1
+                },
+                "records": {
+                  "rule": "repeated",
+                  "type": "NewRecord",
+                  "id": 2
+                }
+              }
+            },
+            "NewRecord": {
+              "oneofs": {
+                "keyForm": {
+                  "oneof": [
+                    "key",
+                    "keyBytes"
+                  ]
+                },
+                "valueForm": {
+                  "oneof": [
+                    "value",
+                    "valueBytes"
+                  ]
+                },
+                "_partition": {
+                  "oneof": [
+                    "partition"
+                  ]
+                },
+                "_timestamp": {
+                  "oneof": [
+                    "timestamp"
+                  ]
+                },
+                "_delayMs": {
+                  "oneof": [
+                    "delayMs"
+                  ]
+                }
+              },
+              "fields": {
+                "key": {
+                  "type": "string",
+                  "id": 1
+                },
+                "keyBytes": {
+                  "type": "bytes",
+                  "id": 2
+                },
+                "value": {
+                  "type": "string",
+                  "id": 3
+                },
+                "valueBytes": {
+                  "type": "bytes",
+                  "id": 4
+                },
+                "headers": {
+                  "rule": "repeated",
+                  "type": "RecordHeader",
+                  "id": 5
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 6,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "timestamp": {
+                  "type": "int64",
+                  "id": 7,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "delayMs": {
+                  "type": "int64",
+                  "id": 8,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                }
+              }
+            },
+            "RecordHeader": {
+              "oneofs": {
+                "valueForm": {
+                  "oneof": [
+                    "value",
+                    "valueBytes"
+                  ]
+                }
+              },
+              "fields": {
+                "name": {
+                  "type": "string",
+                  "id": 1
+                },
+                "value": {
+                  "type": "string",
+                  "id": 3
+                },
+                "valueBytes": {
+                  "type": "bytes",
+                  "id": 4
+                }
+              }
+            },
+            "PublishResponse": {
+              "fields": {
+                "results": {
+                  "rule": "repeated",
+                  "type": "PublishResult",
+                  "id": 1
+                },
+                "failed": {
+                  "type": "uint32",
+                  "id": 2
+                }
+              }
+            },
+            "PublishResult": {
+              "oneofs": {
+                "_partition": {
+                  "oneof": [
+                    "partition"
+                  ]
+                },
+                "_offset": {
+                  "oneof": [
+                    "offset"
+                  ]
+                }
+              },
+              "fields": {
+                "partition": {
+                  "type": "int32",
+                  "id": 1,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "offset": {
+                  "type": "int64",
+                  "id": 2,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "error": {
+                  "type": "Error",
+                  "id": 3
+                },
+                "outcomeUnknown": {
+                  "type": "bool",
+                  "id": 4
+                }
+              }
+            },
+            "SubscribeRequest": {
+              "fields": {
+                "topics": {
+                  "rule": "repeated",
+                  "type": "string",
+                  "id": 1
+                },
+                "start": {
+                  "type": "string",
+                  "id": 2
+                },
+                "cursor": {
+                  "type": "string",
+                  "id": 3
+                },
+                "filter": {
+                  "type": "string",
+                  "id": 4
+                },
+                "limit": {
+                  "type": "uint64",
+                  "id": 5
+                },
+                "asBytes": {
+                  "type": "bool",
+                  "id": 6
+                },
+                "partitions": {
+                  "rule": "repeated",
+                  "type": "uint32",
+                  "id": 7
+                }
+              }
+            },
+            "SubscribeResponse": {
+              "fields": {
+                "records": {
+                  "rule": "repeated",
+                  "type": "StoredRecord",
+                  "id": 1
+                },
+                "cursor": {
+                  "type": "string",
+                  "id": 2
+                },
+                "gap": {
+                  "type": "OffsetGap",
+                  "id": 3
+                },
+                "topicChange": {
+                  "type": "TopicChange",
+                  "id": 4
+                }
+              }
+            },
+            "OffsetGap": {
+              "fields": {
+                "topic": {
+                  "type": "string",
+                  "id": 1
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 2
+                },
+                "fromOffset": {
+                  "type": "int64",
+                  "id": 3
+                },
+                "toOffset": {
+                  "type": "int64",
+                  "id": 4
+                },
+                "reason": {
+                  "type": "string",
+                  "id": 5
+                }
+              }
+            },
+            "TopicChange": {
+              "fields": {
+                "topic": {
+                  "type": "string",
+                  "id": 1
+                },
+                "change": {
+                  "type": "string",
+                  "id": 2
+                }
+              }
+            },
+            "StoredRecord": {
+              "oneofs": {
+                "keyForm": {
+                  "oneof": [
+                    "key",
+                    "keyBytes"
+                  ]
+                },
+                "valueForm": {
+                  "oneof": [
+                    "value",
+                    "valueBytes"
+                  ]
+                },
+                "_partition": {
+                  "oneof": [
+                    "partition"
+                  ]
+                },
+                "_offset": {
+                  "oneof": [
+                    "offset"
+                  ]
+                }
+              },
+              "fields": {
+                "key": {
+                  "type": "string",
+                  "id": 1
+                },
+                "keyBytes": {
+                  "type": "bytes",
+                  "id": 2
+                },
+                "value": {
+                  "type": "string",
+                  "id": 3
+                },
+                "valueBytes": {
+                  "type": "bytes",
+                  "id": 4
+                },
+                "headers": {
+                  "rule": "repeated",
+                  "type": "RecordHeader",
+                  "id": 5
+                },
+                "partition": {
+                  "type": "int32",
+                  "id": 6,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "timestamp": {
+                  "type": "int64",
+                  "id": 7
+                },
+                "offset": {
+                  "type": "int64",
+                  "id": 8,
+                  "options": {
+                    "proto3_optional": true
+                  }
+                },
+                "topic": {
+                  "type": "string",
+                  "id": 9
+                }
+              }
             }
           }
         }

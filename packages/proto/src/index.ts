@@ -8,3 +8,4 @@ export * from "./coordination-methods.ts";
 export * from "./metadata-record.ts";
 export * from "./methods.ts";
 export * from "./package-definition.ts";
+export * from "./reflected-files.ts";

@@ -36,6 +36,14 @@ type Codecs<Definition> = {
 export const produceMethod = "/varve.v1.Data/Produce";
 export const fetchMethod = "/varve.v1.Data/Fetch";
 
+/** Served by packages/gateway-grpc, which has their codecs. */
+export const gatewayMethods = {
+  publish: "/varve.v1.Records/Publish",
+  subscribe: "/varve.v1.Records/Subscribe",
+  reflection: "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
+  reflectionAlpha: "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
+} as const;
+
 export const adminMethods: Codecs<AdminDefinition> = {
   DescribeCluster: serviceMethod("Admin", "DescribeCluster"),
   ListTopics: serviceMethod("Admin", "ListTopics"),

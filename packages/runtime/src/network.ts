@@ -101,6 +101,8 @@ export interface IncomingStream extends StreamEnd {
    * is reset: `closed` fires here with this status, and the client gets RESOURCE_EXHAUSTED.
    */
   finish(status: StreamStatus): void;
+  /** Makes `write` return false from this many unsent bytes. Absent on a network whose buffers are fixed. */
+  limitUnsentBytes?(bytesMax: number): void;
 }
 
 export interface MessageListener {

@@ -4,7 +4,7 @@ import type { Broker } from "@varve/broker";
 import { type ListenerId, relayListener, type ServerConfig } from "@varve/model";
 import type { MemoryPool } from "@varve/runtime";
 import type { AccessControl } from "@varve/security";
-import { type Health, requestPool, serveGrpc } from "@varve/transport-grpc";
+import { type GatewayRoute, type Health, requestPool, serveGrpc } from "@varve/transport-grpc";
 import type { KafkaListener } from "@varve/transport-kafka";
 import { hashingOf } from "./access.ts";
 import { kafkaListenerName } from "./advertised.ts";
@@ -25,18 +25,19 @@ interface Served {
   readonly access: AccessControl;
   readonly health: Health;
   readonly relay: RelayEndpoint;
+  readonly loadGateway: () => Promise<GatewayRoute>;
 }
 
 /** @throws if an address cannot be bound; nothing is left open then. */
 export async function listenForClients(config: ServerConfig, ports: ServerPorts, served: Served): Promise<ClientListeners> {
-  const { health } = served;
+  const { health, loadGateway } = served;
   const { clock, logger, metrics } = ports;
   const pool = requestPool(config["memory.pool.bytes"]);
   const [endpoint, ...additionalEndpoints] = config.listener.map((address, at) => endpointOf(address, at, ports, served));
   additionalEndpoints.push(relayEndpointOf(served));
   const network = served.relay.clientNetwork(await ports.loadNetwork());
   const limits = transportLimits(config);
-  const grpc = await serveGrpc({ ...endpoint!, additionalEndpoints, network, pool, limits, health, clock, logger, metrics });
+  const grpc = await serveGrpc({ ...endpoint!, additionalEndpoints, network, pool, limits, health, loadGateway, clock, logger, metrics });
   try {
     const kafka = config["kafka.listener"].length === 0 ? undefined : await listenForKafka(config, ports, served, pool);
     return {

@@ -159,8 +159,10 @@ async function start(
   if (known !== undefined && known !== clusterId) throw foreignMetadata(clusterId, known);
 
   const health = new Health();
+  const loadGateway = async () => (await gateways!.loadGrpc()).route;
   const listener =
-    broker && components.add(await listenForClients(config, ports, { broker, access, health, relay }), (open) => open.drain(0));
+    broker &&
+    components.add(await listenForClients(config, ports, { broker, access, health, relay, loadGateway }), (open) => open.drain(0));
   const gateways = broker && components.add(new Gateways(config, ports, { broker, access, relay }), closeComponent);
   const addresses = listener?.grpcAddresses ?? [];
   const kafkaAddresses = listener?.kafkaAddresses ?? [];

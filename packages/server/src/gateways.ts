@@ -1,7 +1,8 @@
-// Creates a broker's gateway on first use, and opens its HTTP listener if that is configured.
+// Creates a broker's gateway and its gRPC services on first use, and opens its HTTP listener if that is configured.
 
 import type { Broker } from "@varve/broker";
 import type { Gateway } from "@varve/gateway";
+import type { GrpcGateway } from "@varve/gateway-grpc";
 import type { HttpGateway, HttpGatewayOptions } from "@varve/gateway-http";
 import { topicByName } from "@varve/metadata";
 import { hostOf, relayAddress, type ServerConfig } from "@varve/model";
@@ -23,7 +24,9 @@ export class Gateways {
   readonly #ports: ServerPorts;
   readonly #served: Served;
   #gateway: Promise<Gateway> | undefined;
+  #grpc: Promise<GrpcGateway> | undefined;
   #http: HttpGateway | undefined;
+  #isDraining = false;
 
   constructor(config: ServerConfig, ports: ServerPorts, served: Served) {
     this.#config = config;
@@ -39,6 +42,12 @@ export class Gateways {
   load(): Promise<Gateway> {
     this.#gateway ??= this.#create();
     return this.#gateway;
+  }
+
+  /** The reflection and Records services of the client listener. */
+  loadGrpc(): Promise<GrpcGateway> {
+    this.#grpc ??= this.#createGrpc();
+    return this.#grpc;
   }
 
   /** @throws if the address is in use. */
@@ -60,14 +69,22 @@ export class Gateways {
     });
   }
 
-  /** Finishes the HTTP requests in flight for at most `graceMs`. */
+  /** Ends subscriptions, and finishes the requests in flight for at most `graceMs`. */
   async drain(graceMs: number): Promise<void> {
-    await this.#http?.drain(graceMs);
+    this.#isDraining = true;
+    await Promise.all([this.#http?.drain(graceMs), this.#grpc?.then((grpc) => grpc.drain(graceMs))]);
   }
 
   async close(): Promise<void> {
     await this.drain(0);
     await (await this.#gateway)?.close();
+  }
+
+  async #createGrpc(): Promise<GrpcGateway> {
+    const { grpcGateway } = await import("@varve/gateway-grpc");
+    const grpc = await grpcGateway(await this.load());
+    if (this.#isDraining) await grpc.drain(0);
+    return grpc;
   }
 
   async #create(): Promise<Gateway> {

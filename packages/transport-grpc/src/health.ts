@@ -10,6 +10,7 @@ import { failedStatus, toClusterError } from "./status.ts";
 const services: ReadonlySet<string> = new Set([
   "",
   "varve.v1.Data",
+  "varve.v1.Records",
   "varve.v1.Admin",
   "varve.v1.Groups",
   "varve.v1.Transactions",

@@ -4,6 +4,7 @@ import type { MessageNetwork } from "@varve/runtime";
 
 export { ConnectionQuotaError, isAccessError, TlsError } from "./access-errors.ts";
 export { type GrpcCaller, type GrpcCallerOptions, grpcCaller } from "./caller.ts";
+export type { GatewayRoute } from "./deferred-gateway.ts";
 export type { FetchCall, FetchCallEvents, FetchDone } from "./fetch-call.ts";
 export { Health } from "./health.ts";
 export * from "./limits.ts";
@@ -11,8 +12,11 @@ export { type ClientEndpoint, type GrpcListener, type GrpcListenerOptions, reque
 export { type ConnectPeersOptions, connectPeers, type Peers } from "./peers/connect-peers.ts";
 export { type PeerListener, type ServePeersOptions, servePeers } from "./peers/serve-peers.ts";
 export type { ProduceCall, ProduceCallEvents, ProduceDone } from "./produce-call.ts";
-export type { GrpcServices } from "./served-stream.ts";
+export { UnaryCall, type UnaryHandler } from "./serve-unary.ts";
+export { drainingStatus, type GrpcServices, type GrpcSession, type ServedContext, type ServedStream } from "./served-stream.ts";
 export { secureNetwork } from "./sessions/secure-network.ts";
+export { errorStatus, failedStatus, okStatus, toClusterError } from "./status.ts";
+export { WireReader } from "./wire-reader.ts";
 
 /** Loads the network on demand, which saves 40 ms in processes that do not use it. */
 export async function loadGrpcNetwork(): Promise<MessageNetwork> {

@@ -1,7 +1,7 @@
 // The client-facing gRPC server: gives each connection a gate, sweeps the open streams, and drains
 // them on shutdown.
 
-import { healthMethods, produceMethod, securityMethods } from "@varve/proto";
+import { gatewayMethods, healthMethods, produceMethod, securityMethods } from "@varve/proto";
 import {
   type Clock,
   type IncomingConnection,
@@ -17,6 +17,7 @@ import {
   type Timer,
 } from "@varve/runtime";
 import { type Gatekeeper, unauthenticatedBytesMax } from "@varve/security";
+import { DeferredGateway, type GatewayRoute } from "./deferred-gateway.ts";
 import { type Health, HealthWatch } from "./health.ts";
 import {
   adminRequestBytesMax,
@@ -52,6 +53,8 @@ export interface GrpcListenerOptions extends ClientEndpoint {
   readonly limits?: Partial<GrpcLimits>;
   /** Shared with other transports. Defaults to a private pool of `producePoolBytesMax`. */
   readonly pool?: MemoryPool;
+  /** Gives the handlers of reflection and `Records` when a call needs them. Without it they are UNIMPLEMENTED. */
+  readonly loadGateway?: () => Promise<GatewayRoute>;
   /** While not serving, only health calls are accepted. `drain` sets it to not serving. */
   readonly health: Health;
   readonly clock: Clock;
@@ -130,6 +133,7 @@ class GrpcServer implements GrpcListener {
       context,
       counts,
       health,
+      gateway: new DeferredGateway(options.loadGateway),
       opened: (stream) => {
         this.#streams.add(stream);
         this.#scheduleSweep();
@@ -154,8 +158,10 @@ class GrpcServer implements GrpcListener {
   async listen(): Promise<void> {
     const { network, logger } = this.#options;
     const { streamsPerConnectionMax } = this.#host.context.limits;
-    const methods = [...sessionMethods(), securityMethods.Login.path, healthMethods.Check.path, healthMethods.Watch.path];
-    const common = { messageBytesMax, unauthenticatedBytesMax, streamsPerConnectionMax, methods, bulkMethods: [produceMethod] };
+    const sessionless = [securityMethods.Login.path, healthMethods.Check.path, healthMethods.Watch.path];
+    const methods = [...sessionMethods(), ...this.#host.gateway.methods, ...sessionless];
+    const bulkMethods = [produceMethod, gatewayMethods.publish];
+    const common = { messageBytesMax, unauthenticatedBytesMax, streamsPerConnectionMax, methods, bulkMethods };
     try {
       for (const endpoint of this.#endpoints) {
         const { address, gatekeeper, tls } = endpoint;

@@ -15,6 +15,9 @@ export type ServedMethod =
   | "health"
   | "login"
   | "security"
+  | "publish"
+  | "subscribe"
+  | "reflection"
   | PeerMethod;
 export type RejectionReason = "malformed" | "credit" | "memory" | "in-flight" | "streams" | "idle" | "stalled" | "stranger";
 

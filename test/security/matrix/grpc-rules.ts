@@ -2,7 +2,7 @@
 
 import type { MemberSettings, TransactionalWrite } from "@varve/api";
 import { type Acl, clusterResource, toOffset } from "@varve/model";
-import { securityMethods } from "@varve/proto";
+import { gatewayMethods, loadPackageDefinition, securityMethods } from "@varve/proto";
 import type { MessageNetwork } from "@varve/runtime";
 import type { GrpcCaller } from "@varve/transport-grpc";
 import { batchOf } from "../../bad-input/batches.ts";
@@ -11,6 +11,9 @@ import type { Rules, Target } from "./rule.ts";
 
 export type GrpcClient = GrpcCaller & { readonly network: MessageNetwork };
 
+const { Publish, Subscribe } = (await loadPackageDefinition())["varve.v1.Records"];
+/** A ServerReflectionRequest with `list_services`. */
+const listServices = Uint8Array.of(0x3a, 0);
 const { signal } = new AbortController();
 const ignored = { ready() {}, closed() {} };
 const start = toOffset(0);
@@ -43,7 +46,9 @@ const join = { memberId: "member", memberEpoch: 0, assignmentVersion: 0, owned: 
 function firstEvent({ network, address }: GrpcClient, path: string, message: Uint8Array): Promise<unknown> {
   const connection = network.connect(address, { messageBytesMax: 65_536 });
   return new Promise((resolve) => {
-    connection.open(path, { message: () => resolve("a response"), room() {}, ended() {}, closed: resolve }).write(message);
+    const stream = connection.open(path, { message: () => resolve("a response"), room() {}, ended() {}, closed: resolve });
+    stream.write(message);
+    if (path === Publish.path) stream.end();
   }).finally(() => connection.close());
 }
 
@@ -62,6 +67,20 @@ export const grpcRules: Rules<GrpcClient> = {
       const { path, request } = securityMethods.Login;
       return firstEvent(client, path, request.encode({ mechanism: "SCRAM-SHA-256", message: Buffer.from("n,,n=a,r=b") }));
     },
+  },
+
+  "ServerReflection/ServerReflectionInfo": [gatewayMethods.reflection, gatewayMethods.reflectionAlpha].map((path) => ({
+    needs: "login",
+    call: (client) => firstEvent(client, path, listServices),
+  })),
+  "Records/Publish": [undefined, 1_000].map((delayMs) => ({
+    needs: ["write topic"],
+    call: (client, { topic }) =>
+      firstEvent(client, Publish.path, Publish.requestSerialize({ topic, records: [{ value: "record", delayMs }] })),
+  })),
+  "Records/Subscribe": {
+    needs: ["read topic"],
+    call: (client, { topic }) => firstEvent(client, Subscribe.path, Subscribe.requestSerialize({ topics: [topic], start: "start" })),
   },
 
   "Data/Produce": [

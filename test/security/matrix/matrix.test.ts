@@ -3,7 +3,7 @@
 // its own matrix, in packages/transport-grpc/test.
 
 import { type Acl, type AclOperation, type AclResourceType, ClusterError, clusterResource, errorName, toOffset } from "@varve/model";
-import { loadPackageDefinition } from "@varve/proto";
+import { gatewayMethods, loadPackageDefinition } from "@varve/proto";
 import type { TlsMaterial } from "@varve/runtime";
 import { handlers } from "@varve/transport-kafka";
 import { afterAll, describe, expect, test, vi } from "vitest";
@@ -152,7 +152,7 @@ describe("gRPC", () => {
   test("every method of the client services has a rule", async () => {
     const services = Object.entries(await loadPackageDefinition()).filter(([, definition]) => !("format" in definition));
     const served = [];
-    for (const { path } of services.flatMap(([, methods]) => Object.values(methods))) {
+    for (const { path } of [...services.flatMap(([, methods]) => Object.values(methods)), { path: gatewayMethods.reflection }]) {
       const client = grpcClient(node.address, anonymous);
       const connection = client.network.connect(node.address, { messageBytesMax: 65_536 });
       const { status } = await new Promise((closed) => connection.open(path, { message() {}, room() {}, ended() {}, closed }).end());

@@ -3,6 +3,7 @@
 import { unsentBytesMax } from "./settings.ts";
 
 export class UnsentBytes {
+  bytesMax = unsentBytesMax;
   readonly #onWritable: () => void;
   /** Lengths of unsent messages, oldest first, so that all writes can share one callback. */
   readonly #lengths: number[] = [];
@@ -25,7 +26,7 @@ export class UnsentBytes {
     if (this.#lengths.length === 0) this.#waitsSinceMs = performance.now();
     this.#lengths.push(byteLength);
     this.#byteLength += byteLength;
-    if (this.#byteLength >= unsentBytesMax) this.#isFull = true;
+    if (this.#byteLength >= this.bytesMax) this.#isFull = true;
     return !this.#isFull;
   }
 
@@ -33,7 +34,7 @@ export class UnsentBytes {
   readonly sent = (): void => {
     this.#byteLength -= this.#lengths.shift() ?? 0;
     this.#waitsSinceMs = performance.now();
-    if (!this.#isFull || this.#byteLength > unsentBytesMax / 2) return;
+    if (!this.#isFull || this.#byteLength > this.bytesMax / 2) return;
     this.#isFull = false;
     this.#onWritable();
   };

@@ -4,6 +4,7 @@
 import { healthMethods, securityMethods } from "@varve/proto";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import type { Gate } from "@varve/security";
+import type { DeferredGateway } from "../deferred-gateway.ts";
 import { checkHealth, type Health, HealthWatch } from "../health.ts";
 import { sessionlessStreamsMax } from "../limits.ts";
 import { isDataMethod, serveMethod } from "../methods.ts";
@@ -19,6 +20,7 @@ export interface AdmissionHost {
   readonly context: ServedContext;
   readonly counts: StreamCounts;
   readonly health: Health;
+  readonly gateway: DeferredGateway;
   opened(stream: ServedStream): void;
   closed(stream: ServedStream): void;
 }
@@ -43,7 +45,7 @@ export class Admission {
   }
 
   admit(stream: IncomingStream): Admitted {
-    const { context, health } = this.#host;
+    const { context, gateway, health } = this.#host;
     const gate = this.#gate;
     const { authorization, method } = stream;
     if (method === securityMethods.Login.path) return this.#sessionless((onClosed) => new LoginStream(stream, context, onClosed, gate));
@@ -55,14 +57,14 @@ export class Admission {
       return gate.isAuthenticated ? this.#counted(stream, serve) : this.#sessionless(serve);
     }
     try {
-      const session = authorization === undefined ? gate.implicitSession() : gate.headerSession(authorization);
+      const session = gateway.whenLoaded(method, authorization === undefined ? gate.implicitSession() : gate.headerSession(authorization));
       return session instanceof Promise ? this.#await(stream, session) : this.#inSession(stream, session);
     } catch (error) {
       return errorStatus(error);
     }
   }
 
-  /** Only the transport's limit on streams per connection applies while the header is verified. */
+  /** Only the transport's limit on streams per connection applies while the header is verified or the gateway loads. */
   #await(stream: IncomingStream, verifying: Promise<GrpcSession>): ServedStream {
     const pending = new PendingStream(stream, (closed) => this.#host.closed(closed));
     this.#host.opened(pending);
@@ -77,8 +79,9 @@ export class Admission {
   #inSession(stream: IncomingStream, session: GrpcSession): Admitted {
     if (session.ended.aborted) return errorStatus(session.ended.reason);
     const streams = this.#streamsOf(session);
+    const route = this.#host.gateway.routeOf(stream.method) ?? serveMethod;
     const served = this.#counted(stream, (onClosed) =>
-      serveMethod(stream, this.#host.context, session, (closed) => {
+      route(stream, this.#host.context, session, (closed) => {
         streams.delete(closed);
         onClosed(closed);
       }),

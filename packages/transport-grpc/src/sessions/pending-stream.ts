@@ -1,5 +1,5 @@
-// A stream whose authorization header is still being verified. It stays paused until then, and
-// afterwards forwards its events to the method's handler.
+// A stream whose authorization header is still being verified, or whose handler is loading. It stays
+// paused until then, and afterwards forwards its events to the method's handler.
 
 import type { IncomingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import { drainingStatus, type ServedStream } from "../served-stream.ts";

@@ -89,6 +89,10 @@ export class Http2IncomingStream implements IncomingStream {
     return this.#writer.write(message);
   }
 
+  limitUnsentBytes(bytesMax: number): void {
+    this.#writer.limitUnsentBytes(bytesMax);
+  }
+
   pause(): void {
     this.#reader.pause();
   }

@@ -27,6 +27,10 @@ export class MessageWriter {
     return this.#unsent.waitsSinceMs;
   }
 
+  limitUnsentBytes(bytesMax: number): void {
+    this.#unsent.bytesMax = bytesMax;
+  }
+
   /**
    * Writes the message without copying it, if it is large. The socket may read its bytes even after
    * the stream has closed, so they must never change.

@@ -1,0 +1,17 @@
+// The client listener's .proto files in the form that server reflection sends.
+
+export interface ReflectedFile {
+  /** The path by which other files import it. */
+  readonly name: string;
+  readonly imports: readonly string[];
+  /** Full names, without a leading dot. */
+  readonly services: readonly string[];
+  /** The full names of its services, methods, messages and enums. */
+  readonly symbols: readonly string[];
+  /** A FileDescriptorProto in base64. */
+  readonly descriptor: string;
+}
+
+export async function loadReflectedFiles(): Promise<readonly ReflectedFile[]> {
+  return (await import("./reflection.gen.ts")).files;
+}
