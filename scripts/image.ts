@@ -1,5 +1,5 @@
-// Stages the container image's files for deploy/Dockerfile: the `varve` bundle and its runtime
-// dependencies. All keep their absolute paths, because the bundle refers to them.
+// Stages the container image's files for deploy/Dockerfile: the `varve` bundle, its runtime
+// dependencies and the .proto files. All keep their absolute paths, because the bundle refers to them.
 
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, realpathSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -48,6 +48,7 @@ async function layOut(image: string): Promise<void> {
     if (store !== undefined) copy(store, image);
     else for (const name of ["package.json", "node_modules"]) if (existsSync(join(directory, name))) copy(join(directory, name), image);
   }
+  copy(join(root, "proto"), image);
   const bundle = await makeBundle(root, "image");
   await serveOnce(root, bundle);
   copy(bundle, image);

@@ -2,7 +2,7 @@
 // Design: docs/decisions/0013-published-packages.md.
 
 import { execSync } from "node:child_process";
-import { appendFileSync, copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import process from "node:process";
@@ -65,7 +65,7 @@ function manifestOf(name: string, { directory, kind, shares }: PackageSource, ch
     type: "commonjs",
     ...entryFields[kind],
     sideEffects: kind === "command",
-    files: ["dist"],
+    files: ["dist", "proto"],
     dependencies: dependenciesOf(chunks),
     peerDependencies: Object.fromEntries(shares.map((peer) => [peer, version])),
     // npm would fetch a required peer from the registry, where the name is not ours.
@@ -110,6 +110,7 @@ async function pack(name: string, source: PackageSource, destination: string): P
     writeFileSync(join(stage, "package.json"), `${JSON.stringify(manifestOf(name, source, chunks), undefined, 2)}\n`);
     copyFileSync(join(root, source.directory, "README.md"), join(stage, "README.md"));
     copyFileSync(join(root, "LICENSE"), join(stage, "LICENSE"));
+    if (source.kind === "command") cpSync(join(root, "proto"), join(stage, "proto"), { recursive: true });
     // Through a shell, because npm is a .cmd file on Windows.
     const tarball = execSync("npm pack . --silent --pack-destination .", { cwd: stage, encoding: "utf8" }).trim();
     copyFileSync(join(stage, tarball), join(destination, tarball));

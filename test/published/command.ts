@@ -1,8 +1,11 @@
 // Checks of an installed `varve` command, and the repository that the git route installs from.
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, realpathSync } from "node:fs";
+import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { loadHttp2Network } from "@varve/transport-grpc";
+import protobuf from "protobufjs";
 import { kafkaSend } from "../cli/kafka-client.ts";
 import { audience, issuer, Pki } from "../security/pki.ts";
 import { type Project, root } from "./project.ts";
@@ -43,6 +46,7 @@ export async function checkCommand(project: Project, bin: string): Promise<void>
     project.write("refunds.csv", "id,reason\n7,late\n");
     await varve("produce", "orders", "refunds.csv", "-i", "csv");
     assert.match(await varve("replay", "run", "orders", "--where", "value.total > 1", "--to-stdout"), /^.*total\W+9.*\n$/);
+    await checkProtoFiles(command, bootstrap.split(",")[0]!);
   });
   await assert.rejects(project.run(command, "errors", "NO_SUCH", "--format", "json"), /"code":"NOT_FOUND".*"help":"`varve errors`/);
   project.write("old-node.cjs", 'Object.defineProperty(process.versions, "node", { value: "18.20.0" });');
@@ -50,6 +54,22 @@ export async function checkCommand(project: Project, bin: string): Promise<void>
     project.run("node", "--require", "./old-node.cjs", command, "version"),
     /version\nvarve: needs Node 20\.19.* this is Node 18\.20\.0\n+$/,
   );
+}
+
+/** Publishes a record that is encoded with the installed .proto files. The service also loads on first use. */
+async function checkProtoFiles(command: string, address: string): Promise<void> {
+  const directory = /^.*\/node_modules\/varve\//.exec(realpathSync(command))![0];
+  const files = new protobuf.Root();
+  files.resolvePath = (_, name) => join(directory, "proto", name);
+  files.loadSync(["records", "data", "queues", "security", "transactions"].map((name) => `varve/v1/${name}.proto`)).resolveAll();
+  const request = files.lookupType("PublishRequest").encode({ topic: "orders", records: [{ value: "over gRPC" }] });
+  const connection = (await loadHttp2Network()).connect(address, { messageBytesMax: 65_536 });
+  const status = await new Promise((closed) => {
+    const stream = connection.open("/varve.v1.Records/Publish", { message() {}, room() {}, ended() {}, closed });
+    stream.write(request.finish());
+    stream.end();
+  }).finally(() => connection.close());
+  assert.deepEqual(status, { status: "OK", message: "" });
 }
 
 /** The X.509 and JWT libraries are ES modules that load on first use. */

@@ -1,6 +1,7 @@
 // Builds the image from deploy/Dockerfile. If VARVE_TEST_BASE names a bare system image, the build
 // runs offline with this clone's Node and node_modules.
 
+import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,6 +21,7 @@ const context = [
   "examples",
   "scripts",
   "packages",
+  "proto",
   "node_modules",
 ];
 /** Parts of node_modules that the build does not need; over half its size. */
@@ -36,6 +38,13 @@ export async function buildImage(): Promise<string> {
   const sources = archive([...leftOut.map((path) => `--exclude=node_modules/${path}`), "-C", root, ...context]);
   await docker(["build", "--tag", image, "--build-arg", `NODE_IMAGE=${nodeImage}`, "--file", dockerfile, "-"], sources);
   return image;
+}
+
+export async function checkProtoFiles(name: string): Promise<void> {
+  assert.match(
+    await docker(["run", "--rm", "--network", "none", "--entrypoint", "cat", name, "/opt/varve/proto/varve/v1/records.proto"]),
+    /^service Records/m,
+  );
 }
 
 /** Builds a local substitute for the Node base image. */

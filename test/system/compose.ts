@@ -3,7 +3,7 @@
 
 import { kafkaSend } from "../cli/kafka-client.ts";
 import { ComposeCluster } from "./compose-cluster.ts";
-import { buildImage } from "./compose-image.ts";
+import { buildImage, checkProtoFiles } from "./compose-image.ts";
 import { checkSecureCluster } from "./compose-secure.ts";
 import { injectFaults } from "./leader-faults.ts";
 import { Load } from "./load.ts";
@@ -19,6 +19,7 @@ async function main(): Promise<number> {
   const image = await buildImage();
   const builtMs = performance.now();
   print(`image in ${secondsSince(startedMs)} s`);
+  await checkProtoFiles(image);
   await checkSecureCluster(image);
   print(`secure cluster checked in ${secondsSince(builtMs)} s`);
   const upMs = performance.now();
