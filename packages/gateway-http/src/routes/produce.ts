@@ -63,13 +63,17 @@ export function produceRoute(app: FastifyInstance, { gateway, memory }: AppConte
     { schema, config: { readsBody: true } },
     async ({ caller, params: { topic }, query, raw }, reply) => {
       using reservation = memory.reserve();
-      const body = await readBody(raw, recordsBodyBytesMax, reservation);
-      const records = await parseJsonRecords(body, clock, { isPlain: query.input === "json-value", repartition: query.repartition });
-      reservation.grow(records.length * recordOverheadBytes);
-      const deliveries = await produceRecords(gateway, caller, topic, records);
+      let warning = "";
+      // As a chain, so that no variable keeps the body or the records alive while the acks are awaited.
+      const deliveries = await readBody(raw, recordsBodyBytesMax, reservation)
+        .then((body) => parseJsonRecords(body, clock, { isPlain: query.input === "json-value", repartition: query.repartition }))
+        .then((records) => {
+          reservation.grow(records.length * recordOverheadBytes);
+          if (records.some(isDated1970)) warning = `,"warning":"${secondsWarning}"`;
+          return produceRecords(gateway, caller, topic, records);
+        });
       const receipts = receiptsJson(deliveries);
       stored.add(deliveries.length);
-      const warning = records.some(isDated1970) ? `,"warning":"${secondsWarning}"` : "";
       reply.type("application/json");
       return `{"topic":"${topic}","records":${receipts}${warning}}\n`;
     },

@@ -19,6 +19,7 @@ export interface JsonInputOptions {
 /** `topic` and `offset` are ignored, so that an export can be sent again. */
 const fields = ["key", "value", "headers", "timestamp", "partition", "delayMs", "topic", "offset"] as const;
 const [keyField, valueField, headersField, timestampField, partitionField, delayField] = [0, 1, 2, 3, 4, 5];
+const nullStart = "n".charCodeAt(0);
 const plainHint = "with input=json-value, any JSON is stored whole";
 /** The clock is read once per this many bytes. */
 const sliceBytes = 65_536;
@@ -162,9 +163,10 @@ class RecordReader {
   #plainJson(): Uint8Array | undefined {
     const bytes = this.#bytes;
     const start = this.#starts[valueField]!;
+    const first = bytes[start];
     let name = start + 1;
     while (bytes[name]! <= 32) name += 1;
-    if (this.#spansLines || bytes[start] === ascii.quote || spells(bytes, start, "null") || spells(bytes, name, '"b64"')) return undefined;
+    if (this.#spansLines || first === ascii.quote || first === nullStart || spells(bytes, name, '"b64"')) return undefined;
     return bytes.subarray(start, this.#ends[valueField]);
   }
 

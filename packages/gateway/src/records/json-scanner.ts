@@ -26,9 +26,11 @@ export class JsonScanner {
   /** Backslash escapes so far. */
   escapes = 0;
   readonly #bytes: Uint8Array;
+  readonly #words: DataView;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
+    this.#words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   /** Skips white space, and returns the next byte without consuming it. */
@@ -45,7 +47,7 @@ export class JsonScanner {
 
   /** Consumes the next token if it is `byte`. */
   take(byte: number): boolean {
-    if (this.peek() !== byte) return false;
+    if (this.#next() !== byte) return false;
     this.at += 1;
     return true;
   }
@@ -56,7 +58,7 @@ export class JsonScanner {
 
   /** Consumes any value. @param depth how many arrays and objects enclose it. */
   value(depth: number): void {
-    const byte = this.peek();
+    const byte = this.#next();
     if (byte === quote) this.string();
     else if (byte === openBrace || byte === openBracket) this.#container(byte === openBrace, depth + 1);
     else if (byte === minus || isDigit(byte)) this.#number();
@@ -64,19 +66,11 @@ export class JsonScanner {
   }
 
   string(): void {
-    if (this.peek() !== quote) throw this.unexpected("a string in double quotes");
-    const bytes = this.#bytes;
-    for (let at = this.at + 1; at < bytes.length; at += 1) {
-      const byte = bytes[at]!;
-      if (byte > backslash) continue;
-      if (byte === quote) {
-        this.at = at + 1;
-        return;
-      }
-      if (byte === backslash) at = this.#escape(at + 1);
-      else if (byte < 32) throw this.unexpected('a closing "', at);
-    }
-    throw this.unexpected('a closing "', bytes.length);
+    if (this.#next() !== quote) throw this.unexpected("a string in double quotes");
+    let at = this.#skipText(this.at + 1);
+    while (this.#bytes[at] === backslash) at = this.#skipText(this.#escape(at + 1) + 1);
+    if (this.#bytes[at] !== quote) throw this.unexpected('a closing "', at);
+    this.at = at + 1;
   }
 
   unexpected(expected: string, at: number = this.at): ClusterError {
@@ -85,6 +79,27 @@ export class JsonScanner {
     const column = at === 0 ? 1 : at - bytes.lastIndexOf(lineFeed, at - 1);
     const place = `line ${this.lineFeeds + 1}, column ${column}`;
     return new ClusterError("INVALID_REQUEST", `invalid JSON at ${place}: expected ${expected}, found ${found}`);
+  }
+
+  /** As `peek`, but small enough to be inlined. */
+  #next(): number {
+    const byte = this.at < this.#bytes.length ? this.#bytes[this.at]! : 0;
+    return byte > 32 ? byte : this.peek();
+  }
+
+  /** @returns the position of the next quote, backslash or control character, or the end. */
+  #skipText(start: number): number {
+    const words = this.#words;
+    const lastWord = this.#bytes.length - 4;
+    let at = start;
+    // Four bytes at a time. Subtracting n from each sets the high bit of the first that is below n.
+    for (; at <= lastWord; at += 4) {
+      const word = words.getInt32(at, true);
+      const found = (((word ^ 0x22222222) - 0x01010101) | ((word ^ 0x5c5c5c5c) - 0x01010101) | (word - 0x20202020)) & ~word & 0x80808080;
+      if (found !== 0) return at + ((31 - Math.clz32(found & -found)) >> 3);
+    }
+    while (at < lastWord + 4 && this.#bytes[at]! >= 32 && this.#bytes[at] !== quote && this.#bytes[at] !== backslash) at += 1;
+    return at;
   }
 
   #container(isObject: boolean, depth: number): void {

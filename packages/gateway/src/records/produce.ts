@@ -37,8 +37,21 @@ export async function produceRecords(
   if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
   const { clock } = gateway.ports;
   const rules = new TopicRules(await gateway.topic(topic), clock.wallMs());
-  using lease = await gateway.acquire(caller.principal);
+  const lease = await gateway.acquire(caller.principal);
   const slicer = new TimeSlicer(clock);
+  // Not awaited: a suspended function would keep the records alive until their acks, at a cost in garbage collection.
+  return checkAll(lease, topic, records, rules, slicer)
+    .then((checked) => send(lease, topic, checked, slicer, signal))
+    .finally(() => lease[Symbol.dispose]());
+}
+
+async function checkAll(
+  lease: ClientLease,
+  topic: string,
+  records: readonly GatewayRecord[],
+  rules: TopicRules,
+  slicer: TimeSlicer,
+): Promise<readonly ProducerRecord[]> {
   const checked: ProducerRecord[] = [];
   for (const given of records) {
     const record = given.delayMs === undefined ? given : await withDelay(lease, topic, given, checked.length);
@@ -46,7 +59,7 @@ export async function produceRecords(
     if (failure !== undefined) throw new RecordError(failure.code, checked.length, failure.message);
     if (checked.push(record) % sliceRecords === 0 && slicer.shouldYield) await slicer.yieldNow();
   }
-  return await send(lease, topic, checked, slicer, signal);
+  return checked;
 }
 
 async function withDelay(
@@ -72,14 +85,14 @@ async function send(
 ): Promise<readonly Delivery[]> {
   const { producer } = lease;
   const deliveries = new Array<Delivery>(records.length);
-  const allSettled = Promise.withResolvers<void>();
+  const allSettled = Promise.withResolvers<readonly Delivery[]>();
   // One for the loop below, and one per record in flight.
   let pending = 1;
   const settledAt =
     (index: number): Settled =>
     (error, receipt) => {
       deliveries[index] = error ?? receipt!;
-      if (--pending === 0) allSettled.resolve();
+      if (--pending === 0) allSettled.resolve(deliveries);
     };
   let index = 0;
   while (index < records.length) {
@@ -105,6 +118,6 @@ async function send(
       break;
     }
   }
-  if (--pending > 0) await allSettled.promise;
-  return deliveries;
+  if (--pending === 0) allSettled.resolve(deliveries);
+  return allSettled.promise;
 }
