@@ -21,6 +21,8 @@ function withDependencies(directory: string, found: Set<string> = new Set()): Re
   found.add(directory);
   const { dependencies, optionalDependencies } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8")) as Manifest;
   for (const name of Object.keys({ ...dependencies, ...optionalDependencies })) {
+    // The bundle holds the compiled console, which needs none of its libraries.
+    if (name === "@varve/console") continue;
     // Optional dependencies for other platforms are not installed.
     const installed = resolvePackage(directory, name);
     if (installed !== undefined) withDependencies(installed, found);

@@ -39,7 +39,7 @@ function bundledFiles(root) {
   for (const folder of ["scripts", "examples/demo", ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/src`)]) {
     if (!existsSync(join(root, folder))) continue;
     for (const path of readdirSync(join(root, folder), { recursive: true })) {
-      if (/\.(ts|mjs)$/.test(path)) files.push(`${folder}/${path}`);
+      if (/\.(tsx?|mjs|css|html|svg)$/.test(path)) files.push(`${folder}/${path}`);
     }
   }
   return files.sort();

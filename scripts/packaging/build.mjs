@@ -5,6 +5,7 @@
 import { readFileSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
 import { rolldown } from "rolldown";
+import { prebuiltConsole } from "./prebuilt-console.mjs";
 
 const root = join(import.meta.dirname, "../..");
 const builtIns = join(import.meta.dirname, "built-ins.mjs");
@@ -90,7 +91,7 @@ export async function buildPackage(source, outputDirectory) {
     ...inputOptions(source),
     // Below node_modules, a search would find the application's tsconfig.json.
     tsconfig: join(root, "tsconfig.json"),
-    plugins: [workspacePackages, source.shares.includes("@varve/client") && sharedErrorClass, isLibrary && foreignLoaders],
+    plugins: [workspacePackages, prebuiltConsole, source.shares.includes("@varve/client") && sharedErrorClass, isLibrary && foreignLoaders],
     transform: {
       target: "es2023",
       // Keep in step with `lib` in tsconfig.json, which hides the other built-ins after ES2023.

@@ -10,6 +10,7 @@ const exemptDirectories = [
   "packages/security/src/node/",
   "packages/transport-grpc/src/node/",
   "packages/gateway-http/src/",
+  "packages/console/src/",
   "packages/server/src/",
   "packages/cli/src/",
   "packages/replay/src/node/",

@@ -68,7 +68,7 @@ export function isFixture(path: string): boolean {
 }
 
 export function isSource(path: string): boolean {
-  return /\.(ts|mjs)$/.test(path) && !isFixture(path);
+  return /\.(tsx?|mjs)$/.test(path) && !isFixture(path);
 }
 
 /** The source files, fixtures aside. */

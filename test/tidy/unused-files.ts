@@ -18,7 +18,7 @@ function entriesOf(tree: Tree, directory: string): readonly string[] {
 function referencedBy(tree: Tree, path: string): readonly string[] {
   const { tokens } = sourceOf(tree.read(path));
   return tokens
-    .filter((token) => token.kind === "text" && /^\.{1,2}\/.*\.ts$/.test(token.text))
+    .filter((token) => token.kind === "text" && /^\.{1,2}\/.*\.(tsx?|mjs)$/.test(token.text))
     .map((token) => posix.join(posix.dirname(path), token.text))
     .filter((target) => tree.has(target));
 }

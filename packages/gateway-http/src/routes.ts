@@ -3,6 +3,7 @@
 import type { FastifyInstance } from "fastify";
 import type { AppContext } from "./context.ts";
 import { clusterRoutes } from "./routes/cluster.ts";
+import { consoleRoutes } from "./routes/console.ts";
 import { diffRoute } from "./routes/diff.ts";
 import { groupRoutes } from "./routes/groups.ts";
 import { produceRoute } from "./routes/produce.ts";
@@ -43,4 +44,5 @@ export const routeModules: readonly RouteModule[] = [
   streamRoutes,
 
   // The console
+  consoleRoutes,
 ];

@@ -1,0 +1,72 @@
+// Calls the REST API of the node that served the page.
+
+import { Store } from "../store.ts";
+
+export interface Problem {
+  /** 0 if no response arrived. */
+  readonly status: number;
+  readonly code: string;
+  readonly detail: string;
+  readonly advice: string;
+}
+
+export class ApiError extends Error {
+  readonly problem: Problem;
+
+  constructor(problem: Problem) {
+    super(problem.detail);
+    this.problem = problem;
+  }
+}
+
+/** Whether the last request got a response. */
+export const isReachable = new Store(true);
+/** Set when the node responds with 401. */
+export const needsLogin = new Store(false);
+
+/** Longer than the gateway's longest operation, a diff. */
+const changeMs = 60_000;
+const readMs = 15_000;
+
+/**
+ * @param path from `url`, such as `/topics/orders`.
+ * @throws {ApiError}
+ */
+export async function request<T = void>(method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<T> {
+  const timeout = AbortSignal.timeout(method === "GET" ? readMs : changeMs);
+  let response: Response;
+  let text: string;
+  try {
+    response = await fetch(apiUrl(path), {
+      method,
+      signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
+      ...(body !== undefined && { body: JSON.stringify(body), headers: { "content-type": "application/json" } }),
+    });
+    text = await response.text();
+  } catch {
+    if (!signal?.aborted) isReachable.set(false);
+    const advice = method === "GET" ? "Check that the node is running." : "The request may have taken effect. Check before you repeat it.";
+    throw new ApiError({ status: 0, code: "NETWORK_EXCEPTION", detail: "the node did not respond", advice });
+  }
+  isReachable.set(true);
+  if (response.ok) return (text === "" ? undefined : JSON.parse(text)) as T;
+  if (response.status === 401) needsLogin.set(true);
+  if (response.headers.get("content-type")?.startsWith("application/problem+json")) throw new ApiError(JSON.parse(text) as Problem);
+  const { status } = response;
+  throw new ApiError({ status, code: `HTTP ${status}`, detail: "the response is not from Varve", advice: "Check the proxy." });
+}
+
+/** Relative, so that the console also works below a proxy's path prefix. */
+export function apiUrl(path: string): string {
+  return `v1${path}`;
+}
+
+export function problemOf(error: unknown): Problem {
+  if (error instanceof ApiError) return error.problem;
+  return { status: 400, code: "", detail: error instanceof Error ? error.message : String(error), advice: "" };
+}
+
+/** Whether the same request may succeed later without the user's help. */
+export function isTransient({ status }: Problem): boolean {
+  return status === 0 || status === 429 || status >= 500;
+}

@@ -1,0 +1,54 @@
+// Loads a resource of the API, and polls it while the page is visible.
+
+import { useEffect, useState } from "preact/hooks";
+import { isTransient, type Problem, problemOf, request } from "./request.ts";
+
+export interface Resource<T> {
+  /** The last response. It is kept while a transient problem lasts. */
+  readonly data: T | undefined;
+  readonly problem: Problem | undefined;
+  reload(): void;
+}
+
+interface Loaded<T> {
+  readonly path: string;
+  readonly data?: T | undefined;
+  readonly problem?: Problem;
+}
+
+export const pollMs = 2_000;
+export const slowPollMs = 5_000;
+
+/** Transient problems are retried even without `intervalMs`. A denial is not, because each is audited. */
+export function useResource<T>(path: string, intervalMs?: number): Resource<T> {
+  const [loaded, setLoaded] = useState<Loaded<T>>({ path });
+  const [version, setVersion] = useState(0);
+  useEffect(() => {
+    const controller = new AbortController();
+    const { signal } = controller;
+    let timer: number | undefined;
+    const schedule = (delayMs: number | undefined) => {
+      if (delayMs !== undefined) timer = setTimeout(() => (document.hidden ? schedule(500) : void load()), delayMs);
+    };
+    const load = async () => {
+      try {
+        const data = await request<T>("GET", path, undefined, signal);
+        if (signal.aborted) return;
+        setLoaded({ path, data });
+        schedule(intervalMs);
+      } catch (error) {
+        if (signal.aborted) return;
+        const problem = problemOf(error);
+        setLoaded((last) => ({ path, problem, data: isTransient(problem) && last.path === path ? last.data : undefined }));
+        schedule(isTransient(problem) ? pollMs : undefined);
+      }
+    };
+    void load();
+    return () => {
+      controller.abort();
+      clearTimeout(timer);
+    };
+  }, [path, intervalMs, version]);
+  const { data, problem } = loaded.path === path ? loaded : { data: undefined, problem: undefined };
+  return { data, problem, reload: () => setVersion((last) => last + 1) };
+}

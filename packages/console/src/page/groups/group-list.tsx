@@ -1,0 +1,33 @@
+// Lists and searches the consumer groups.
+
+import type { GroupRow } from "../api/types.ts";
+import { url } from "../api/url.ts";
+import { CopyCli } from "../ui/copy-cli.tsx";
+import { Badge, PageHeader, TopicLinks } from "../ui/page.tsx";
+import { SearchList } from "../ui/search-list.tsx";
+import { column, numberColumn } from "../ui/table.tsx";
+
+const stateTones = { stable: "good", reconciling: "warn", empty: "plain" } as const;
+
+export function GroupState({ state }: Pick<GroupRow, "state">) {
+  return <Badge tone={stateTones[state]}>{state}</Badge>;
+}
+
+export const groupColumns = [
+  column<GroupRow>("Group", ({ groupId }) => <a href={url`#/groups/${groupId}`}>{groupId}</a>),
+  column<GroupRow>("State", ({ state }) => <GroupState state={state} />),
+  column<GroupRow>("Topics", ({ topics }) => <TopicLinks topics={topics} />),
+  numberColumn<GroupRow>("Members", (group) => group.memberCount),
+  numberColumn<GroupRow>("Lag", (group) => group.lag),
+];
+
+export function GroupList() {
+  return (
+    <>
+      <PageHeader title="Groups">
+        <CopyCli command={() => ({ path: "group list" })} />
+      </PageHeader>
+      <SearchList kind="group" columns={groupColumns} emptyHint="A group appears when a consumer joins it or commits an offset." />
+    </>
+  );
+}

@@ -1,0 +1,104 @@
+// One consumer group: its lag, members and rebalances.
+
+import type { Assignment, Group, GroupLag } from "../api/types.ts";
+import { url } from "../api/url.ts";
+import { pollMs, useResource } from "../api/use-resource.ts";
+import { compact, count, sentence, time } from "../text/format.ts";
+import { Chart } from "../ui/chart.tsx";
+import { CopyCli } from "../ui/copy-cli.tsx";
+import { DeleteButton } from "../ui/delete-button.tsx";
+import { DialogButton } from "../ui/dialog.tsx";
+import { Badge, Card, Figures, PageHeader, TopicLinks } from "../ui/page.tsx";
+import { Empty, Loaded, Notes } from "../ui/states.tsx";
+import { column, numberColumn, Table } from "../ui/table.tsx";
+import { GroupState } from "./group-list.tsx";
+import { ResetOffsets } from "./reset-offsets.tsx";
+
+type Member = Group["members"][number];
+type Rebalance = Group["rebalances"][number];
+type PartitionLag = GroupLag["partitions"][number];
+
+export function GroupScreen({ id }: { id: string }) {
+  const group = useResource<Group>(url`/groups/${id}`, pollMs);
+  const lag = useResource<GroupLag>(url`/groups/${id}/lag`, pollMs);
+  const topics = [...new Set(lag.data?.partitions.map(({ topic }) => topic))];
+  return (
+    <>
+      <PageHeader title={id} parent="Groups" badge={group.data && <GroupState state={group.data.state} />}>
+        {group.data && (
+          <>
+            <CopyCli command={() => ({ path: "group lag", args: [id] })} />
+            <DeleteButton kind="group" name={id} effect="Its committed offsets are deleted." />
+            <DialogButton label="Reset offsets" class="primary">
+              {(close) => <ResetOffsets id={id} topics={topics} onApplied={lag.reload} onClose={close} />}
+            </DialogButton>
+          </>
+        )}
+      </PageHeader>
+      <Loaded resource={group}>
+        {({ members, rebalances, notes, groupEpoch, protocol }) => (
+          <>
+            <Notes notes={notes} />
+            <Figures
+              figures={{ Lag: count(lag.data?.lag), Members: count(members.length), Epoch: count(groupEpoch), Protocol: protocol }}
+            />
+            <Loaded resource={lag}>{(data) => <Lag lag={data} members={members} />}</Loaded>
+            <Card title="Members">
+              <Table columns={memberColumns} rows={members} empty={<Empty title="No members" />} />
+            </Card>
+            <Card title="Rebalances">
+              <Table columns={rebalanceColumns} rows={rebalances.toReversed()} empty={<Empty title="No recent rebalances" />} />
+            </Card>
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function Lag({ lag, members }: { lag: GroupLag; members: readonly Member[] }) {
+  const clients = new Map(members.map(({ memberId, clientId }) => [memberId, clientId]));
+  const columns = [
+    column<PartitionLag>("Topic", ({ topic }) => <TopicLinks topics={[topic]} />),
+    column<PartitionLag>("Partition", ({ partition }) => partition),
+    column<PartitionLag>("Client", ({ memberId }) => clients.get(memberId ?? "") ?? "–"),
+    numberColumn<PartitionLag>("Committed", (one) => one.committed),
+    numberColumn<PartitionLag>("End offset", (one) => one.endOffset),
+    numberColumn<PartitionLag>("Lag", (one) => one.lag),
+  ];
+  return (
+    <>
+      <Card title="Lag in records">
+        <Chart labels={["Lag"]} values={[lag.lag]} sampleKey={lag} format={compact} />
+      </Card>
+      <Card title="Offsets">
+        <Table columns={columns} rows={lag.partitions} empty={<Empty title="No committed offsets" />} />
+      </Card>
+    </>
+  );
+}
+
+const listed = (assignment: Assignment) => assignment.map(({ topic, partitions }) => `${topic} ${partitions.join(", ")}`).join("; ");
+
+const memberColumns = [
+  column<Member>("Client", ({ clientId, memberId }) => (
+    <>
+      {clientId}
+      <small>{memberId}</small>
+    </>
+  )),
+  column<Member>("Host", ({ clientHost }) => <code>{clientHost}</code>),
+  column<Member>("Partitions", ({ assigned, revoking }) => (
+    <>
+      {listed(assigned) || "–"} {revoking.length > 0 && <Badge tone="warn">Revoking {listed(revoking)}</Badge>}
+    </>
+  )),
+];
+
+const rebalanceColumns = [
+  column<Rebalance>("Time (UTC)", ({ timeMs }) => <span class="nowrap">{time(timeMs).slice(0, 19)}</span>),
+  column<Rebalance>("Cause", ({ cause }) => <Badge tone="plain">{cause}</Badge>),
+  column<Rebalance>("Detail", ({ detail }) => detail && sentence(detail)),
+  numberColumn<Rebalance>("Epoch", (one) => one.groupEpoch),
+  numberColumn<Rebalance>("Partitions moved", (one) => one.movedPartitions),
+];

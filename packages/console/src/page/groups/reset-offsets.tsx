@@ -1,0 +1,83 @@
+// The dialog that previews a seek, and then commits exactly the previewed offsets.
+
+import { useState } from "preact/hooks";
+import { request } from "../api/request.ts";
+import type { Seek } from "../api/types.ts";
+import { url } from "../api/url.ts";
+import { positionHint } from "../messages/search-form.tsx";
+import { cliPosition } from "../text/cli.ts";
+import { count, plural } from "../text/format.ts";
+import { SelectField, TextField, useFields } from "../ui/controls.tsx";
+import { FormDialog } from "../ui/dialog.tsx";
+import { Card } from "../ui/page.tsx";
+import { Empty, Notice } from "../ui/states.tsx";
+import { column, numberColumn, Table } from "../ui/table.tsx";
+import { showToast } from "../ui/toast.tsx";
+
+type Move = Seek["partitions"][number];
+
+const columns = [
+  column<Move>("Topic", ({ topic }) => topic),
+  column<Move>("Partition", ({ partition }) => partition),
+  numberColumn<Move>("Committed", (move) => move.committed),
+  numberColumn<Move>("New offset", (move) => move.offset),
+  column<Move>("Effect", ({ committed, offset }) => {
+    if (committed === null || committed === offset) return "–";
+    return offset < committed ? `Reads ${count(committed - offset)} again` : `Skips ${count(offset - committed)}`;
+  }),
+];
+
+export function ResetOffsets({
+  id,
+  topics,
+  onApplied,
+  onClose,
+}: {
+  id: string;
+  topics: readonly string[];
+  onApplied(): void;
+  onClose(): void;
+}) {
+  const [fields, bind] = useFields({ to: "", topic: "" });
+  const [previewed, setPreviewed] = useState<{ fields: object; seek: Seek }>();
+  const seek = previewed?.fields === fields ? previewed.seek : undefined;
+  const path = url`/groups/${id}/seek`;
+  const to = fields.to.trim();
+  const submit = async () => {
+    if (seek === undefined) {
+      setPreviewed({
+        fields,
+        seek: await request<Seek>("POST", path, { to, topics: fields.topic ? [fields.topic] : undefined, dryRun: true }),
+      });
+      return "stay";
+    }
+    await request("POST", path, { to: { offsets: seek.partitions.map(({ topic, partition, offset }) => ({ topic, partition, offset })) } });
+    showToast(`Reset ${plural(seek.partitions.length, "offset")}`);
+    onApplied();
+    return undefined;
+  };
+  return (
+    <FormDialog
+      title={`Reset offsets of ${id}`}
+      submitLabel={seek ? `Reset ${plural(seek.partitions.length, "offset")}` : "Preview"}
+      isDestructive={seek !== undefined}
+      isDisabled={seek?.partitions.length === 0}
+      command={() => ({ path: "group seek", args: [id], flags: { to: cliPosition(to), topic: fields.topic, yes: seek !== undefined } })}
+      onSubmit={submit}
+      onClose={onClose}
+    >
+      <div class="fields">
+        <TextField label="New position" required hint={`end, ${positionHint}`} {...bind("to")} />
+        <SelectField label="Topic" options={topics} {...bind("topic")} />
+      </div>
+      {seek && (
+        <Card>
+          <Table columns={columns} rows={seek.partitions} empty={<Empty title="No offsets to reset" />} />
+        </Card>
+      )}
+      {seek && seek.memberCount > 0 && (
+        <Notice tone="warn">The group has {plural(seek.memberCount, "member")}. Stop its consumers first.</Notice>
+      )}
+    </FormDialog>
+  );
+}

@@ -1,0 +1,41 @@
+// The dialog that downloads a range of records.
+
+import { useState } from "preact/hooks";
+import { apiUrl, request } from "../api/request.ts";
+import { url, withQuery } from "../api/url.ts";
+import { cliPosition } from "../text/cli.ts";
+import { Segmented, TextField, useFields } from "../ui/controls.tsx";
+import { FormDialog } from "../ui/dialog.tsx";
+import { filterExample, positionHint, type Search } from "./search-form.tsx";
+
+const extensions = { "JSON lines": "jsonl", CSV: "csv" } as const;
+
+export function Export({ topic, search, onClose }: { topic: string; search: Search; onClose(): void }) {
+  const { partition } = search;
+  const [range, bind] = useFields({ from: search.from === "end" ? "" : search.from, until: "", filter: search.filter });
+  const [format, setFormat] = useState<keyof typeof extensions>("JSON lines");
+  const download = async () => {
+    const pathOf = (more: object) => withQuery(url`/topics/${topic}/records`, { ...range, partition, ...more });
+    // A browser does not say why a download failed, so one record is read first.
+    await request("GET", pathOf({ limit: 1 }));
+    const href = apiUrl(pathOf({ format: extensions[format] }));
+    Object.assign(document.createElement("a"), { href, download: `${topic}.${extensions[format]}` }).click();
+  };
+  const flags = { from: cliPosition(range.from), until: cliPosition(range.until), partition, where: range.filter, format: "json" };
+  return (
+    <FormDialog
+      title={`Export ${partition && `partition ${partition} of `}${topic}`}
+      submitLabel="Download"
+      command={() => ({ path: "consume", args: [topic], flags })}
+      onSubmit={download}
+      onClose={onClose}
+    >
+      <div class="fields">
+        <TextField label="From" placeholder="start" hint={positionHint} {...bind("from")} />
+        <TextField label="Until" placeholder="end" {...bind("until")} />
+      </div>
+      <TextField label="Filter (CEL)" placeholder={filterExample} {...bind("filter")} />
+      <Segmented label="File format" options={["JSON lines", "CSV"]} value={format} onChange={setFormat} />
+    </FormDialog>
+  );
+}

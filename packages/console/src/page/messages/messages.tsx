@@ -1,0 +1,116 @@
+// A topic's records: the live tail, or a page from a time or offset.
+
+import { useMemo, useState } from "preact/hooks";
+import type { RecordPage, Topic } from "../api/types.ts";
+import { type Query, url, withQuery } from "../api/url.ts";
+import { useResource } from "../api/use-resource.ts";
+import { setQuery, useRoute } from "../shell/router.ts";
+import { cliPosition } from "../text/cli.ts";
+import { count, plural, sentence } from "../text/format.ts";
+import { CopyCli } from "../ui/copy-cli.tsx";
+import { DialogButton } from "../ui/dialog.tsx";
+import { Card } from "../ui/page.tsx";
+import { Empty, Failed, Loading, Notice, ProblemNotice } from "../ui/states.tsx";
+import { Pager } from "../ui/table.tsx";
+import { Export } from "./export.tsx";
+import { RecordBrowser } from "./record-browser.tsx";
+import { type Search, SearchForm } from "./search-form.tsx";
+import { type Tail, useTail } from "./use-tail.ts";
+
+const limit = 100;
+
+export function Messages({ topic }: { topic: Topic }) {
+  const { from = "", partition = "", filter = "", until, newer, older, record } = useRoute().query;
+  const search = { from, partition, filter };
+  const path = withQuery(url`/topics/${topic.name}/records`, { ...search, from: from || "end", until, cursor: newer ?? older, limit });
+  const start = from === "" || from === "end" ? "newest" : "position";
+  const view = newer || older || until ? (newer ? "newer" : "older") : start;
+  return (
+    <>
+      <SearchForm key={JSON.stringify(search)} search={search} partitionCount={topic.partitions.length} />
+      <Records key={path} path={path} topic={topic.name} search={search} view={view} isNewestFirst={start === "newest"} opened={record} />
+    </>
+  );
+}
+
+interface RecordsProps {
+  readonly path: string;
+  readonly topic: string;
+  readonly search: Search;
+  /** How the page was reached. Only "newest" is live. */
+  readonly view: "newest" | "position" | "newer" | "older";
+  readonly isNewestFirst: boolean;
+  /** The record that the link opens, as `partition:offset`. */
+  readonly opened: string | undefined;
+}
+
+function Records({ path, topic, search, view, isNewestFirst, opened }: RecordsProps) {
+  const { from, partition, filter } = search;
+  const { data: page, problem, reload } = useResource<RecordPage>(path);
+  const [isPaused, setPaused] = useState(false);
+  const isLive = view === "newest" && !isPaused;
+  const tail = useTail({ topic, partition, filter }, page, isLive, reload);
+  const records = useMemo(() => (isNewestFirst ? tail.records.toReversed() : tail.records), [tail.records, isNewestFirst]);
+  if (page === undefined) return <Card>{problem ? <Failed problem={problem} onRetry={reload} /> : <Loading />}</Card>;
+
+  const isForward = view === "position" || view === "newer";
+  const move = (query: Query) => () => setQuery({ newer: undefined, older: undefined, until: undefined, record: undefined, ...query });
+  // The page's cursor is useless once the tail has dropped the page's records.
+  const olderQuery = tail.isTrimmed ? { until: tail.records[0]!.timestamp + 1 } : { older: page.previous };
+  const Older = (isForward || page.more || tail.isTrimmed) && move(olderQuery);
+  const Newer = view !== "newest" && (!isForward || page.more) && move({ newer: page.cursor });
+  const flags = { from: cliPosition(from) || "end", follow: isNewestFirst, partition, where: filter, format: "json" };
+  return (
+    <>
+      <div class="row">
+        {view === "newest" ? (
+          <>
+            <button type="button" onClick={() => setPaused(!isPaused)}>
+              {isPaused ? "Resume" : "Pause"}
+            </button>
+            <TailStatus tail={tail} isPaused={isPaused} />
+          </>
+        ) : (
+          <button type="button" onClick={move({ from: undefined })}>
+            Live tail
+          </button>
+        )}
+        <span class="grow" />
+        <CopyCli command={() => ({ path: "consume", args: [topic], flags })} />
+        <DialogButton label="Export">{(close) => <Export topic={topic} search={search} onClose={close} />}</DialogButton>
+      </div>
+      <ProblemNotice problem={tail.problem} />
+      {page.warning && <Notice tone="warn">{sentence(page.warning)}</Notice>}
+      <RecordBrowser
+        rows={records.map((record) => ({ record }))}
+        opened={opened}
+        onOpen={() => setPaused(true)}
+        empty={<NoRecords page={page} filter={filter} isLive={isLive} />}
+      >
+        <Pager
+          summary={`${plural(records.length, "record")}, ${isNewestFirst ? "newest" : "oldest"} first`}
+          moves={isNewestFirst ? { Newer, Older } : { Older, Newer }}
+        />
+      </RecordBrowser>
+    </>
+  );
+}
+
+function TailStatus({ tail: { state, skipped }, isPaused }: { tail: Tail; isPaused: boolean }) {
+  const [tone, label] = isPaused
+    ? ["", "Paused"]
+    : { open: ["good", "Live"], connecting: ["warn", "Connecting…"], ended: ["bad", "Stopped"] }[state];
+  return (
+    <span role="status" aria-live="off">
+      <span class={`dot ${tone}`} />
+      {label}
+      {skipped > 0 && <span class="muted"> · skipped {count(skipped)} to keep up</span>}
+    </span>
+  );
+}
+
+function NoRecords({ page: { more, scanned }, filter, isLive }: { page: RecordPage; filter: string; isLive: boolean }) {
+  const hint = isLive ? "New records appear here as they are committed." : "Try another position.";
+  if (filter === "") return <Empty title="No records">{hint}</Empty>;
+  return <Empty title={`No match in ${plural(scanned, "record")}`}>{more ? "The search continues on the next page." : hint}</Empty>;
+}

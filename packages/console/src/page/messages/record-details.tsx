@@ -1,0 +1,93 @@
+// One record in full, as JSON, text or hex.
+
+import { useMemo, useState } from "preact/hooks";
+import type { Field, LogRecord } from "../api/types.ts";
+import { url } from "../api/url.ts";
+import { bytesOf, hexDump, textOf, visible } from "../text/fields.ts";
+import { bytes, time } from "../text/format.ts";
+import { indentJson } from "../text/json-tokens.ts";
+import { Segmented } from "../ui/controls.tsx";
+import { CopyButton } from "../ui/copy-cli.tsx";
+
+const formats = ["JSON", "Text", "Hex"] as const;
+type Format = (typeof formats)[number];
+
+/** Rendering more at once would stall the page. */
+const shownBytesMax = 65_536;
+
+/** A link that opens the record. */
+export function recordHref({ topic, partition, offset }: Pick<LogRecord, "topic" | "partition" | "offset">): string {
+  return url`#/topics/${topic}?partition=${partition}&from=@${offset}&record=${partition}:${offset}`;
+}
+
+export function RecordDetails({ record, note, onClose }: { record: LogRecord; note: string | undefined; onClose(): void }) {
+  const { partition, offset, timestamp, key, value, headers } = record;
+  const [format, setFormat] = useState<Format>("JSON");
+  return (
+    <aside class="card details" aria-label="Record">
+      <header>
+        <h2>
+          Partition {partition}, offset {offset}
+        </h2>
+        <button type="button" class="close" aria-label="Close record" onClick={onClose}>
+          ×
+        </button>
+      </header>
+      <div class="padded stack">
+        <div class="row">
+          <Segmented label="Format" options={formats} value={format} onChange={setFormat} />
+          <span class="grow" />
+          <CopyButton label="Copy link" text={() => new URL(recordHref(record), location.href).href} />
+          {value !== null && <CopyButton label="Copy value" text={() => (typeof value === "string" ? value : value.b64)} />}
+        </div>
+        <p class="muted">
+          {time(timestamp)} UTC{note && ` · ${visible(note)}`}
+        </p>
+        <FieldView title="Key" field={key} format={format} />
+        <FieldView title="Value" field={value} format={format} />
+        {headers.length > 0 && (
+          <div>
+            <h3>Headers</h3>
+            <dl class="headers">
+              {headers.map(([name, field], at) => (
+                <div key={at}>
+                  <dt>{visible(name)}</dt>
+                  <dd>{field === null ? "null" : render(field, format === "Hex" ? format : "Text")}</dd>
+                </div>
+              ))}
+            </dl>
+          </div>
+        )}
+      </div>
+    </aside>
+  );
+}
+
+function FieldView({ title, field, format }: { title: string; field: Field; format: Format }) {
+  const size = useMemo(() => (field === null ? 0 : bytesOf(field).length), [field]);
+  const content = useMemo(() => (field === null ? <span class="muted">null</span> : render(field, format)), [field, format]);
+  return (
+    <section aria-label={title}>
+      <h3>
+        {title} {field !== null && <span class="muted">{bytes(size)}</span>}
+        {size > shownBytesMax && <span class="muted">, of which the start is shown</span>}
+      </h3>
+      <pre>{content}</pre>
+    </section>
+  );
+}
+
+/** JSON falls back to text, or to hex for bytes that are not UTF-8. */
+function render(field: NonNullable<Field>, format: Format) {
+  if (format === "Hex" || (format === "JSON" && typeof field !== "string")) {
+    return <span class="hex">{hexDump(bytesOf(field).subarray(0, shownBytesMax))}</span>;
+  }
+  const text = textOf(field).slice(0, shownBytesMax);
+  const tokens = format === "JSON" ? indentJson(text) : undefined;
+  if (tokens === undefined) return visible(text);
+  return tokens.map((token, at) => (
+    <span key={at} class={`json-${token.kind}`}>
+      {visible(token.text)}
+    </span>
+  ));
+}

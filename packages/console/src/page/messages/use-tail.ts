@@ -1,0 +1,86 @@
+// Continues a page of records with the live stream. The node samples a fast topic, and the page
+// keeps only the newest records and renders a few times a second, so any rate costs about the same.
+
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { apiUrl, isTransient, type Problem } from "../api/request.ts";
+import type { LogRecord, RecordPage } from "../api/types.ts";
+import { type Query, withQuery } from "../api/url.ts";
+import { pollMs } from "../api/use-resource.ts";
+import { Store, useStore } from "../store.ts";
+
+export interface Tail {
+  /** In the order of arrival. */
+  records: readonly LogRecord[];
+  cursor: string;
+  state: "connecting" | "open" | "ended";
+  /** Offsets that the node left out of the stream. */
+  skipped: number;
+  /** Whether records have been dropped to make space. */
+  isTrimmed: boolean;
+  problem?: Problem | undefined;
+}
+
+const recordsKept = 200;
+const recordsPerSecond = 200;
+const renderMs = 250;
+
+const isVisible = new Store(!document.hidden);
+document.addEventListener("visibilitychange", () => isVisible.set(!document.hidden));
+
+/** @param reload reads the page again, which reveals why the node rejected the stream. */
+export function useTail(query: Query, page: RecordPage | undefined, isLive: boolean, reload: () => void): Readonly<Tail> {
+  const tail = useMemo(
+    (): Tail => ({ records: page?.records ?? [], cursor: page?.cursor ?? "", state: "connecting", skipped: 0, isTrimmed: false }),
+    [page],
+  );
+  const [, setRenders] = useState(0);
+  // A browser allows six connections to a node, so a hidden tab gives its own up.
+  const isWanted = useStore(isVisible) && isLive && page !== undefined;
+  useEffect(() => (isWanted ? follow(query, tail, () => setRenders((last) => last + 1), reload) : undefined), [tail, isWanted]);
+  return tail;
+}
+
+/** @returns a function that stops it. Records that were not rendered yet are read again later. */
+function follow(query: Query, tail: Tail, render: () => void, reload: () => void): () => void {
+  const source = new EventSource(apiUrl(withQuery("/stream", { ...query, cursor: tail.cursor, batch: true, sample: recordsPerSecond })));
+  const next: Tail = { ...tail, state: "connecting", problem: undefined };
+  let isChanged = true;
+  let retry: number | undefined;
+  const on = (type: string, apply: (data: never) => void) =>
+    source.addEventListener(type, ({ data, lastEventId }) => {
+      next.cursor = lastEventId || next.cursor;
+      next.state = "open";
+      apply(JSON.parse(data ?? "null") as never);
+      isChanged = true;
+    });
+  on("position", () => undefined);
+  on("message", (records: readonly LogRecord[]) => {
+    next.isTrimmed ||= next.records.length + records.length > recordsKept;
+    next.records = [...next.records, ...records].slice(-recordsKept);
+  });
+  on("gap", ({ from, to }: { from: number; to: number }) => {
+    next.skipped += to - from;
+  });
+  on("problem", (problem: Problem) => {
+    next.state = "connecting";
+    if (isTransient(problem) || problem.status === 401) return;
+    source.close();
+    Object.assign(next, { state: "ended", problem });
+  });
+  // The browser reconnects by itself, unless the node has rejected the request.
+  on("error", () => {
+    next.state = "connecting";
+    if (source.readyState === EventSource.CLOSED) retry = setTimeout(reload, pollMs);
+  });
+  const timer = setInterval(() => {
+    if (!isChanged) return;
+    isChanged = false;
+    Object.assign(tail, next);
+    render();
+  }, renderMs);
+  return () => {
+    source.close();
+    clearInterval(timer);
+    clearTimeout(retry);
+  };
+}

@@ -1,0 +1,84 @@
+// The first screen: health with its reasons, throughput, nodes, and the groups that lag most.
+
+import type { Cluster, ClusterNode, GroupRow } from "../api/types.ts";
+import { pollMs, slowPollMs, useResource } from "../api/use-resource.ts";
+import { groupColumns } from "../groups/group-list.tsx";
+import { count, sentence } from "../text/format.ts";
+import { CopyCli } from "../ui/copy-cli.tsx";
+import { Badge, Card, Figures, PageHeader } from "../ui/page.tsx";
+import { Empty, Loaded, Notice } from "../ui/states.tsx";
+import { column, Table } from "../ui/table.tsx";
+import { Throughput } from "./throughput.tsx";
+
+const statusTones = { healthy: "good", degraded: "warn", unavailable: "bad" } as const;
+
+export function Overview() {
+  const cluster = useResource<Cluster>("/cluster", pollMs);
+  // A status that could not be refreshed says nothing about the present.
+  const status = cluster.problem === undefined ? cluster.data?.status : undefined;
+  return (
+    <>
+      <PageHeader title="Overview" badge={status && <Badge tone={statusTones[status]}>{status}</Badge>}>
+        <CopyCli command={() => ({ path: "cluster health" })} />
+      </PageHeader>
+      <Loaded resource={cluster}>
+        {(data) => (
+          <>
+            <Health cluster={data} />
+            <Throughput />
+            <Card title="Nodes" actions={<code class="muted">{data.clusterId}</code>}>
+              <Table columns={nodeColumns} rows={data.nodes} />
+            </Card>
+          </>
+        )}
+      </Loaded>
+      <WorstLag />
+    </>
+  );
+}
+
+function Health({ cluster: { status, problems, nodes, partitionCount, underReplicated, leaderless } }: { cluster: Cluster }) {
+  return (
+    <>
+      {problems.map(({ what, next }) => (
+        <Notice key={what} tone={status === "unavailable" ? "bad" : "warn"}>
+          <strong>{sentence(what)}</strong> {sentence(next)}
+        </Notice>
+      ))}
+      <Figures
+        figures={{
+          "Nodes up": `${nodes.filter(({ isUp }) => isUp).length} of ${nodes.length}`,
+          Partitions: count(partitionCount),
+          "Under-replicated": count(underReplicated.count),
+          "Without a leader": count(leaderless.count),
+        }}
+      />
+    </>
+  );
+}
+
+const nodeColumns = [
+  column<ClusterNode>("Node", ({ nodeId }) => <strong>{nodeId}</strong>),
+  column<ClusterNode>("State", ({ isUp, isDraining }) => {
+    if (!isUp) return <Badge tone="bad">Down</Badge>;
+    return isDraining ? <Badge tone="warn">Draining</Badge> : <Badge tone="good">Up</Badge>;
+  }),
+  column<ClusterNode>("Roles", ({ isBroker, isController, isActiveController }) =>
+    [isBroker && "broker", isActiveController ? "active controller" : isController && "controller"].filter(Boolean).join(", "),
+  ),
+  column<ClusterNode>("Address", ({ address }) => <code>{address ?? "–"}</code>),
+  column<ClusterNode>("Rack", ({ rack }) => rack ?? "–"),
+];
+
+function WorstLag() {
+  const lag = useResource<{ groups: readonly GroupRow[]; total: number; measured: number }>("/cluster/lag?limit=5", slowPollMs);
+  const { measured = 0, total = 0 } = lag.data ?? {};
+  const link = <a href="#/groups">{measured < total ? `Measured ${count(measured)} of ${count(total)} groups` : "All groups"}</a>;
+  return (
+    <Card title="Worst lag" actions={link}>
+      <Loaded resource={lag}>
+        {({ groups }) => <Table columns={groupColumns} rows={groups} empty={<Empty title="No consumer groups to show" />} />}
+      </Loaded>
+    </Card>
+  );
+}

@@ -1,0 +1,14 @@
+// Turns two readings of the brokers' counters into the cluster's rates.
+
+import type { Counters, Traffic } from "../api/types.ts";
+
+/** Per second. Leaves out brokers that were down or have restarted; null if that is all of them. */
+export function rateOf(counter: Exclude<keyof Counters, "timeMs">, before: Traffic, after: Traffic): number | null {
+  let total: number | null = null;
+  for (const { nodeId, counters } of after.nodes) {
+    const earlier = before.nodes.find((node) => node.nodeId === nodeId)?.counters;
+    if (!earlier || !counters || counters.timeMs <= earlier.timeMs || counters[counter] < earlier[counter]) continue;
+    total = (total ?? 0) + ((counters[counter] - earlier[counter]) * 1_000) / (counters.timeMs - earlier.timeMs);
+  }
+  return total;
+}

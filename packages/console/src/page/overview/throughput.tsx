@@ -1,0 +1,36 @@
+// Charts of the records and bytes per second of all brokers together.
+
+import { useMemo, useRef } from "preact/hooks";
+import type { Traffic } from "../api/types.ts";
+import { useResource } from "../api/use-resource.ts";
+import { bytes, compact } from "../text/format.ts";
+import { Chart } from "../ui/chart.tsx";
+import { Card } from "../ui/page.tsx";
+import { Loaded } from "../ui/states.tsx";
+import { rateOf } from "./rates.ts";
+
+const sampleMs = 1_000;
+
+export function Throughput() {
+  const traffic = useResource<Traffic>("/cluster/traffic", sampleMs);
+  return <Loaded resource={traffic}>{(data) => <Charts traffic={data} />}</Loaded>;
+}
+
+function Charts({ traffic }: { traffic: Traffic }) {
+  const previous = useRef(traffic);
+  const rates = useMemo(() => {
+    const before = previous.current;
+    previous.current = traffic;
+    return (["producedRecords", "producedBytes", "fetchedBytes"] as const).map((counter) => rateOf(counter, before, traffic));
+  }, [traffic]);
+  return (
+    <div class="columns">
+      <Card title="Records per second">
+        <Chart labels={["Produced"]} values={rates.slice(0, 1)} sampleKey={traffic} format={compact} />
+      </Card>
+      <Card title="Bytes per second">
+        <Chart labels={["Produced", "Fetched"]} values={rates.slice(1)} sampleKey={traffic} format={bytes} />
+      </Card>
+    </div>
+  );
+}

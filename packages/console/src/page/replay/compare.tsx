@@ -1,0 +1,74 @@
+// Compares a range of one topic with another topic.
+
+import { useState } from "preact/hooks";
+import { request } from "../api/request.ts";
+import type { Diff, DiffPlace } from "../api/types.ts";
+import { useAction } from "../api/use-action.ts";
+import { recordHref } from "../messages/record-details.tsx";
+import { preview } from "../text/fields.ts";
+import { count, plural } from "../text/format.ts";
+import { Badge, Card, Figures } from "../ui/page.tsx";
+import { Notes, Notice } from "../ui/states.tsx";
+import { column, Table } from "../ui/table.tsx";
+import { selectionFlags } from "./commands.ts";
+import { SelectionForm, useSelection } from "./selection-form.tsx";
+
+type Difference = Diff["differences"][number];
+
+export function Compare() {
+  const form = useSelection();
+  const { fields, selection } = form;
+  const [result, setResult] = useState<{ fields: object; diff: Diff }>();
+  const compare = async () => {
+    const target = { topic: fields.target, filter: selection.filter };
+    setResult({ fields, diff: await request<Diff>("POST", "/replays/diff", { source: selection, target }) });
+  };
+  const flags = { ...selectionFlags(selection), "target-from": selection.from && "start", "target-until": selection.until && "end" };
+  return (
+    <>
+      <SelectionForm
+        form={form}
+        targetHint="Read from start to end, with the same filter."
+        submitLabel="Compare"
+        action={useAction()}
+        command={() => ({ path: "replay diff", args: [fields.source, fields.target], flags })}
+        onSubmit={compare}
+      />
+      {result?.fields === fields && <Result diff={result.diff} source={fields.source} target={fields.target} />}
+    </>
+  );
+}
+
+function Result({ diff, source, target }: { diff: Diff; source: string; target: string }) {
+  const { equal, missing, extra, changed, reordered, differences } = diff;
+  const columns = [
+    column<Difference>("Kind", ({ kind }) => <Badge tone="warn">{kind}</Badge>),
+    column<Difference>("Key", ({ key }) => <code>{key === null ? "null" : preview(key)}</code>),
+    column<Difference>("In the source", (one) => recordLink(source, one.source)),
+    column<Difference>("In the target", (one) => recordLink(target, one.target)),
+  ];
+  return (
+    <>
+      <Notice tone={equal ? "good" : "warn"}>
+        <strong>{equal ? "The topics match." : "The topics differ."}</strong> Compared {plural(diff.sourceRecords, "record")} of {source}{" "}
+        with {count(diff.targetRecords)} of {target}.
+      </Notice>
+      <Notes notes={diff.notes} />
+      <Figures figures={{ Missing: count(missing), Extra: count(extra), Changed: count(changed), Reordered: count(reordered) }} />
+      {differences.length > 0 && (
+        <Card title="Examples">
+          <Table columns={columns} rows={differences} />
+        </Card>
+      )}
+    </>
+  );
+}
+
+function recordLink(topic: string, place: DiffPlace) {
+  if (place === null) return "–";
+  return (
+    <a href={recordHref({ topic, ...place })}>
+      Partition {place.partition}, offset {place.offset}
+    </a>
+  );
+}

@@ -1,0 +1,69 @@
+// The form that a replay and a diff share: two topics, and a range of the first.
+
+import type { ComponentChildren } from "preact";
+import type { Selection } from "../api/types.ts";
+import type { Action } from "../api/use-action.ts";
+import { filterExample, positionHint } from "../messages/search-form.tsx";
+import { setQuery, useRoute } from "../shell/router.ts";
+import type { Command } from "../text/cli.ts";
+import { Form, TextField, useFields } from "../ui/controls.tsx";
+import { CopyCli } from "../ui/copy-cli.tsx";
+import { ProblemNotice } from "../ui/states.tsx";
+
+/** The fields start with the URL's parameters. */
+export function useSelection() {
+  const { source = "", target = "", from = "", until = "", filter = "", rate = "" } = useRoute().query;
+  const [fields, bind] = useFields({ source, target, from, until, filter, rate });
+  const given = (text: string) => text.trim() || undefined;
+  const selection: Selection = { topic: fields.source, from: given(fields.from), until: given(fields.until), filter: given(fields.filter) };
+  return { fields, bind, selection };
+}
+
+interface SelectionFormProps {
+  readonly form: ReturnType<typeof useSelection>;
+  readonly targetHint: string;
+  readonly submitLabel: string;
+  readonly action: Action;
+  /** More fields. */
+  readonly children?: ComponentChildren;
+  command(): Command;
+  onSubmit(): Promise<void>;
+}
+
+export function SelectionForm({
+  form: { fields, bind },
+  targetHint,
+  submitLabel,
+  action,
+  children,
+  command,
+  onSubmit,
+}: SelectionFormProps) {
+  const submit = () => {
+    setQuery(fields, "replace");
+    action.run(onSubmit);
+  };
+  return (
+    <Form class="card padded stack" onSubmit={submit}>
+      <div class="fields">
+        <TextField label="Source topic" required {...bind("source")} />
+        <TextField label="Target topic" required hint={targetHint} {...bind("target")} />
+      </div>
+      <div class="fields">
+        <TextField label="From" placeholder="start" hint={positionHint} {...bind("from")} />
+        <TextField label="Until" placeholder="end" {...bind("until")} />
+      </div>
+      <div class="fields">
+        <TextField label="Filter (CEL)" placeholder={filterExample} {...bind("filter")} />
+        {children}
+      </div>
+      <ProblemNotice problem={action.problem} />
+      <div class="row">
+        <button type="submit" class="primary" aria-busy={action.isBusy}>
+          {submitLabel}
+        </button>
+        <CopyCli command={command} />
+      </div>
+    </Form>
+  );
+}

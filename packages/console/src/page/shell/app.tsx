@@ -1,0 +1,44 @@
+// Finds out who the user is, and shows the login form or the console.
+
+import { useEffect } from "preact/hooks";
+import { isReachable, needsLogin } from "../api/request.ts";
+import type { Session } from "../api/types.ts";
+import { pollMs, useResource } from "../api/use-resource.ts";
+import { useStore } from "../store.ts";
+import { findBootstrap } from "../ui/copy-cli.tsx";
+import { Loaded } from "../ui/states.tsx";
+import { Toast } from "../ui/toast.tsx";
+import { Login } from "./login.tsx";
+import { Screen } from "./screen.tsx";
+import { Sidebar } from "./sidebar.tsx";
+
+export function App() {
+  return useStore(needsLogin) ? <Login /> : <Console />;
+}
+
+function Console() {
+  const isOnline = useStore(isReachable);
+  // The poll detects the node's return even on a screen that loads nothing.
+  const session = useResource<Session>("/session", isOnline ? undefined : pollMs);
+  useEffect(() => {
+    if (session.data !== undefined) void findBootstrap(session.data);
+  }, [session.data]);
+  return (
+    <Loaded resource={session}>
+      {(data) => (
+        <div class="layout">
+          <Sidebar session={data} isOnline={isOnline} />
+          <main tabIndex={-1}>
+            {!isOnline && (
+              <div class="banner" role="alert">
+                Node {data.nodeId} is not responding. Reconnecting… Every other broker serves this console too.
+              </div>
+            )}
+            <Screen />
+          </main>
+          <Toast />
+        </div>
+      )}
+    </Loaded>
+  );
+}

@@ -1,0 +1,46 @@
+// The login form. The URL is left alone, so that a deep link opens after the login.
+
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { needsLogin, request } from "../api/request.ts";
+import { useAction } from "../api/use-action.ts";
+import { Form, Segmented, TextField, useFields } from "../ui/controls.tsx";
+import { useTitle } from "../ui/page.tsx";
+import { ProblemNotice } from "../ui/states.tsx";
+
+const methods = ["Password", "Token"] as const;
+
+export function Login() {
+  const [method, setMethod] = useState<(typeof methods)[number]>("Password");
+  const [{ username, password, token }, bind] = useFields({ username: "", password: "", token: "" });
+  const action = useAction();
+  const page = useRef<HTMLElement>(null);
+  useTitle("Log in");
+  useLayoutEffect(() => page.current!.querySelector("input")!.focus(), []);
+  const logIn = async () => {
+    await request("POST", "/session", method === "Token" ? { token } : { username, password });
+    needsLogin.set(false);
+  };
+  return (
+    <main class="login" ref={page}>
+      <Form class="card padded stack" onSubmit={() => action.run(logIn)}>
+        <h1 class="brand">
+          <img src="icon.svg" alt="" />
+          Log in to Varve
+        </h1>
+        <Segmented label="Login method" options={methods} value={method} onChange={setMethod} />
+        {method === "Token" ? (
+          <TextField label="JSON Web Token" type="password" required {...bind("token")} />
+        ) : (
+          <>
+            <TextField label="User name" autocomplete="username" required {...bind("username")} />
+            <TextField label="Password" type="password" autocomplete="current-password" required {...bind("password")} />
+          </>
+        )}
+        <ProblemNotice problem={action.problem} />
+        <button type="submit" class="primary" aria-busy={action.isBusy}>
+          Log in
+        </button>
+      </Form>
+    </main>
+  );
+}

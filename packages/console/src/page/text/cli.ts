@@ -1,0 +1,33 @@
+// Writes `varve` command lines for a POSIX shell.
+
+type FlagValue = string | number | boolean | undefined | readonly string[];
+
+export interface Command {
+  /** Such as `topic create`. */
+  readonly path: string;
+  readonly args?: readonly string[];
+  /** By long name. A list repeats the flag; undefined, empty and false leave it out. */
+  readonly flags?: Readonly<Record<string, FlagValue>>;
+  /** One line for standard input. */
+  readonly input?: string;
+}
+
+export function commandLine({ path, args = [], flags = {}, input }: Command): string {
+  const flagWords = Object.entries(flags).flatMap(([name, value]) => {
+    if (value === undefined || value === "" || value === false) return [];
+    return value === true ? [`--${name}`] : [value].flat().flatMap((one) => [`--${name}`, String(one)]);
+  });
+  // A name may start with a dash.
+  const words = args.some((arg) => arg.startsWith("-")) ? [...flagWords, "--", ...args] : [...args, ...flagWords];
+  const line = ["varve", path, ...words.map(quoted)].join(" ");
+  return input === undefined ? line : `printf '%s\\n' ${quoted(input)} | ${line}`;
+}
+
+function quoted(word: string): string {
+  return /^[\w@+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+/** The API takes an offset as `42`, and the command line as `@42`. Longer numbers are times in both. */
+export function cliPosition(position: string | undefined): string | undefined {
+  return position?.replace(/^\d{1,9}$/, "@$&");
+}

@@ -1,0 +1,40 @@
+// Renders a record's key, value or header as text or as a hex dump.
+
+import type { Field } from "../api/types.ts";
+
+export function bytesOf(field: NonNullable<Field>): Uint8Array {
+  return typeof field === "string" ? new TextEncoder().encode(field) : Uint8Array.from(atob(field.b64), (char) => char.charCodeAt(0));
+}
+
+/** Replaces control characters, and those that reorder text, with escapes. Keeps tabs and line ends. */
+export function visible(text: string): string {
+  return text.replace(/(?![\t\n]|\r\n)[\p{Cc}\p{Bidi_Control}]/gu, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+/** Bytes that are not UTF-8 become U+FFFD. */
+export function textOf(field: NonNullable<Field>): string {
+  return typeof field === "string" ? field : new TextDecoder().decode(bytesOf(field));
+}
+
+const previewLength = 240;
+
+/** The start of a field, for a table cell. */
+export function preview(field: NonNullable<Field>): string {
+  if (typeof field === "string") return visible(field.slice(0, previewLength));
+  return hex(bytesOf({ b64: field.b64.slice(0, previewLength / 2) }));
+}
+
+function hex(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
+}
+
+export function hexDump(bytes: Uint8Array): string {
+  const width = 16;
+  const lines: string[] = [];
+  for (let at = 0; at < bytes.length; at += width) {
+    const row = bytes.subarray(at, at + width);
+    const ascii = String.fromCharCode(...row.map((byte) => (byte >= 32 && byte < 127 ? byte : 46)));
+    lines.push(`${at.toString(16).padStart(4, "0")}  ${hex(row).padEnd(3 * width)} ${ascii}`);
+  }
+  return lines.join("\n");
+}

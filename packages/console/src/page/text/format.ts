@@ -1,0 +1,44 @@
+// Formats numbers, sizes, durations and times. An unknown figure is a dash.
+
+const whole = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
+const short = new Intl.NumberFormat("en-US", { notation: "compact", maximumFractionDigits: 1 });
+
+type Figure = number | null | undefined;
+
+export function count(value: Figure): string {
+  return value == null ? "–" : whole.format(value);
+}
+
+/** As in 12.3K. */
+export function compact(value: number): string {
+  return short.format(value);
+}
+
+export function plural(value: number, noun: string): string {
+  return `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
+}
+
+export function bytes(value: number): string {
+  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, value)) / 3));
+  return `${Number((value / 1000 ** power).toFixed(power === 0 ? 0 : 1))} ${["B", "kB", "MB", "GB", "TB"][power]}`;
+}
+
+const units = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 });
+
+export function duration(ms: Figure): string {
+  if (ms == null) return "–";
+  const [unit, size] = units.find(([, size]) => ms >= size) ?? ["ms", 1];
+  return `${Number((ms / size).toFixed(ms < 10 * size ? 1 : 0))} ${unit}`;
+}
+
+/** In UTC, as positions are. A producer may set any timestamp, also one that no date has. */
+export function time(ms: number): string {
+  const date = new Date(ms);
+  return ms < 0 || Number.isNaN(date.getTime()) ? "–" : date.toISOString().replace("T", " ").slice(0, -1);
+}
+
+/** For the API's messages, which start in lower case and have no full stop. */
+export function sentence(text: string): string {
+  const capitalized = text.replace(/^[a-z](?=[a-z]*[ ,])/, (letter) => letter.toUpperCase());
+  return /[.?!]$/.test(text) ? capitalized : `${capitalized}.`;
+}

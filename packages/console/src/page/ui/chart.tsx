@@ -1,0 +1,80 @@
+// A line chart of the samples that the page has taken since the screen opened.
+
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import uPlot from "uplot";
+
+interface ChartProps {
+  readonly labels: readonly string[];
+  /** The current value of each line, or null if unknown. */
+  readonly values: readonly (number | null)[];
+  /** A sample is taken whenever this changes. */
+  readonly sampleKey: unknown;
+  readonly format: (value: number) => string;
+}
+
+const height = 168;
+const windowSeconds = { min: 30, max: 300 };
+/** A longer time between samples, as in a hidden tab, breaks the line. */
+const gapSeconds = 20;
+/** These work on both the light and the dark background. */
+const colors = { lines: ["#14a394", "#7c83f2"], axis: "#858e99", grid: "#858e9926" };
+
+export function Chart({ labels, values, sampleKey, format }: ChartProps) {
+  const box = useRef<HTMLDivElement>(null);
+  const plot = useRef<uPlot>(null);
+  const samples = useRef<(number | null)[][]>([]);
+  useLayoutEffect(() => {
+    const element = box.current!;
+    const created = new uPlot(optionsOf(labels, format, element.clientWidth), [[], ...labels.map(() => [])], element);
+    const observer = new ResizeObserver(() => created.setSize({ width: element.clientWidth, height }));
+    observer.observe(element);
+    plot.current = created;
+    return () => {
+      observer.disconnect();
+      created.destroy();
+    };
+  }, []);
+  useEffect(() => {
+    const now = Date.now() / 1_000;
+    const kept = samples.current.filter(([time]) => time! > now - windowSeconds.max);
+    if (now - (kept.at(-1)?.[0] ?? now) > gapSeconds) kept.push([now - 1, ...labels.map(() => null)]);
+    samples.current = [...kept, [now, ...values]];
+    const lines = labels.map((_, line) => samples.current.map((sample) => sample[line + 1]!));
+    plot.current!.setData([samples.current.map(([time]) => time!), ...lines]);
+  }, [sampleKey]);
+  return (
+    <div class="chart">
+      <div ref={box} role="img" aria-label={`Chart of ${labels.join(" and ")}`} />
+    </div>
+  );
+}
+
+function optionsOf(labels: readonly string[], format: (value: number) => string, width: number): uPlot.Options {
+  const axis = { stroke: colors.axis, font: `11px ${getComputedStyle(document.body).fontFamily}`, ticks: { show: false } };
+  const clock = (seconds: number) => new Date(seconds * 1_000).toISOString().slice(11, 19);
+  const lines = labels.map((label, line): uPlot.Series => {
+    const stroke = colors.lines[line]!;
+    // The legend shows the value under the pointer, or else the latest.
+    const value: uPlot.Series.Value = (plot, pointed, series, index) => {
+      const shown = index === null ? plot.data[series]?.at(-1) : pointed;
+      return shown == null ? "–" : format(shown);
+    };
+    return { label, stroke, fill: `${stroke}1f`, width: 2, points: { show: false }, value };
+  });
+  return {
+    width,
+    height,
+    padding: [10, 24, 0, 0],
+    cursor: { y: false, drag: { x: false } },
+    legend: { markers: { width: 0, fill: (_, series) => colors.lines[series - 1] ?? "" } },
+    scales: {
+      x: { range: (_, min, max) => (max === null ? [null, null] : [Math.min(min, max - windowSeconds.min), max]) },
+      y: { range: (_, __, max) => [0, Math.max(4, max * 1.15)] },
+    },
+    axes: [
+      { ...axis, size: 26, space: 90, grid: { show: false }, values: (_, ticks) => ticks.map(clock) },
+      { ...axis, size: 68, space: 34, grid: { stroke: colors.grid, width: 1 }, values: (_, ticks) => ticks.map(format) },
+    ],
+    series: [{ class: "time" }, ...lines],
+  };
+}

@@ -1,0 +1,96 @@
+// Form controls.
+
+import type { ComponentChildren } from "preact";
+import { useId, useState } from "preact/hooks";
+
+interface Binding {
+  readonly value: string;
+  onChange(value: string): void;
+}
+
+/** Holds the text of a form's fields. The second result gives the props that bind a control to one. */
+export function useFields<Name extends string>(initial: Readonly<Record<Name, string>>) {
+  const [values, setValues] = useState(initial);
+  const bind = (name: Name): Binding => ({ value: values[name], onChange: (value) => setValues((last) => ({ ...last, [name]: value })) });
+  return [values, bind] as const;
+}
+
+export function Form(props: { class: string; onSubmit(): void; children: ComponentChildren }) {
+  const submit = (event: Event) => {
+    event.preventDefault();
+    props.onSubmit();
+  };
+  return (
+    <form class={props.class} onSubmit={submit}>
+      {props.children}
+    </form>
+  );
+}
+
+interface TextFieldProps extends Binding {
+  readonly label: string;
+  readonly hint?: string;
+  readonly placeholder?: string;
+  readonly required?: boolean;
+  readonly type?: "password" | "search" | "number";
+  readonly autocomplete?: string;
+  /** Makes it a text area. */
+  readonly rows?: number;
+}
+
+export function TextField({ label, hint, onChange, rows, type, autocomplete = "off", ...rest }: TextFieldProps) {
+  const id = useId();
+  const onInput = (event: Event) => onChange((event.target as HTMLInputElement).value);
+  const shared = { ...rest, id, onInput, autocomplete, spellcheck: false, "aria-describedby": hint && `${id}-hint` };
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      {rows === undefined ? <input {...shared} type={type as "text"} /> : <textarea {...shared} rows={rows} />}
+      {hint && <small id={`${id}-hint`}>{hint}</small>}
+    </div>
+  );
+}
+
+/** The empty value stands for "All". */
+export function SelectField({ label, options, value, onChange }: Binding & { label: string; options: readonly string[] }) {
+  const id = useId();
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <select id={id} value={value} onChange={(event) => onChange(event.currentTarget.value)}>
+        <option value="">All</option>
+        {options.map((option) => (
+          <option key={option} value={option}>
+            {option}
+          </option>
+        ))}
+      </select>
+    </div>
+  );
+}
+
+export function Segmented<T extends string>(props: { label: string; options: readonly T[]; value: T; onChange(value: NoInfer<T>): void }) {
+  return (
+    <fieldset class="segmented" aria-label={props.label}>
+      {props.options.map((option) => (
+        <button key={option} type="button" aria-pressed={option === props.value} onClick={() => props.onChange(option)}>
+          {option}
+        </button>
+      ))}
+    </fieldset>
+  );
+}
+
+/** Parses lines of `name=value`. @throws if a line has no name. */
+export function pairsOf(text: string): [string, string][] {
+  const lines = text.split("\n").filter((line) => line.trim() !== "");
+  return lines.map((line) => {
+    const at = line.indexOf("=");
+    if (at < 1) throw new Error(`expected name=value, got ${JSON.stringify(line)}`);
+    return [line.slice(0, at).trim(), line.slice(at + 1).trim()];
+  });
+}
+
+export function optionalNumber(text: string): number | undefined {
+  return text === "" ? undefined : Number(text);
+}

@@ -1,0 +1,45 @@
+// Buttons that copy text or a `varve` command to the clipboard.
+
+import { problemOf, request } from "../api/request.ts";
+import type { Cluster, Session } from "../api/types.ts";
+import { type Command, commandLine } from "../text/cli.ts";
+import { sentence } from "../text/format.ts";
+import { showToast } from "./toast.tsx";
+
+const defaultBootstrap = "127.0.0.1:7070";
+let bootstrap: string | undefined;
+
+/** With access control, commands rely on the user's profile, which also holds the login and the CA. */
+export async function findBootstrap({ accessControl, nodeId }: Session): Promise<void> {
+  if (accessControl !== "off") return;
+  const cluster = await request<Cluster>("GET", "/cluster").catch(() => undefined);
+  const address = cluster?.nodes.find((node) => node.nodeId === nodeId)?.address;
+  if (address && address !== defaultBootstrap) bootstrap = address;
+}
+
+export function CopyCli({ command }: { command(): Command }) {
+  const line = () => {
+    const { flags, ...rest } = command();
+    return commandLine({ ...rest, flags: { ...flags, bootstrap } });
+  };
+  return <CopyButton label="Copy as CLI" text={line} />;
+}
+
+export function CopyButton({ label, text }: { label: string; text(): string }) {
+  const copy = async () => {
+    try {
+      const copied = text();
+      // Browsers offer the clipboard only to pages from localhost or over TLS.
+      if (!isSecureContext) return void prompt("Copy this text:", copied);
+      await navigator.clipboard.writeText(copied);
+      showToast("Copied", copied.slice(0, 400));
+    } catch (error) {
+      showToast(`Not copied. ${sentence(problemOf(error).detail)}`);
+    }
+  };
+  return (
+    <button type="button" class="copy" onClick={() => void copy()}>
+      {label}
+    </button>
+  );
+}

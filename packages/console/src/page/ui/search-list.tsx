@@ -1,0 +1,96 @@
+// A list of topics, groups or queues that the node searches and pages.
+
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { type Query, withQuery } from "../api/url.ts";
+import { slowPollMs, useResource } from "../api/use-resource.ts";
+import { setQuery, useRoute } from "../shell/router.ts";
+import { plural } from "../text/format.ts";
+import { Card } from "./page.tsx";
+import { Empty, Loaded } from "./states.tsx";
+import { type Column, Pager, Table } from "./table.tsx";
+
+type Kind = "topic" | "group" | "queue";
+type Listing<Row> = Readonly<Record<`${Kind}s`, readonly Row[]>> & { readonly total: number; readonly next: string | null };
+
+interface SearchListProps<Row> {
+  readonly kind: Kind;
+  readonly columns: readonly Column<Row>[];
+  /** Says how the first one comes to exist. */
+  readonly emptyHint: string;
+  readonly query?: Query;
+  /** More controls beside the search box. */
+  readonly children?: ComponentChildren;
+}
+
+const limit = 50;
+const typingMs = 150;
+
+export function SearchList<Row>({ kind, columns, emptyHint, query, children }: SearchListProps<Row>) {
+  const { search = "", after } = useRoute().query;
+  const resource = useResource<Listing<Row>>(withQuery(`/${kind}s`, { ...query, search, after, limit }), slowPollMs);
+  // The last rows stay while the next load, so that typing does not flicker.
+  const last = useRef(resource.data);
+  if (resource.data !== undefined || resource.problem !== undefined) last.current = resource.data;
+  // The API pages only forward, so this maps each visited page to the one before it.
+  const earlier = useRef(new Map<string, string | undefined>()).current;
+  const showNext = (next: string) => {
+    earlier.set(next, after);
+    setQuery({ after: next });
+  };
+  return (
+    <>
+      <div class="row">
+        <SearchBox label={`Search ${kind}s`} search={search} />
+        {children}
+      </div>
+      <Card>
+        <Loaded resource={{ ...resource, data: last.current }}>
+          {({ total, next, [`${kind}s` as const]: rows }) => (
+            <>
+              <Table
+                columns={columns}
+                rows={rows}
+                empty={
+                  search ? <Empty title={`No ${kind} matches “${search}”`} /> : <Empty title={`No ${kind}s to show`}>{emptyHint}</Empty>
+                }
+              />
+              {total > 0 && (
+                <Pager
+                  summary={plural(total, kind)}
+                  moves={
+                    after || next
+                      ? { Previous: !!after && (() => setQuery({ after: earlier.get(after) })), Next: !!next && (() => showNext(next)) }
+                      : {}
+                  }
+                />
+              )}
+            </>
+          )}
+        </Loaded>
+      </Card>
+    </>
+  );
+}
+
+function SearchBox({ label, search }: { label: string; search: string }) {
+  const [typed, setTyped] = useState<string>();
+  useEffect(() => {
+    if (typed === undefined) return;
+    const timer = setTimeout(() => {
+      setQuery({ search: typed, after: undefined }, "replace");
+      setTyped(undefined);
+    }, typingMs);
+    return () => clearTimeout(timer);
+  }, [typed]);
+  return (
+    <input
+      class="search"
+      type="search"
+      aria-label={label}
+      placeholder={label}
+      value={typed ?? search}
+      onInput={(event) => setTyped(event.currentTarget.value)}
+    />
+  );
+}

@@ -1,0 +1,83 @@
+// The loading, empty, denied and error states.
+
+import type { ComponentChildren } from "preact";
+import { isTransient, type Problem } from "../api/request.ts";
+import type { Resource } from "../api/use-resource.ts";
+import { sentence } from "../text/format.ts";
+
+/** Renders a resource's data, or the reason that there is none. */
+export function Loaded<T>({ resource, children }: { resource: Resource<T>; children(data: T): ComponentChildren }) {
+  const { data, problem, reload } = resource;
+  if (data === undefined) return problem === undefined ? <Loading /> : <Failed problem={problem} onRetry={reload} />;
+  return (
+    <>
+      {/* The banner already reports a node that does not respond. */}
+      {problem !== undefined && problem.status !== 0 && <Notice tone="warn">Not up to date, retrying. {sentence(problem.detail)}</Notice>}
+      {children(data)}
+    </>
+  );
+}
+
+export function Loading() {
+  return (
+    <div class="state" role="status">
+      <span class="spinner" />
+      Loading…
+    </div>
+  );
+}
+
+export function Empty({ title, children }: { title: string; children?: ComponentChildren }) {
+  return (
+    <div class="state">
+      <strong>{title}</strong>
+      {children && <p>{children}</p>}
+    </div>
+  );
+}
+
+const titles: Readonly<Record<number, string>> = { 0: "No connection", 400: "Invalid request", 403: "Access denied", 404: "Not found" };
+
+export function Failed({ problem, onRetry }: { problem: Problem; onRetry(): void }) {
+  return (
+    <div class="state" role="alert">
+      <strong>{titles[problem.status] ?? "The request failed"}</strong>
+      <p>
+        {sentence(problem.detail)} {problem.advice}
+      </p>
+      <code class="badge">{problem.code}</code>
+      {isTransient(problem) ? (
+        <span>Retrying…</span>
+      ) : (
+        <button type="button" onClick={onRetry}>
+          Try again
+        </button>
+      )}
+    </div>
+  );
+}
+
+export function Notice({ tone, children }: { tone: "good" | "info" | "warn" | "bad"; children: ComponentChildren }) {
+  return (
+    <div class={`notice ${tone}`} role={tone === "bad" ? "alert" : undefined}>
+      {children}
+    </div>
+  );
+}
+
+export function Notes({ notes }: { notes: readonly string[] }) {
+  return notes.map((note) => (
+    <Notice key={note} tone="info">
+      {sentence(note)}
+    </Notice>
+  ));
+}
+
+export function ProblemNotice({ problem }: { problem: Problem | null | undefined }) {
+  if (!problem) return null;
+  return (
+    <Notice tone="bad">
+      <strong>{sentence(problem.detail)}</strong> {problem.advice} <code>{problem.code}</code>
+    </Notice>
+  );
+}
