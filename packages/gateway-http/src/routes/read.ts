@@ -4,9 +4,9 @@ import { Buffer } from "node:buffer";
 import { Readable } from "node:stream";
 import type { ConsumerRecord } from "@varve/client";
 import { compileBoundedFilter, encodeCursor, locateRange, pageRecordsMax, readPage, recordJson } from "@varve/gateway";
-import { ClusterError } from "@varve/model";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import type { FastifyInstance } from "fastify";
+import { requirePermission } from "../admin/permissions.ts";
 import type { AppContext } from "../context.ts";
 import { csvHeader, csvRow } from "../records/csv.ts";
 import { exportPages, type ReadNextPage } from "../records/export.ts";
@@ -77,8 +77,7 @@ export function readRoute(app: FastifyInstance, { gateway, memory }: AppContext)
     const { topic } = params;
     const { signal } = caller;
     // An empty range needs no fetch, which is what the brokers would deny.
-    const denial = caller.permissions.check("read", { type: "topic", name: topic });
-    if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
+    requirePermission(caller, "read", { type: "topic", name: topic });
     const start = parseStart(query, clock.wallMs());
     const until = parsePlace("until", query.until, clock.wallMs());
     const filter = query.filter?.trim() ? await compileBoundedFilter(query.filter) : undefined;

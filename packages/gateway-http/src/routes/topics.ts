@@ -5,11 +5,11 @@ import { ClusterError, internalTopicNames } from "@varve/model";
 import type { FastifyInstance } from "fastify";
 import { withinDeadline } from "../deadline.ts";
 import { array, boolean, int32Max, integer, noContent, nullable, object, responses, text, topicName, topicParams } from "../schemas.ts";
+import { changesOf, type SettingChanges, settingChanges, settingList, settingTypes } from "../settings.ts";
 
 interface TopicRequest {
   Params: { readonly topic: string };
 }
-type SettingValue = string | number | boolean;
 
 const tags = ["topics"];
 const count = { minimum: 1, maximum: int32Max };
@@ -31,10 +31,6 @@ const description = object({
     }),
   ),
 });
-const settings = object({
-  settings: array(object({ key: text(), value: text(), isSet: boolean(), defaultValue: text(), about: text() })),
-});
-const settingTypes = ["string", "number", "boolean"];
 
 /** A description does not wait longer for offsets, so that it stays quick during an outage. */
 const offsetsMs = 2_000;
@@ -136,7 +132,7 @@ export function topicRoutes(app: FastifyInstance): void {
         summary: "List a topic's settings",
         tags,
         params: topicParams,
-        response: responses({ 200: settings }),
+        response: responses({ 200: settingList }),
       },
     },
     async ({ caller, params }) => {
@@ -145,7 +141,7 @@ export function topicRoutes(app: FastifyInstance): void {
     },
   );
 
-  app.patch<TopicRequest & { Body: Readonly<Record<string, SettingValue | null>> }>(
+  app.patch<TopicRequest & { Body: SettingChanges }>(
     "/v1/topics/:topic/settings",
     {
       schema: {
@@ -153,15 +149,13 @@ export function topicRoutes(app: FastifyInstance): void {
         summary: "Change the given settings; null resets one to its default",
         tags,
         params: topicParams,
-        body: { type: "object", additionalProperties: { type: [...settingTypes, "null"] }, examples: [{ "retention.ms": "1d" }] },
+        body: settingChanges({ "retention.ms": "1d" }),
         response: responses({ 204: noContent }),
       },
     },
     async ({ caller, params, body }, reply) => {
       const { admin } = await caller.client();
-      const set = Object.fromEntries(Object.entries(body).filter((entry): entry is [string, SettingValue] => entry[1] !== null));
-      const unset = Object.keys(body).filter((key) => body[key] === null);
-      await admin.alterConfigs(params.topic, { set, unset }, { signal: caller.signal });
+      await admin.alterConfigs(params.topic, changesOf(body), { signal: caller.signal });
       return reply.code(204).send();
     },
   );
