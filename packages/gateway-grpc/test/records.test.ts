@@ -161,3 +161,26 @@ test("a stopping broker ends its subscriptions, which resume at another without 
   const after = await nodes[1].read({ topics: ["moving"], cursor: before.responses.at(-1).cursor, limit: 3 });
   expect(after.map(({ value }) => value).sort()).toEqual(["b0", "b1", "b2"]);
 });
+
+test("a stopping broker finishes the Publish calls that it has started", async () => {
+  await using single = await startCluster({ brokers: 1, ports: true });
+  const sdk = await single.connect();
+  await sdk.admin.createTopics([{ name: "last", partitions: 1 }]);
+  using caller = new RecordsClient(single.bootstrap[0]);
+  const publishing = caller.publish("last", recordsOf(...Array(publishRecordsMax).fill("x".repeat(500))));
+  // The first record shows that the call is running.
+  await caller.read({ topics: ["last"], start: "start", limit: 1 });
+  await single.stop(1);
+  expect(await publishing).toMatchObject({ failed: 0, results: { length: publishRecordsMax } });
+});
+
+test("Publish draws on the broker's request memory, and gives it back", async () => {
+  await using small = await startCluster({ brokers: 1, ports: true, config: { "memory.pool.bytes": 16_777_216 } });
+  const sdk = await small.connect();
+  await sdk.admin.createTopics([{ name: "tight", partitions: 1 }]);
+  using caller = new RecordsClient(small.bootstrap[0]);
+  const heavy = Array(100).fill({ headers: Array(1_000).fill({}) });
+  await expect(caller.publish("tight", heavy)).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
+  for (const offset of [0, 1, 2, 3].map((call) => call * publishRecordsMax))
+    expect((await caller.publish("tight", Array(publishRecordsMax).fill({}))).results[0]).toMatchObject({ offset });
+});
