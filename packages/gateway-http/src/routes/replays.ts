@@ -60,8 +60,8 @@ export function replayRoutes(app: FastifyInstance, context: AppContext): void {
   const runs = new ReplayRuns(context);
 
   function toSpec(caller: Caller, { to: { topic }, rate, speed, ...selection }: ReplayBody): ReplaySpec {
-    // A run would create the target before a broker denies the first write.
-    requirePermission(caller, "write", { type: "topic", name: topic });
+    // A run would create the target before a broker denies these.
+    for (const operation of ["write", "describe-configs"] as const) requirePermission(caller, operation, { type: "topic", name: topic });
     return { ...toSelection(caller, selection, ports.clock.wallMs()), to: { topic }, rate, speed };
   }
 

@@ -1,0 +1,98 @@
+// For each route under /v1: a request, and the permissions that it needs.
+
+import type { AclOperation } from "@varve/model";
+import type { Fixture, Resource, Target } from "./target.ts";
+
+export type Need = `${AclOperation} ${Resource}`;
+
+export interface Rule {
+  /** "nothing" is open without a login. "ownership": only the user who started the replay. */
+  readonly needs: "nothing" | "ownership" | readonly Need[];
+  /** The request succeeds without this permission, but leaves the resource out. */
+  readonly reveals?: Need;
+  readonly fixture?: Fixture;
+  /** Appended to the path. */
+  readonly query?: (target: Target) => string;
+  readonly body?: (target: Target) => object;
+  /** Which message a WebSocket sends after it has connected. */
+  readonly message?: (target: Target) => object;
+}
+
+export const user = { username: "probe", password: "probe-password" };
+
+const replay: Rule = {
+  needs: ["read topic", "describe-configs topic", "create newTopic", "write newTopic", "describe-configs newTopic"],
+  body: ({ topic, newTopic }) => ({ topic, to: { topic: newTopic } }),
+};
+
+/** A route with several forms has a rule for each. */
+export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
+  "GET /v1/openapi.json": { needs: "nothing" },
+  "GET /v1/session": { needs: [] },
+  "POST /v1/session": { needs: "nothing", body: () => user },
+  "DELETE /v1/session": { needs: "nothing" },
+
+  "GET /v1/topics": { needs: [], reveals: "describe topic" },
+  "POST /v1/topics": { needs: ["create newTopic"], body: ({ newTopic }) => ({ name: newTopic }) },
+  "GET /v1/topics/:topic": { needs: ["describe topic"] },
+  "DELETE /v1/topics/:topic": { needs: ["delete topic"] },
+  "GET /v1/topics/:topic/settings": { needs: ["describe-configs topic"] },
+  "PATCH /v1/topics/:topic/settings": { needs: ["alter-configs topic"], body: () => ({ "retention.ms": "1d" }) },
+  "POST /v1/topics/:topic/partitions": { needs: ["alter topic"], body: () => ({ partitions: 2 }) },
+  "POST /v1/topics/:topic/records": { needs: ["write topic"], body: () => ({ value: "v" }) },
+  "GET /v1/topics/:topic/records": [{ needs: ["read topic"] }, { needs: ["read topic"], query: () => "format=csv" }],
+
+  "GET /v1/stream": { needs: ["read topic"], query: ({ topic }) => `topic=${topic}&from=start` },
+  "GET /v1/socket": [
+    { needs: ["read topic"], message: ({ topic }) => ({ type: "subscribe", id: 1, topics: [topic], from: "start", credit: 1 }) },
+    { needs: ["write topic"], message: ({ topic }) => ({ type: "produce", id: 1, topic, records: [{ value: "v" }] }) },
+  ],
+
+  "GET /v1/cluster": { needs: ["describe cluster"] },
+  "GET /v1/cluster/traffic": { needs: ["describe cluster"] },
+  "GET /v1/cluster/lag": { needs: [], reveals: "describe group", fixture: "group" },
+
+  "GET /v1/groups": { needs: [], reveals: "describe group", fixture: "group" },
+  "GET /v1/groups/:group": { needs: ["describe group"], fixture: "group" },
+  "GET /v1/groups/:group/lag": { needs: ["describe group"], reveals: "describe topic", fixture: "group" },
+  "DELETE /v1/groups/:group": { needs: ["delete group"], fixture: "group" },
+  "POST /v1/groups/:group/seek": [
+    { needs: ["read group", "read topic"], fixture: "group", body: ({ topic }) => ({ to: "end", topics: [topic] }) },
+    { needs: ["describe group", "describe topic"], fixture: "group", body: ({ topic }) => ({ to: "end", topics: [topic], dryRun: true }) },
+  ],
+
+  "GET /v1/queues": { needs: [], reveals: "describe queue", fixture: "queue" },
+  "GET /v1/queues/:queue": { needs: ["describe queue"], reveals: "describe topic", fixture: "queue" },
+  "DELETE /v1/queues/:queue": { needs: ["delete queue"], fixture: "queue" },
+  "GET /v1/queues/:queue/settings": { needs: ["describe queue"], fixture: "queue" },
+  "PATCH /v1/queues/:queue/settings": { needs: ["alter-configs queue"], fixture: "queue", body: () => ({ "share.order": "key" }) },
+  "GET /v1/queues/:queue/jobs": { needs: ["read queue", "read topic"], fixture: "queue", query: ({ topic }) => `topic=${topic}` },
+  "GET /v1/queues/:queue/dead-letters": { needs: ["describe queue", "describe redriveGroup", "read deadLetters"], fixture: "queue" },
+  "POST /v1/queues/:queue/redrive": {
+    needs: ["describe queue", "read redriveGroup", "read deadLetters", "write topic"],
+    fixture: "queue",
+    body: () => ({}),
+  },
+  "POST /v1/queues/:queue/purge": { needs: ["read queue", "read topic"], fixture: "queue", body: ({ topic }) => ({ topics: [topic] }) },
+  "POST /v1/queues/:queue/take": { needs: ["read queue", "read topic"], fixture: "queue", body: ({ topic }) => ({ topic }) },
+  "POST /v1/queues/:queue/acks": {
+    needs: ["read queue", "read topic"],
+    fixture: "queue",
+    body: ({ receipt }) => ({ receipts: [receipt] }),
+  },
+
+  "GET /v1/transactions": { needs: [], reveals: "describe transactionalId", fixture: "transaction" },
+  "GET /v1/transactions/:id": { needs: ["describe transactionalId"], reveals: "describe topic", fixture: "transaction" },
+  "POST /v1/transactions/:id/abort": { needs: ["write transactionalId"], fixture: "transaction" },
+
+  "POST /v1/replays/plan": replay,
+  "POST /v1/replays": replay,
+  "POST /v1/replays/diff": {
+    needs: ["read topic", "read deadLetters"],
+    fixture: "queue",
+    body: ({ topic, deadLetters }) => ({ source: { topic }, target: { topic: deadLetters } }),
+  },
+  "GET /v1/replays": { needs: "ownership" },
+  "GET /v1/replays/:id": { needs: "ownership" },
+  "POST /v1/replays/:id/cancel": { needs: "ownership" },
+};

@@ -1,0 +1,76 @@
+// The resources that one rule's requests aim at, and a snapshot that shows whether a request changed them.
+
+import type { Varve } from "@varve/client";
+import { expect } from "vitest";
+import type { Call } from "../http.ts";
+
+/** In every record. Only a user who may read the record's topic may see it. */
+export const secret = "classified";
+
+export const resourceTypes = {
+  topic: "topic",
+  /** Does not exist. */
+  newTopic: "topic",
+  deadLetters: "topic",
+  group: "group",
+  queue: "group",
+  redriveGroup: "group",
+  transactionalId: "transactional-id",
+  cluster: "cluster",
+} as const;
+export type Resource = keyof typeof resourceTypes;
+export type Target = Readonly<Record<Resource, string>> & { readonly receipt: string };
+
+/** What exists besides the topic. */
+export type Fixture = "group" | "queue" | "transaction";
+
+export function namesOf(id: string): Target {
+  return {
+    topic: `topic-${id}-`,
+    newTopic: `new-${id}-`,
+    deadLetters: `dead-${id}-`,
+    group: `group-${id}-`,
+    queue: `queue-${id}-`,
+    redriveGroup: `queue-${id}-.redrive`,
+    transactionalId: `txn-${id}-`,
+    cluster: "kafka-cluster",
+    receipt: "",
+  };
+}
+
+/** A queue gets a dead letter, a locked job and a ready job. A transaction stays open. */
+export async function createTarget(varve: Varve, admin: Call, id: string, fixture: Fixture | undefined): Promise<Target> {
+  const target = namesOf(id);
+  const { topic, group, queue, transactionalId } = target;
+  await varve.admin.createTopic({ name: topic, partitions: 1 });
+  await varve.send(topic, Array(3).fill({ value: secret }));
+  if (fixture === "group") await varve.admin.groups.seek(group, { offset: 1 }, { topics: [topic] });
+  if (fixture === "transaction") {
+    await new Promise<void>((resolve, reject) => {
+      const body = async (tx) => {
+        await tx.send(topic, { value: secret });
+        resolve();
+        await new Promise(() => {});
+      };
+      varve.transaction(body, { id: transactionalId, timeoutMs: 600_000 }).catch(reject);
+    });
+  }
+  if (fixture !== "queue") return target;
+  await varve.admin.queues.configure(queue, {
+    set: { "errors.deadletterqueue.topic.name": target.deadLetters, "share.record.lock.duration.ms": "1h" },
+  });
+  const [dead, locked] = (await admin(`POST /v1/queues/${queue}/take`, { topic, limit: 2 })).json.jobs;
+  await admin(`POST /v1/queues/${queue}/acks`, { receipts: [dead.receipt], action: "reject" });
+  await expect.poll(async () => (await admin(`GET /v1/queues/${queue}`)).json.depth, { interval: 5, timeout: 60_000 }).toBe(2);
+  return { ...target, receipt: locked.receipt };
+}
+
+export function snapshot(admin: Call, { topic, newTopic, group, queue, transactionalId }: Target, fixture: Fixture | undefined) {
+  const paths = {
+    none: [`topics/${topic}/settings`, `topics/${newTopic}`],
+    group: [`groups/${group}/lag`],
+    queue: ["jobs", "dead-letters", "settings"].map((part) => `queues/${queue}/${part}`),
+    transaction: [`transactions/${transactionalId}`],
+  }[fixture ?? "none"];
+  return Promise.all([`topics/${topic}`, ...paths].map(async (path) => (await admin(`GET /v1/${path}`)).json));
+}
