@@ -17,6 +17,8 @@ const outside: readonly RegExp[] = [
   /^packages\/cli\//,
   /^packages\/load\//,
   /^packages\/replay\//,
+  // Clients of the SDK that keep no durable state.
+  /^packages\/(gateway|gateway-grpc|gateway-http|console)\//,
   // For other people's tests; it runs the same servers.
   /^packages\/testing\//,
   /^packages\/server\/src\/http\//,

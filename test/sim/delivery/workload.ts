@@ -18,6 +18,8 @@ import { copyLedger, Rollback, readLedger, writeTransaction } from "./transactio
 type Step = (context: ClientContext, varve: Varve, signal: AbortSignal) => Promise<unknown>;
 
 const pollMs = 500;
+/** More than any clock fault, and than `delete.retention.ms`, so that markers expire too. */
+const skippedMs = 2 * 86_400_000;
 const convergeMsMax = 120_000;
 /** Commits and accepts without which a seed proves nothing. */
 const progressMin = 5;
@@ -74,6 +76,8 @@ export class DeliveryWorkload {
   async converge(): Promise<void> {
     const sim = this.#sim;
     await sim.waitFor("a writer did not stop", () => this.#writers.every(({ isDone }) => isDone));
+    // A clock that was ahead has set due times that are still far off.
+    if (!this.#plan.hasTrueClocks) for (const { node } of [...sim.servers, ...this.clients]) node.clock.jump(skippedMs);
     let problem: string | undefined = "the cluster does not respond";
     this.#once("observer", async (_, varve) => {
       problem = await this.#whyNotConverged(varve);
