@@ -8,6 +8,7 @@ import { loadHttp2Network } from "@varve/transport-grpc";
 import protobuf from "protobufjs";
 import { kafkaSend } from "../cli/kafka-client.ts";
 import { audience, issuer, Pki } from "../security/pki.ts";
+import { checkConsoleIsServed } from "../system/console/served.ts";
 import { type Project, root } from "./project.ts";
 
 /** Commits the working tree, with its uncommitted changes, to a new repository. @returns its URL. */
@@ -24,7 +25,8 @@ export async function withCluster(project: Project, command: string, use: (boots
   const dataFlags = ["--data-dir", project.path("data")];
   const report = await project.run(command, "up", "--detach", "--port", "0", "--format", "json", ...dataFlags);
   try {
-    const { bootstrap, kafkaBootstrap } = JSON.parse(report) as { bootstrap: string; kafkaBootstrap: string };
+    const { bootstrap, kafkaBootstrap, gatewayUrl } = JSON.parse(report) as Record<"bootstrap" | "kafkaBootstrap" | "gatewayUrl", string>;
+    await checkConsoleIsServed(gatewayUrl);
     await kafkaSend(kafkaBootstrap, "auto-created", "from kafkajs");
     await use(bootstrap);
   } finally {

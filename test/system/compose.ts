@@ -5,6 +5,7 @@ import { kafkaSend } from "../cli/kafka-client.ts";
 import { ComposeCluster } from "./compose-cluster.ts";
 import { buildImage, checkProtoFiles } from "./compose-image.ts";
 import { checkSecureCluster } from "./compose-secure.ts";
+import { checkConsoleIsServed } from "./console/served.ts";
 import { injectFaults } from "./leader-faults.ts";
 import { Load } from "./load.ts";
 
@@ -27,6 +28,7 @@ async function main(): Promise<number> {
   print(`three healthy nodes in ${secondsSince(upMs)} s`);
   try {
     await kafkaSend(cluster.kafkaBootstrap, "auto-created", "from the host");
+    for (const url of cluster.gatewayUrls) await checkConsoleIsServed(url);
     const load = await Load.start({ bootstrap: cluster.bootstrap, replicationFactor: 3 });
     await injectFaults(load, cluster.faults, print);
     const violations = await load.end();

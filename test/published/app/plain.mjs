@@ -19,4 +19,5 @@ assert.deepEqual(names(), before);
 // The gateway in @varve/testing must recognize the errors of @varve/client.
 const cluster = await (await import("@varve/testing")).startCluster({ brokers: 1, http: true });
 assert.equal((await fetch(`${cluster.httpUrls[0]}/v1/topics/absent`)).status, 404);
+assert.equal((await fetch(`${cluster.httpUrls[0]}/console.js`)).status, 200);
 await cluster[Symbol.asyncDispose]();

@@ -1,6 +1,5 @@
 // The console's overview and tail while nodes are killed and restarted.
 
-import { nodeId } from "@varve/model";
 import { expect, test } from "vitest";
 import { patience, startBrowser } from "./browser.ts";
 import { orders, startNodes } from "./cluster.ts";
@@ -18,16 +17,16 @@ test("the overview charts traffic, and explains why the cluster is degraded unti
   };
   await expect.poll(rate, patience).toMatch(/^[1-9]/);
 
-  await supervisor.kill(nodeId(3));
+  await supervisor.kill(3);
   await screen.sees("degraded");
   await screen.sees("Down", screen.region("Nodes"));
-  await screen.sees(/node 3/i, screen.page.locator(".notice"));
+  await screen.sees("Broker 3 is down. Start it", screen.page.locator(".notice"));
   expect(await screen.figure("Nodes up")).toBe("2 of 3");
   await screen.screenshot("overview-degraded");
   await screen.page.goto(`${url}/#/topics/orders/partitions`);
   await screen.sees("Under-replicated", screen.page.getByRole("table"));
 
-  supervisor.start([nodeId(3)]);
+  supervisor.start([3]);
   await screen.click("Overview");
   await screen.sees("healthy");
 });
@@ -40,11 +39,11 @@ test("the tail continues without a gap or duplicate after the console's own node
   await varve.send("events", { value: "before" });
   await values().toEqual(["before"]);
 
-  await supervisor.kill(nodeId(1));
+  await supervisor.kill(1);
   await varve.send("events", { value: "during" });
   await screen.sees("Node 1 is not responding");
   await screen.screenshot("disconnected");
-  supervisor.start([nodeId(1)]);
+  supervisor.start([1]);
   await screen.sees(/^Live$/);
   await varve.send("events", { value: "after" });
   await values().toEqual(["after", "during", "before"]);

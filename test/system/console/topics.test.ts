@@ -106,14 +106,23 @@ test("the tail follows new records, pauses, and leads to older ones", async () =
   await screen.click("Resume");
   await expect.poll(offsets, patience).toEqual([4, 3, 2, 1, 0]);
 
-  for (let first = 5; first < 905; first += 300) await varve.send("tailed", orders(300, first));
+  const burst = orders(900, 5).map((record, at) => ({ ...record, timestamp: Date.now() + 100 * at }));
+  await varve.send("tailed", burst);
   await expect.poll(async () => (await offsets())[0], patience).toBe(904);
   await screen.sees(/skipped \d+ to keep up/);
+  // The tail drops its oldest records, and "Older" continues from the oldest that is left.
+  for (let at = 905; (await offsets()).includes(0); at += 100) {
+    await varve.send(
+      "tailed",
+      orders(100, at).map((record) => ({ ...record, timestamp: burst.at(-1)!.timestamp + at })),
+    );
+    await expect.poll(async () => (await offsets())[0], patience).toBe(at + 99);
+  }
   const shown = await offsets();
-  expect(shown.length).toBeLessThanOrEqual(200);
+  expect(shown).toHaveLength(200);
   await screen.click("Older");
   await screen.sees("Live tail");
-  expect((await offsets()).length).toBeGreaterThan(0);
+  expect(await offsets()).toContain(shown.at(-1)! - 1);
 });
 
 test("records are found by offset, time and filter, and exported", async () => {
@@ -184,7 +193,7 @@ test("a record that contains HTML stays text in every format, and the page canno
 test("the produce dialog and its command store the same record", async () => {
   await topicWith("orders", orders(60), 3);
   const screen = await open("/topics/orders");
-  await screen.click("Open record 0:3");
+  await screen.page.getByRole("row").nth(3).click();
   await screen.screenshot("messages");
   await screen.click("Resume");
   const value = `{"note": "it's $HOME \`id\` \\n",\n "total": 1.50}`;

@@ -87,7 +87,7 @@ const memberColumns = [
       <small>{memberId}</small>
     </>
   )),
-  column<Member>("Host", ({ clientHost }) => <code>{clientHost}</code>),
+  column<Member>("Host", ({ clientHost }) => <code>{clientHost || "–"}</code>),
   column<Member>("Partitions", ({ assigned, revoking }) => (
     <>
       {listed(assigned) || "–"} {revoking.length > 0 && <Badge tone="warn">Revoking {listed(revoking)}</Badge>}
@@ -97,7 +97,7 @@ const memberColumns = [
 
 const rebalanceColumns = [
   column<Rebalance>("Time (UTC)", ({ timeMs }) => <span class="nowrap">{time(timeMs).slice(0, 19)}</span>),
-  column<Rebalance>("Cause", ({ cause }) => <Badge tone="plain">{cause}</Badge>),
+  column<Rebalance>("Cause", ({ cause }) => <Badge tone="plain">{cause.replaceAll("-", " ")}</Badge>),
   column<Rebalance>("Detail", ({ detail }) => detail && sentence(detail)),
   numberColumn<Rebalance>("Epoch", (one) => one.groupEpoch),
   numberColumn<Rebalance>("Partitions moved", (one) => one.movedPartitions),

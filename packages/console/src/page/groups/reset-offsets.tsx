@@ -67,7 +67,7 @@ export function ResetOffsets({
       onClose={onClose}
     >
       <div class="fields">
-        <TextField label="New position" required hint={`end, ${positionHint}`} {...bind("to")} />
+        <TextField label="New position" required hint={positionHint} {...bind("to")} />
         <SelectField label="Topic" options={topics} {...bind("topic")} />
       </div>
       {seek && (

@@ -27,8 +27,16 @@ export function Messages({ topic }: { topic: Topic }) {
   const view = newer || older || until ? (newer ? "newer" : "older") : start;
   return (
     <>
-      <SearchForm key={JSON.stringify(search)} search={search} partitionCount={topic.partitions.length} />
-      <Records key={path} path={path} topic={topic.name} search={search} view={view} isNewestFirst={start === "newest"} opened={record} />
+      <SearchForm search={search} partitionCount={topic.partitions.length} />
+      <Records
+        key={`${path} ${record}`}
+        path={path}
+        topic={topic.name}
+        search={search}
+        view={view}
+        isNewestFirst={start === "newest"}
+        opened={record}
+      />
     </>
   );
 }

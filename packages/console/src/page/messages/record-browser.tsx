@@ -88,14 +88,17 @@ function Cells({ record, note, isTabStop }: { record: LogRecord; note: string | 
   return useMemo(
     () => (
       <>
-        <td class="muted">{time(record.timestamp)}</td>
+        <td class="muted">
+          <span class="date">{time(record.timestamp).slice(0, -12)}</span>
+          {time(record.timestamp).slice(-12)}
+        </td>
         <td class="numeric">{record.partition}</td>
         <td class="numeric">
           <button type="button" class="link" tabIndex={isTabStop ? 0 : -1} aria-label={`Open record ${placeOf(record)}`}>
             {record.offset}
           </button>
         </td>
-        <td>{previewOf(record.key)}</td>
+        <td class="key">{previewOf(record.key)}</td>
         <td>{previewOf(record.value)}</td>
         {note !== undefined && <td class="note">{previewOf(note)}</td>}
       </>

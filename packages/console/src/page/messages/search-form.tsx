@@ -1,17 +1,18 @@
 // The position, partition and filter of a topic's messages.
 
-import { useMemo } from "preact/hooks";
+import { useLayoutEffect, useMemo } from "preact/hooks";
 import { setQuery } from "../shell/router.ts";
 import { Form, SelectField, TextField, useFields } from "../ui/controls.tsx";
 
 /** Empty text stands for the newest records, all partitions, and no filter. */
 export type Search = Readonly<Record<"from" | "partition" | "filter", string>>;
 
-export const positionHint = "start, an offset, a UTC time such as 2026-05-01T12:00, or -2h";
+export const positionHint = "start, end, an offset, -2h or a UTC time.";
 export const filterExample = 'value.total > 100 && text.contains("EUR")';
 
 export function SearchForm({ search, partitionCount }: { search: Search; partitionCount: number }) {
-  const [typed, bind] = useFields(search);
+  const [typed, bind, setTyped] = useFields(search);
+  useLayoutEffect(() => setTyped(search), [search.from, search.filter]);
   const partitions = useMemo(() => Array.from({ length: partitionCount }, (_, partition) => String(partition)), [partitionCount]);
   const apply = (partition: string) => {
     const paging = { newer: undefined, older: undefined, until: undefined, record: undefined };
@@ -19,7 +20,7 @@ export function SearchForm({ search, partitionCount }: { search: Search; partiti
   };
   return (
     <Form class="search-form" onSubmit={() => apply(search.partition)}>
-      <TextField label="Jump to" placeholder="start, 42, -2h or a UTC time" {...bind("from")} />
+      <TextField label="Jump to" placeholder="start, 42, -2h, 2026-05-01" {...bind("from")} />
       <SelectField label="Partition" options={partitions} value={search.partition} onChange={apply} />
       <TextField label="Filter (CEL)" type="search" placeholder={filterExample} {...bind("filter")} />
       <button type="submit">Apply</button>

@@ -3,9 +3,10 @@
 import type { Cluster, ClusterNode, GroupRow } from "../api/types.ts";
 import { pollMs, slowPollMs, useResource } from "../api/use-resource.ts";
 import { groupColumns } from "../groups/group-list.tsx";
-import { count, sentence } from "../text/format.ts";
+import { count } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { Badge, Card, Figures, PageHeader } from "../ui/page.tsx";
+import { Prose } from "../ui/prose.tsx";
 import { Empty, Loaded, Notice } from "../ui/states.tsx";
 import { column, Table } from "../ui/table.tsx";
 import { Throughput } from "./throughput.tsx";
@@ -42,7 +43,10 @@ function Health({ cluster: { status, problems, nodes, partitionCount, underRepli
     <>
       {problems.map(({ what, next }) => (
         <Notice key={what} tone={status === "unavailable" ? "bad" : "warn"}>
-          <strong>{sentence(what)}</strong> {sentence(next)}
+          <strong>
+            <Prose text={what} />
+          </strong>{" "}
+          <Prose text={next} />
         </Notice>
       ))}
       <Figures

@@ -80,6 +80,6 @@ const workerColumns = [
       <small>{memberId}</small>
     </>
   )),
-  column<Worker>("Host", ({ clientHost }) => <code>{clientHost}</code>),
+  column<Worker>("Host", ({ clientHost }) => <code>{clientHost || "–"}</code>),
   column<Worker>("Topics", ({ topics }) => <TopicLinks topics={topics} />),
 ];

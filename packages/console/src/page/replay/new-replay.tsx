@@ -40,6 +40,10 @@ export function NewReplay() {
 function Plan({ spec, plan }: { spec: ReplaySpec; plan: ReplayPlan }) {
   const action = useAction();
   const start = async () => navigate(url`#/replay/runs/${(await request<ReplayRun>("POST", "/replays", spec)).id}`);
+  // A topic name keeps its case at the start of a sentence.
+  const notes = plan.notes.map((note) =>
+    note.replace(/^\S+/, (word) => (word === spec.topic || word === spec.to.topic ? `\`${word}\`` : word)),
+  );
   const button = (
     <button type="button" class="primary" disabled={plan.total === 0} aria-busy={action.isBusy} onClick={() => action.run(start)}>
       Run replay
@@ -47,7 +51,7 @@ function Plan({ spec, plan }: { spec: ReplaySpec; plan: ReplayPlan }) {
   );
   return (
     <>
-      <Notes notes={plan.notes} />
+      <Notes notes={notes} />
       <ProblemNotice problem={action.problem} />
       <Card title={`Plan: up to ${plural(plan.total, "record")} to ${spec.to.topic}`} actions={button}>
         <PlanTable plan={plan} />

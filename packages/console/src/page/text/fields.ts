@@ -29,7 +29,7 @@ function hex(bytes: Uint8Array): string {
 }
 
 export function hexDump(bytes: Uint8Array): string {
-  const width = 16;
+  const width = 8;
   const lines: string[] = [];
   for (let at = 0; at < bytes.length; at += width) {
     const row = bytes.subarray(at, at + width);

@@ -59,7 +59,14 @@ function optionsOf(labels: readonly string[], format: (value: number) => string,
       const shown = index === null ? plot.data[series]?.at(-1) : pointed;
       return shown == null ? "–" : format(shown);
     };
-    return { label, stroke, fill: `${stroke}1f`, width: 2, points: { show: false }, value };
+    return {
+      label,
+      stroke,
+      fill: `${stroke}1f`,
+      width: 2,
+      points: { show: true, size: 6, fill: stroke, filter: ({ data: [times] }) => (times.length > 0 ? [times.length - 1] : null) },
+      value,
+    };
   });
   return {
     width,
@@ -68,7 +75,7 @@ function optionsOf(labels: readonly string[], format: (value: number) => string,
     cursor: { y: false, drag: { x: false } },
     legend: { markers: { width: 0, fill: (_, series) => colors.lines[series - 1] ?? "" } },
     scales: {
-      x: { range: (_, min, max) => (max === null ? [null, null] : [Math.min(min, max - windowSeconds.min), max]) },
+      x: { range: ({ data: [times] }) => timeRange(times) },
       y: { range: (_, __, max) => [0, Math.max(4, max * 1.15)] },
     },
     axes: [
@@ -77,4 +84,9 @@ function optionsOf(labels: readonly string[], format: (value: number) => string,
     ],
     series: [{ class: "time" }, ...lines],
   };
+}
+
+function timeRange(times: ArrayLike<number>): uPlot.Range.MinMax {
+  const last = times[times.length - 1] ?? Date.now() / 1_000;
+  return [Math.min(times[0] ?? last, last - windowSeconds.min), last];
 }

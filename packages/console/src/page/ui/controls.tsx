@@ -12,7 +12,7 @@ interface Binding {
 export function useFields<Name extends string>(initial: Readonly<Record<Name, string>>) {
   const [values, setValues] = useState(initial);
   const bind = (name: Name): Binding => ({ value: values[name], onChange: (value) => setValues((last) => ({ ...last, [name]: value })) });
-  return [values, bind] as const;
+  return [values, bind, setValues] as const;
 }
 
 export function Form(props: { class: string; onSubmit(): void; children: ComponentChildren }) {

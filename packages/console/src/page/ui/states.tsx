@@ -4,6 +4,7 @@ import type { ComponentChildren } from "preact";
 import { isTransient, type Problem } from "../api/request.ts";
 import type { Resource } from "../api/use-resource.ts";
 import { sentence } from "../text/format.ts";
+import { Prose } from "./prose.tsx";
 
 /** Renders a resource's data, or the reason that there is none. */
 export function Loaded<T>({ resource, children }: { resource: Resource<T>; children(data: T): ComponentChildren }) {
@@ -43,7 +44,7 @@ export function Failed({ problem, onRetry }: { problem: Problem; onRetry(): void
     <div class="state" role="alert">
       <strong>{titles[problem.status] ?? "The request failed"}</strong>
       <p>
-        {sentence(problem.detail)} {problem.advice}
+        <Prose text={problem.detail} /> <Prose text={problem.advice} />
       </p>
       <code class="badge">{problem.code}</code>
       {isTransient(problem) ? (
@@ -68,7 +69,7 @@ export function Notice({ tone, children }: { tone: "good" | "info" | "warn" | "b
 export function Notes({ notes }: { notes: readonly string[] }) {
   return notes.map((note) => (
     <Notice key={note} tone="info">
-      {sentence(note)}
+      <Prose text={note} />
     </Notice>
   ));
 }
@@ -77,7 +78,10 @@ export function ProblemNotice({ problem }: { problem: Problem | null | undefined
   if (!problem) return null;
   return (
     <Notice tone="bad">
-      <strong>{sentence(problem.detail)}</strong> {problem.advice} <code>{problem.code}</code>
+      <strong>
+        <Prose text={problem.detail} />
+      </strong>{" "}
+      <Prose text={problem.advice} /> <code class="muted">{problem.code}</code>
     </Notice>
   );
 }

@@ -1,0 +1,48 @@
+// The text that the console derives from records and forms.
+
+import { execFileSync } from "node:child_process";
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { cliPosition, commandLine } from "../src/page/text/cli.ts";
+import { preview, visible } from "../src/page/text/fields.ts";
+import { time } from "../src/page/text/format.ts";
+import { indentJson } from "../src/page/text/json-tokens.ts";
+
+const indented = (text: string) =>
+  indentJson(text)
+    ?.map((token) => token.text)
+    .join("");
+
+test("a shell passes each word of a command on unchanged", () => {
+  const args = ["a b", "it's", '"', "$HOME", "`x`", "a\nb", "*", "~", "#", "a;b", "\\", "", "=x", "{a,b}", "é"];
+  const script = `varve() { printf '%s\\0' "$@"; }; ${commandLine({ path: "group", args })}`;
+  expect(execFileSync("sh", ["-c", script], { encoding: "utf8" }).split("\0")).toEqual(["group", ...args, ""]);
+});
+
+test("flags are repeated or left out, and a name with a leading dash follows --", () => {
+  const flags = { config: ["a=1", "b=2"], partition: 0, where: "", yes: true, follow: false, rate: undefined };
+  expect(commandLine({ path: "x", args: ["-t"], flags })).toBe("varve x --config a=1 --config b=2 --partition 0 --yes -- -t");
+});
+
+test("only an offset gets an @", () => {
+  expect(["42", "@42", "-2h", "1777636800000"].map(cliPosition)).toEqual(["@42", "@42", "-2h", "1777636800000"]);
+});
+
+test("JSON is indented like JSON.stringify, but its numbers stay as written", () => {
+  fc.assert(fc.property(fc.jsonValue({ maxDepth: 5 }), (value) => indented(JSON.stringify(value)) === JSON.stringify(value, undefined, 2)));
+  expect(indented('{ "a" : 1.50, "a":[ ], "b":1e400}')).toBe('{\n  "a": 1.50,\n  "a": [],\n  "b": 1e400\n}');
+  expect(indented("{'a':1}")).toBeUndefined();
+});
+
+test("deeply nested JSON does not grow quadratically", () => {
+  expect(indented("[".repeat(2_000) + "]".repeat(2_000))!.length).toBeLessThan(200_000);
+});
+
+test("control and bidirectional characters are shown as escapes, and bytes as hex", () => {
+  expect(visible("a\u001b\u202e\tb\r\n\r")).toBe("a\\u001b\\u202e\tb\r\n\\u000d");
+  expect(preview({ b64: btoa("\u00ff".repeat(1_000)) })).toMatch(/^ff( ff){89}$/);
+});
+
+test("a timestamp that is no date is a dash", () => {
+  expect([1777636800000, -1, 2 ** 62].map(time)).toEqual(["2026-05-01 12:00:00.000", "–", "–"]);
+});
