@@ -108,11 +108,14 @@ test("a take from a mistyped topic creates no queue", async () => {
   expect((await call("GET /v1/queues/typo")).status).toBe(404);
 });
 
-test("receipts outlive the node that issued them and the partition's leader", async () => {
+test("receipts and waiting takes outlive a partition's leader, which issued the receipts", async () => {
   const queue = await queueOf("failover", ["a", "b", "c"], 3);
   const { jobs } = (await httpClient(cluster.httpUrls[2]!)("POST /v1/queues/failover/take", { topic: "failover", limit: 3 })).json;
+  const waiting = queue.take({ waitMs: 30_000 });
   await cluster.kill(3);
   await expect.poll(async () => (await queue.get()).locked, patiently).toBe(3);
   expect((await queue.ack(jobs)).status).toBe(204);
   expect((await queue.get()).depth).toBe(0);
+  await queue.add("d");
+  expect(valuesOf(await waiting)).toEqual(["d"]);
 });
