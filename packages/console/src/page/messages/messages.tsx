@@ -92,7 +92,7 @@ function Records({ path, topic, search, view, isNewestFirst, opened }: RecordsPr
       <RecordBrowser
         rows={records.map((record) => ({ record }))}
         opened={opened}
-        onOpen={() => setPaused(true)}
+        onHold={() => setPaused(true)}
         empty={<NoRecords page={page} filter={filter} isLive={isLive} />}
       >
         <Pager

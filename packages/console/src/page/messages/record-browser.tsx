@@ -21,13 +21,14 @@ interface BrowserProps {
   readonly empty: ComponentChildren;
   /** The table's footer. */
   readonly children?: ComponentChildren;
-  onOpen?(): void;
+  /** Called when the user reaches for a row, which should then stay in place. */
+  onHold?(): void;
 }
 
 const placeOf = ({ partition, offset }: LogRecord) => `${partition}:${offset}`;
 const idOf = (record: LogRecord) => `${record.topic}/${placeOf(record)}`;
 
-export function RecordBrowser({ rows, noteTitle, opened, empty, children, onOpen }: BrowserProps) {
+export function RecordBrowser({ rows, noteTitle, opened, empty, children, onHold }: BrowserProps) {
   const [open, setOpen] = useState(rows.find(({ record }) => placeOf(record) === opened));
   const body = useRef<HTMLTableSectionElement>(null);
   const openAt = rows.findIndex(({ record }) => open !== undefined && idOf(record) === idOf(open.record));
@@ -35,7 +36,6 @@ export function RecordBrowser({ rows, noteTitle, opened, empty, children, onOpen
   const show = (at: number) => {
     if (rows[at] === undefined) return;
     setOpen(rows[at]);
-    onOpen?.();
     focus(at);
   };
   const close = () => {
@@ -67,7 +67,7 @@ export function RecordBrowser({ rows, noteTitle, opened, empty, children, onOpen
                 {noteTitle && <th class="note">{noteTitle}</th>}
               </tr>
             </thead>
-            <tbody ref={body}>
+            <tbody ref={body} onMouseDown={onHold} onFocusIn={onHold}>
               {rows.map((row, at) => (
                 <tr key={idOf(row.record)} aria-current={at === openAt} onClick={() => show(at)}>
                   <Cells record={row.record} note={row.note} isTabStop={at === Math.max(0, openAt)} />

@@ -20,8 +20,9 @@ export interface Tail {
   problem?: Problem | undefined;
 }
 
-const recordsKept = 200;
-const recordsPerSecond = 200;
+/** What the tail keeps, and also what it receives per second. */
+const recordsMax = 200;
+const bytesMax = 8_000_000;
 const renderMs = 250;
 
 const isVisible = new Store(!document.hidden);
@@ -42,7 +43,8 @@ export function useTail(query: Query, page: RecordPage | undefined, isLive: bool
 
 /** @returns a function that stops it. Records that were not rendered yet are read again later. */
 function follow(query: Query, tail: Tail, render: () => void, reload: () => void): () => void {
-  const source = new EventSource(apiUrl(withQuery("/stream", { ...query, cursor: tail.cursor, batch: true, sample: recordsPerSecond })));
+  const capacity = capacityFor(tail.records);
+  const source = new EventSource(apiUrl(withQuery("/stream", { ...query, cursor: tail.cursor, batch: true, sample: capacity })));
   const next: Tail = { ...tail, state: "connecting", problem: undefined };
   let isChanged = true;
   let retry: number | undefined;
@@ -55,8 +57,8 @@ function follow(query: Query, tail: Tail, render: () => void, reload: () => void
     });
   on("position", () => undefined);
   on("message", (records: readonly LogRecord[]) => {
-    next.isTrimmed ||= next.records.length + records.length > recordsKept;
-    next.records = [...next.records, ...records].slice(-recordsKept);
+    next.isTrimmed ||= next.records.length + records.length > capacity;
+    next.records = [...next.records, ...records].slice(-capacity);
   });
   on("gap", ({ from, to }: { from: number; to: number }) => {
     next.skipped += to - from;
@@ -83,4 +85,10 @@ function follow(query: Query, tail: Tail, render: () => void, reload: () => void
     clearInterval(timer);
     clearTimeout(retry);
   };
+}
+
+/** Assumes that new records are about as large as these. */
+function capacityFor(records: readonly LogRecord[]): number {
+  const averageBytes = JSON.stringify(records).length / Math.max(1, records.length);
+  return Math.min(recordsMax, Math.ceil(bytesMax / averageBytes));
 }

@@ -28,7 +28,7 @@ export function Overview() {
             <Health cluster={data} />
             <Throughput />
             <Card title="Nodes" actions={<code class="muted">{data.clusterId}</code>}>
-              <Table columns={nodeColumns} rows={data.nodes} />
+              <Table columns={data.nodes.some(({ rack }) => rack) ? [...nodeColumns, rackColumn] : nodeColumns} rows={data.nodes} />
             </Card>
           </>
         )}
@@ -71,8 +71,8 @@ const nodeColumns = [
     [isBroker && "broker", isActiveController ? "active controller" : isController && "controller"].filter(Boolean).join(", "),
   ),
   column<ClusterNode>("Address", ({ address }) => <code>{address ?? "–"}</code>),
-  column<ClusterNode>("Rack", ({ rack }) => rack ?? "–"),
 ];
+const rackColumn = column<ClusterNode>("Rack", ({ rack }) => rack || "–");
 
 function WorstLag() {
   const lag = useResource<{ groups: readonly GroupRow[]; total: number; measured: number }>("/cluster/lag?limit=5", slowPollMs);

@@ -31,7 +31,7 @@ function Console() {
           <main tabIndex={-1}>
             {!isOnline && (
               <div class="banner" role="alert">
-                Node {data.nodeId} is not responding. Reconnecting… Every other broker serves this console too.
+                Node {data.nodeId} is not responding. Reconnecting… You can also open the console of another broker.
               </div>
             )}
             <Screen />
