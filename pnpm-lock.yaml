@@ -222,6 +222,9 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
+      '@types/ws':
+        specifier: 'catalog:'
+        version: 8.18.2
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
@@ -475,6 +478,10 @@ importers:
       '@varve/security':
         specifier: workspace:*
         version: link:../security
+    devDependencies:
+      '@varve/testing':
+        specifier: workspace:*
+        version: link:../testing
 
   packages/gateway-grpc:
     dependencies:
@@ -543,9 +550,6 @@ importers:
         specifier: 'catalog:'
         version: 5.12.10
     devDependencies:
-      '@types/ws':
-        specifier: 'catalog:'
-        version: 8.18.2
       '@varve/testing':
         specifier: workspace:*
         version: link:../testing
