@@ -27,7 +27,7 @@ const outside: readonly RegExp[] = [
   // Certificates, key files and JWT verification.
   /^packages\/(security|server)\/src\/node\//,
   // The contract as data, for programs that speak gRPC without our code.
-  /^packages\/proto\/src\/descriptor\.gen\.ts$/,
+  /^packages\/proto\/src\/(descriptor|reflection)\.gen\.ts$/,
 ];
 /** Suites for tests. */
 const suites = /^packages\/[a-z-]+\/src\/contract\//;
