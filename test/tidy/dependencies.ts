@@ -6,7 +6,7 @@ import { packageOf, partOf, type Rule, sources, type Tree } from "./tree.ts";
 /** Libraries that production code is required to use. */
 const requiredLibraries = ["@grpc/grpc-js", "@grpc/proto-loader", "protobufjs", "level", "pino"];
 
-/** Dependencies of the root that are run, or imported by scripts/, which is no package. */
+/** Dependencies of the root that are run, hold types, or are imported by scripts/, which is no package. */
 const programs = ["node", "@biomejs/biome", "@types/node", "@types/ws", "rolldown-plugin-dts", "typescript", "vitest"];
 
 interface Manifest {

@@ -4,6 +4,7 @@ import type { Consumer } from "@varve/client";
 import { ClusterError } from "@varve/model";
 import { type Clock, sleep } from "@varve/runtime";
 import { type ChunkCache, FeedPartition } from "./chunk-cache.ts";
+import { streamCacheMs } from "./limits.ts";
 import { isTransient, type TopicReader } from "./topic-reader.ts";
 
 export interface Waiter {
@@ -144,10 +145,13 @@ export class Feed {
       partition.head = Math.max(partition.head, chunk.next);
       partition.end = Math.max(partition.end, consumer.position(index) + (consumer.lag(index) ?? 0));
       this.#wake();
+      const pausedMs = this.#clock.monotonicMs();
       await new Promise<void>((resolve) => {
         this.#onDemand = resolve;
       });
       this.#onDemand = undefined;
+      // The consumer's prefetched records expire like cached ones, since they may have been deleted.
+      if (this.#clock.monotonicMs() - pausedMs >= streamCacheMs) return;
     }
   }
 

@@ -5,7 +5,8 @@ import type { KnownTopic } from "../gateway.ts";
 import type { SubscriptionQuery } from "./contract.ts";
 import type { Feed } from "./feed.ts";
 import type { Feeds } from "./feeds.ts";
-import { decodeStreamCursor, offsetsOf, type TopicPosition } from "./stream-cursor.ts";
+import { checkCursorSize, decodeStreamCursor, offsetsOf, type TopicPosition } from "./stream-cursor.ts";
+import { isMissingTopic } from "./topic-reader.ts";
 import { goneError, type Track, type Tracks, wholeTopic } from "./tracks.ts";
 
 /**
@@ -17,10 +18,10 @@ export async function locateStart(tracks: Tracks, feeds: Feeds, query: Subscript
   for (const name of selector.names) tracks.check(name);
   if (query.cursor !== undefined) {
     const positions = decodeStreamCursor(selector, query.cursor);
+    checkCursorSize(positions);
     const topics = await Promise.all(positions.map((position) => topicAt(position, tracks, feeds)));
     for (const [at, position] of positions.entries()) tracks.add(position, topics[at]);
-    await Promise.all(tracks.all.map(checkResumable));
-    return;
+    return forEachTrack(tracks, checkResumable);
   }
   const { start } = query;
   const chosen = typeof start === "object" && "offsets" in start ? [...start.offsets.keys()] : query.partitions;
@@ -30,7 +31,16 @@ export async function locateStart(tracks: Tracks, feeds: Feeds, query: Subscript
   const named = await Promise.all(selector.names.map((name) => feeds.awaitTopic(name)));
   for (const [at, name] of selector.names.entries()) tracks.add(choose(name, named[at]!, chosen), named[at]);
   for (const [name, topic] of tracks.unfollowed()) tracks.add(wholeTopic(name, topic), topic);
-  await Promise.all(tracks.all.map((track) => moveTo(track, track.feed!, start)));
+  await forEachTrack(tracks, (track) => moveTo(track, track.feed!, start));
+}
+
+/** A pattern's topic that is deleted meanwhile is reported later, and does not fail the subscription. */
+async function forEachTrack({ all, selector }: Tracks, locate: (track: Track) => Promise<void>): Promise<void> {
+  const attempt = (track: Track) =>
+    locate(track).catch((error: unknown) => {
+      if (selector.names.includes(track.name) || !isMissingTopic(error)) throw error;
+    });
+  await Promise.all(all.map(attempt));
 }
 
 /** Undefined for a pattern's topic that is denied or gone, which the subscription then reports. */

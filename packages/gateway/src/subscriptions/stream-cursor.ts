@@ -1,7 +1,7 @@
 // A subscription's position in each of its topics, and the text from which any node can resume it.
 
 import { ClusterError } from "@varve/model";
-import { decodeCursor } from "../reading/cursor.ts";
+import { decodeCursor, topicTagLength } from "../reading/cursor.ts";
 import { streamCursorLengthMax, subscriptionTopicsMax } from "./limits.ts";
 import type { TopicSelector } from "./selector.ts";
 
@@ -17,6 +17,7 @@ export interface TopicPosition {
 
 /** A pattern that matches nothing yet needs a cursor too: topics that appear later are read from their start. */
 const noTopics = "none";
+const offsetDigitsMax = 10;
 
 /** As in `audit:naQk3fZa.0,orders:naX81bQe.1c.2f`. A subscription to one named topic has a page's cursor. */
 export function encodeStreamCursor(selector: TopicSelector, positions: readonly TopicPosition[]): string {
@@ -69,10 +70,14 @@ export function offsetsOf(byPartition: Iterable<readonly [partition: number, off
  * Checks that the cursor will always fit in a request header, however far the offsets advance.
  * @throws {ClusterError} INVALID_REQUEST
  */
-export function checkCursorSize(topics: readonly { readonly name: string; readonly offsets: { readonly length: number } }[]): void {
-  const length = topics.reduce((sum, { name, offsets }) => sum + name.length + 10 + offsets.length * 11, 0);
+export function checkCursorSize(topics: readonly TopicPosition[]): void {
+  let [partitions, length] = [0, 0];
+  for (const { name, offsets } of topics) {
+    const read = offsets.reduce((count: number) => count + 1, 0);
+    partitions += read;
+    length += `${name}:na,`.length + topicTagLength + offsets.length + read * offsetDigitsMax;
+  }
   if (topics.length <= subscriptionTopicsMax && length <= streamCursorLengthMax) return;
-  const partitions = topics.reduce((sum, { offsets }) => sum + offsets.length, 0);
   const limit = `${subscriptionTopicsMax} topics and about 4,000 partitions`;
   throw new ClusterError(
     "INVALID_REQUEST",

@@ -79,5 +79,9 @@ export class TopicReader {
 
 /** A missing topic counts, because only this node's metadata decides that a topic is gone. */
 export function isTransient(error: unknown): boolean {
-  return error instanceof ClusterError && (errorTable[error.code].retriable || error.code.startsWith("UNKNOWN_TOPIC"));
+  return isMissingTopic(error) || (error instanceof ClusterError && errorTable[error.code].retriable);
+}
+
+export function isMissingTopic(error: unknown): boolean {
+  return error instanceof ClusterError && (error.code === "UNKNOWN_TOPIC_OR_PARTITION" || error.code === "UNKNOWN_TOPIC_ID");
 }
