@@ -21,7 +21,7 @@ beforeAll(async () => {
   cluster = await startCluster({ brokers: 3, http: true, superUser: admin });
   url = cluster.httpUrls[0]!;
   call = httpClient(url, { headers: basic(admin) });
-  for (const name of ["exact", "ordered", "credited", "shared", "h2c"]) await call("POST /v1/topics", { name, partitions: 1 });
+  for (const name of ["exact", "ordered", "credited", "shared", "metered", "h2c"]) await call("POST /v1/topics", { name, partitions: 1 });
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -104,7 +104,7 @@ test.each([
 });
 
 test("the handshake needs a login and this node's origin", async () => {
-  expect((await httpClient(url)("GET /v1/socket", undefined, handshake)).status).toBe(401);
+  expect(await httpClient(url)("GET /v1/socket", undefined, handshake)).toMatchObject({ status: 401, headers: { connection: "close" } });
   expect((await call("GET /v1/socket", undefined, { ...handshake, origin: "https://other.example" })).status).toBe(403);
   expect((await call("GET /v1/socket")).status).toBe(426);
 });
@@ -137,6 +137,22 @@ test("a revoked ACL ends one user's subscription to a shared read, and a removed
   expect((await valuesFrom(unlimited, 2)).values).toEqual(["before", "after"]);
   await security.deleteUser(bob.username);
   expect(await limited.closed).toEqual({ code: 4401, reason: expect.stringContaining("removed") });
+});
+
+test("a subscriber's quota slows only that subscriber", async () => {
+  const carol = { username: "carol", password: "carol-password" };
+  const { security } = (await cluster.connect({ auth: admin })).admin;
+  await security.createUser(carol.username, carol.password);
+  await security.createAcls([{ principal: "User:carol", operation: "read", resourceType: "topic", resourceName: "metered" }]);
+  await security.setQuota(carol.username, { consumer_byte_rate: 1_024 });
+  using limited = await openSocket(url, basic(carol));
+  using unlimited = await openSocket(url, basic(admin));
+  await call("POST /v1/topics/metered/records", Array(3).fill({ value: "x".repeat(500_000) }));
+  for (const client of [limited, unlimited]) client.send({ type: "subscribe", id: 1, topics: ["metered"], from: "start", credit: 10 });
+  expect((await valuesFrom(unlimited, 3)).values).toHaveLength(3);
+  expect((await valuesFrom(limited, 1)).values).toHaveLength(1);
+  limited.send({ type: "unsubscribe", id: 1 });
+  expect(await limited.next()).toEqual({ type: "unsubscribed", id: 1 });
 });
 
 test("a node that shuts down closes with 1001", async () => {

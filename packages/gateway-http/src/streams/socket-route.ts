@@ -24,9 +24,9 @@ export async function socketRoute(app: FastifyInstance, context: StreamsContext)
     errorHandler: () => {},
   });
   // Node no longer watches the connection of an upgrade that was rejected.
-  app.addHook("onResponse", ({ raw }, _reply, done) => {
-    if ((raw as SelectiveUpgradeRequest).upgrade) raw.socket.destroySoon();
-    done();
+  app.addHook("onSend", ({ raw }, reply, payload, done) => {
+    if ((raw as SelectiveUpgradeRequest).upgrade) reply.header("connection", "close").raw.once("finish", () => raw.socket.destroySoon());
+    done(null, payload);
   });
   app.route({
     method: "GET",
