@@ -80,7 +80,7 @@ export async function spawnBroker(options: BrokerOptions): Promise<BrokerProcess
   return { pid: child.pid as number, address, httpAddress, dataDirectory, spawnedMs, end, remove };
 }
 
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;

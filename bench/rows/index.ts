@@ -5,6 +5,7 @@ import { clusterStart } from "./cluster-start.ts";
 import { compaction } from "./compaction.ts";
 import { gapKill, gapStop } from "./failover.ts";
 import { fetch1m } from "./fetch.ts";
+import { restProduce, subscribers } from "./gateway.ts";
 import { groupConsume, groupTakeover, idleGroups } from "./groups.ts";
 import { createPartitions, manyPartitions } from "./many-partitions.ts";
 import { partitions100 } from "./partitions.ts";
@@ -47,4 +48,6 @@ export const rows: readonly Row[] = [
   queueVersusRabbitMq,
   queueVersusKafka,
   queueDelayed,
+  restProduce,
+  subscribers,
 ];
