@@ -34,6 +34,7 @@ export const gatewaySections: readonly Section[] = [
       constant(gateway, "filterTermsMax", "Operators, calls, names and literals of a filter", "400"),
       constant(gateway, "filterAdditionsMax", "Uses of `+` in a filter", "400"),
       constant(gateway, "filterRegexSizeMax", "Characters of a filter's patterns, with repeats written out", "400"),
+      constant(gateway, "filterSubstringLengthMax", "Characters of the literal in a filter's `contains`", "400"),
       constant(gateway, "filterLoopBytesMax", "Record size for a filter with a loop or a pattern", "skipped, with a warning"),
       constant(http, "browserLoginMs", "Duration of a browser's login", "401"),
       constant(http, "browserLoginsMax", "Browser logins per node", "the oldest ends"),

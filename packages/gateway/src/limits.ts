@@ -33,5 +33,7 @@ export const filterTermsMax = 100;
 export const filterAdditionsMax = 8;
 /** Characters of a filter's regular expressions, with their repeats written out. */
 export const filterRegexSizeMax = 200;
+/** Characters of the literal that `contains` looks for. */
+export const filterSubstringLengthMax = 250;
 /** A filter with a loop or a regular expression skips larger records, with a warning. */
 export const filterLoopBytesMax = 65_536;

@@ -13,6 +13,7 @@ test.each([
   'has(value.id) && value.id.startsWith("ab") && value.?refund.orValue(0) == 0',
   'value.id.matches("^[a-z]{2}-\\\\d+$")',
   'value.items.exists(item, item.count > partition && item.tags.all(tag, tag in ["new", "used"]))',
+  'text.contains("ab-") && string(value.items[0].tags[0]) in value.items[0].tags && !(key in value.items) && value.id in ["ab-12"]',
 ])("%s is accepted", async (expression) => {
   expect((await compileBoundedFilter(expression)).matches(0, order)).toBe(true);
 });
@@ -31,6 +32,10 @@ test.each([
   [`true${" || true".repeat(60)}`, "more than 100 terms"],
   ["(".repeat(1_500), "invalid filter"],
   [" ".repeat(2_001), "2001 characters"],
+  ["value.a.contains(value.b)", "argument of contains"],
+  [`text.contains("${"a".repeat(251)}")`, "at most 250 characters"],
+  ["value.a in value.b", "could be an object"],
+  ["value.all(key, key in key.list)", "could be an object"],
   ["text.matches(key)", "string literal"],
   ['text.matches("(abc){1000}")', "repeat counts"],
   ['text.matches("\\\\pL")', "Unicode class"],

@@ -3,7 +3,14 @@
 import type { ASTNode } from "@marcbachmann/cel-js";
 import { ClusterError } from "@varve/model";
 import { compileFilter, type RecordFilter } from "@varve/replay";
-import { filterAdditionsMax, filterLengthMax, filterLoopBytesMax, filterRegexSizeMax, filterTermsMax } from "../limits.ts";
+import {
+  filterAdditionsMax,
+  filterLengthMax,
+  filterLoopBytesMax,
+  filterRegexSizeMax,
+  filterSubstringLengthMax,
+  filterTermsMax,
+} from "../limits.ts";
 
 const loops = ["exists", "all", "exists_one", "filter"];
 // biome-ignore format: keeps the list compact
@@ -13,6 +20,8 @@ const functions = [
 ];
 /** The variables that can be as large as the record. */
 const recordVariables = ["key", "value", "text", "headers"];
+const scalarVariables = ["key", "text", "partition", "offset", "timestamp"];
+const conversions = ["string", "int", "uint", "double", "bool"];
 
 /** @throws {ClusterError} INVALID_REQUEST if the filter is invalid or could be costly. */
 export async function compileBoundedFilter(expression: string): Promise<RecordFilter> {
@@ -44,10 +53,12 @@ class CostCheck {
     if (node.op === "+" && ++this.#additions > filterAdditionsMax) throw costly(`it uses + more than ${filterAdditionsMax} times`);
     if (node.op === "rcall" && loops.includes(node.args[0])) return this.#visitLoop(node.args, items);
     if (node.op === "rcall" && node.args[0] === "matches") this.#checkPattern(node.args[2][0]);
+    if (node.op === "rcall" && node.args[0] === "contains") checkSubstring(node.args[2][0]);
     if ((node.op === "call" || node.op === "rcall") && !functions.includes(node.args[0])) {
       throw new ClusterError("INVALID_REQUEST", `a filter cannot call ${node.args[0]}, only ${[...functions, ...loops].join(", ")}`);
     }
     for (const child of [node.args].flat(2)) if (typeof child === "object") this.visit(child, items);
+    if (node.op === "in") checkMembership(node.args, items);
   }
 
   #visitLoop([name, list, [item, ...body]]: readonly [string, ASTNode, readonly ASTNode[]], items: readonly string[]): void {
@@ -78,6 +89,22 @@ function expandedSize(pattern: string): number {
     else size += count;
   }
   return size * factor;
+}
+
+/** V8 finds a short string in linear time, but a long one in the product of both lengths. */
+function checkSubstring(node: ASTNode | undefined): void {
+  if (node?.op === "value" && String(node.args).length <= filterSubstringLengthMax) return;
+  throw costly(`the argument of contains must be a string literal of at most ${filterSubstringLengthMax} characters`);
+}
+
+/** The library lists an object's keys again for each element that it compares the object with. */
+function checkMembership([element, collection]: readonly [ASTNode, ASTNode], items: readonly string[]): void {
+  const isScalar =
+    element.op === "value" ||
+    (element.op === "id" && scalarVariables.includes(element.args) && !items.includes(element.args)) ||
+    (element.op === "call" && conversions.includes(element.args[0]));
+  if (isScalar || collection.op === "list" || collection.op === "map") return;
+  throw costly("the left side of `in` could be an object; convert it, as in string(value.user) in value.admins");
 }
 
 /** A loop that used anything large besides its own item would take quadratic time. */
