@@ -29,6 +29,7 @@ export const gatewaySections: readonly Section[] = [
       constant(gateway, "scanBytesMax", "Bytes that a page scans", "the page ends"),
       constant(gateway, "scanMsMax", "Time that a page scans", "the page ends"),
       constant(http, "concurrentReadsMax", "Pages read at a time per node", "further ones wait"),
+      constant(http, "spareReadsMax", "Further pages, one each for users who have none in progress", "further ones wait"),
       constant(http, "waitingReadsMax", "Waiting reads per node", "429"),
       constant(gateway, "filterLengthMax", "Characters of a filter", "400"),
       constant(gateway, "filterTermsMax", "Operators, calls, names and literals of a filter", "400"),

@@ -21,6 +21,8 @@ export const jsonBodyBytesMax = 1_048_576;
 export const httpMemoryBytesMax = 134_217_728;
 /** Pages that are read at a time. */
 export const concurrentReadsMax = 8;
+/** Further pages, one each for users who have none in progress. */
+export const spareReadsMax = 8;
 /** Pages that wait for their turn. */
 export const waitingReadsMax = 1_000;
 

@@ -3,39 +3,54 @@
 import { gatewayRequestMs } from "@varve/gateway";
 import { ClusterError } from "@varve/model";
 import { withinDeadline } from "../deadline.ts";
-import { concurrentReadsMax, waitingReadsMax } from "../limits.ts";
+import { concurrentReadsMax, spareReadsMax, waitingReadsMax } from "../limits.ts";
 
+/** A read that waits for its user's quota keeps its slot, so a user with no read in progress may take a spare one. */
 export class ReadSlots {
   #running = 0;
-  /** Oldest first. */
-  readonly #waiting = new Set<() => void>();
+  readonly #runningByUser = new Map<string, number>();
+  /** Each with its user, oldest first. */
+  readonly #waiting = new Map<() => void, string>();
 
   /** Runs `read` in its turn, and fails if the wait and the read take too long together. */
-  run<Result>(signal: AbortSignal, read: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+  run<Result>(user: string, signal: AbortSignal, read: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     return withinDeadline(gatewayRequestMs, "reading the records", signal, async (within) => {
-      if (this.#running < concurrentReadsMax) this.#running += 1;
-      else await this.#wait(within);
+      if (!this.#take(user)) await this.#wait(user, within);
       try {
         return await read(within);
       } finally {
-        this.#release();
+        this.#release(user);
       }
     });
   }
 
-  #wait(signal: AbortSignal): Promise<void> {
+  #take(user: string): boolean {
+    const own = this.#runningByUser.get(user) ?? 0;
+    if (this.#running >= concurrentReadsMax + (own === 0 ? spareReadsMax : 0)) return false;
+    this.#running += 1;
+    this.#runningByUser.set(user, own + 1);
+    return true;
+  }
+
+  #wait(user: string, signal: AbortSignal): Promise<void> {
     if (this.#waiting.size >= waitingReadsMax) {
       throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", `${waitingReadsMax} reads are waiting on this node, which is the limit`);
     }
     return new Promise((resolve, reject) => {
-      this.#waiting.add(resolve);
+      this.#waiting.set(resolve, user);
       signal.addEventListener("abort", () => this.#waiting.delete(resolve) && reject(signal.reason));
     });
   }
 
-  #release(): void {
-    const [next] = this.#waiting;
-    if (next === undefined) this.#running -= 1;
-    else if (this.#waiting.delete(next)) next();
+  #release(user: string): void {
+    const own = this.#runningByUser.get(user)! - 1;
+    this.#running -= 1;
+    if (own === 0) this.#runningByUser.delete(user);
+    else this.#runningByUser.set(user, own);
+    for (const [start, waiter] of this.#waiting) {
+      if (!this.#take(waiter)) continue;
+      this.#waiting.delete(start);
+      start();
+    }
   }
 }

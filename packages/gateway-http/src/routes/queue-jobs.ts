@@ -58,7 +58,9 @@ export function queueJobRoutes(app: FastifyInstance, { memory }: AppContext): vo
       async ({ caller, params, query }, reply) => {
         const { admin } = await caller.client();
         const options = { deadLetters, limit: query.limit, maxBytes: pageBytesMax, topics: query.topic, partitions: query.partition };
-        const found = await slots.run(caller.signal, (signal) => admin.queues.peek(params.queue, { ...options, signal }));
+        const found = await slots.run(caller.principal.user, caller.signal, (signal) =>
+          admin.queues.peek(params.queue, { ...options, signal }),
+        );
         const jobs = found.map((job) => ({ ...job, dueTimeMs: job.dueTimeMs ?? null, error: job.error ?? null }));
         return sendJobs(reply, memory, jobs, query.values);
       },

@@ -85,7 +85,7 @@ export function readRoute(app: FastifyInstance, { gateway, memory }: AppContext)
     const range = await locateRange(varve, { topic, start, until, partitions: query.partition }, signal);
     const format = query.format ?? formatOf(request.headers.accept);
     const read: ReadNextPage = (part, limit) =>
-      slots.run(signal, (within) => readPage(varve, part, { limit, filter, mayBeShort: format !== "json" }, within));
+      slots.run(caller.principal.user, signal, (within) => readPage(varve, part, { limit, filter, mayBeShort: format !== "json" }, within));
     const toJson = (record: ConsumerRecord) => recordJson(record, { embedsJson: query.values === "json" });
 
     if (format === "json") {
