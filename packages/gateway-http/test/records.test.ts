@@ -116,6 +116,7 @@ describe("read", () => {
     [`from=${startMs + 9_000}&until=${startMs + 12_000}`, ["9", "10", "11"]],
     ["from=28&partition=1", ["280", "290"]],
     ["from=1:29,2:44", ["49", "290"]],
+    ["from=1:29,2:44&partition=1", ["290"]],
     ["from=now", []],
     ["from=end&limit=2&filter=value < 20", ["18", "19"]],
   ])("%s", async (query, values) => {
@@ -126,6 +127,7 @@ describe("read", () => {
     ["from=yesterday", 400],
     ["from=2026-02-30", 400],
     ["form=start", 400],
+    ["from=0:1&partition=1", 400],
     ["cursor=nonsense", 400],
     ["partition=4", 404],
     ["filter=value.all(a, a in value)", 400],

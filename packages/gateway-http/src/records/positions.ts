@@ -12,10 +12,19 @@ export function parsePlace(name: string, given: string, nowMs: number): LogPlace
   return parsed.place;
 }
 
+interface StartQuery {
+  readonly from: string;
+  readonly cursor?: string | undefined;
+  readonly partition?: readonly number[] | undefined;
+}
+
 /** `from` may also list partitions with their offsets, as in `0:17,2:40`. A cursor overrides it. */
-export function parseStart({ from, cursor }: { readonly from: string; readonly cursor?: string | undefined }, nowMs: number): Start {
+export function parseStart({ from, cursor, partition }: StartQuery, nowMs: number): Start {
   if (cursor !== undefined) return { cursor: decodeCursor(cursor) };
   const pairs = from.split(",").map((pair) => /^(\d{1,9}):(\d{1,15})$/.exec(pair));
   if (pairs.includes(null)) return parsePlace("from", from, nowMs);
-  return { offsets: new Map(pairs.map((pair) => [Number(pair![1]), Number(pair![2])])) };
+  const offsets = new Map(pairs.map((pair) => [Number(pair![1]), Number(pair![2])]));
+  const unlisted = partition?.find((chosen) => !offsets.has(chosen));
+  if (unlisted !== undefined) throw new ClusterError("INVALID_REQUEST", `from has no offset for partition ${unlisted}`);
+  return { offsets: partition === undefined ? offsets : new Map(partition.map((chosen) => [chosen, offsets.get(chosen)!])) };
 }
