@@ -5,7 +5,7 @@ import { STATUS_CODES } from "node:http";
 import type { Duplex } from "node:stream";
 import { ChangeError } from "@varve/client";
 import { RecordError } from "@varve/gateway";
-import { ClusterError, type ErrorCode, errorTable } from "@varve/model";
+import { ClusterError, type ErrorCode, errorTable, withoutRelayAddresses } from "@varve/model";
 import type { Logger } from "@varve/runtime";
 import type { FastifyReply } from "fastify";
 
@@ -70,7 +70,8 @@ export function statusOf(code: ErrorCode): number {
 /** Any thrown value. The message of an unexpected error is not revealed. */
 export function problemOf(thrown: unknown): Problem {
   const error = asClusterError(thrown);
-  const { code, message: detail, help: advice } = error;
+  const { code, help: advice } = error;
+  const detail = withoutRelayAddresses(error.message);
   const status = error instanceof HttpError ? error.status : statusOf(code);
   return {
     title: STATUS_CODES[status]!,

@@ -50,6 +50,7 @@ test("a user may do what the ACLs allow, and a hidden topic looks the same wheth
   for (const route of [`GET ${path}?from=now`, "DELETE /v1/topics/orders", "GET /v1/topics/secret", "GET /v1/topics/absent"]) {
     expect((await call(route)).json).toMatchObject({ status: 403, code: "TOPIC_AUTHORIZATION_FAILED" });
   }
+  expect((await call("GET /v1/topics/secret/settings")).json.detail).toMatch(/^node \d: User:writer lacks/);
   for (const topic of ["secret", "absent"]) expect((await call(`POST /v1/topics/${topic}/records`, { value: 1 })).status).toBe(403);
 });
 
@@ -94,6 +95,19 @@ test("the connection quota counts HTTP connections only, and the byte rate delay
   // A lower bound, which a slow machine cannot break.
   expect(performance.now() - startedMs).toBeGreaterThan(300);
   agent.destroy();
+});
+
+test("a page that has waited for the read quota holds what was fetched for it", async () => {
+  const { call } = await addUser("throttled", ["read"]);
+  const { records } = (
+    await httpClient(cluster.httpUrls[0]!, { headers: basic(admin) })(
+      `POST ${path}`,
+      Array(10).fill({ partition: 0, value: "x".repeat(3_000) }),
+    )
+  ).json;
+  await varve.admin.security.setQuota("throttled", { consumer_byte_rate: 12_000 });
+  const read = async () => (await call(`GET ${path}?from=0:${records[0].offset}`)).json.records.length;
+  expect([await read(), await read()]).toEqual([10, 10]);
 });
 
 test("a browser logs in for a cookie, which other sites cannot use and a logout ends", async () => {

@@ -80,7 +80,7 @@ export class Gateway {
       const topic = this.#topicOf(name);
       if (topic !== undefined) return topic;
       const problem = topicNameProblem(name);
-      if (problem !== undefined) throw new ClusterError("INVALID_TOPIC_EXCEPTION", problem);
+      if (problem !== undefined) throw new ClusterError("INVALID_TOPIC_EXCEPTION", `the topic name ${problem}`);
       if (waitedMs >= unknownTopicMs) throw new ClusterError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} does not exist`);
       await sleep(this.ports.clock, unknownTopicPollMs);
     }

@@ -24,3 +24,8 @@ export const relayListener = "relay";
 export function relayAddress(nodeId: number): string {
   return `broker-${nodeId}:7070`;
 }
+
+/** Names brokers by id in an error message, since a gateway's caller cannot use their relay addresses. */
+export function withoutRelayAddresses(message: string): string {
+  return message.replace(/\bbroker-(\d+):7070\b/g, "node $1");
+}

@@ -20,6 +20,8 @@ export interface Span {
 /** What a record object costs beyond its bytes. */
 const recordOverheadBytes = 64;
 const fetchBytesMax = 1_048_576;
+/** A batch gets this long even if it arrives after the scan's time is up, as it does under a quota. */
+const lateBatchMs = 250;
 
 export function sizeOf({ key, value, headers }: ConsumerRecord): number {
   let bytes = recordOverheadBytes + (key?.length ?? 0) + (value?.length ?? 0);
@@ -95,6 +97,7 @@ export class Scanner {
 
   /** @returns false if it stopped early. */
   async #visit(span: Span, records: Iterable<ConsumerRecord>, progress: (span: Span) => void): Promise<boolean> {
+    const graceUntilMs = this.#clock.monotonicMs() + lateBatchMs;
     for (const record of records) {
       const { offset, timestamp, key, value } = record;
       if (offset >= span.end) break;
@@ -106,7 +109,7 @@ export class Scanner {
       if (passes && !span.found(record)) return false;
       if (!this.#slicer.shouldYield) continue;
       progress(span);
-      if (this.isSpent) return false;
+      if (this.isSpent && (this.bytes >= scanBytesMax || this.#clock.monotonicMs() >= graceUntilMs)) return false;
       await this.#slicer.yieldNow();
     }
     return true;
