@@ -187,12 +187,12 @@ describe("read", () => {
 
   test("CSV cells cannot be formulas", async () => {
     const sheet = await create("sheet");
-    const values = ["=1+1", " @SUM(A1)", "-2+3", "-1.5", 'a,"b"\nc'];
+    const values = ["=1+1", " @SUM(A1)", "-2+3", "-1.5", 'a,"b"\nc', "a;=1+1;-5;-5+1\n@b"];
     await call(
       `POST ${sheet}`,
       values.map((value) => ({ key: "+k", value, timestamp: 1_777_636_800_000 })),
     );
-    const cells = ['"\'=1+1"', '"\' @SUM(A1)"', '"\'-2+3"', '"-1.5"', '"a,""b""\nc"'];
+    const cells = ['"\'=1+1"', '"\' @SUM(A1)"', '"\'-2+3"', '"-1.5"', '"a,""b""\nc"', `"a;'=1+1;-5;'-5+1\n'@b"`];
     const rows = cells.map((cell, at) => `0,${at},2026-05-01T12:00:00.000Z,"'+k",${cell},\r\n`);
     expect((await call(`GET ${sheet}?format=csv`)).text).toBe(`\ufeffpartition,offset,timestamp,key,value,headers\r\n${rows.join("")}`);
   });

@@ -7,6 +7,9 @@ import { fieldJson } from "@varve/gateway";
 /** The byte order mark makes Excel read UTF-8. */
 export const csvHeader = "\ufeffpartition,offset,timestamp,key,value,headers\r\n";
 
+/** A spreadsheet that splits at semicolons or tabs ignores the quotes, so a cell can also start inside a field. */
+const innerFormula = /[;\t\r\n](?=[ "]*(?:[=+@＝＋－＠]|-(?![\d.,]+(?:[;\t\r\n]|$))))/g;
+
 export function csvRow({ partition, offset, timestamp, key, value, headers }: ConsumerRecord): string {
   const pairs = headers.map((header) => `[${JSON.stringify(header.key)},${fieldJson(header.value)}]`);
   const time = new Date(timestamp < 0 ? Number.NaN : timestamp).toJSON() ?? "";
@@ -21,5 +24,5 @@ function fieldCell(bytes: Uint8Array | null): string {
 /** An apostrophe keeps a cell from being taken for a formula. A plain number cannot be one. */
 function cell(text: string): string {
   const isFormula = /^(?:[\t\r\n]|[\s\p{Cc}]*[=+\-@＝＋－＠])/u.test(text) && !/^-\d+(?:\.\d+)?$/.test(text);
-  return `"${isFormula ? "'" : ""}${text.replaceAll('"', '""')}"`;
+  return `"${isFormula ? "'" : ""}${text.replace(innerFormula, "$&'").replaceAll('"', '""')}"`;
 }
