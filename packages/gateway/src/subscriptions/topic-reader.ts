@@ -5,6 +5,8 @@ import { ClusterError, errorTable } from "@varve/model";
 import { Chunk, chunksOf } from "./chunk.ts";
 
 const fetchBytesMax = 262_144;
+/** Each idle topic polls on its own, so the wait is longer than the SDK's default. */
+const fetchOptions = { maxWaitMs: 2_000, maxBytes: fetchBytesMax, prefetchBytes: fetchBytesMax };
 
 export interface ReadChunk {
   readonly partition: number;
@@ -40,7 +42,7 @@ export class TopicReader {
     const { topic } = this;
     const varve = await this.#client();
     const assignments = [...offsets].map(([partition, offset]) => ({ topic, partition, from: { offset } }));
-    await using consumer = varve.consume(assignments, { maxBytes: fetchBytesMax, prefetchBytes: fetchBytesMax, signal });
+    await using consumer = varve.consume(assignments, { ...fetchOptions, signal });
     await consumer.ready();
     opened?.(consumer);
     try {
