@@ -24,6 +24,10 @@ test("flags are repeated or left out, and a name with a leading dash follows --"
   expect(commandLine({ path: "x", args: ["-t"], flags })).toBe("varve x --config a=1 --config b=2 --partition 0 --yes -- -t");
 });
 
+test.each(["\u001b[201~", "\u0003", "\r", "\u009b"])("a command with the control character in %j is not written", (text) => {
+  expect(() => commandLine({ path: "consume", flags: { where: `a${text}b` } })).toThrow("control character");
+});
+
 test("only an offset gets an @", () => {
   expect(["42", "@42", "-2h", "1777636800000"].map(cliPosition)).toEqual(["@42", "@42", "-2h", "1777636800000"]);
 });

@@ -66,8 +66,10 @@ test("a queue shows its depth and dead letters, which are redriven", async () =>
   await screen.screenshot("queue");
   await screen.click("Jobs");
   await screen.sees("2 unfinished jobs");
+  await screen.screenshot("queue-jobs");
   await screen.click("Settings");
   await screen.sees("dlq.mailer");
+  await screen.screenshot("queue-settings");
   await screen.click("Dead letters");
   await screen.sees("3 dead letters");
   await screen.sees("550 mailbox <full>");

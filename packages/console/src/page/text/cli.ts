@@ -12,6 +12,7 @@ export interface Command {
   readonly input?: string;
 }
 
+/** @throws if a word contains a control character other than a line feed. */
 export function commandLine({ path, args = [], flags = {}, input }: Command): string {
   const flagWords = Object.entries(flags).flatMap(([name, value]) => {
     if (value === undefined || value === "" || value === false) return [];
@@ -24,6 +25,8 @@ export function commandLine({ path, args = [], flags = {}, input }: Command): st
 }
 
 function quoted(word: string): string {
+  // A terminal acts on a pasted control character even between quotes.
+  if (/(?!\n)\p{Cc}/u.test(word)) throw new Error("the command would contain a control character");
   return /^[\w@+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
