@@ -13,7 +13,7 @@ export const streamSections: readonly Section[] = [
       constant(shared, "subscriptionFiltersMax", "Different filters of subscribers per node", "429"),
       constant(shared, "subscriptionTopicsMax", "Topics of one subscription", "400, also when a pattern matches more later"),
       constant(shared, "subscriptionWildcardsMax", "Uses of `*` in one subscription", "400"),
-      constant(shared, "streamCursorLengthMax", "Characters to which a cursor could grow, about 4,000 partitions", "400"),
+      constant(shared, "streamCursorLengthMax", "Characters to which a cursor could grow, about 2,000 partitions", "400"),
       constant(shared, "streamEventBytesMax", "Records in one event; the last may exceed it", "the event ends"),
       constant(shared, "streamKeepaliveMs", "Silence of a subscription", "a position event"),
       constant(shared, "streamCacheBytesMax", "Each of a node's two record caches, live and catch-up", "the oldest records leave"),

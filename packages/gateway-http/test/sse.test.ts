@@ -1,5 +1,6 @@
 // Server-sent events: frames, resuming on another node, and errors.
 
+import { streamCursorLengthMax } from "@varve/gateway";
 import { startCluster, type TestCluster } from "@varve/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Call, httpClient } from "./http.ts";
@@ -95,11 +96,17 @@ test.each([
   ["topic=orders&partition=7", 404],
   ["topic=ord*&partition=0", 400],
   ["topic=orders&cursor=nonsense", 400],
+  ["topic=orders&from=0:1&partition=1", 400],
   ["topic=orders&from=soon", 400],
   ["topic=orders&filter=1%2B", 400],
   ["topic=orders&sample=0", 400],
 ])("the query %j gets status %i", async (query, status) => {
   expect((await call(`GET /v1/stream?${query}`, undefined, { accept: "text/event-stream" })).json).toMatchObject({ status });
+});
+
+test("the longest cursor fits in a request header", async () => {
+  const { json } = await call("GET /v1/stream?topic=orders", undefined, { "last-event-id": "x".repeat(streamCursorLengthMax) });
+  expect(json.detail).toContain("the cursor is malformed");
 });
 
 test("a client that does not read holds up no other, and later gets every record", async () => {

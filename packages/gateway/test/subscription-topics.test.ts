@@ -101,11 +101,11 @@ test("a cursor beyond the end or for other topics is rejected, and leaves nothin
 test("a cursor with the most partitions and the largest offsets fits in a header", () => {
   const selector = new TopicSelector(["*"]);
   const topic = (partitions: number) => [{ name: "a", topicTag: "Ab-_12", isWholeTopic: true, offsets: Array(partitions).fill(3e15) }];
-  checkCursorSize(topic(4_400));
-  const cursor = encodeStreamCursor(selector, topic(4_400));
+  checkCursorSize(topic(2_200));
+  const cursor = encodeStreamCursor(selector, topic(2_200));
   expect(cursor.length).toBeLessThanOrEqual(streamCursorLengthMax);
-  expect(decodeStreamCursor(selector, cursor)).toEqual(topic(4_400));
-  expect(() => checkCursorSize(topic(4_500))).toThrow("1 topics and 4500 partitions");
+  expect(decodeStreamCursor(selector, cursor)).toEqual(topic(2_200));
+  expect(() => checkCursorSize(topic(2_300))).toThrow("1 topics and 2300 partitions");
 });
 
 test.each([

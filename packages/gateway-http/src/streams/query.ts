@@ -40,7 +40,7 @@ export function queryOf(
   nowMs: number,
 ): SubscriptionQuery {
   // Without a cursor, `parseStart` returns none.
-  const start = parseStart({ from }, nowMs) as SubscriptionQuery["start"];
+  const start = parseStart({ from, partition: partitions }, nowMs) as SubscriptionQuery["start"];
   return { topics, partitions, start, cursor, filter, sample };
 }
 

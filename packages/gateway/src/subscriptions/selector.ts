@@ -1,6 +1,7 @@
 // The topic names and patterns of a subscription.
 
 import { ClusterError, topicNameProblem } from "@varve/model";
+import { excerpt } from "@varve/record";
 import { subscriptionTopicsMax, subscriptionWildcardsMax } from "./limits.ts";
 
 export class TopicSelector {
@@ -14,7 +15,8 @@ export class TopicSelector {
     }
     for (const topic of topics) {
       const problem = topicNameProblem(topic.replaceAll("*", "x"));
-      if (problem !== undefined) throw new ClusterError("INVALID_TOPIC_EXCEPTION", `${problem}; a pattern may also contain *`);
+      if (problem !== undefined)
+        throw new ClusterError("INVALID_TOPIC_EXCEPTION", `the topic name ${excerpt(topic)} ${problem}; a pattern may also contain *`);
     }
     const unique = [...new Set(topics)];
     this.names = unique.filter((topic) => !topic.includes("*"));

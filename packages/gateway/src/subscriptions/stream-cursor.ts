@@ -78,7 +78,7 @@ export function checkCursorSize(topics: readonly TopicPosition[]): void {
     length += `${name}:na,`.length + topicTagLength + offsets.length + read * offsetDigitsMax;
   }
   if (topics.length <= subscriptionTopicsMax && length <= streamCursorLengthMax) return;
-  const limit = `${subscriptionTopicsMax} topics and about 4,000 partitions`;
+  const limit = `${subscriptionTopicsMax} topics and about 2,000 partitions`;
   throw new ClusterError(
     "INVALID_REQUEST",
     `the subscription has ${topics.length} topics and ${partitions} partitions; the limit is ${limit}`,
