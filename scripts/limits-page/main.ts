@@ -3,9 +3,11 @@
 import * as queues from "../../packages/broker/src/queues/limits.ts";
 import * as controller from "../../packages/controller/src/limits.ts";
 import * as gateway from "../../packages/gateway/src/limits.ts";
+import * as subscriptions from "../../packages/gateway/src/subscriptions/limits.ts";
 import * as gatewayGrpc from "../../packages/gateway-grpc/src/limits.ts";
 import * as httpAdmin from "../../packages/gateway-http/src/admin/limits.ts";
 import * as gatewayHttp from "../../packages/gateway-http/src/limits.ts";
+import * as httpStreams from "../../packages/gateway-http/src/streams/limits.ts";
 import * as group from "../../packages/group/src/limits.ts";
 import * as security from "../../packages/security/src/limits.ts";
 import * as share from "../../packages/share/src/limits.ts";
@@ -25,6 +27,7 @@ import { sdkSections } from "./sdk-limits.ts";
 import { sdkQueueSections } from "./sdk-queue-limits.ts";
 import { sdkTransactionSections } from "./sdk-transaction-limits.ts";
 import { securitySections } from "./security-limits.ts";
+import { streamSections } from "./stream-limits.ts";
 import { transactionSections } from "./transaction-limits.ts";
 import { transactionLogSections } from "./transaction-log-limits.ts";
 
@@ -32,6 +35,7 @@ const sections = [
   ...protocolSections,
   ...gatewaySections,
   ...httpAdminSections,
+  ...streamSections,
   ...grpcGatewaySections,
   ...securitySections,
   ...groupSections,
@@ -61,7 +65,22 @@ const indirectLimits = `## Indirect limits
 - I/O buffer sizes are constants next to the code that uses them.
 `;
 
-for (const module of [controller, gateway, gatewayGrpc, gatewayHttp, group, grpc, httpAdmin, kafka, queues, security, share, transaction]) {
+for (const module of [
+  controller,
+  gateway,
+  gatewayGrpc,
+  gatewayHttp,
+  group,
+  grpc,
+  httpAdmin,
+  httpStreams,
+  subscriptions,
+  kafka,
+  queues,
+  security,
+  share,
+  transaction,
+]) {
   const documented = sections.flatMap(({ limits }) => limits.filter(({ source }) => source === module).map(({ name }) => name));
   const missing = Object.entries(module).flatMap(([name, value]) => (typeof value === "number" && !documented.includes(name) ? name : []));
   if (missing.length > 0) throw new Error(`add rows to scripts/limits-page for ${missing.join(", ")}`);

@@ -108,7 +108,7 @@ test.each([
     for (const change of changes) await expect(change()).rejects.toMatchObject({ code: "UNSUPPORTED_VERSION", message });
     versions[2] = "new";
     await api.alterQuotas([quota], false, patient);
-    expect(controller.image.featureLevel).toBe(3);
+    expect(controller.image.featureLevel).toBe(supportedFeatureLevels.max);
     expect(controller.image.quotas.size).toBe(1);
   });
 });

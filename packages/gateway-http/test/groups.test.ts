@@ -77,7 +77,8 @@ test("groups are paged with their lag, and ranked by it", async () => {
 
 test("an active group shows its members and rebalances, and can be neither moved nor deleted", async () => {
   await using consumer = varve.consume("orders", { group: "live", from: "earliest" });
-  await consumer[Symbol.asyncIterator]().next();
+  const records = consumer[Symbol.asyncIterator]();
+  await records.next();
   const { members, rebalances } = (await call("GET /v1/groups/live")).json;
   expect(members).toMatchObject([{ topics: ["orders"], assigned: [{ topic: "orders", partitions: [0, 1, 2] }], revoking: [] }]);
   expect(rebalances).toMatchObject([{ cause: "member-joined" }]);
@@ -85,6 +86,7 @@ test("an active group shows its members and rebalances, and can be neither moved
   expect((await seek("live", { to: "end", topics: ["orders"], dryRun: true })).json.memberCount).toBe(1);
   expect((await seek("live", { to: "end", topics: ["orders"] })).json).toMatchObject({ status: 409, code: "NON_EMPTY_GROUP" });
   expect((await call("DELETE /v1/groups/live")).status).toBe(409);
+  await records.return?.();
 });
 
 test("an open transaction is listed, described and aborted", async () => {

@@ -120,7 +120,7 @@ test("reads beyond the limit wait their turn, unless they are aborted", async ()
   const finishes: (() => void)[] = [];
   const read = () => new Promise<void>((resolve) => finishes.push(resolve));
   const controllers = Array.from({ length: 10 }, () => new AbortController());
-  const reads = controllers.map(({ signal }) => slots.run(signal, read));
+  const reads = controllers.map(({ signal }) => slots.run("alice", signal, read));
   controllers[8]!.abort(new Error("gone"));
   await expect(reads[8]).rejects.toThrow("gone");
   expect(finishes).toHaveLength(8);

@@ -126,11 +126,7 @@ test("a group at its size limit fits into the offsets topic", async () => {
   expect([errorCode, assignment.length]).toEqual([0, bytes.length]);
 });
 
-test.each([
-  [2, 1, 53, "transactions"],
-  [6, 1, 35, "transactions"],
-  [6, 2, 35, "share groups"],
-])("FindCoordinator v%i rejects key type %i with error %i", async (version, keyType, errorCode, feature) => {
-  const found = await call(version, "FindCoordinator", { keyType, key: "k", coordinatorKeys: ["k"] });
-  expect(found.coordinators[0] ?? found).toMatchObject({ errorCode, errorMessage: expect.stringContaining(feature) });
+test("FindCoordinator rejects the key type of share state, which only brokers use", async () => {
+  const found = await call(6, "FindCoordinator", { keyType: 2, coordinatorKeys: ["k"] });
+  expect(found.coordinators[0]).toMatchObject({ errorCode: 42, errorMessage: expect.stringContaining("key type 2") });
 });

@@ -23,7 +23,7 @@ export class OffsetHeap {
     return (this.#ranks ?? this.#offsets)[0] ?? Number.POSITIVE_INFINITY;
   }
 
-  push(offset: number, rank = offset): void {
+  push(offset: number, rank: number = offset): void {
     const offsets = this.#offsets;
     const ranks = this.#ranks ?? offsets;
     let at = offsets.length;

@@ -3,7 +3,7 @@
 import { unsentBytesMax } from "./settings.ts";
 
 export class UnsentBytes {
-  bytesMax = unsentBytesMax;
+  bytesMax: number = unsentBytesMax;
   readonly #onWritable: () => void;
   /** Lengths of unsent messages, oldest first, so that all writes can share one callback. */
   readonly #lengths: number[] = [];
