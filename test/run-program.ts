@@ -2,6 +2,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync, rmSync } from "node:fs";
+import { constants, setPriority } from "node:os";
 import { formatTally, type Tally, tallyOfExit, tallyOfSkip, tallyOfVitest, withoutSkips } from "./tally.ts";
 
 export interface Program {
@@ -13,6 +14,8 @@ export interface Program {
   readonly report?: string;
   /** Streams the output. By default it is printed only on failure. */
   readonly isShown?: boolean;
+  /** Runs at the lowest priority, on the CPU time that its neighbours leave. */
+  readonly isBackground?: boolean;
   /** Returns why the program cannot run on this machine, if it cannot. */
   readonly skipReason?: () => string | undefined;
 }
@@ -59,7 +62,7 @@ export function finish(tally: Tally): void {
   process.exitCode = total.failed === 0 ? 0 : 1;
 }
 
-function run({ args, env, isShown }: Program): Promise<{ readonly code: number; readonly output: string }> {
+function run({ args, env, isShown, isBackground }: Program): Promise<{ readonly code: number; readonly output: string }> {
   return new Promise((resolve) => {
     const output: Buffer[] = [];
     const child = spawn(process.execPath, args, {
@@ -68,6 +71,7 @@ function run({ args, env, isShown }: Program): Promise<{ readonly code: number; 
       timeout: timeoutMs,
     });
     running.add(child);
+    if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
     child.stdout?.on("data", (chunk: Buffer) => output.push(chunk));
     child.stderr?.on("data", (chunk: Buffer) => output.push(chunk));
     child.on("error", (error) => output.push(Buffer.from(`${error.message}\n`)));

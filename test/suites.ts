@@ -18,7 +18,20 @@ export const suites: readonly Suite[] = [
   { name: "types", tier: "fast", concurrency: 2, programs: typeChecks() },
   { name: "style", tier: "fast", concurrency: 1, programs: [{ name: "style", args: biome }] },
   { name: "unit", tier: "fast", concurrency: 1, programs: [vitestProgram("unit", { VARVE_TEST_TIER: "fast" })] },
-  { name: "processes", tier: "system", concurrency: 1, programs: [vitestProgram("processes", { VARVE_TEST_TIER: "system" })] },
+  {
+    name: "cluster",
+    tier: "system",
+    concurrency: 2,
+    // Real processes often wait for timeouts. Simulated time does not depend on the CPU that it gets.
+    programs: [
+      vitestProgram("processes", { VARVE_TEST_TIER: "system" }),
+      seeds("sim clusters", 20, "--cluster"),
+      seeds("sim delivery", 10, "--cluster", "--delivery"),
+      seeds("sim kafka", 3, "--cluster", "--kafka"),
+      seeds("sim secure", 2, "--cluster", "--secure"),
+      seeds("sim seeds", 20),
+    ],
+  },
   {
     name: "whole",
     tier: "system",
@@ -26,15 +39,14 @@ export const suites: readonly Suite[] = [
     programs: [
       { name: "compose", args: ["test/system/compose.ts"], isShown: true, skipReason: whyNoEngine },
       { name: "published packages", args: ["test/published/main.ts"], isShown: true },
-      { name: "sim clusters", args: ["test/sim/main.ts", "--cluster", "--seeds", "20", "--jobs", "1"] },
-      { name: "sim kafka", args: ["test/sim/main.ts", "--cluster", "--kafka", "--seeds", "3", "--jobs", "1"] },
-      { name: "sim secure", args: ["test/sim/main.ts", "--cluster", "--secure", "--seeds", "2", "--jobs", "1"] },
-      { name: "sim delivery", args: ["test/sim/main.ts", "--cluster", "--delivery", "--seeds", "10", "--jobs", "1"] },
       { name: "kafka fuzz", args: ["test/kafka/fuzz/main.ts", "--frames", "20000"] },
-      { name: "sim seeds", args: ["test/sim/main.ts", "--seeds", "20", "--jobs", "1"] },
     ],
   },
 ];
+
+function seeds(name: string, count: number, ...flags: readonly string[]): Program {
+  return { name, args: ["test/sim/main.ts", ...flags, "--seeds", String(count), "--jobs", "1"], isBackground: true };
+}
 
 /** Source only: tests are checked by running them. */
 function typeChecks(): readonly Program[] {

@@ -20,7 +20,7 @@ export async function runDemo(environment: Readonly<Record<string, string>> = {}
   const [code] = (await once(child, "close")) as [number | null];
   expect({ code, err }).toEqual({ code: 0, err: "" });
   expect(out).toMatch(/kafka +(127\.0\.0\.1:\d+,?){3} /);
-  expect(out).toMatch(/console +http:\/\/127\.0\.0\.1:\d+ /);
+  expect(out).toMatch(/console +https?:\/\/127\.0\.0\.1:\d+ /);
   const [, written] = /written +([\d,]+) records: every file of \d+ npm packages/.exec(out)!;
   expect(Number(written!.replaceAll(",", ""))).toBeGreaterThan(1000);
   expect(out).toMatch(/killed +node \d, leader of partitions? .*, by SIGKILL during writes: failover took [\d,]+ ms/);

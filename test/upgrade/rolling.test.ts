@@ -99,7 +99,7 @@ test("a rolling upgrade loses no record and enables compaction, groups and Kafka
   expect(await metrics(2)).toContain("varve_feature_level 1\n");
   await expect(kafkaBrokers(address(4, "kafka"))).rejects.toThrow(/connection/i);
   await restart(1, currentCli);
-  for (const id of [1, 2, 3, 4]) await expect.poll(() => metrics(id), patiently).toContain("varve_feature_level 3\n");
+  for (const id of [1, 2, 3, 4]) await expect.poll(() => metrics(id), patiently).toContain("varve_feature_level 4\n");
 
   // Broker 4 registered with an old controller, and broker 2 at level 1. Neither has restarted since.
   const kafkaAddresses = [1, 2, 4].map((id) => address(id, "kafka"));
@@ -113,7 +113,7 @@ test("a rolling upgrade loses no record and enables compaction, groups and Kafka
   await expect.poll(async () => (await readAll(old, "table")).size, patiently).toBeLessThan(10);
 
   // The old version can neither join with a new directory nor open an upgraded one.
-  await expect(node(5).start(release.cli)).rejects.toThrow("feature level 3, but broker 5 supports only level 1");
+  await expect(node(5).start(release.cli)).rejects.toThrow("feature level 4, but broker 5 supports only level 1");
   await expect(restart(4, release.cli)).rejects.toThrow(/exit code 73: .*data directory has format 2/s);
   await restart(4, currentCli);
   await node(3).stop("SIGTERM");
@@ -131,7 +131,7 @@ test("a rolling upgrade loses no record and enables compaction, groups and Kafka
   await oldCli("cluster", "health", "--wait");
   expect((await oldCli("topic", "ls")).stdout).toContain("table");
 
-  expect(await current.admin.describeHealth()).toMatchObject({ featureLevel: 3 });
+  expect(await current.admin.describeHealth()).toMatchObject({ featureLevel: 4 });
   const consumed = await Array.fromAsync(current.consume("load", { group: "billing", from: "earliest", until: "end" }), (record) =>
     record.text(),
   );
