@@ -58,7 +58,9 @@ public class Delivery {
   static double drain(Admin admin, String topic, int count) throws Exception {
     var earliest = new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
     admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, topic), List.of(earliest))).all().get();
-    try (var producer = new KafkaProducer<>(config("batch.size", 131072), new ByteArraySerializer(), new ByteArraySerializer())) {
+    // With several requests in flight, Kafka can reject a new topic's first batch for good.
+    var filler = config("batch.size", 524288, "max.in.flight.requests.per.connection", 1);
+    try (var producer = new KafkaProducer<>(filler, new ByteArraySerializer(), new ByteArraySerializer())) {
       for (int at = 0; at < count; at++) producer.send(new ProducerRecord<>(topic, at % PARTITIONS, null, VALUE));
     }
     var left = new AtomicInteger(count);

@@ -17,7 +17,7 @@ export async function fill(varve: Varve, topic: string, count: number, headers?:
   }
 }
 
-/** Each worker has its own client. The time includes the confirmation of the last accept. */
+/** Each worker has its own client. The time ends when the last accept is confirmed. */
 export async function drainVarve(bootstrap: readonly string[], topic: string, count: number): Promise<number> {
   await using clients = new AsyncDisposableStack();
   const varves = await Promise.all(Array.from({ length: workerCount }, async () => clients.use(await connect(bootstrap))));
@@ -25,15 +25,16 @@ export async function drainVarve(bootstrap: readonly string[], topic: string, co
   const drained = Promise.withResolvers<void>();
   let left = count;
   const startMs = performance.now();
+  const accepted = () => {
+    if (--left === 0) drained.resolve();
+  };
   const workers = varves.map((varve) =>
-    varve.work(topic, { group: topic, deadLetter: false }, () => {
-      if (--left === 0) drained.resolve();
-    }),
+    varve.work(topic, { group: topic, deadLetter: false }, (job) => void job.accept().then(accepted, drained.reject)),
   );
   await Promise.race([drained.promise, ...workers]);
+  const seconds = (performance.now() - startMs) / 1_000;
   for (const worker of workers) worker.close();
   await Promise.all(workers);
-  const seconds = (performance.now() - startMs) / 1_000;
   await varves[0]!.admin.deleteTopic(topic);
   return count / seconds;
 }

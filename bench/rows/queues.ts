@@ -18,7 +18,7 @@ export const queueVersusRabbitMq: Row = pairedRow(
   { unit: "jobs/s", goal: { kind: "ratio at least", ratio: 2 } },
   async ({ bootstrap, directory, resources, isQuick }) => {
     const drain = await startRabbitMq(directory, resources);
-    const count = isQuick ? 2_000 : 50_000;
+    const count = isQuick ? 2_000 : 100_000;
     return [(topic) => drainVarve(bootstrap, topic, count), (queue) => drain(queue, count)];
   },
 );
