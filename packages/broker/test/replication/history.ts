@@ -161,7 +161,7 @@ function act(cluster: ReplicaCluster, random: Random, deed: Deed): boolean {
       wires.cut(id, random.pick(ids));
       return true;
     case "mend":
-      wires.mend();
+      wires.heal();
       return true;
     case "fence":
       controller.fence(id);
@@ -191,7 +191,7 @@ function act(cluster: ReplicaCluster, random: Random, deed: Deed): boolean {
         cluster.deafen(leader, random.integer(10, 2_000), true);
         controller.fence(leader);
         cluster.setMinInSync(1);
-        wires.mend();
+        wires.heal();
         cluster.world.after(random.integer(1, 1_000), () => {
           if (cluster.isUp(leader)) controller.unfence(leader);
         });
@@ -205,7 +205,7 @@ function act(cluster: ReplicaCluster, random: Random, deed: Deed): boolean {
 async function heal(cluster: ReplicaCluster): Promise<void> {
   const { controller, ids, wires, witnesses, world } = cluster;
   world.setFaults(noFaults);
-  wires.mend();
+  wires.heal();
   cluster.delayMs = () => 1;
   cluster.lossOfRequests = 0;
   cluster.lagOfControllers = 0;

@@ -67,7 +67,7 @@ test("the new leader keeps acked records, and the old one truncates the rest", (
     cluster.controller.fence(first);
     await acknowledge(cluster, 5);
     expect(cluster.partition(first, 0)!.log.logEnd).toBe(logEnd);
-    cluster.wires.mend();
+    cluster.wires.heal();
     cluster.controller.unfence(first);
     await cluster.world.runUntil(() => cluster.isWhole, 10_000);
   }));
@@ -95,7 +95,7 @@ test("ISR changes wait for the controller to return", () =>
     cluster.lossOfRequests = 0;
     await cluster.world.runUntil(() => cluster.acknowledged === 1, inSyncRetryMsMax + 100);
     expect(cluster.controller.state(0).inSyncReplicas).not.toContain(slow);
-    cluster.wires.mend();
+    cluster.wires.heal();
     await cluster.world.runUntil(() => cluster.isWhole, 10_000);
   }));
 

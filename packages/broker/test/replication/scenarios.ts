@@ -41,13 +41,13 @@ export const scenarios = {
     // The leader learns of the expansion neither from the response nor from the metadata.
     cluster.deafen(leader, 10_000);
     cluster.losesNextResponse = true;
-    wires.mend();
+    wires.heal();
     await world.runUntil(isInSync, 5_000);
     wires.cut(leader, follower);
     cluster.write(leader, 0);
     await world.runFor(500);
     assert.equal(cluster.acknowledged, 1);
-    wires.mend();
+    wires.heal();
   },
 } satisfies Record<string, Scenario>;
 

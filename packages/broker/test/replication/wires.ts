@@ -124,7 +124,7 @@ export class Wires {
     this.breakAll(one, other, this.#delayMs() * 10);
   }
 
-  mend(): void {
+  heal(): void {
     this.#cut.clear();
   }
 

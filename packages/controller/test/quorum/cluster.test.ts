@@ -108,7 +108,7 @@ test("an unresponsive follower blocks no commit and catches up later", async () 
   for (let number = 0; number < 100; number += 1) expect(await propose(cluster, `${number}`)).toBe("committed");
   expect((world.nowMs - beganMs) / 100).toBeLessThan(10);
   expect(silent!.life!.machine.entries).toHaveLength(1);
-  network.mend();
+  network.heal();
   await level(cluster);
   expect(cluster.leaders).toHaveLength(1);
 });
@@ -135,7 +135,7 @@ test("a leader stays if the transfer fails", async () => {
   const first = cluster.leader!;
   for (const { id } of followers(cluster)) cluster.network.cut(first.id, id);
   const resigned = cluster.world.run(first.life!.quorum!.resign(patient), 2 * electionTimeoutMs);
-  cluster.world.after(0.5 * electionTimeoutMs, () => cluster.network.mend());
+  cluster.world.after(0.5 * electionTimeoutMs, () => cluster.network.heal());
   await resigned;
   await cluster.world.runFor(electionTimeoutMs);
   expect(await propose(cluster, "a")).toBe("committed");

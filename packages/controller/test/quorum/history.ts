@@ -133,7 +133,7 @@ class History {
         for (const dead of cluster.members) if (dead.life === undefined && random.chance(0.5)) this.rise(dead);
         return;
       case "mend":
-        return cluster.network.mend();
+        return cluster.network.heal();
       case "cut":
         this.count(kind);
         for (const other of cluster.members) {
@@ -254,7 +254,7 @@ class History {
     const { cluster } = this;
     const { world, members, network, promises } = cluster;
     world.setFaults(noFaults);
-    network.mend();
+    network.heal();
     for (const member of members) {
       member.node.disk.dieAt(0, "before", "process");
       member.node.disk.failNextSync("nothing");

@@ -245,7 +245,7 @@ export class PeerNetwork {
     this.cuts.add(`${from}>${to}`);
   }
 
-  mend(): void {
+  heal(): void {
     this.cuts.clear();
     const { held } = this;
     this.held = new Set();
