@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
-import type { Seek } from "../api/types.ts";
+import type { Seek } from "../api/responses.ts";
 import { url } from "../api/url.ts";
 import { positionHint } from "../messages/search-form.tsx";
 import { cliPosition } from "../text/cli.ts";

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
-import type { Field, LogRecord } from "../api/types.ts";
+import type { Field, LogRecord } from "../api/responses.ts";
 import { preview } from "../text/fields.ts";
 import { time } from "../text/format.ts";
 import { RecordDetails } from "./record-details.tsx";

@@ -3,7 +3,7 @@
 
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { apiUrl, isTransient, type Problem } from "../api/request.ts";
-import type { LogRecord, RecordPage } from "../api/types.ts";
+import type { LogRecord, RecordPage } from "../api/responses.ts";
 import { type Query, withQuery } from "../api/url.ts";
 import { pollMs } from "../api/use-resource.ts";
 import { Store, useStore } from "../store.ts";

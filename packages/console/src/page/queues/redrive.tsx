@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { request } from "../api/request.ts";
-import type { Redrive } from "../api/types.ts";
+import type { Redrive } from "../api/responses.ts";
 import { url } from "../api/url.ts";
 import { useAction } from "../api/use-action.ts";
 import { plural } from "../text/format.ts";

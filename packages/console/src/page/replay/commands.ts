@@ -1,6 +1,6 @@
 // The command-line form of a replay.
 
-import type { ReplaySpec, Selection } from "../api/types.ts";
+import type { ReplaySpec, Selection } from "../api/responses.ts";
 import { type Command, cliPosition } from "../text/cli.ts";
 
 export function selectionFlags({ from, until, filter }: Selection): NonNullable<Command["flags"]> {

@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
-import type { Diff, DiffPlace } from "../api/types.ts";
+import type { Diff, DiffPlace } from "../api/responses.ts";
 import { useAction } from "../api/use-action.ts";
 import { recordHref } from "../messages/record-details.tsx";
 import { preview } from "../text/fields.ts";

@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
-import type { ReplayPlan, ReplayRun, ReplaySpec } from "../api/types.ts";
+import type { ReplayPlan, ReplayRun, ReplaySpec } from "../api/responses.ts";
 import { url } from "../api/url.ts";
 import { useAction } from "../api/use-action.ts";
 import { navigate } from "../shell/router.ts";

@@ -1,7 +1,7 @@
 // The form that a replay and a diff share: two topics, and a range of the first.
 
 import type { ComponentChildren } from "preact";
-import type { Selection } from "../api/types.ts";
+import type { Selection } from "../api/responses.ts";
 import type { Action } from "../api/use-action.ts";
 import { filterExample, positionHint } from "../messages/search-form.tsx";
 import { setQuery, useRoute } from "../shell/router.ts";

@@ -2,7 +2,7 @@
 
 import { useEffect } from "preact/hooks";
 import { isReachable, needsLogin } from "../api/request.ts";
-import type { Session } from "../api/types.ts";
+import type { Session } from "../api/responses.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
 import { useStore } from "../store.ts";
 import { findBootstrap } from "../ui/copy-cli.tsx";

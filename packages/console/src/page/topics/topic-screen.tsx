@@ -1,6 +1,6 @@
 // One topic, with tabs for its messages, partitions and settings.
 
-import type { Topic } from "../api/types.ts";
+import type { Topic } from "../api/responses.ts";
 import { url } from "../api/url.ts";
 import { pollMs, slowPollMs, useResource } from "../api/use-resource.ts";
 import { Messages } from "../messages/messages.tsx";

@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
-import type { Setting } from "../api/types.ts";
+import type { Setting } from "../api/responses.ts";
 import { url } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
 import { bytes, duration } from "../text/format.ts";
