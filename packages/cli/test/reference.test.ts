@@ -51,7 +51,7 @@ test("docs/errors.md lists the error table", async () => {
     });
   const sections = [
     "# Errors",
-    "Varve uses Kafka's error names and numbers. This page is generated from `packages/model/src/errors.ts`; `varve errors NAME` prints one entry.",
+    "Varve uses Kafka's error names and numbers. This page is generated from `packages/model/src/error-table.ts`; `varve errors NAME` prints one entry.",
     "The SDK throws a `ClusterError` whose `code` is the name. Match on that, since messages may change. After a retriable error, the same request may succeed later. The exit column is the CLI's usual [exit code](cli.md#exit-codes).",
     ["| number | name | retriable | exit | meaning |", "|---|---|---|---|---|", ...rows].join("\n"),
   ];

@@ -8,7 +8,7 @@ import type { AuthOptions, ConnectOptions, TlsOptions } from "./connect-options.
 import type { Assignment, ConsumerOptions } from "./consumer/consumer-options.ts";
 import type { GroupConsumerOptions } from "./group/group-options.ts";
 import { connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options.ts";
-import type { ProducerOptions } from "./producer/producer.ts";
+import type { ProducerOptions } from "./producer/producer-options.ts";
 import type { ProducerRecord } from "./producer/producer-record.ts";
 import {
   type DelayOptions,

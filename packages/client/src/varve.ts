@@ -15,7 +15,8 @@ import { GroupConsumer } from "./group/group-consumer.ts";
 import type { GroupConsumerOptions, Subscription } from "./group/group-options.ts";
 import type { Member } from "./group/member.ts";
 import type { Receipt } from "./producer/pending-batch.ts";
-import { Producer, type ProducerOptions, type SendOptions, type WaitOptions } from "./producer/producer.ts";
+import { Producer } from "./producer/producer.ts";
+import type { ProducerOptions, SendOptions, WaitOptions } from "./producer/producer-options.ts";
 import type { ProducerRecord } from "./producer/producer-record.ts";
 import { RawClient } from "./producer/raw-client.ts";
 import type {

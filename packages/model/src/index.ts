@@ -9,6 +9,7 @@ export * from "./config/server-config.ts";
 export * from "./config/topic-config.ts";
 export * from "./config/units.ts";
 export * from "./crc32c.ts";
+export * from "./error-table.ts";
 export * from "./errors.ts";
 export * from "./feature-levels.ts";
 export * from "./generation.ts";

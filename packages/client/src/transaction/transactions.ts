@@ -9,7 +9,7 @@ import { abandonable } from "../deadline.ts";
 import { checkChoice } from "../group/group-options.ts";
 import type { Member } from "../group/member.ts";
 import { withDefaults } from "../options.ts";
-import type { WaitOptions } from "../producer/producer.ts";
+import type { WaitOptions } from "../producer/producer-options.ts";
 import {
   type Pipeline,
   type PipelineHandler,
