@@ -8,6 +8,7 @@ import { loginMsMax, sessionsPerConnectionMax } from "./limits.ts";
 import type { Authenticator } from "./login/authenticator.ts";
 import { loginFailure } from "./login/encoding.ts";
 import type { Identity } from "./login/exchange.ts";
+import { HeaderCache } from "./login/header-cache.ts";
 import { type SessionTokens, sessionTokenPrefix } from "./login/session-tokens.ts";
 import type { UserDirectory } from "./login/user-directory.ts";
 import { unlimited } from "./open-gatekeeper.ts";
@@ -39,6 +40,8 @@ interface OpenSession<Services> {
   readonly caller: Caller;
   readonly ending: AbortController;
   readonly session: Session<Services>;
+  /** Calls of `retain` that have not been released. */
+  uses: number;
 }
 
 const sessionTokenHeader = `Bearer ${sessionTokenPrefix}`;
@@ -48,15 +51,16 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   readonly #connection: ClientConnection;
   readonly #bind: (caller: Caller) => Services;
   readonly #drop: (cause: string) => void;
-  /** By identity, oldest first. */
+  /** By identity, least recently used first. */
   readonly #sessions = new Map<string, OpenSession<Services>>();
-  /** Basic and JWT headers that are verified or being verified, oldest first. */
-  readonly #headers = new Map<string, Identity | Promise<Session<Services>>>();
+  readonly #headers: HeaderCache;
   readonly #usage = new Map<string, Usage>();
   #implicit: Session<Services> | undefined;
   /** The certificate's session, until it is used or another login replaces it. */
   #provisional: Session<Services> | undefined;
   #unauthenticatedSinceMs: number;
+  #deadlineSuspensions = 0;
+  #isEvictionScheduled = false;
   #isClosed = false;
 
   constructor(host: GateHost, connection: ClientConnection, bind: (caller: Caller) => Services, drop: (cause: string) => void) {
@@ -64,6 +68,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     this.#connection = connection;
     this.#bind = bind;
     this.#drop = drop;
+    this.#headers = new HeaderCache((authorization) => host.authenticator.verifyHeader(connection, authorization));
     this.#unauthenticatedSinceMs = host.clock.monotonicMs();
   }
 
@@ -99,25 +104,11 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
   }
 
   headerSession(authorization: string): Session<Services> | Promise<Session<Services>> {
-    const { policy, tokens, authenticator } = this.#host;
+    const { policy, tokens } = this.#host;
     if (policy.mode === "off") return this.implicitSession();
     if (authorization.startsWith(sessionTokenHeader)) return this.#open(tokens.verify(authorization.slice("Bearer ".length)), false);
-    const known = this.#headers.get(authorization);
-    if (known instanceof Promise) return known;
-    if (known !== undefined && this.#invalidity(known) === undefined) return this.#open(known);
-    const verifying = authenticator.verifyHeader(this.#connection, authorization).then(
-      (identity) => {
-        if (this.#headers.has(authorization)) this.#headers.set(authorization, identity);
-        return this.#open(identity);
-      },
-      (error: unknown) => {
-        this.#headers.delete(authorization);
-        throw error;
-      },
-    );
-    this.#headers.set(authorization, verifying);
-    if (this.#headers.size > sessionsPerConnectionMax) this.#headers.delete(this.#headers.keys().next().value!);
-    return verifying;
+    const identity = this.#headers.identityOf(authorization);
+    return identity instanceof Promise ? identity.then((verified) => this.#open(verified)) : this.#open(identity);
   }
 
   login(mechanism: string): Login<Services> {
@@ -133,6 +124,14 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     };
   }
 
+  suspendDeadline(): () => void {
+    this.#deadlineSuspensions += 1;
+    return () => {
+      this.#deadlineSuspensions -= 1;
+      this.#unauthenticatedSinceMs = this.#host.clock.monotonicMs();
+    };
+  }
+
   review(): void {
     const { clock } = this.#host;
     for (const [key, { identity }] of this.#sessions) {
@@ -141,7 +140,7 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     }
     if (clock.wallMs() >= (this.#connection.certificate?.expiresMs ?? Number.POSITIVE_INFINITY))
       this.drop("the client certificate has expired");
-    else if (!this.isAuthenticated && clock.monotonicMs() - this.#unauthenticatedSinceMs >= loginMsMax)
+    else if (!this.isAuthenticated && this.#deadlineSuspensions === 0 && clock.monotonicMs() - this.#unauthenticatedSinceMs >= loginMsMax)
       this.drop(`no login within ${loginMsMax} ms`);
   }
 
@@ -199,7 +198,11 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
     if (this.#isClosed && policy.mode === "enforce" && mechanism !== "certificate") throw loginFailure("the connection has closed");
     const key = JSON.stringify([user, mechanism, userId, expiresMs]);
     const known = this.#sessions.get(key);
-    if (known !== undefined) return known.session;
+    if (known !== undefined) {
+      this.#sessions.delete(key);
+      this.#sessions.set(key, known);
+      return known.session;
+    }
 
     const usage = this.#count(identity);
     const caller = new Caller(policy, this.#connection, identity);
@@ -213,16 +216,39 @@ export class ConnectionGate<Services> implements Gate<Services>, ManagedGate {
       fetchQuota: this.#connection.relayed?.isSharedReader === true ? unlimited : usage.fetch,
       expiresMs,
       ended: ending.signal,
+      retain: () => this.#retain(open),
       token: () => tokens.issue(identity),
     };
+    const open: OpenSession<Services> = { identity, caller, ending, session, uses: 0 };
     if (isLogin && policy.mode !== "off" && !this.#isRelayed) policy.audit.login(this.#connection, user, mechanism);
     if (this.#isClosed) return session;
-    this.#sessions.set(key, { identity, caller, ending, session });
+    this.#sessions.set(key, open);
     for (const [other, { session: opened }] of this.#sessions) if (opened === this.#provisional) this.#end(other, "replaced by a login");
-    if (this.#sessions.size > sessionsPerConnectionMax)
-      this.#end(this.#sessions.keys().next().value!, "the connection has too many sessions");
+    this.#scheduleEviction();
     this.#host.changed(this);
     return session;
+  }
+
+  #retain(open: OpenSession<Services>): () => void {
+    open.uses += 1;
+    return () => {
+      open.uses -= 1;
+      this.#scheduleEviction();
+    };
+  }
+
+  /** Deferred, so that the transport can first retain the sessions of this turn. */
+  #scheduleEviction(): void {
+    if (this.#sessions.size <= sessionsPerConnectionMax || this.#isEvictionScheduled) return;
+    this.#isEvictionScheduled = true;
+    this.#host.clock.defer(() => {
+      this.#isEvictionScheduled = false;
+      const idle = [...this.#sessions].filter(([, { uses }]) => uses === 0);
+      for (const [key] of idle.slice(0, -sessionsPerConnectionMax)) {
+        // Ending one session can close the connection, and with it all others.
+        if (this.#sessions.has(key)) this.#end(key, "the connection has too many sessions");
+      }
+    });
   }
 
   /** Counts the connection once per user. */

@@ -54,12 +54,18 @@ export interface Gate<Services> {
   implicitSession(): Session<Services>;
   /**
    * The session for an HTTP `authorization` header: Basic, or Bearer with a JWT or a session token.
-   * Synchronous for a session token, and for a header that this connection has used before. While
-   * access control is off, the header is ignored.
+   * Synchronous for a session token, and for a header that this connection has used before, unless
+   * its credential may have changed since. While access control is off, the header is ignored.
    */
   headerSession(authorization: string): Session<Services> | Promise<Session<Services>>;
   /** Starts a SASL exchange. */
   login(mechanism: string): Login<Services>;
+  /**
+   * Suspends the login deadline for a lasting call that needs no login. The connection still counts
+   * as unauthenticated.
+   * @returns a function to call once, when that call has ended.
+   */
+  suspendDeadline(): () => void;
   /** Call when the connection has closed. Idempotent. */
   close(): void;
 }
@@ -84,6 +90,12 @@ export interface Session<Services> {
    * connection closes. The transport must then take no more requests for this session.
    */
   readonly ended: AbortSignal;
+  /**
+   * Keeps newer sessions of the connection from evicting this one. Call it in the event loop turn
+   * that yielded the session.
+   * @returns a function to call once, when the session is no longer in use.
+   */
+  retain(): () => void;
   /** A bearer token for the same login. Only this broker process accepts it, for `sessionTokenMs`. */
   token(): string;
 }

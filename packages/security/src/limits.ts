@@ -8,8 +8,10 @@ export const unauthenticatedBytesMax = 65_536;
 export const unauthenticatedConnectionsMax = 1_000;
 /** One SASL message or authorization header. */
 export const loginMessageBytesMax = 32_768;
-/** Users that one gRPC connection acts for at a time, as a proxy's does. One more ends the oldest session. */
+/** Sessions without a stream, and verified headers, that one connection keeps. One more evicts the least recently used. */
 export const sessionsPerConnectionMax = 32;
+/** A connection verifies a repeated JWT again after this long, in case its signing key was withdrawn. */
+export const verifiedTokenMs = 60_000;
 /** How long the token from a gRPC login can open new streams. */
 export const sessionTokenMs = 3_600_000;
 

@@ -20,6 +20,7 @@ export function openGatekeeper<Services>(services: Services): Gatekeeper<Service
         fetchQuota: unlimited,
         expiresMs: undefined,
         ended: new AbortController().signal,
+        retain: () => () => {},
         token: noLogin,
       };
       return {
@@ -28,6 +29,7 @@ export function openGatekeeper<Services>(services: Services): Gatekeeper<Service
         implicitSession: () => session,
         headerSession: () => session,
         login: noLogin,
+        suspendDeadline: () => () => {},
         close() {},
       };
     },

@@ -72,6 +72,20 @@ test("a token is renewed before it expires, and outlasts a failed renewal", () =
     });
   }));
 
+test.each<[string, () => Credentials | Promise<Credentials>, string]>([
+  ["the broker cannot load the signing keys", () => ({ mechanism: "OAUTHBEARER", token: "outage" }), "no signing keys"],
+  ["the token function hangs", () => new Promise(() => {}), "did not return"],
+])("an unexpired session stays in use while %s", (_, renew, cause) =>
+  onSecureStage(async (stage) => {
+    const { counts, whoAmI } = clientOf(stage, () => (counts.logins > 1 ? renew() : alice));
+    await whoAmI();
+    await stage.world.runFor(0.9 * sessionTokenMs);
+    expect([await whoAmI(), await whoAmI(), counts.logins]).toMatchObject([{ user: "alice" }, { user: "alice" }, 2]);
+    await stage.world.runFor(0.1 * sessionTokenMs);
+    await expect(whoAmI()).rejects.toThrow(cause);
+  }),
+);
+
 test("a stream whose token is rejected is replayed after a new login", () =>
   onSecureStage(async (stage) => {
     const { connect, counts } = clientOf(

@@ -1,7 +1,7 @@
 // The simulated listener behind real access control. Every user is a super user, so only logins and quotas apply.
 
 import type { GroupApi } from "@varve/api";
-import type { QuotaValues, User } from "@varve/model";
+import { ClusterError, type QuotaValues, type User } from "@varve/model";
 import type { MessageConnection } from "@varve/runtime";
 import { blockingHashing as hashing } from "@varve/runtime/node";
 import { AccessControl, type BrokerServices, credentialOfSaltedPassword } from "@varve/security";
@@ -18,6 +18,8 @@ export interface SecureStage extends Stage {
   /** Logs in with SCRAM. */
   connectAs(username: string): MessageConnection;
   removeUser(name: string): void;
+  /** Gives the user a password that no test knows. */
+  changePassword(name: string): void;
   setQuota(name: string, values: QuotaValues): void;
 }
 
@@ -36,7 +38,7 @@ export function fetchRequest(correlation: number): Uint8Array {
   return new Uint8Array(encodeTheirs("FetchRequest", { correlation, entries, ...bounds }));
 }
 
-/** Treats every connection as TLS, and a token `NAME:EXPIRES_MS` as valid. */
+/** Treats every connection as TLS, and a token `NAME:EXPIRES_MS` as valid. The token `outage` finds no signing keys. */
 export function onSecureStage(play: (stage: SecureStage) => Promise<void>, limits: Partial<GrpcLimits> = {}): Promise<void> {
   let access: AccessControl;
   const users = new Map(["alice", "bob"].map((name): [string, User] => [name, { name, userId: name, credentials }]));
@@ -57,6 +59,10 @@ export function onSecureStage(play: (stage: SecureStage) => Promise<void>, limit
           users.delete(name);
           update();
         },
+        changePassword(name) {
+          users.set(name, { name, userId: name, credentials: [{ ...credentials[0]!, storedKey: new Uint8Array(32) }] });
+          update();
+        },
         setQuota: (name, values) => void quotas.set(name, values),
       });
     },
@@ -68,7 +74,10 @@ export function onSecureStage(play: (stage: SecureStage) => Promise<void>, limit
           ...ports,
           hashing,
           auditLogger: ports.logger,
-          verifyToken: async (token) => ({ user: token.split(":")[0]!, expiresMs: Number(token.split(":")[1]) }),
+          verifyToken: async (token) => {
+            if (token === "outage") throw new ClusterError("BROKER_NOT_AVAILABLE", "no signing keys");
+            return { user: token.split(":")[0]!, expiresMs: Number(token.split(":")[1]) };
+          },
           config: {
             "access.control": "enforce",
             "super.users": ["User:alice", "User:bob"],

@@ -24,8 +24,52 @@ test("without a login, every method but health and Login is rejected", () =>
     for (const { status } of streams)
       expect(status).toMatchObject({ ...unauthenticated, message: expect.stringContaining("needs a login") });
     expect(watch.messages).toHaveLength(1);
-    await world.runFor(loginMsMax + 1_000);
-    expect(watch.status?.status).toBe("UNAVAILABLE");
+  }));
+
+test("a health watch needs no login for as long as it lasts, and then the deadline applies again", () =>
+  onSecureStage(async ({ world, connect, server }) => {
+    const unauthenticatedConnections = () => server.ports.metrics.value("varve_unauthenticated_connections");
+    const watch = new RecordedStream(connect(), healthMethods.Watch.path);
+    watch.write(healthMethods.Watch.request.encode({}));
+    await world.runFor(6 * loginMsMax);
+    expect([watch.status, unauthenticatedConnections()]).toEqual([undefined, 1]);
+    watch.stream.cancel();
+    await world.runFor(loginMsMax / 2);
+    expect(unauthenticatedConnections()).toBe(1);
+    await world.runFor(loginMsMax);
+    expect(unauthenticatedConnections()).toBe(0);
+  }));
+
+test("a changed password opens no more streams on a connection that used it, and leaves open ones alone", () =>
+  onSecureStage(async ({ world, connect, changePassword }) => {
+    const connection = connect();
+    const before = new RecordedStream(connection, produceMethod, basic("alice"));
+    await world.runFor(500);
+    changePassword("alice");
+    const after = new RecordedStream(connection, produceMethod, basic("alice"));
+    await world.runFor(500);
+    expect(before.status).toBeUndefined();
+    expect(after.status).toEqual({ ...unauthenticated, message: "wrong user name or password" });
+  }));
+
+test("one connection carries calls with many tokens, and loses no stream to them", () =>
+  onSecureStage(async ({ world, api, connect, server }) => {
+    api.admin.listTopics = async () => ({ topics: [], more: false });
+    const connection = connect();
+    let expiresMs = server.ports.clock.wallMs() + 600_000;
+    const open = (method: string) => new RecordedStream(connection, method, `Bearer alice:${expiresMs++}`);
+    const lasting = open(produceMethod);
+    for (let wave = 0; wave < 2; wave += 1) {
+      const calls = Array.from({ length: 90 }, () => open(listTopics.path));
+      await world.runFor(500);
+      for (const call of calls) {
+        call.write(listTopics.encodeRequest({ after: "", limit: 1 }));
+        call.stream.end();
+      }
+      await world.runFor(500);
+      expect(calls.map(({ status }) => status?.status)).toEqual(new Array(90).fill("OK"));
+    }
+    expect(lasting.status).toBeUndefined();
   }));
 
 test("requests sent while the header is verified run in order, and only if it is valid", () =>

@@ -4,9 +4,9 @@ import { ClusterError, hostOf, type SaslMechanism, saslMechanisms, userNameBytes
 import { type Clock, type Entropy, type Hashing, sleep } from "@varve/runtime";
 import type { AuditLog } from "../audit-log.ts";
 import type { ClientConnection } from "../gatekeeper.ts";
-import { failedLoginDelayMs, loginMessageBytesMax } from "../limits.ts";
+import { failedLoginDelayMs, loginMessageBytesMax, verifiedTokenMs } from "../limits.ts";
 import { fromBase64, fromSaslName, fromUtf8, loginFailure, toBase64 } from "./encoding.ts";
-import type { Attempt, Identity, ServerExchange, VerifyToken } from "./exchange.ts";
+import type { Attempt, Identity, ServerExchange, Verified, VerifyToken } from "./exchange.ts";
 import { FailureThrottle } from "./failure-throttle.ts";
 import { PasswordChecker } from "./password-checker.ts";
 import { scramServer } from "./scram-server.ts";
@@ -65,7 +65,7 @@ export class Authenticator {
   }
 
   /** Basic stands for PLAIN, and Bearer for OAUTHBEARER. */
-  async verifyHeader(connection: ClientConnection, authorization: string): Promise<Identity> {
+  async verifyHeader(connection: ClientConnection, authorization: string): Promise<Verified> {
     const [, scheme, value = ""] = /^(basic|bearer) +(\S+)$/i.exec(authorization) ?? [];
     if (scheme === undefined) throw loginFailure("the authorization header must be Basic or Bearer");
     const mechanism = this.#require(connection, scheme.toLowerCase() === "basic" ? "PLAIN" : "OAUTHBEARER");
@@ -104,12 +104,12 @@ export class Authenticator {
       return yield* scramServer({ hashing, directory, mechanism, nonce: toBase64(entropy.bytes(nonceBytes)) }, attempt, message);
     }
     const text = fromUtf8(message);
-    const identity = await (mechanism === "PLAIN" ? this.#plain(attempt, text) : this.#bearer(attempt, text));
+    const { identity } = await (mechanism === "PLAIN" ? this.#plain(attempt, text) : this.#bearer(attempt, text));
     return { identity, response: new Uint8Array(0) };
   }
 
   /** RFC 4616. */
-  #plain(attempt: Attempt, message: string): Promise<Identity> {
+  #plain(attempt: Attempt, message: string): Promise<Verified> {
     const [actAs, user, password, extra] = message.split("\0", 4);
     if (!user || !password || extra !== undefined) throw loginFailure("a PLAIN message needs a user name and a password");
     if (actAs !== "" && actAs !== user) throw loginFailure("a user cannot act as another one");
@@ -117,22 +117,24 @@ export class Authenticator {
   }
 
   /** RFC 7628. Extensions are ignored. */
-  async #bearer(attempt: Attempt, message: string): Promise<Identity> {
+  async #bearer(attempt: Attempt, message: string): Promise<Verified> {
     const [header = "", ...pairs] = message.split("\x01");
     const gs2 = /^[ny],(?:a=([^,]*))?,$/.exec(header);
     const token = pairs.map((pair) => /^auth=bearer +(\S+)$/i.exec(pair)?.[1]).find((value) => value !== undefined);
     if (gs2 === null || token === undefined) throw loginFailure("the OAUTHBEARER message is malformed");
-    const identity = await this.#verifyToken(attempt, token);
-    if (gs2[1] && fromSaslName(gs2[1]) !== identity.user) throw loginFailure("a user cannot act as another one");
-    return identity;
+    const verified = await this.#verifyToken(attempt, token);
+    if (gs2[1] && fromSaslName(gs2[1]) !== verified.identity.user) throw loginFailure("a user cannot act as another one");
+    return verified;
   }
 
-  async #verifyToken(attempt: Attempt, token: string): Promise<Identity> {
+  async #verifyToken(attempt: Attempt, token: string): Promise<Verified> {
     const { user, expiresMs } = await attempt.throttled(token, () => this.#options.verifyToken!(token));
     attempt.user = user;
     const problem = userNameProblem(user);
     if (problem !== undefined) throw loginFailure(`the token is not acceptable: ${problem}`);
-    return { user, mechanism: "OAUTHBEARER", expiresMs };
+    const { clock } = this.#options;
+    const untilMs = clock.monotonicMs() + Math.min(verifiedTokenMs, expiresMs - clock.wallMs());
+    return { identity: { user, mechanism: "OAUTHBEARER", expiresMs }, isCurrent: () => clock.monotonicMs() < untilMs };
   }
 
   async #audited<Result>(

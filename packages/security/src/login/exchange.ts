@@ -12,6 +12,13 @@ export interface Identity {
   readonly expiresMs?: number | undefined;
 }
 
+/** The result of checking a password or a JWT. */
+export interface Verified {
+  readonly identity: Identity;
+  /** False once the same secret needs another check: the password has changed, or the token's signing key may have. */
+  isCurrent(): boolean;
+}
+
 /**
  * Checks a JWT's signature and claims.
  * @throws {ClusterError} SASL_AUTHENTICATION_FAILED, naming the cause but never the token.

@@ -3,7 +3,7 @@
 import { ClusterError } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
 import { waitingPasswordsMax } from "../limits.ts";
-import type { Attempt, Identity } from "./exchange.ts";
+import type { Attempt, Verified } from "./exchange.ts";
 import { credentialOfSaltedPassword, saltPassword } from "./scram-keys.ts";
 import { type UserDirectory, wrongPassword } from "./user-directory.ts";
 
@@ -20,7 +20,7 @@ export class PasswordChecker {
   }
 
   /** @throws {ClusterError} SASL_AUTHENTICATION_FAILED, THROTTLING_QUOTA_EXCEEDED */
-  async check(attempt: Attempt, user: string, password: string): Promise<Identity> {
+  async check(attempt: Attempt, user: string, password: string): Promise<Verified> {
     attempt.user = user;
     if (this.#waiting >= waitingPasswordsMax)
       throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", "the broker has too many logins to check");
@@ -35,11 +35,13 @@ export class PasswordChecker {
     }
   }
 
-  async #verify(user: string, password: string): Promise<Identity> {
+  async #verify(user: string, password: string): Promise<Verified> {
     const hashing = this.#hashing;
     const stored = this.#directory.credential(user, undefined);
     const { storedKey } = credentialOfSaltedPassword(hashing, stored, await saltPassword(hashing, stored, password));
     if (!hashing.equal(storedKey, stored.storedKey) || stored.userId === undefined) throw wrongPassword();
-    return { user, mechanism: "PLAIN", userId: stored.userId };
+    const isCurrent = () => this.#directory.isCurrent(user, stored);
+    // The password may have changed while it was being hashed.
+    return isCurrent() ? { identity: { user, mechanism: "PLAIN", userId: stored.userId }, isCurrent } : this.#verify(user, password);
   }
 }

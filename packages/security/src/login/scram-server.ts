@@ -30,7 +30,7 @@ export async function* scramServer(
   const user = fromSaslName(name!);
   attempt.user = user;
   if (actAs !== undefined && fromSaslName(actAs) !== user) throw loginFailure("a user cannot act as another one");
-  const { salt, iterations, storedKey, serverKey, userId } = directory.credential(user, mechanism);
+  const { salt, iterations } = directory.credential(user, mechanism);
   const fullNonce = clientNonce + nonce;
   const challenge = `r=${fullNonce},s=${toBase64(salt)},i=${iterations}`;
 
@@ -42,6 +42,8 @@ export async function* scramServer(
   const proof = fromBase64(proofText!);
   const signed = toUtf8(`${first},${challenge},${final}`);
   const hash = hashOf(mechanism);
+  // Read again, so that a password that has changed since the challenge no longer matches.
+  const { storedKey, serverKey, userId } = directory.credential(user, mechanism);
   await attempt.throttled(user, async () => {
     const clientKey = xor(proof, hashing.hmac(hash, storedKey, signed));
     if (!hashing.equal(hashing.hash(hash, clientKey), storedKey) || userId === undefined) throw wrongPassword();

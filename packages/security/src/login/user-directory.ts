@@ -34,6 +34,12 @@ export class UserDirectory {
     return stored === undefined ? this.#decoy(name, mechanism ?? "SCRAM-SHA-256") : { ...stored, userId: user!.userId };
   }
 
+  /** Whether `credential(name, undefined)` still returns `stored`. False for a decoy. */
+  isCurrent(name: string, stored: StoredCredential): boolean {
+    const { userId, storedKey } = this.credential(name, undefined);
+    return userId !== undefined && userId === stored.userId && this.#hashing.equal(storedKey, stored.storedKey);
+  }
+
   #decoy(name: string, mechanism: ScramMechanism): StoredCredential {
     const salt = this.#hashing.hmac("sha256", toUtf8(this.clusterSecret), toUtf8(`${mechanism} ${name}`)).slice(0, saltBytes);
     const key = new Uint8Array(scramKeyBytes(mechanism));

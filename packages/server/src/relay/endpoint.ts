@@ -125,6 +125,7 @@ export function relayGatekeeper<Services>(gatekeeper: Gatekeeper<Services>): Gat
         login: () => {
           throw new ClusterError("UNSUPPORTED_SASL_MECHANISM", "a relayed connection has no logins");
         },
+        suspendDeadline: () => () => {},
         close: () => gate?.close(),
       };
     },

@@ -52,25 +52,39 @@ export class Admission {
     if (isHealthMethod(method)) {
       const serve: Serve = (onClosed) =>
         method === healthMethods.Watch.path
-          ? new HealthWatch(stream, context, onClosed, health)
+          ? this.#watchHealth(stream, onClosed)
           : new UnaryCall(stream, context, onClosed, "health", checkHealth(health));
       return gate.isAuthenticated ? this.#counted(stream, serve) : this.#sessionless(serve);
     }
     try {
-      const session = gateway.whenLoaded(method, authorization === undefined ? gate.implicitSession() : gate.headerSession(authorization));
-      return session instanceof Promise ? this.#await(stream, session) : this.#inSession(stream, session);
+      const session = authorization === undefined ? gate.implicitSession() : gate.headerSession(authorization);
+      const ready = gateway.whenLoaded(method, session);
+      return ready instanceof Promise ? this.#await(stream, session, ready) : this.#inSession(stream, ready);
     } catch (error) {
       return errorStatus(error);
     }
   }
 
+  #watchHealth(stream: IncomingStream, onClosed: (stream: ServedStream) => void): ServedStream {
+    const resumeDeadline = this.#gate.suspendDeadline();
+    const closed = (watch: ServedStream) => {
+      resumeDeadline();
+      onClosed(watch);
+    };
+    return new HealthWatch(stream, this.#host.context, closed, this.#host.health);
+  }
+
   /** Only the transport's limit on streams per connection applies while the header is verified or the gateway loads. */
-  #await(stream: IncomingStream, verifying: Promise<GrpcSession>): ServedStream {
+  #await(stream: IncomingStream, verifying: GrpcSession | Promise<GrpcSession>, ready: Promise<GrpcSession>): ServedStream {
     const pending = new PendingStream(stream, (closed) => this.#host.closed(closed));
     this.#host.opened(pending);
+    const retaining = Promise.resolve(verifying).then((session) => session.retain());
     // Invariant errors stay unhandled on purpose, to end the process.
-    void verifying.then(
-      (session) => pending.start(() => this.#inSession(stream, session)),
+    void Promise.all([ready, retaining]).then(
+      ([session, release]) => {
+        pending.start(() => this.#inSession(stream, session));
+        release();
+      },
       (error: unknown) => pending.drain(errorStatus(error)),
     );
     return pending;
@@ -80,13 +94,15 @@ export class Admission {
     if (session.ended.aborted) return errorStatus(session.ended.reason);
     const streams = this.#streamsOf(session);
     const route = this.#host.gateway.routeOf(stream.method) ?? serveMethod;
+    const release = session.retain();
     const served = this.#counted(stream, (onClosed) =>
       route(stream, this.#host.context, session, (closed) => {
-        streams.delete(closed);
+        if (streams.delete(closed)) release();
         onClosed(closed);
       }),
     );
-    if (!("status" in served)) streams.add(served);
+    if ("status" in served) release();
+    else streams.add(served);
     return served;
   }
 

@@ -69,8 +69,8 @@ export class TokenSource {
       shared.token = this.#own;
       return this.#own;
     }
-    if (result.status !== "UNAUTHENTICATED" || result.isTlsFailure) return result;
-    if (recent === undefined) shared.rejection = { status: result, untilMs: nowMs + rejectionMs };
+    if (result.status === "CANCELLED" || result.isTlsFailure) return result;
+    if (result.status === "UNAUTHENTICATED" && recent === undefined) shared.rejection = { status: result, untilMs: nowMs + rejectionMs };
     if (previous === undefined || previous.isRevoked || nowMs >= previous.expiresMs) return result;
     previous.renewMs = renewalOf(previous);
     return previous;
