@@ -12,6 +12,7 @@ import { withDeadline } from "./deadline.ts";
 import { ChangeError } from "./errors.ts";
 import { HeartbeatConnections } from "./group/heartbeat-connections.ts";
 import { type BrokerResponse, hedgedRequest, isBrokerUnavailable } from "./hedged-request.ts";
+import type { Wait } from "./wait-warnings.ts";
 
 /** An attempt gets 1/n of the request timeout, so that one that hangs leaves time to retry. */
 const attemptsMin = 3;
@@ -199,9 +200,16 @@ export class Brokers {
   /**
    * Retries transient errors until the request timeout. An attempt can throw `FinalError` to stop.
    * @param uploadMs extra time for a large request on a slow link.
+   * @param wait is told of each failed attempt.
    * @throws as `lookUp`.
    */
-  async retry<T>(what: string, attempt: (signal: AbortSignal) => Promise<T>, signal: AbortSignal | undefined, uploadMs = 0): Promise<T> {
+  async retry<T>(
+    what: string,
+    attempt: (signal: AbortSignal) => Promise<T>,
+    signal: AbortSignal | undefined,
+    uploadMs = 0,
+    wait?: Wait,
+  ): Promise<T> {
     const { clock } = this.#options;
     const requestTimeoutMs = this.#options.requestTimeoutMs + uploadMs;
     let last: ClusterError | undefined;
@@ -213,6 +221,7 @@ export class Brokers {
           if (error instanceof FinalError) throw error.cause;
           if (within.aborted || !isTransient(error)) throw error;
           last = error;
+          wait?.retrying(error);
         }
         await sleep(clock, this.#backoff.delayMs(failures), within);
       }

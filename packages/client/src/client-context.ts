@@ -4,6 +4,7 @@ import type { Hashing, Ports } from "@varve/runtime";
 import type { Brokers } from "./brokers.ts";
 import type { CoordinatorCalls } from "./coordinator-calls.ts";
 import type { MetadataCache } from "./metadata-cache.ts";
+import type { WaitWarnings } from "./wait-warnings.ts";
 
 /** A client's I/O. If these are supplied, no Node module is loaded. */
 export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compression"> & {
@@ -47,6 +48,9 @@ export interface ClientContext {
   readonly coordinators: CoordinatorCalls;
   readonly metadata: MetadataCache;
   readonly unknownOptions: OptionChecker;
+  /** Emits a process warning, or calls `onWarning`. */
+  readonly warn: (message: string) => void;
+  readonly waits: WaitWarnings;
   readonly requestTimeoutMs: number;
   readonly unknownTopicMs: number;
   readonly retryBackoffMs: number;

@@ -44,6 +44,11 @@ export interface ConnectOptions {
   readonly ports?: ClientPorts | undefined;
   /** Called once per outage of a broker that the client needs, while it keeps retrying. */
   readonly onUnreachable?: ((address: string, error: ClusterError) => void) | undefined;
+  /**
+   * Gets the client's warnings, such as why a consumer has been waiting for seconds. By default they
+   * are process warnings named `VarveWarning`.
+   */
+  readonly onWarning?: ((message: string) => void) | undefined;
   /** Total time limit for a lookup or admin call, including retries at other brokers. Default 30,000. */
   readonly requestTimeoutMs?: number | undefined;
   /**

@@ -13,6 +13,7 @@ import { MetadataCache } from "./metadata-cache.ts";
 import { connectBounds, withDefaults } from "./options.ts";
 import { UnknownOptions } from "./unknown-options.ts";
 import { Varve } from "./varve.ts";
+import { WaitWarnings } from "./wait-warnings.ts";
 import { resolveWildcardHosts } from "./wildcard-hosts.ts";
 
 /** Used for an address without a port. */
@@ -34,8 +35,10 @@ export const bootstrapMax = 100;
  * waiting that long; the signal's reason.
  */
 export async function connect(bootstrap: string | readonly string[], options: ConnectOptions = {}): Promise<Varve> {
-  const { signal, ports: given, onUnreachable, tls: tlsOptions, auth, ...numbers } = options;
-  const unknownOptions = new UnknownOptions((message) => void warn(message));
+  const { signal, ports: given, onUnreachable, onWarning, tls: tlsOptions, auth, ...numbers } = options;
+  // In a microtask, so that a callback that throws cannot break the code that warns.
+  const warn = (message: string) => (onWarning === undefined ? void warnProcess(message) : queueMicrotask(() => onWarning(message)));
+  const unknownOptions = new UnknownOptions(warn);
   unknownOptions.check("connect", options);
   const addresses = parseBootstrap(bootstrap);
   const settings = withDefaults(connectBounds, numbers);
@@ -71,6 +74,8 @@ export async function connect(bootstrap: string | readonly string[], options: Co
     coordinators,
     metadata,
     unknownOptions,
+    warn,
+    waits: new WaitWarnings(clock, warn),
     requestTimeoutMs,
     unknownTopicMs,
     retryBackoffMs,
@@ -98,7 +103,7 @@ async function nodePorts(): Promise<ClientPorts> {
   return { clock: nodeClock, entropy: nodeEntropy(), compression: nodeCompression, hashing: nodeHashing, network: await loadGrpcNetwork() };
 }
 
-async function warn(message: string): Promise<void> {
+async function warnProcess(message: string): Promise<void> {
   const { emitWarning } = await import("@varve/runtime/node");
   emitWarning(message);
 }

@@ -9,6 +9,7 @@ import { CallLimiter } from "./call-limiter.ts";
 import type { Connection } from "./connections.ts";
 import { abandonable, withDeadline } from "./deadline.ts";
 import { silentMsMax } from "./retry-state.ts";
+import type { Wait } from "./wait-warnings.ts";
 
 // With 16 data streams, these leave room for other calls among a connection's 100 streams.
 const callsPerCoordinatorMax = 48;
@@ -17,6 +18,12 @@ const cachedIdsMax = 100_000;
 
 /** One attempt. It may be repeated after an unknown outcome, so it must be idempotent. */
 export type CoordinatorCall<T> = (groups: GroupApi, signal: AbortSignal) => Promise<T>;
+
+export interface CoordinatorCallOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Is told of each failed attempt. */
+  readonly wait?: Wait | undefined;
+}
 
 /** What the ids of a `CoordinatorCalls` name. */
 export interface CoordinatorKind {
@@ -70,12 +77,12 @@ export class CoordinatorCalls {
    * @param what names the operation in a timeout error.
    * @throws {ClusterError} the first error that is not retriable, or the last one; the signal's reason.
    */
-  callBroker<T>(id: string, what: string, work: BrokerCall<T>, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<T> {
-    return this.#brokers.retry(what, (signal) => this.#attempt(id, work, signal), options.signal);
+  callBroker<T>(id: string, what: string, work: BrokerCall<T>, options: CoordinatorCallOptions = {}): Promise<T> {
+    return this.#brokers.retry(what, (signal) => this.#attempt(id, work, signal), options.signal, 0, options.wait);
   }
 
   /** `callBroker` for the Groups service. */
-  call<T>(id: string, what: string, work: CoordinatorCall<T>, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<T> {
+  call<T>(id: string, what: string, work: CoordinatorCall<T>, options: CoordinatorCallOptions = {}): Promise<T> {
     return this.callBroker(id, what, ({ groups }, signal) => work(groups, signal), options);
   }
 

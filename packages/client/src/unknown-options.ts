@@ -60,7 +60,7 @@ const member = {
 const worker = { ...workBounds, ...names("group", "from", "lockMs", "orderBy", "retry", "deadLetter", "signal", "onError", "clientId") };
 
 const known: { readonly [Place in OptionPlace]: Record<keyof OptionsByPlace[Place], unknown> } = {
-  connect: { ...names("signal", "ports", "onUnreachable", "tls", "auth"), ...connectBounds },
+  connect: { ...names("signal", "ports", "onUnreachable", "onWarning", "tls", "auth"), ...connectBounds },
   tls: names("ca", "cert", "key", "serverName"),
   auth: names("username", "password", "mechanism", "token"),
   producer: { ...names("acks", "compression", "idempotent", "stopOnError", "extendOnProgress"), ...producerBounds },

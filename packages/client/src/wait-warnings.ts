@@ -1,0 +1,88 @@
+// Turns a long run of retries into one warning that says what the client waits for, and why.
+
+import type { ErrorCode } from "@varve/model";
+import type { Clock } from "@varve/runtime";
+
+/** How long one cause must last before it is reported. */
+export const waitWarningMs = 5_000;
+/** The same for the errors of an ordinary failover, which lasts about one broker session timeout. */
+export const failoverWarningMs = 15_000;
+/** An outage is over when no wait has reported its cause for this long. */
+export const outageGapMs = 30_000;
+/** Warnings per cause and outage, each for another subject. */
+export const subjectsPerOutageMax = 3;
+
+/** A failover produces these in any order, so they count as one cause. */
+const failoverCodes: ReadonlySet<string> = new Set<ErrorCode>([
+  "BROKER_NOT_AVAILABLE",
+  "COORDINATOR_LOAD_IN_PROGRESS",
+  "FENCED_LEADER_EPOCH",
+  "NETWORK_EXCEPTION",
+  "NOT_COORDINATOR",
+  "NOT_LEADER_OR_FOLLOWER",
+  "REQUEST_TIMED_OUT",
+  "UNKNOWN_LEADER_EPOCH",
+]);
+
+/** A `ClusterError` or `Failure`, or a cause that is no error, with a constant `code` of its own. */
+export interface WaitCause {
+  readonly code: string;
+  readonly message: string;
+}
+
+/** One retry loop. It holds no timer, so it needs no disposal. */
+export interface Wait {
+  /** Reports a failed attempt that will be retried. */
+  retrying(cause: WaitCause): void;
+  /** Reports progress. Cheap enough to call after every success. */
+  end(): void;
+}
+
+export class WaitWarnings {
+  readonly #clock: Clock;
+  readonly #warn: (message: string) => void;
+  /** By cause. */
+  readonly #outages = new Map<string, { readonly subjects: Set<string>; lastMs: number }>();
+
+  constructor(clock: Clock, warn: (message: string) => void) {
+    this.#clock = clock;
+    this.#warn = warn;
+  }
+
+  /**
+   * @param subject who waits for what: "a member of group billing is waiting to join". Waits with
+   * equal subjects share their warning.
+   */
+  track(subject: string): Wait {
+    let causes: Map<string, { readonly sinceMs: number; isReported: boolean }> | undefined;
+    return {
+      retrying: ({ code, message }) => {
+        const nowMs = this.#clock.monotonicMs();
+        const isFailover = failoverCodes.has(code);
+        const key = isFailover ? "failover" : code;
+        causes ??= new Map();
+        const cause = causes.get(key) ?? { sinceMs: nowMs, isReported: false };
+        causes.set(key, cause);
+        const waitedMs = nowMs - cause.sinceMs;
+        if (waitedMs < (isFailover ? failoverWarningMs : waitWarningMs)) return;
+        if (this.#joinOutage(key, subject, nowMs) && !cause.isReported)
+          this.#warn(`${subject} (${Math.round(waitedMs / 1_000)} s so far): ${message}`);
+        cause.isReported = true;
+      },
+      end() {
+        causes = undefined;
+      },
+    };
+  }
+
+  /** @returns whether the subject is new to the outage, and among its first few. */
+  #joinOutage(key: string, subject: string, nowMs: number): boolean {
+    const known = this.#outages.get(key);
+    const outage = known !== undefined && nowMs - known.lastMs < outageGapMs ? known : { subjects: new Set<string>(), lastMs: nowMs };
+    this.#outages.set(key, outage);
+    outage.lastMs = nowMs;
+    if (outage.subjects.has(subject) || outage.subjects.size >= subjectsPerOutageMax) return false;
+    outage.subjects.add(subject);
+    return true;
+  }
+}
