@@ -1,6 +1,6 @@
 // Request and response types for administration: topics, configs, offsets and cluster health.
 
-import type { Failure, NodeId, Offset, PartitionId, TopicId } from "@varve/model";
+import type { AclResource, Failure, NodeId, Offset, PartitionId, TopicId } from "@varve/model";
 import type { Isolation } from "./data.ts";
 
 /** The result for one item of a batched request. */
@@ -43,6 +43,21 @@ export interface ControllerHealth {
   readonly isUp: boolean;
 }
 
+/** Something that one broker knows to be wrong, and that the metadata does not show. */
+export interface HealthFinding {
+  /** A stable name for programs, such as "disk-full". */
+  readonly kind: string;
+  /** A problem makes the cluster unhealthy; a warning does not. */
+  readonly severity: "problem" | "warning";
+  readonly what: string;
+  /** What to do about it. */
+  readonly next: string;
+  /** The broker that reports it. */
+  readonly brokerId: NodeId;
+  /** The topics, groups and transactional ids that the texts name. A caller must be allowed to describe them all. */
+  readonly resources: readonly AclResource[];
+}
+
 /** Cluster health as seen by one broker. */
 export interface ClusterHealth {
   readonly clusterId: string;
@@ -59,6 +74,8 @@ export interface ClusterHealth {
   readonly underReplicated: AffectedPartitions;
   /** These partitions reject `acks=all` writes. */
   readonly belowMinInSync: AffectedPartitions;
+  /** Problems first, at most 100. A broker that is down, slow or of an older release reports none. */
+  readonly findings?: readonly HealthFinding[] | undefined;
 }
 
 /** One broker's totals since it started. Replication is not counted. */

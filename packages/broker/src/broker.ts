@@ -7,6 +7,7 @@ import type {
   BrokerTransactionApi,
   CoordinatorApi,
   FollowerMessage,
+  HealthFinding,
   LeaderMessage,
   LogBounds,
   LogPosition,
@@ -50,6 +51,8 @@ import { logBounds } from "./group-lag/log-bounds.ts";
 import { groupApi } from "./groups/group-api.ts";
 import { type GroupOptions, groupCoordinator } from "./groups/group-coordinator.ts";
 import { logPositions } from "./handlers/log-positions.ts";
+import { diskFindings } from "./health/disk-findings.ts";
+import { HealthSources } from "./health/health-sources.ts";
 import { type DrainingOptions, drain, waitForRelease } from "./membership/draining.ts";
 import { Membership } from "./membership/membership.ts";
 import { StallMonitor } from "./membership/stall-monitor.ts";
@@ -102,6 +105,8 @@ export interface Broker {
   start(advertised: AdvertisedAddresses, signal: AbortSignal): Promise<void>;
   /** `PeerApi.acceptReplication`. */
   acceptReplication(from: PeerIdentity, stream: PeerStream<LeaderMessage>): PeerStreamEvents<FollowerMessage>;
+  /** `NodeApi.healthFindings`. */
+  healthFindings(signal: AbortSignal): Promise<readonly HealthFinding[]>;
   /** `NodeApi.logBounds`. */
   logBounds(ids: readonly PartitionId[]): readonly LogBounds[];
   /** `NodeApi.logPositions`. */
@@ -219,8 +224,10 @@ export function createBroker(
     deadlines,
     fetchBudget: new FetchBudget(clock),
     producerIds: new ProducerIds(link, lifetime.signal),
+    health: new HealthSources(nodeId, clock),
     metrics: brokerMetrics(metrics),
   };
+  context.health.add(() => diskFindings(context));
   const localBounds = (ids: readonly PartitionId[]) => logBounds(partitions, ids);
   const groups = groupCoordinator(context, logger, metrics, options.groups);
   const transactions = createTransactions(context, groups, logger, metrics);
@@ -312,6 +319,7 @@ export function createBroker(
       );
     },
     acceptReplication: (from, stream) => replication.accept(from, stream),
+    healthFindings: (signal) => context.health.findings(signal),
     logBounds: localBounds,
     logPositions: (queries) => logPositions(logs, clock, incarnation, queries),
     async drain(graceMs) {

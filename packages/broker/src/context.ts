@@ -6,6 +6,7 @@ import type { Clock, Counter, Disk, Metrics } from "@varve/runtime";
 import type { ControllerLink } from "./controller-link/controller-link.ts";
 import type { PeerLinks } from "./coordinators/peer-links.ts";
 import type { FetchBudget } from "./fetch-budget.ts";
+import type { HealthSources } from "./health/health-sources.ts";
 import type { Membership } from "./membership/membership.ts";
 import type { AppliedMetadata } from "./metadata/applied-metadata.ts";
 import type { Partitions } from "./partitions.ts";
@@ -51,6 +52,7 @@ export interface BrokerContext {
   readonly producerIds: ProducerIds;
   readonly deadlines: RequestDeadlines;
   readonly fetchBudget: FetchBudget;
+  readonly health: HealthSources;
   readonly metrics: BrokerMetrics;
 }
 

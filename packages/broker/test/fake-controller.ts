@@ -95,7 +95,14 @@ export class FakeController {
       openSnapshot: unplayed,
       openReplication: unplayed,
       openPresence: unplayed,
-      node: { describeNode: unplayed, logBounds: unplayed, logPositions: unplayed, transactions: {} as never, queues: {} as never },
+      node: {
+        describeNode: unplayed,
+        logBounds: unplayed,
+        logPositions: unplayed,
+        healthFindings: unplayed,
+        transactions: {} as never,
+        queues: {} as never,
+      },
       close: async () => {},
     });
     const voters = [{ nodeId: this.nodeId, address: "controller:7071" }];

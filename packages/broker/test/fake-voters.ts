@@ -109,7 +109,14 @@ export function connectTo(voters: readonly FakeVoter[]): ConnectPeer {
     openSnapshot: unplayed,
     openReplication: unplayed,
     openPresence: unplayed,
-    node: { describeNode: unplayed, logBounds: unplayed, logPositions: unplayed, transactions: {} as never, queues: {} as never },
+    node: {
+      describeNode: unplayed,
+      logBounds: unplayed,
+      logPositions: unplayed,
+      healthFindings: unplayed,
+      transactions: {} as never,
+      queues: {} as never,
+    },
     close: async () => {},
   });
 }

@@ -1,6 +1,6 @@
-// Describes a cluster's health problems, with advice for each.
+// Describes a cluster's health problems and warnings, with advice for each.
 
-import type { AffectedPartitions, ClusterHealth } from "@varve/api";
+import type { AffectedPartitions, ClusterHealth, HealthFinding } from "@varve/api";
 
 export interface HealthProblem {
   readonly what: string;
@@ -32,9 +32,19 @@ export function healthProblems(health: ClusterHealth): readonly HealthProblem[] 
       `${partitions(belowMinInSync)} too few replicas in sync for writes`,
       "start the brokers that hold the other replicas; writes wait until then",
     );
+  problems.push(...findingsOf(health, "problem"));
   if (underReplicated.count > 0)
     add(`${partitions(underReplicated)} replicas that are not in sync`, "they catch up automatically once their brokers are up");
   return problems;
+}
+
+/** What needs attention, but leaves the cluster healthy. */
+export function healthWarnings(health: ClusterHealth): readonly HealthProblem[] {
+  return findingsOf(health, "warning");
+}
+
+function findingsOf({ findings = [] }: ClusterHealth, severity: HealthFinding["severity"]): readonly HealthProblem[] {
+  return findings.filter((finding) => finding.severity === severity).map(({ what, next }) => ({ what, next }));
 }
 
 function named(noun: string, nodes: readonly { readonly id: number }[]): string {

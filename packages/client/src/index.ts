@@ -16,6 +16,7 @@ export type {
   GroupDescription,
   GroupState,
   GroupSummary,
+  HealthFinding,
   Isolation,
   MemberDescription,
   Outcome,
@@ -75,7 +76,8 @@ export type { GroupOffset } from "./group-admin/queries.ts";
 export { rebalanceNotes } from "./group-admin/rebalance-notes.ts";
 export type { PartitionSeek, SeekOptions, SeekPlan } from "./group-admin/seek-plan.ts";
 export type { SeekOffset, SeekTarget } from "./group-admin/seek-target.ts";
-export { type HealthProblem, healthProblems } from "./health-problems.ts";
+export { type HealthProblem, healthProblems, healthWarnings } from "./health-problems.ts";
+export { type HeldPartition, type HoldingTransaction, heldPartitionNotes } from "./held-partitions.ts";
 export type { TopicPartition } from "./leader-calls.ts";
 export type { PartitionOffset, Position } from "./list-positions.ts";
 export { type Bounds, connectBounds, consumerBounds, groupBounds, producerBounds, retryBounds, runBounds } from "./options.ts";

@@ -5,6 +5,8 @@ import { transactionTopicName } from "@varve/model";
 import type { CallOptions } from "./call-options.ts";
 import type { ClientContext } from "./client-context.ts";
 import { CoordinatorCalls, transactionCoordinators } from "./coordinator-calls.ts";
+import { type HeldPartition, heldPartitions } from "./held-partitions.ts";
+import type { TopicPartition } from "./leader-calls.ts";
 import { listShards, type ShardListing } from "./list-shards.ts";
 
 const listing: ShardListing<TransactionSummary> = {
@@ -36,6 +38,14 @@ export class TransactionAdmin {
   describe(id: string, options: CallOptions = {}): Promise<TransactionDescription> {
     const what = `describing transactional id ${id}`;
     return this.#coordinators.callBroker(id, what, ({ transactions }, signal) => transactions.describeTransaction(id, signal), options);
+  }
+
+  /**
+   * Those of `partitions` in which an open transaction holds back records from queues and
+   * read-committed consumers. Needs only permission to describe their topics.
+   */
+  heldPartitions(partitions: readonly TopicPartition[], options: CallOptions = {}): Promise<readonly HeldPartition[]> {
+    return heldPartitions(this.#context, this, partitions, options.signal);
   }
 
   /**

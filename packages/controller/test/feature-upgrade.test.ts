@@ -38,6 +38,7 @@ function withPeers(versions: Versions, script: (controller: Controller, nextPoll
             describeNode: () => describeNode(nodeId),
             logBounds: async () => [],
             logPositions: async () => [],
+            healthFindings: async () => [],
             transactions: {} as never,
             queues: {} as never,
           },

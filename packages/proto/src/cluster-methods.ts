@@ -33,6 +33,7 @@ interface Contents {
   readonly DescribeNode: [contract.DescribeNodeRequestInput, contract.DescribeNodeRequest];
   readonly LogBounds: [contract.LogBoundsRequestInput, contract.LogBoundsRequest];
   readonly LogPositions: [contract.LogPositionsRequestInput, contract.LogPositionsRequest];
+  readonly HealthFindings: [contract.HealthFindingsRequestInput, contract.HealthFindingsRequest];
 }
 
 type ClusterCodecs = {
@@ -71,6 +72,7 @@ export const clusterMethods: ClusterCodecs = {
   DescribeNode: clusterMethod("DescribeNode"),
   LogBounds: clusterMethod("LogBounds"),
   LogPositions: clusterMethod("LogPositions"),
+  HealthFindings: clusterMethod("HealthFindings"),
 };
 
 export const quorumMethod = "/varve.v1.Cluster/Quorum";

@@ -454,6 +454,10 @@ export interface DescribeHealthResponseInput {
    * Absent from a broker that predates feature levels, which implies level 1.
    */
   featureLevel?: number | undefined;
+  /**
+   * What the live brokers report, problems first. At most 100.
+   */
+  findings?: readonly HealthFindingInput[] | undefined;
   _controllerId?: "controllerId" | undefined;
   _featureLevel?: "featureLevel" | undefined;
 }
@@ -486,6 +490,10 @@ export interface DescribeHealthResponse {
    * Absent from a broker that predates feature levels, which implies level 1.
    */
   featureLevel?: number | undefined;
+  /**
+   * What the live brokers report, problems first. At most 100.
+   */
+  findings: readonly HealthFinding[];
   _controllerId?: "controllerId" | undefined;
   _featureLevel?: "featureLevel" | undefined;
 }
@@ -614,6 +622,58 @@ export interface Error {
    */
   code: number;
   message: string;
+}
+
+export interface HealthFindingInput {
+  /**
+   * A stable name for programs, such as "disk-full".
+   */
+  kind?: string | undefined;
+  /**
+   * A problem makes the cluster unhealthy. Otherwise the finding is a warning.
+   */
+  isProblem?: boolean | undefined;
+  what?: string | undefined;
+  /**
+   * What to do about it.
+   */
+  next?: string | undefined;
+  /**
+   * The broker that reports it.
+   */
+  brokerId?: number | undefined;
+  /**
+   * What the texts name. A caller gets the finding only if it may describe them all.
+   */
+  topicNames?: readonly string[] | undefined;
+  groupIds?: readonly string[] | undefined;
+  transactionalIds?: readonly string[] | undefined;
+}
+
+export interface HealthFinding {
+  /**
+   * A stable name for programs, such as "disk-full".
+   */
+  kind: string;
+  /**
+   * A problem makes the cluster unhealthy. Otherwise the finding is a warning.
+   */
+  isProblem: boolean;
+  what: string;
+  /**
+   * What to do about it.
+   */
+  next: string;
+  /**
+   * The broker that reports it.
+   */
+  brokerId: number;
+  /**
+   * What the texts name. A caller gets the finding only if it may describe them all.
+   */
+  topicNames: readonly string[];
+  groupIds: readonly string[];
+  transactionalIds: readonly string[];
 }
 
 export interface InitProducerIdRequestInput {
@@ -1049,6 +1109,7 @@ export interface ClusterDefinition {
   DescribeNode: MethodDefinition<CallerMessageInput, DescribeNodeResponseInput, CallerMessage, DescribeNodeResponse>
   DescribeQuorum: MethodDefinition<CallerMessageInput, DescribeQuorumResponseInput, CallerMessage, DescribeQuorumResponse>
   ElectLeaders: MethodDefinition<CallerMessageInput, ElectLeadersResponseInput, CallerMessage, ElectLeadersResponse>
+  HealthFindings: MethodDefinition<CallerMessageInput, HealthFindingsResponseInput, CallerMessage, HealthFindingsResponse>
   Heartbeat: MethodDefinition<CallerMessageInput, HeartbeatResponseInput, CallerMessage, HeartbeatResponse>
   LogBounds: MethodDefinition<CallerMessageInput, LogBoundsResponseInput, CallerMessage, LogBoundsResponse>
   LogPositions: MethodDefinition<CallerMessageInput, LogPositionsResponseInput, CallerMessage, LogPositionsResponse>
@@ -1226,6 +1287,26 @@ export interface FollowerMessage {
    * Additional batch bytes that the leader may send. Credit starts at zero.
    */
   creditBytes: number;
+}
+
+export interface HealthFindingsRequestInput {
+}
+
+export interface HealthFindingsRequest {
+}
+
+export interface HealthFindingsResponseInput {
+  /**
+   * This broker's own, at most 100.
+   */
+  findings?: readonly HealthFindingInput[] | undefined;
+}
+
+export interface HealthFindingsResponse {
+  /**
+   * This broker's own, at most 100.
+   */
+  findings: readonly HealthFinding[];
 }
 
 export interface HeartbeatRequestInput {

@@ -728,6 +728,50 @@ export const descriptor: object = {
                   "options": {
                     "proto3_optional": true
                   }
+                },
+                "findings": {
+                  "rule": "repeated",
+                  "type": "HealthFinding",
+                  "id": 10
+                }
+              }
+            },
+            "HealthFinding": {
+              "fields": {
+                "kind": {
+                  "type": "string",
+                  "id": 1
+                },
+                "isProblem": {
+                  "type": "bool",
+                  "id": 2
+                },
+                "what": {
+                  "type": "string",
+                  "id": 3
+                },
+                "next": {
+                  "type": "string",
+                  "id": 4
+                },
+                "brokerId": {
+                  "type": "int32",
+                  "id": 5
+                },
+                "topicNames": {
+                  "rule": "repeated",
+                  "type": "string",
+                  "id": 6
+                },
+                "groupIds": {
+                  "rule": "repeated",
+                  "type": "string",
+                  "id": 7
+                },
+                "transactionalIds": {
+                  "rule": "repeated",
+                  "type": "string",
+                  "id": 8
                 }
               }
             },
@@ -1111,6 +1155,10 @@ export const descriptor: object = {
                 "LogPositions": {
                   "requestType": "CallerMessage",
                   "responseType": "LogPositionsResponse"
+                },
+                "HealthFindings": {
+                  "requestType": "CallerMessage",
+                  "responseType": "HealthFindingsResponse"
                 },
                 "Quorum": {
                   "requestType": "CallerMessage",
@@ -1627,6 +1675,18 @@ export const descriptor: object = {
                 "highWatermark": {
                   "type": "int64",
                   "id": 4
+                }
+              }
+            },
+            "HealthFindingsRequest": {
+              "fields": {}
+            },
+            "HealthFindingsResponse": {
+              "fields": {
+                "findings": {
+                  "rule": "repeated",
+                  "type": "HealthFinding",
+                  "id": 1
                 }
               }
             },

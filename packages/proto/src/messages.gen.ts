@@ -4334,6 +4334,7 @@ v1.DescribeHealthResponse = (function() {
 function DescribeHealthResponse(p) {
 this.brokers = [];
 this.controllers = [];
+this.findings = [];
 if (p)
 for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
 if (p[ks[i]] != null && ks[i] !== "__proto__")
@@ -4348,6 +4349,7 @@ DescribeHealthResponse.prototype.underReplicated = null;
 DescribeHealthResponse.prototype.belowMinInSync = null;
 DescribeHealthResponse.prototype.controllers = $util.emptyArray;
 DescribeHealthResponse.prototype.featureLevel = null;
+DescribeHealthResponse.prototype.findings = $util.emptyArray;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(DescribeHealthResponse.prototype, "_controllerId", {
@@ -4388,6 +4390,10 @@ $root.varve.v1.ControllerHealth.encode(m.controllers[i], w.uint32(66).fork(), q 
 }
 if (m.featureLevel != null && Object.hasOwnProperty.call(m, "featureLevel"))
 w.uint32(72).int32(m.featureLevel);
+if (m.findings != null && m.findings.length) {
+for (var i = 0; i < m.findings.length; ++i)
+$root.varve.v1.HealthFinding.encode(m.findings[i], w.uint32(82).fork(), q + 1).ldelim();
+}
 return w;
 };
 DescribeHealthResponse.decode = function decode(r, l, e, n) {
@@ -4441,6 +4447,12 @@ break;
 }
 case 9: {
 m.featureLevel = r.int32();
+break;
+}
+case 10: {
+if (!(m.findings && m.findings.length))
+m.findings = [];
+m.findings.push($root.varve.v1.HealthFinding.decode(r, r.uint32(), undefined, n + 1));
 break;
 }
 default:
@@ -4507,6 +4519,16 @@ m.controllers[i] = $root.varve.v1.ControllerHealth.fromObject(d.controllers[i], 
 if (d.featureLevel != null) {
 m.featureLevel = d.featureLevel | 0;
 }
+if (d.findings) {
+if (!Array.isArray(d.findings))
+throw TypeError(".varve.v1.DescribeHealthResponse.findings: array expected");
+m.findings = [];
+for (var i = 0; i < d.findings.length; ++i) {
+if (!$util.isObject(d.findings[i]))
+throw TypeError(".varve.v1.DescribeHealthResponse.findings: object expected");
+m.findings[i] = $root.varve.v1.HealthFinding.fromObject(d.findings[i], n + 1);
+}
+}
 return m;
 };
 DescribeHealthResponse.toObject = function toObject(m, o, q) {
@@ -4520,6 +4542,7 @@ var d = {};
 if (o.arrays || o.defaults) {
 d.brokers = [];
 d.controllers = [];
+d.findings = [];
 }
 if (o.defaults) {
 d.clusterId = "";
@@ -4565,12 +4588,236 @@ d.featureLevel = m.featureLevel;
 if (o.oneofs)
 d._featureLevel = "featureLevel";
 }
+if (m.findings && m.findings.length) {
+d.findings = [];
+for (var j = 0; j < m.findings.length; ++j) {
+d.findings[j] = $root.varve.v1.HealthFinding.toObject(m.findings[j], o, q + 1);
+}
+}
 return d;
 };
 DescribeHealthResponse.prototype.toJSON = function toJSON() {
 return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return DescribeHealthResponse;
+})();
+v1.HealthFinding = (function() {
+function HealthFinding(p) {
+this.topicNames = [];
+this.groupIds = [];
+this.transactionalIds = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+HealthFinding.prototype.kind = "";
+HealthFinding.prototype.isProblem = false;
+HealthFinding.prototype.what = "";
+HealthFinding.prototype.next = "";
+HealthFinding.prototype.brokerId = 0;
+HealthFinding.prototype.topicNames = $util.emptyArray;
+HealthFinding.prototype.groupIds = $util.emptyArray;
+HealthFinding.prototype.transactionalIds = $util.emptyArray;
+HealthFinding.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.kind != null && Object.hasOwnProperty.call(m, "kind"))
+w.uint32(10).string(m.kind);
+if (m.isProblem != null && Object.hasOwnProperty.call(m, "isProblem"))
+w.uint32(16).bool(m.isProblem);
+if (m.what != null && Object.hasOwnProperty.call(m, "what"))
+w.uint32(26).string(m.what);
+if (m.next != null && Object.hasOwnProperty.call(m, "next"))
+w.uint32(34).string(m.next);
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId"))
+w.uint32(40).int32(m.brokerId);
+if (m.topicNames != null && m.topicNames.length) {
+for (var i = 0; i < m.topicNames.length; ++i)
+w.uint32(50).string(m.topicNames[i]);
+}
+if (m.groupIds != null && m.groupIds.length) {
+for (var i = 0; i < m.groupIds.length; ++i)
+w.uint32(58).string(m.groupIds[i]);
+}
+if (m.transactionalIds != null && m.transactionalIds.length) {
+for (var i = 0; i < m.transactionalIds.length; ++i)
+w.uint32(66).string(m.transactionalIds[i]);
+}
+return w;
+};
+HealthFinding.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HealthFinding();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+m.kind = r.string();
+break;
+}
+case 2: {
+m.isProblem = r.bool();
+break;
+}
+case 3: {
+m.what = r.string();
+break;
+}
+case 4: {
+m.next = r.string();
+break;
+}
+case 5: {
+m.brokerId = r.int32();
+break;
+}
+case 6: {
+if (!(m.topicNames && m.topicNames.length))
+m.topicNames = [];
+m.topicNames.push(r.string());
+break;
+}
+case 7: {
+if (!(m.groupIds && m.groupIds.length))
+m.groupIds = [];
+m.groupIds.push(r.string());
+break;
+}
+case 8: {
+if (!(m.transactionalIds && m.transactionalIds.length))
+m.transactionalIds = [];
+m.transactionalIds.push(r.string());
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+HealthFinding.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.HealthFinding)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.HealthFinding: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.HealthFinding();
+if (d.kind != null) {
+m.kind = String(d.kind);
+}
+if (d.isProblem != null) {
+m.isProblem = Boolean(d.isProblem);
+}
+if (d.what != null) {
+m.what = String(d.what);
+}
+if (d.next != null) {
+m.next = String(d.next);
+}
+if (d.brokerId != null) {
+m.brokerId = d.brokerId | 0;
+}
+if (d.topicNames) {
+if (!Array.isArray(d.topicNames))
+throw TypeError(".varve.v1.HealthFinding.topicNames: array expected");
+m.topicNames = [];
+for (var i = 0; i < d.topicNames.length; ++i) {
+m.topicNames[i] = String(d.topicNames[i]);
+}
+}
+if (d.groupIds) {
+if (!Array.isArray(d.groupIds))
+throw TypeError(".varve.v1.HealthFinding.groupIds: array expected");
+m.groupIds = [];
+for (var i = 0; i < d.groupIds.length; ++i) {
+m.groupIds[i] = String(d.groupIds[i]);
+}
+}
+if (d.transactionalIds) {
+if (!Array.isArray(d.transactionalIds))
+throw TypeError(".varve.v1.HealthFinding.transactionalIds: array expected");
+m.transactionalIds = [];
+for (var i = 0; i < d.transactionalIds.length; ++i) {
+m.transactionalIds[i] = String(d.transactionalIds[i]);
+}
+}
+return m;
+};
+HealthFinding.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.topicNames = [];
+d.groupIds = [];
+d.transactionalIds = [];
+}
+if (o.defaults) {
+d.kind = "";
+d.isProblem = false;
+d.what = "";
+d.next = "";
+d.brokerId = 0;
+}
+if (m.kind != null && Object.hasOwnProperty.call(m, "kind")) {
+d.kind = m.kind;
+}
+if (m.isProblem != null && Object.hasOwnProperty.call(m, "isProblem")) {
+d.isProblem = m.isProblem;
+}
+if (m.what != null && Object.hasOwnProperty.call(m, "what")) {
+d.what = m.what;
+}
+if (m.next != null && Object.hasOwnProperty.call(m, "next")) {
+d.next = m.next;
+}
+if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
+d.brokerId = m.brokerId;
+}
+if (m.topicNames && m.topicNames.length) {
+d.topicNames = [];
+for (var j = 0; j < m.topicNames.length; ++j) {
+d.topicNames[j] = m.topicNames[j];
+}
+}
+if (m.groupIds && m.groupIds.length) {
+d.groupIds = [];
+for (var j = 0; j < m.groupIds.length; ++j) {
+d.groupIds[j] = m.groupIds[j];
+}
+}
+if (m.transactionalIds && m.transactionalIds.length) {
+d.transactionalIds = [];
+for (var j = 0; j < m.transactionalIds.length; ++j) {
+d.transactionalIds[j] = m.transactionalIds[j];
+}
+}
+return d;
+};
+HealthFinding.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return HealthFinding;
 })();
 v1.ControllerHealth = (function() {
 function ControllerHealth(p) {
@@ -10781,6 +11028,149 @@ LogBoundsResult.prototype.toJSON = function toJSON() {
 return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
 };
 return LogBoundsResult;
+})();
+v1.HealthFindingsRequest = (function() {
+function HealthFindingsRequest(p) {
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+HealthFindingsRequest.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+return w;
+};
+HealthFindingsRequest.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HealthFindingsRequest();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+HealthFindingsRequest.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.HealthFindingsRequest)
+return d;
+return new $root.varve.v1.HealthFindingsRequest();
+};
+HealthFindingsRequest.toObject = function toObject() {
+return {};
+};
+HealthFindingsRequest.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return HealthFindingsRequest;
+})();
+v1.HealthFindingsResponse = (function() {
+function HealthFindingsResponse(p) {
+this.findings = [];
+if (p)
+for (var ks = Object.keys(p), i = 0; i < ks.length; ++i)
+if (p[ks[i]] != null && ks[i] !== "__proto__")
+this[ks[i]] = p[ks[i]];
+}
+HealthFindingsResponse.prototype.findings = $util.emptyArray;
+HealthFindingsResponse.encode = function encode(m, w, q) {
+if (!w)
+w = $Writer.create();
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+if (m.findings != null && m.findings.length) {
+for (var i = 0; i < m.findings.length; ++i)
+$root.varve.v1.HealthFinding.encode(m.findings[i], w.uint32(10).fork(), q + 1).ldelim();
+}
+return w;
+};
+HealthFindingsResponse.decode = function decode(r, l, e, n) {
+if (!(r instanceof $Reader))
+r = $Reader.create(r);
+if (n === undefined)
+n = 0;
+if (n > $Reader.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var c = l === undefined ? r.len : r.pos + l, m = new $root.varve.v1.HealthFindingsResponse();
+while (r.pos < c) {
+var t = r.uint32();
+if (t === e)
+break;
+switch (t >>> 3) {
+case 1: {
+if (!(m.findings && m.findings.length))
+m.findings = [];
+m.findings.push($root.varve.v1.HealthFinding.decode(r, r.uint32(), undefined, n + 1));
+break;
+}
+default:
+r.skipType(t & 7, n);
+break;
+}
+}
+return m;
+};
+HealthFindingsResponse.fromObject = function fromObject(d, n) {
+if (d instanceof $root.varve.v1.HealthFindingsResponse)
+return d;
+if (!$util.isObject(d))
+throw TypeError(".varve.v1.HealthFindingsResponse: object expected");
+if (n === undefined)
+n = 0;
+if (n > $util.recursionLimit)
+throw Error("maximum nesting depth exceeded");
+var m = new $root.varve.v1.HealthFindingsResponse();
+if (d.findings) {
+if (!Array.isArray(d.findings))
+throw TypeError(".varve.v1.HealthFindingsResponse.findings: array expected");
+m.findings = [];
+for (var i = 0; i < d.findings.length; ++i) {
+if (!$util.isObject(d.findings[i]))
+throw TypeError(".varve.v1.HealthFindingsResponse.findings: object expected");
+m.findings[i] = $root.varve.v1.HealthFinding.fromObject(d.findings[i], n + 1);
+}
+}
+return m;
+};
+HealthFindingsResponse.toObject = function toObject(m, o, q) {
+if (!o)
+o = {};
+if (q === undefined)
+q = 0;
+if (q > $util.recursionLimit)
+throw Error("max depth exceeded");
+var d = {};
+if (o.arrays || o.defaults) {
+d.findings = [];
+}
+if (m.findings && m.findings.length) {
+d.findings = [];
+for (var j = 0; j < m.findings.length; ++j) {
+d.findings[j] = $root.varve.v1.HealthFinding.toObject(m.findings[j], o, q + 1);
+}
+}
+return d;
+};
+HealthFindingsResponse.prototype.toJSON = function toJSON() {
+return this.constructor.toObject(this, $protobuf.util.toJSONOptions);
+};
+return HealthFindingsResponse;
 })();
 v1.LogPositionsRequest = (function() {
 function LogPositionsRequest(p) {

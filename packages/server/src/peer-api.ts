@@ -16,6 +16,7 @@ export function peerApi({ quorum, controller, broker }: NodeRoles, description: 
     controller: controller?.api ?? noController,
     node: {
       describeNode: async () => description,
+      healthFindings: async (signal) => requireRole(broker, "broker").healthFindings(signal),
       logBounds: async (ids) => requireRole(broker, "broker").logBounds(ids),
       logPositions: async (queries) => requireRole(broker, "broker").logPositions(queries),
       get transactions() {

@@ -74,6 +74,14 @@ export class TransactionShard {
     return [...active.values()].map((transactionalId) => activeOf(entries.get(transactionalId))!.startTimeMs);
   }
 
+  /** For health: the incomplete transactions that began by `timeMs`. Does not wait for pending writes. */
+  incompleteSince(timeMs: number): TransactionDescription[] {
+    const { state } = this.#store;
+    return [...state.active.values()]
+      .filter((transactionalId) => activeOf(state.entries.get(transactionalId))!.startTimeMs <= timeMs)
+      .map((transactionalId) => describe(state, transactionalId, this.#options.topicNameOf));
+  }
+
   async init(request: InitTransactionsRequest): Promise<ProducerIdentity> {
     const { transactionalId, timeoutMs } = request;
     const { timeoutMsMax } = this.#options;

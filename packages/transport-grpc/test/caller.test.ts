@@ -104,6 +104,17 @@ const operations: readonly { name: keyof ClusterApi; args: readonly unknown[]; r
       leaderless: { count: 0, first: [] },
       underReplicated: { count: 120, first: [{ topicName: "orders", id }] },
       belowMinInSync: { count: 1, first: [{ topicName: "orders", id }] },
+      findings: [
+        { kind: "disk-full", severity: "problem", what: "full", next: "delete", brokerId: 0, resources: [] },
+        {
+          kind: "other",
+          severity: "warning",
+          what: "late",
+          next: "wait",
+          brokerId: 2,
+          resources: ["topic", "group", "transactional-id"].map((type) => ({ type, name: `a ${type}` })),
+        },
+      ],
     },
   },
   { name: "electLeaders", args: [[], "preferred"], result: [{ kind: "ok", value: { id, leader: 0 } }, failed] },

@@ -115,6 +115,7 @@ export class PlayedNode {
         describeNode: () => Promise.reject(new Error("not played")),
         logBounds: async () => [],
         logPositions: async () => [],
+        healthFindings: async () => [],
         transactions: this.transactions as never,
         queues: this.queues as never,
       },

@@ -1,19 +1,19 @@
-// Reports cluster health by scanning the metadata image and probing the controllers.
+// Reports cluster health by scanning the metadata image, probing the controllers and asking the brokers.
 
-import type { AffectedPartitions, ClusterHealth } from "@varve/api";
+import type { AffectedPartitions, ClusterHealth, HealthFinding } from "@varve/api";
 import { brokerAddress, effectiveMinInSync, type PartitionImage, type TopicImage } from "@varve/metadata";
 import { ClusterError, type ListenerId, type PartitionId } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
+import { gather, mostSevere } from "../health/health-sources.ts";
 
 /** Partitions listed per category; the rest are only counted. */
 export const namedPartitionsMax = 100;
+/** A broker that responds later contributes no findings. */
+export const findingsWaitMsMax = 1_000;
 
-export async function describeHealth(
-  { clock, link, metadata }: BrokerContext,
-  listener: ListenerId,
-  signal: AbortSignal,
-): Promise<ClusterHealth> {
+export async function describeHealth(context: BrokerContext, listener: ListenerId, signal: AbortSignal): Promise<ClusterHealth> {
+  const { clock, link, metadata } = context;
   const { clusterId, featureLevel, brokers, topicIds, topics, partitionCount } = metadata.image;
   if (clusterId === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "cluster metadata has not loaded yet");
   const leaderless = new Affected();
@@ -30,7 +30,7 @@ export async function describeHealth(
     }
     if (slicer.shouldYield) await slicer.yieldNow();
   }
-  const { controllers, activeId } = await link.probeQuorum(signal);
+  const [{ controllers, activeId }, findings] = await Promise.all([link.probeQuorum(signal), clusterFindings(context, signal)]);
   return {
     clusterId,
     featureLevel,
@@ -44,7 +44,19 @@ export async function describeHealth(
     leaderless,
     underReplicated,
     belowMinInSync,
+    findings,
   };
+}
+
+async function clusterFindings(
+  { clock, health, metadata, nodeId, peers }: BrokerContext,
+  signal: AbortSignal,
+): Promise<readonly HealthFinding[]> {
+  const live = [...metadata.image.brokers.values()].filter(({ id, isFenced }) => id === nodeId || !isFenced);
+  const found = await gather(clock, findingsWaitMsMax, signal, live, ({ id }, within) =>
+    id === nodeId ? health.findings(within) : peers.node(id).healthFindings(within),
+  );
+  return mostSevere(found);
 }
 
 function isBelowMinInSync({ config }: TopicImage, partition: PartitionImage): boolean {

@@ -8,6 +8,7 @@ import { attempt } from "../attempt.ts";
 import type { BrokerContext } from "../context.ts";
 import { loadedShard } from "../coordinators/loaded-shard.ts";
 import { ShardHost } from "../coordinators/shard-host.ts";
+import { longTransactionMs, transactionFindings } from "../health/transaction-findings.ts";
 import type { MarkerSender } from "./marker-sender.ts";
 
 export type TransactionCoordinator = ShardHost<TransactionShard>;
@@ -73,6 +74,11 @@ export function transactionCoordinator(
   metrics.gauge({ name: "varve_oldest_transaction_age_seconds", help: "Age of the oldest incomplete transaction, or 0." }, () =>
     startTimesMs().reduce((age, startMs) => Math.max(age, (clock.wallMs() - startMs) / 1_000), 0),
   );
+  context.health.add(() => {
+    const nowMs = clock.wallMs();
+    const incomplete = host.shards().flatMap((shard) => shard.incompleteSince(nowMs - longTransactionMs));
+    return transactionFindings(incomplete, nowMs);
+  });
   return host;
 }
 

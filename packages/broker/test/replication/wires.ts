@@ -96,7 +96,14 @@ export class Wires {
         openSnapshot: unused,
         openMetadata: unused,
         openPresence: unused,
-        node: { describeNode: unused, logBounds: unused, logPositions: unused, transactions: {} as never, queues: {} as never },
+        node: {
+          describeNode: unused,
+          logBounds: unused,
+          logPositions: unused,
+          healthFindings: unused,
+          transactions: {} as never,
+          queues: {} as never,
+        },
         openReplication: (events) => {
           const stream = this.#openStream(from, nodeId, events);
           opened.push(stream);

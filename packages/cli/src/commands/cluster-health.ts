@@ -1,6 +1,6 @@
-// `varve cluster health`: lists problems with advice, and exits with 7 if there are any.
+// `varve cluster health`: lists problems and warnings with advice, and exits with 7 if there are problems.
 
-import { healthProblems } from "@varve/client";
+import { healthProblems, healthWarnings } from "@varve/client";
 import { withCluster } from "../cluster/connection.ts";
 import { pollUntil } from "../cluster/polling.ts";
 import type { Invocation } from "../definition/command.ts";
@@ -16,11 +16,15 @@ export async function run(invocation: Invocation<Flags>): Promise<number> {
     return pollUntil(() => admin.describeHealth({ signal }), isDone, { timeoutMs: flags.timeout, signal });
   });
   const problems = healthProblems(health);
-  if (flags.format === "json")
-    output.json({ isHealthy: problems.length === 0, problems, ...health, controllerId: health.controllerId ?? null });
-  else if (problems.length === 0)
-    output.print(`healthy: ${counted(health.brokers.length, "broker")}, ${counted(health.partitionCount, "partition")}, all in sync`);
-  else for (const { what, next } of problems) output.print(`- ${what}\n  ${next}`);
+  const warnings = healthWarnings(health);
+  if (flags.format === "json") {
+    output.json({ isHealthy: problems.length === 0, problems, warnings, ...health, controllerId: health.controllerId ?? null });
+  } else {
+    if (problems.length === 0)
+      output.print(`healthy: ${counted(health.brokers.length, "broker")}, ${counted(health.partitionCount, "partition")}, all in sync`);
+    for (const { what, next } of problems) output.print(`- ${what}\n  ${next}`);
+    for (const { what, next } of warnings) output.print(`- warning: ${what}\n  ${next}`);
+  }
   return problems.length === 0 ? exitCodes.ok.code : exitCodes.conditionNotMet.code;
 }
 

@@ -1,6 +1,6 @@
 // /v1/cluster: health and nodes, traffic counters, and the groups with the most lag.
 
-import { type AffectedPartitions, type ClusterHealth, healthProblems } from "@varve/client";
+import { type AffectedPartitions, type ClusterHealth, healthProblems, healthWarnings } from "@varve/client";
 import { ClusterError, clusterResource } from "@varve/model";
 import type { FastifyInstance } from "fastify";
 import { groupRow, withLag } from "../admin/group-rows.ts";
@@ -12,12 +12,14 @@ import { array, boolean, integer, nullable, object, responses, text } from "../s
 
 const tags = ["cluster"];
 const affected = object({ count: integer(), first: array(topicPartition, "Up to 100, of the topics that the caller may see.") });
+const advice = object({ what: text(), next: text("What to do.") });
 const description = object({
   clusterId: text(),
   featureLevel: integer(),
   controllerId: nullable(integer("The active controller.")),
   status: text("unavailable: some reads, writes or changes fail.", { enum: ["healthy", "degraded", "unavailable"] }),
-  problems: array(object({ what: text(), next: text("What to do.") })),
+  problems: array(advice),
+  warnings: array(advice, "These need attention, but do not change the status."),
   nodes: array(
     object({
       nodeId: integer(),
@@ -120,6 +122,7 @@ function describe(health: ClusterHealth) {
     controllerId,
     status: isUnavailable ? "unavailable" : problems.length > 0 ? "degraded" : "healthy",
     problems,
+    warnings: healthWarnings(health),
     nodes: nodesOf(health),
     partitionCount,
     leaderless: named(leaderless),

@@ -120,6 +120,7 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
         leaderless: visible(leaderless),
         underReplicated: visible(underReplicated),
         belowMinInSync: visible(belowMinInSync),
+        findings: health.findings?.filter(({ resources }) => resources.every((resource) => caller.allows("describe", resource))),
       };
     },
     async describeTraffic(brokerId, signal) {

@@ -1,7 +1,7 @@
 // DescribeHealth, DescribeTraffic, SetDraining, RemoveBroker and AddController.
 
-import type { AffectedPartitions, BrokerTraffic, ClusterHealth } from "@varve/api";
-import type { NodeId } from "@varve/model";
+import type { AffectedPartitions, BrokerTraffic, ClusterHealth, HealthFinding } from "@varve/api";
+import type { AclResourceType, NodeId } from "@varve/model";
 import { adminMethods, type contract } from "@varve/proto";
 import type { Nothing } from "./cluster.ts";
 import { type AdminOperation, operation } from "./operation.ts";
@@ -10,7 +10,7 @@ import { fromPartitionId, toPartitionId, toSafeInteger } from "./values.ts";
 export const describeHealth: AdminOperation<Nothing, ClusterHealth> = operation(adminMethods.DescribeHealth, {
   toRequest: () => ({}),
   fromRequest: () => ({}),
-  toResult: ({ clusterId, featureLevel, controllerId, controllers, brokers, partitionCount, ...affected }) => ({
+  toResult: ({ clusterId, featureLevel, controllerId, controllers, brokers, partitionCount, findings, ...affected }) => ({
     clusterId,
     featureLevel,
     controllerId,
@@ -20,12 +20,14 @@ export const describeHealth: AdminOperation<Nothing, ClusterHealth> = operation(
     leaderless: toAffected(affected.leaderless),
     underReplicated: toAffected(affected.underReplicated),
     belowMinInSync: toAffected(affected.belowMinInSync),
+    findings: findings.map(toFinding),
   }),
-  fromResult: ({ leaderless, underReplicated, belowMinInSync, ...health }) => ({
+  fromResult: ({ leaderless, underReplicated, belowMinInSync, findings = [], ...health }) => ({
     ...health,
     leaderless: fromAffected(leaderless),
     underReplicated: fromAffected(underReplicated),
     belowMinInSync: fromAffected(belowMinInSync),
+    findings: findings.map(fromFinding),
   }),
   call: (api, _request, signal) => api.describeHealth(signal),
 });
@@ -84,4 +86,25 @@ function toAffected(message: contract.AffectedPartitions | null): AffectedPartit
 
 function fromAffected({ count, first }: AffectedPartitions): contract.AffectedPartitionsInput {
   return { count, first: first.map(({ topicName, id }) => ({ topicName, ...fromPartitionId(id) })) };
+}
+
+export function toFinding({ kind, isProblem, what, next, brokerId, ...names }: contract.HealthFinding): HealthFinding {
+  const typed = (type: AclResourceType, list: readonly string[]) => list.map((name) => ({ type, name }));
+  const resources = [
+    ...typed("topic", names.topicNames),
+    ...typed("group", names.groupIds),
+    ...typed("transactional-id", names.transactionalIds),
+  ];
+  return { kind, severity: isProblem ? "problem" : "warning", what, next, brokerId, resources };
+}
+
+export function fromFinding({ severity, resources, ...finding }: HealthFinding): contract.HealthFindingInput {
+  const named = (type: AclResourceType) => resources.filter((resource) => resource.type === type).map(({ name }) => name);
+  return {
+    ...finding,
+    isProblem: severity === "problem",
+    topicNames: named("topic"),
+    groupIds: named("group"),
+    transactionalIds: named("transactional-id"),
+  };
 }

@@ -1,9 +1,10 @@
 // The operations of `NodeApi`, as both ends encode them.
 
-import type { LogBounds, LogPosition, LogPositionQuery, NodeApi, NodeDescription } from "@varve/api";
+import type { HealthFinding, LogBounds, LogPosition, LogPositionQuery, NodeApi, NodeDescription } from "@varve/api";
 import { baseFeatureLevels, type PartitionId, uuidFromText } from "@varve/model";
 import { clusterMethods } from "@varve/proto";
 import type { Nothing } from "../admin/cluster.ts";
+import { fromFinding, toFinding } from "../admin/health.ts";
 import { type Operation, operation } from "../admin/operation.ts";
 import { bounded, fromPartitionId, toOffset, toPartitionId, toUuid } from "../admin/values.ts";
 
@@ -56,3 +57,11 @@ export const logPositions: Operation<NodeApi, readonly LogPositionQuery[], reado
     call: (api, queries, signal) => api.logPositions(queries, signal),
   },
 );
+
+export const healthFindings: Operation<NodeApi, Nothing, readonly HealthFinding[]> = operation(clusterMethods.HealthFindings, {
+  toRequest: () => ({}),
+  fromRequest: () => ({}),
+  toResult: ({ findings }) => bounded(findings, "findings").map(toFinding),
+  fromResult: (findings) => ({ findings: findings.map(fromFinding) }),
+  call: (api, _request, signal) => api.healthFindings(signal),
+});

@@ -11,7 +11,7 @@ import { type CallOperation, callUnary } from "../call-unary.ts";
 import { controllerCallMsMax, coordinationCallMsMax, entriesMax, forwardedCallMsMax, forwardedCallsMax } from "../limits.ts";
 import * as operations from "./controller-operations.ts";
 import { queuePeerCaller, transactionPeerCaller } from "./coordination-calls.ts";
-import { describeNode, logBounds, logPositions } from "./node-operations.ts";
+import { describeNode, healthFindings, logBounds, logPositions } from "./node-operations.ts";
 
 type CallController = <Request, Result>(
   operation: operations.ControllerOperation<Request, Result>,
@@ -53,6 +53,7 @@ export function peerCalls(
     transactions: transactionPeerCaller(coordinate),
     queues: queuePeerCaller(coordinate, (operation, request, signal) => call(operation, request, signal, coordinationCallMsMax)),
     describeNode: (signal) => call(describeNode, {}, signal, controllerCallMsMax),
+    healthFindings: (signal) => call(healthFindings, {}, signal, controllerCallMsMax),
     async logBounds(partitions, signal) {
       const bounds = [];
       for (const chunk of chunks(partitions)) bounds.push(...(await call(logBounds, chunk, signal, controllerCallMsMax)));

@@ -25,7 +25,7 @@ import { type PeerMethod, transportMetrics } from "../transport-metrics.ts";
 import { AcceptedStream, type AcceptedStreamContext, type AcceptPeerStream } from "./accepted-stream.ts";
 import { alterInSync, confirmRemoval, controllerOperations, heartbeat, registerBroker, reportDamage } from "./controller-operations.ts";
 import { verifyHello } from "./handshake.ts";
-import { describeNode, logBounds, logPositions } from "./node-operations.ts";
+import { describeNode, healthFindings, logBounds, logPositions } from "./node-operations.ts";
 import { checkCaller, listenerTls, TlsFailureLog } from "./peer-tls.ts";
 import { appendDeadLetters, queuePeerOperations, writeQueueState } from "./queue-operations.ts";
 import { type StreamKind, streamKinds } from "./stream-kinds.ts";
@@ -117,6 +117,7 @@ class PeerServer implements PeerListener {
     this.#handlers = new Map([
       ...controllerOperations.map((operation) => this.#unary(operation, api.controller)),
       this.#unary(describeNode, api.node),
+      this.#unary(healthFindings, api.node),
       this.#unary(logBounds, api.node),
       this.#unary(logPositions, api.node),
       ...transactionPeerOperations.map((operation) => this.#coordination(operation, () => api.node.transactions)),

@@ -31,6 +31,7 @@ export interface Cluster {
   readonly clusterId: string;
   readonly status: "healthy" | "degraded" | "unavailable";
   readonly problems: List<{ what: string; next: string }>;
+  readonly warnings: List<{ what: string; next: string }>;
   readonly partitionCount: number;
   readonly nodes: List<ClusterNode>;
   readonly leaderless: { readonly count: number };

@@ -38,11 +38,15 @@ export function Overview() {
   );
 }
 
-function Health({ cluster: { status, problems, nodes, partitionCount, underReplicated, leaderless } }: { cluster: Cluster }) {
+function Health({ cluster: { status, problems, warnings, nodes, partitionCount, underReplicated, leaderless } }: { cluster: Cluster }) {
+  const notices = [
+    ...problems.map((problem) => ({ ...problem, tone: status === "unavailable" ? ("bad" as const) : ("warn" as const) })),
+    ...warnings.map((warning) => ({ ...warning, tone: "warn" as const })),
+  ];
   return (
     <>
-      {problems.map(({ what, next }) => (
-        <Notice key={what} tone={status === "unavailable" ? "bad" : "warn"}>
+      {notices.map(({ what, next, tone }) => (
+        <Notice key={what} tone={tone}>
           <strong>
             <Prose text={what} />
           </strong>{" "}
