@@ -22,6 +22,8 @@ export const featureLevels = {
   transactions: 4,
   /** The queue topic. */
   queues: 4,
+  /** Retention by age asks the queue coordinators first, and keeps unfinished jobs. */
+  queueRetention: 5,
 } as const;
 
 /** Both bounds are inclusive. */
@@ -51,6 +53,7 @@ const configGates: readonly ConfigGate[] = [
   // A coordinator cannot start without its compacted topic.
   { level: featureLevels.transactions, key: "cleanup.policy", value: "compact", topicName: transactionTopicName },
   { level: featureLevels.queues, key: "cleanup.policy", value: "compact", topicName: queueTopicName },
+  { level: featureLevels.queueRetention, key: "retention.strict" },
   { level: featureLevels.compaction, key: "cleanup.policy", value: "compact" },
   { level: featureLevels.compaction, key: "delete.retention.ms" },
   { level: featureLevels.compaction, key: "max.compaction.lag.ms" },

@@ -5,12 +5,18 @@ export const queueHeaders = {
   deliverAt: "varve.deliver.at",
   /** Only this share group gets the record; the others skip it. Set by a redrive. */
   onlyGroup: "varve.queue.group",
+  /** The topic and the content to which `onlyGroup` applies. */
+  onlyGroupScope: "varve.queue.scope",
 } as const;
 
-/** Followed by topic, partition, offset, timestamp, group, attempts or error. */
+/** Followed by topic, partition, offset, timestamp, group, attempts, error or stack. */
 export const deadLetterHeaderPrefix = "varve.dlq.";
 /** Characters of a failure's cause that are kept. */
 export const deadLetterCauseLengthMax = 1_000;
+/** Characters of a failure's stack, with its causes, that are kept. */
+export const deadLetterStackLengthMax = 4_000;
+/** Follows a queue's id in the name of the consumer group that holds the progress of its redrives. */
+export const redriveProgressSuffix = ".redrive";
 
 /** Jobs in one acquire response. */
 export const acquireRecordsMax = 10_000;

@@ -32,5 +32,6 @@ export { batchHeaderBytes, batchLengthOffsetBytes, checksummedAt } from "./layou
 export { murmur2, partitionForKey } from "./murmur2.ts";
 export { checkProducedBatch, type ProduceBounds } from "./produced-batch.ts";
 export { type LogRecord, type OpenOptions, type RecordHeader, RecordReader, readRecords } from "./record-reader.ts";
+export { type RedriveMark, redriveHeaders, redriveMarkOf } from "./redrive-mark.ts";
 export { sequenceMinus, sequencePlus } from "./sequence.ts";
 export { checkStoredBatch, type WalkEnd, walkBatches } from "./validate.ts";

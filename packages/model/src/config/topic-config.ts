@@ -1,4 +1,4 @@
-// Topic settings: Kafka's keys and defaults, plus Varve's `durability`.
+// Topic settings: Kafka's keys and defaults, plus Varve's `durability` and `retention.strict`.
 
 import { inertTopicConfigTable, inertValueProblem } from "./inert-topic-config.ts";
 import type { Table, Values } from "./property.ts";
@@ -85,6 +85,12 @@ const coreTable = {
     max: 9_007_199_254_740_991,
     restart: false,
     about: "A segment is deleted when its newest record is older than this. -1 is unlimited.",
+  },
+  "retention.strict": {
+    type: "boolean",
+    default: false,
+    restart: false,
+    about: "Whether retention.ms also deletes records that a queue has not finished. Otherwise they are kept until it has.",
   },
   "segment.bytes": {
     type: "bytes",

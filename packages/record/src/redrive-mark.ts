@@ -1,0 +1,40 @@
+// The headers that reserve a redriven copy of a record for the queue that dead-lettered it.
+//
+// Applications forward headers, and replays preserve them. So the mark names the topic and the
+// content that it was written for, and means nothing on any other record.
+
+import { queueHeaders, type TopicId } from "@varve/model";
+import { murmur2 } from "./murmur2.ts";
+import type { LogRecord } from "./record-reader.ts";
+
+type Content = Pick<LogRecord, "key" | "value">;
+
+export interface RedriveMark {
+  readonly groupId: string;
+  /** False for a mark of release 0.2, which names no topic and so may have been forwarded. */
+  readonly isScoped: boolean;
+}
+
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+export function redriveHeaders(record: Content, topicId: TopicId, groupId: string): [string, string][] {
+  return [
+    [queueHeaders.onlyGroup, groupId],
+    [queueHeaders.onlyGroupScope, scopeOf(record, topicId)],
+  ];
+}
+
+/** Undefined if the record has no mark, or one that was written for another record. */
+export function redriveMarkOf(record: Content & Pick<LogRecord, "headers">, topicId: TopicId): RedriveMark | undefined {
+  const header = (name: string) => record.headers.findLast(({ key }) => key === name)?.value;
+  const group = header(queueHeaders.onlyGroup);
+  if (!group) return undefined;
+  const scope = header(queueHeaders.onlyGroupScope);
+  if (scope && decoder.decode(scope) !== scopeOf(record, topicId)) return undefined;
+  return { groupId: decoder.decode(group), isScoped: Boolean(scope) };
+}
+
+function scopeOf({ key, value }: Content, topicId: TopicId): string {
+  const hash = (field: Uint8Array | null) => (field === null ? "" : (murmur2(field) >>> 0).toString(16));
+  return `${topicId}:${hash(key)}:${hash(value)}`;
+}
