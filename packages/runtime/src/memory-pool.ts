@@ -16,6 +16,7 @@ export interface MemoryPoolLimits {
 
 export class MemoryPool {
   readonly limits: MemoryPoolLimits;
+  readonly #reclaimers = new Set<() => void>();
   #heldBytes = 0;
   #activeShares = 0;
 
@@ -35,6 +36,15 @@ export class MemoryPool {
     return Math.max(windowBytesMin, Math.min(windowBytesMax, fair));
   }
 
+  /**
+   * Calls `reclaim` before a `take` fails, so that a transport can give back the memory of stalled clients.
+   * @returns a function that ends the calls.
+   */
+  onShortage(reclaim: () => void): () => void {
+    this.#reclaimers.add(reclaim);
+    return () => void this.#reclaimers.delete(reclaim);
+  }
+
   join(): MemoryShare {
     return new MemoryShare(this, {
       hold: (bytes) => {
@@ -43,18 +53,27 @@ export class MemoryPool {
       count: (change) => {
         this.#activeShares += change;
       },
+      reclaim: () => {
+        for (const reclaim of this.#reclaimers) reclaim();
+      },
     });
   }
+}
+
+interface Account {
+  hold(bytes: number): void;
+  count(change: 1 | -1): void;
+  reclaim(): void;
 }
 
 /** The share of one stream or connection. It is active from its first `take` until `rest`. */
 export class MemoryShare {
   readonly #pool: MemoryPool;
-  readonly #account: { hold(bytes: number): void; count(change: 1 | -1): void };
+  readonly #account: Account;
   #heldBytes = 0;
   #isActive = false;
 
-  constructor(pool: MemoryPool, account: { hold(bytes: number): void; count(change: 1 | -1): void }) {
+  constructor(pool: MemoryPool, account: Account) {
     this.#pool = pool;
     this.#account = account;
   }
@@ -71,13 +90,18 @@ export class MemoryShare {
   /** @returns false, taking nothing, if the pool is full and the client is over its share. */
   take(bytes: number): boolean {
     this.#setActive(true);
-    const { poolBytesMax } = this.#pool.limits;
-    const held = this.#pool.heldBytes + bytes;
-    if (held > poolBytesMax && this.#heldBytes + bytes > this.windowBytes) return false;
-    if (held > poolBytesMax * overdraftFactor) return false;
+    if (!this.#fits(bytes)) {
+      this.#account.reclaim();
+      if (!this.#fits(bytes)) return false;
+    }
+    this.overdraw(bytes);
+    return true;
+  }
+
+  /** Takes bytes even from a full pool. The caller must bound how many clients do so at once. */
+  overdraw(bytes: number): void {
     this.#heldBytes += bytes;
     this.#account.hold(bytes);
-    return true;
   }
 
   /** Gives back what `take` took. */
@@ -89,6 +113,11 @@ export class MemoryShare {
   /** Leaves an idle or closed client's share to the others. Held bytes still need `give`. */
   rest(): void {
     this.#setActive(false);
+  }
+
+  #fits(bytes: number): boolean {
+    const isWithinShare = this.#heldBytes + bytes <= this.windowBytes;
+    return this.#pool.heldBytes + bytes <= this.#pool.limits.poolBytesMax * (isWithinShare ? overdraftFactor : 1);
   }
 
   #setActive(isActive: boolean): void {

@@ -21,6 +21,12 @@ export interface ConnectionHost<Connection> {
   addUnsentBytes(change: number): void;
   /** Calls `advance` again shortly. */
   retryLater(connection: Connection): void;
+  /**
+   * Lets one request at a time complete beyond the limit of the pool, so that partly
+   * received requests cannot block each other. @returns false if another request has the turn.
+   */
+  beginOverdraft(): boolean;
+  endOverdraft(): void;
   /** The socket is closed and no request is left. May be called again. */
   remove(connection: Connection): void;
 }

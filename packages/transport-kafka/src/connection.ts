@@ -12,6 +12,7 @@ import { ConnectionLogin } from "./login.ts";
 import type { CloseReason } from "./metrics.ts";
 import { requestSizeProblem } from "./request-size.ts";
 import { ConnectionThrottle } from "./throttle.ts";
+import { Upload } from "./upload.ts";
 import { FrameBuffer } from "./wire/frame-buffer.ts";
 import { encodeRawMessage, type RequestHeader, readRequestHeader } from "./wire/frames.ts";
 import { ProtocolError } from "./wire/protocol-error.ts";
@@ -19,8 +20,7 @@ import { Reader } from "./wire/reader.ts";
 import { byteLengthOf } from "./wire/writer.ts";
 
 interface Exchange {
-  readonly requestBytes: number;
-  readonly pooledBytes: number;
+  readonly upload: Upload;
   isPipelined: boolean;
   response: readonly Uint8Array[] | undefined;
 }
@@ -38,8 +38,10 @@ export class Connection implements TcpEvents {
   readonly #closing = new AbortController();
   /** In request order, until the response is written. */
   readonly #inFlight: Exchange[] = [];
-  /** The request that has its memory and is still arriving. */
-  #receiving: { readonly pooledBytes: number; deadlineMs: number } | undefined;
+  /** The request that is still arriving. */
+  #receiving: Upload | undefined;
+  /** The request for which this connection has overdrawn the pool. */
+  #overdrawn: Upload | undefined;
   #unsentBytes = 0;
   #pendingWrites = 0;
   #lastProgressMs: number;
@@ -58,10 +60,13 @@ export class Connection implements TcpEvents {
     this.#lastProgressMs = this.#nowMs;
     const { clock } = host.services;
     const fail = (cause: string) => this.#fail("login", cause);
-    const gate = host.gatekeeper.accept({ ...socket.security, protocol: "kafka", address: socket.remoteAddress }, (cause) => {
-      fail(cause);
-      if (!this.#login.isAuthenticated) this.destroy();
-    });
+    const gate = host.gatekeeper.accept(
+      { ...socket.security, protocol: "kafka", address: socket.remoteAddress },
+      (cause) => {
+        fail(cause);
+        if (!this.#login.isAuthenticated) this.destroy();
+      },
+    );
     this.#login = new ConnectionLogin(gate, clock, { fail, admit: () => host.admit(this) });
     this.#throttle = new ConnectionThrottle(clock, () => {
       if (this.#unsentBytes === 0) this.#lastProgressMs = this.#nowMs;
@@ -73,14 +78,10 @@ export class Connection implements TcpEvents {
   data(chunk: Uint8Array): void {
     if (!this.#isReading) return;
     this.#host.metrics.receivedBytes.add(chunk.length);
-    if (this.#receiving !== undefined) {
-      // Only bytes that arrive extend the deadline, so a size prefix alone cannot hold memory for long.
-      const earnedMs = chunk.length / transferBytesPerMsMin;
-      this.#receiving.deadlineMs = Math.min(this.#receiving.deadlineMs + earnedMs, this.#nowMs + stallMsMax);
-    }
+    this.#receiving?.received(chunk.length, this.#nowMs);
     this.#input.push(chunk);
     this.advance();
-    if (!this.#login.isAuthenticated && this.#input.heldBytes + (this.#inFlight[0]?.requestBytes ?? 0) > unauthenticatedBytesMax) {
+    if (!this.#login.isAuthenticated && this.#input.heldBytes + (this.#inFlight[0]?.upload.sizeBytes ?? 0) > unauthenticatedBytesMax) {
       this.#fail("protocol", `the client sent more than ${unauthenticatedBytesMax} bytes ahead of its login`);
     }
   }
@@ -116,13 +117,19 @@ export class Connection implements TcpEvents {
     this.destroy();
   }
 
+  /** Call when the pool is full. With a backlog, the request waits for the broker rather than its client. */
+  dropSlowUpload(): void {
+    if (this.#input.hasBacklog) return;
+    if (this.#receiving?.mustYield(this.#nowMs)) this.#fail("stalled", "a request arrived too slowly while others needed its memory");
+  }
+
   /** Closes the connection if its client is idle or stalled. */
   checkDeadlines(): void {
     const quietMs = this.#nowMs - this.#lastProgressMs;
     if (this.#pendingWrites > 0 && quietMs > transferMs(this.#unsentBytes)) {
       this.dropSlowReader();
     } else if (this.#receiving !== undefined) {
-      if (this.#nowMs > this.#receiving.deadlineMs) this.#fail("stalled", "the rest of a request did not arrive");
+      if (this.#receiving.isStalled(this.#nowMs)) this.#fail("stalled", "the rest of a request did not arrive");
     } else if (this.#inFlight.length === 0 && this.#pendingWrites === 0) {
       this.#memory.rest();
       if (quietMs <= this.#host.limits.idleMsMax || this.#throttle.isMuted) return;
@@ -136,7 +143,7 @@ export class Connection implements TcpEvents {
     while (this.#canStart) {
       const frame = this.#nextFrame();
       if (frame === undefined) break;
-      const exchange = { requestBytes: frame.length, pooledBytes: this.#receiving!.pooledBytes, isPipelined: false, response: undefined };
+      const exchange = { upload: this.#receiving!, isPipelined: false, response: undefined };
       this.#receiving = undefined;
       this.#inFlight.push(exchange);
       this.#countStart();
@@ -179,19 +186,51 @@ export class Connection implements TcpEvents {
   #nextFrame(): Uint8Array | undefined {
     const size = this.#input.size();
     if (size === undefined) return undefined;
-    if (this.#receiving === undefined) this.#reserve(size);
-    return this.#receiving && this.#input.frame();
+    const upload = this.#receiving ?? this.#beginUpload(size);
+    if (upload === undefined) return undefined;
+    if (!this.#reserve(upload)) {
+      upload.restartDeadlines(this.#nowMs);
+      this.#host.retryLater(this);
+      return undefined;
+    }
+    this.#receiving = upload;
+    return this.#input.frame(upload.capacityBytes);
   }
 
-  /** Reserves memory for a whole request, so partly received ones cannot block each other. */
-  #reserve(size: number): void {
+  #beginUpload(size: number): Upload | undefined {
     const problem = requestSizeProblem(size, this.#login);
-    if (problem !== undefined) return this.#fail("protocol", problem);
+    if (problem !== undefined) return void this.#fail("protocol", problem);
     const isFree = !this.#login.isAuthenticated || (size <= unpooledRequestBytesMax && this.#inFlight.length === 0);
-    if (!isFree && !this.#mayTakeMemory()) return;
-    const pooledBytes = isFree ? 0 : Math.min(size, this.#host.pool.limits.poolBytesMax);
-    if (isFree || this.#memory.take(pooledBytes)) this.#receiving = { pooledBytes, deadlineMs: this.#nowMs + stallMsMax };
-    else this.#host.retryLater(this);
+    if (!isFree && !this.#mayTakeMemory()) return undefined;
+    const upload = new Upload(size, this.#nowMs);
+    if (isFree) upload.capacityBytes = size;
+    return upload;
+  }
+
+  /** Reserves memory for the bytes that have arrived. @returns false if the pool has none. */
+  #reserve(upload: Upload): boolean {
+    if (upload.capacityBytes === upload.sizeBytes) return true;
+    const { arrivedBytes } = this.#input;
+    if (arrivedBytes <= upload.capacityBytes) return true;
+    const { pool } = this.#host;
+    const growthTo = (capacity: number) => Math.min(capacity, pool.limits.poolBytesMax) - upload.pooledBytes;
+    let capacityBytes = upload.capacityFor(arrivedBytes, pool);
+    if (!this.#memory.take(growthTo(capacityBytes))) {
+      if (upload.pooledBytes === 0 || !this.#host.beginOverdraft()) return false;
+      this.#overdrawn = upload;
+      capacityBytes = upload.sizeBytes;
+      this.#memory.overdraw(growthTo(capacityBytes));
+    }
+    upload.pooledBytes += growthTo(capacityBytes);
+    upload.capacityBytes = capacityBytes;
+    return true;
+  }
+
+  #release(upload: Upload): void {
+    this.#memory.give(upload.pooledBytes);
+    if (upload !== this.#overdrawn) return;
+    this.#overdrawn = undefined;
+    this.#host.endOverdraft();
   }
 
   /** A request that needs the pool is nearly always a Produce, which must wait for its quota without memory. */
@@ -219,7 +258,7 @@ export class Connection implements TcpEvents {
       fetchQuota,
       version,
       clientId: clientId ?? "",
-      requestBytes: exchange.requestBytes,
+      requestBytes: exchange.upload.sizeBytes,
       connection: this.#socket,
       throttle: this.#throttle,
       signal: this.#closing.signal,
@@ -248,7 +287,7 @@ export class Connection implements TcpEvents {
       exchange.response = [];
       this.#fail(error instanceof ProtocolError ? "protocol" : "error", error.message, header);
     }
-    this.#memory.give(exchange.pooledBytes);
+    this.#release(exchange.upload);
     if (this.#unsentBytes === 0) this.#lastProgressMs = this.#nowMs;
     this.#addUnsentBytes(byteLengthOf(exchange.response));
     // One group commit acks many requests. Waiting a microtask lets their responses share a write.
@@ -302,7 +341,7 @@ export class Connection implements TcpEvents {
     this.#isReading = false;
     this.#input.discard();
     this.#throttle.close();
-    this.#memory.give(this.#receiving?.pooledBytes ?? 0);
+    if (this.#receiving !== undefined) this.#release(this.#receiving);
     this.#receiving = undefined;
   }
 

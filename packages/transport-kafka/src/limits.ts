@@ -12,6 +12,10 @@ export const requestsInFlightMax = 128;
 export const connectionUnsentBytesMax = 65_536;
 /** A partly received request, or a response, may stall this long before the connection is closed. */
 export const stallMsMax = 60_000;
+/** Replaces `stallMsMax` for a partly received request while the memory pool is full. */
+export const contendedStallMsMax = 2_000;
+/** While the pool is full, a request must arrive at a rate that fills the memory it holds within this time. */
+export const contendedUploadMsMax = 20_000;
 /** Large transfers get extra time, as on a link of 200 kbit/s. */
 export const transferBytesPerMsMin = 25;
 /** Log lines about closed connections that had not logged in. Further ones are only counted. */
@@ -30,10 +34,12 @@ export const fetchBytesUnderPressureMax = 65_536;
 /** Topics that one Metadata request creates. The client's retry creates the next ones. */
 export const autoCreatedTopicsMax = 100;
 
-/** Share sessions of one broker, and of one connection. Further ones get SHARE_SESSION_LIMIT_REACHED. */
+/** Share sessions of one broker, and of one connection. If none can be evicted, a further one gets SHARE_SESSION_LIMIT_REACHED. */
 export const shareSessionsMax = 2_000;
 export const connectionShareSessionsMax = 8;
-/** Partitions in all share sessions of one broker. A session that would exceed it is closed. */
+/** A full broker evicts a share session that has sent no request for this long, plus its lock duration. */
+export const shareSessionIdleMs = 120_000;
+/** Partitions in all share sessions of one broker. Above it, the largest session is closed. */
 export const shareSessionPartitionsMax = 200_000;
 /** Characters of topic names in the subscription of a share group member, which its connection keeps. */
 export const shareSubscriptionLengthMax = 65_536;

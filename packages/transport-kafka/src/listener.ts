@@ -40,6 +40,7 @@ export interface KafkaListener {
 
 const deadlineCheckIntervalMs = 10_000;
 const memoryRetryMs = 5;
+const reclaimIntervalMs = 100;
 const ignoreEvents: TcpEvents = { data() {}, closed() {} };
 
 /** @throws if an address cannot be bound; nothing is left open then. */
@@ -63,6 +64,9 @@ class KafkaServer implements KafkaListener {
   readonly #admitted = new Set<Connection>();
   /** In order of arrival. */
   readonly #waitingForMemory = new Set<Connection>();
+  readonly #stopReclaiming: () => void;
+  #nextReclaimMs = Number.NEGATIVE_INFINITY;
+  #isOverdrawn = false;
   #unsentBytes = 0;
   #deadlineTimer: Timer | undefined;
   #retryTimer: Timer | undefined;
@@ -74,7 +78,7 @@ class KafkaServer implements KafkaListener {
     const { clock, entropy, compression, hashing, autoCreateTopics } = options;
     const sendPressure = () => this.#unsentBytes / this.#shared.limits.unsentBytesMax;
     this.#shared = {
-      services: { clock, entropy, compression, hashing, autoCreateTopics, sendPressure, shareSessions: new ShareSessions() },
+      services: { clock, entropy, compression, hashing, autoCreateTopics, sendPressure, shareSessions: new ShareSessions(clock) },
       limits: { ...defaultKafkaLimits, ...options.limits },
       pool: options.pool,
       logger: options.logger,
@@ -89,12 +93,21 @@ class KafkaServer implements KafkaListener {
         if (change > 0 && this.#unsentBytes > 2 * this.#shared.limits.unsentBytesMax) this.#dropSlowReaders();
       },
       retryLater: (connection) => this.#retryLater(connection),
+      beginOverdraft: () => {
+        if (this.#isOverdrawn) return false;
+        this.#isOverdrawn = true;
+        return true;
+      },
+      endOverdraft: () => {
+        this.#isOverdrawn = false;
+      },
       remove: (connection) => {
         this.#connections.delete(connection);
         this.#admitted.delete(connection);
         if (this.#connections.size === 0) this.#onEmpty?.();
       },
     };
+    this.#stopReclaiming = options.pool.onShortage(() => this.#dropSlowUploads());
   }
 
   get addresses(): readonly string[] {
@@ -117,6 +130,7 @@ class KafkaServer implements KafkaListener {
   async #drain(graceMs: number): Promise<void> {
     for (const listener of this.#listeners) listener.close();
     for (const connection of this.#connections) connection.drain();
+    this.#stopReclaiming();
     this.#deadlineTimer?.cancel();
     this.#retryTimer?.cancel();
     if (this.#connections.size === 0) return;
@@ -151,6 +165,13 @@ class KafkaServer implements KafkaListener {
       if (this.#unsentBytes <= this.#shared.limits.unsentBytesMax) return;
       connection.dropSlowReader();
     }
+  }
+
+  #dropSlowUploads(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs < this.#nextReclaimMs) return;
+    this.#nextReclaimMs = nowMs + reclaimIntervalMs;
+    for (const connection of this.#connections) connection.dropSlowUpload();
   }
 
   #scheduleDeadlineCheck(): void {

@@ -1,8 +1,10 @@
 // The share sessions of one listener (KIP-932). A session orders a member's requests and remembers its
 // partitions. It ends with the connection that opened it, and the member's jobs are then released.
+// An evicted member keeps its jobs, and opens a new session after SHARE_SESSION_NOT_FOUND.
 
 import { ClusterError, type PartitionId, partitionKey } from "@varve/model";
-import { connectionShareSessionsMax, shareSessionPartitionsMax, shareSessionsMax } from "./limits.ts";
+import type { Clock } from "@varve/runtime";
+import { connectionShareSessionsMax, shareSessionIdleMs, shareSessionPartitionsMax, shareSessionsMax } from "./limits.ts";
 
 export interface ShareMember {
   readonly groupId: string;
@@ -22,6 +24,7 @@ interface Entry extends ShareSession {
   readonly connectionClosed: AbortSignal;
   readonly end: () => void;
   nextEpoch: number;
+  lastUsedMs: number;
 }
 
 /** The session epochs that open and close a session. */
@@ -30,9 +33,14 @@ export const closingEpoch = -1;
 const epochMax = 2 ** 31 - 1;
 
 export class ShareSessions {
+  readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #entries = new Map<string, Entry>();
   readonly #countByConnection = new WeakMap<AbortSignal, number>();
   #partitionCount = 0;
+
+  constructor(clock: Pick<Clock, "monotonicMs">) {
+    this.#clock = clock;
+  }
 
   /**
    * Replaces an earlier session of the member, which keeps its jobs.
@@ -47,13 +55,21 @@ export class ShareSessions {
       this.#remove(previous);
     }
     const count = this.#countByConnection.get(connectionClosed) ?? 0;
-    if (this.#entries.size >= shareSessionsMax) throw limitReached(`${shareSessionsMax} share sessions on one broker`);
     if (count >= connectionShareSessionsMax) throw limitReached(`${connectionShareSessionsMax} share sessions on one connection`);
+    if (this.#entries.size >= shareSessionsMax) this.#remove(this.#evictableFor(member.user));
     const end = () => {
       this.#remove(entry);
       releaseJobs();
     };
-    const entry: Entry = { ...member, partitions: new Map(), lockMs: previous?.lockMs ?? 0, connectionClosed, end, nextEpoch: 1 };
+    const entry: Entry = {
+      ...member,
+      partitions: new Map(),
+      lockMs: previous?.lockMs ?? 0,
+      connectionClosed,
+      end,
+      nextEpoch: 1,
+      lastUsedMs: this.#clock.monotonicMs(),
+    };
     this.#entries.set(keyOf(member), entry);
     this.#countByConnection.set(connectionClosed, count + 1);
     connectionClosed.addEventListener("abort", end);
@@ -67,6 +83,7 @@ export class ShareSessions {
   resume(member: ShareMember, epoch: number): ShareSession {
     const entry = this.#entries.get(keyOf(member));
     if (entry?.user !== member.user) throw new ClusterError("SHARE_SESSION_NOT_FOUND", "the member has no share session on this broker");
+    entry.lastUsedMs = this.#clock.monotonicMs();
     if (epoch === closingEpoch) return entry;
     if (epoch !== entry.nextEpoch) throw new ClusterError("INVALID_SHARE_SESSION_EPOCH", `expected epoch ${entry.nextEpoch}, not ${epoch}`);
     entry.nextEpoch = epoch === epochMax ? 1 : epoch + 1;
@@ -75,7 +92,7 @@ export class ShareSessions {
 
   /**
    * For a session that was just opened or resumed.
-   * @throws {ClusterError} SHARE_SESSION_LIMIT_REACHED, after closing the session.
+   * @throws {ClusterError} SHARE_SESSION_LIMIT_REACHED, after closing the session, if no other is larger.
    */
   changePartitions(session: ShareSession, added: readonly PartitionId[], forgotten: readonly PartitionId[]): void {
     const { partitions } = this.#entries.get(keyOf(session))!;
@@ -83,15 +100,36 @@ export class ShareSessions {
     for (const id of added) partitions.set(partitionKey(id), id);
     for (const id of forgotten) partitions.delete(partitionKey(id));
     this.#partitionCount += partitions.size - sizeBefore;
-    if (this.#partitionCount <= shareSessionPartitionsMax) return;
-    this.close(session);
-    throw limitReached(`${shareSessionPartitionsMax} partitions in the share sessions of one broker`);
+    while (this.#partitionCount > shareSessionPartitionsMax) {
+      const largest = [...this.#entries.values()].reduce((most, entry) => (entry.partitions.size > most.partitions.size ? entry : most));
+      if (largest.partitions.size <= partitions.size) {
+        this.close(session);
+        throw limitReached(`${shareSessionPartitionsMax} partitions in the share sessions of one broker`);
+      }
+      this.#remove(largest);
+    }
   }
 
   /** Does nothing if the session has ended or was replaced. */
   close(session: ShareSession): void {
     const entry = this.#entries.get(keyOf(session));
     if (entry === session) entry.end();
+  }
+
+  /**
+   * A session whose locks have all expired, or else one of the user with the most sessions.
+   * @throws {ClusterError} SHARE_SESSION_LIMIT_REACHED if none is idle and `user` has its fair share.
+   */
+  #evictableFor(user: string): Entry {
+    const entries = [...this.#entries.values()];
+    const nowMs = this.#clock.monotonicMs();
+    let candidates = entries.filter(({ lastUsedMs, lockMs }) => nowMs - lastUsedMs >= shareSessionIdleMs + lockMs);
+    if (candidates.length === 0) {
+      const byUser = Map.groupBy(entries, (entry) => entry.user);
+      candidates = [...byUser.values()].reduce((most, sessions) => (sessions.length > most.length ? sessions : most));
+      if (candidates.length <= (byUser.get(user)?.length ?? 0) + 1) throw limitReached(`${shareSessionsMax} share sessions on one broker`);
+    }
+    return candidates.reduce((oldest, entry) => (entry.lastUsedMs < oldest.lastUsedMs ? entry : oldest));
   }
 
   #remove(entry: Entry): void {

@@ -47,19 +47,6 @@ test("a flood of requests pauses the socket, and acks=0 writes survive its close
   expect([calls.length, socket.written, pool.heldBytes]).toEqual([200, [], 0]);
 });
 
-test("a stalled upload delays large requests until its deadline, but not small ones", async () => {
-  const { connect, calls, logged } = await startRig();
-  const [stalled, large, small] = [connect(), connect(), connect()];
-  const request = produceOf(batchOf({ bytes: 900_000 }));
-  stalled.events.data(stalled.encode(Produce, 9, request).subarray(0, 100));
-  large.send(Produce, 9, request);
-  small.send(Produce, 9, produceOf());
-  expect([calls.length, large.isPaused]).toEqual([1, true]);
-  await tick(71_000);
-  expect([calls.length, large.isPaused, stalled.isClosed]).toEqual([2, false, true]);
-  expect(logged).toMatchObject([{ cause: "the rest of a request did not arrive" }]);
-});
-
 test.each([
   [300_000, false],
   [1, true],

@@ -9,6 +9,7 @@ import { batchOf, failed, startRig, tick, topicId } from "./rig.ts";
 
 const { ShareAcknowledge, ShareFetch, ShareGroupHeartbeat } = schemas;
 const jobs = { ranges: [{ firstOffset: 0, lastOffset: 0, deliveryCount: 2 }], batches: batchOf(), lockMs: 30_000 };
+const stoppedClock = { monotonicMs: () => 0 };
 const codeOf = ({ errorCode }) => (errorCode === 0 ? "NONE" : errorName(errorCode));
 const named = (...indexes) => [{ topicId, partitions: indexes.map((partitionIndex) => ({ partitionIndex })) }];
 const acking = (...batches) => {
@@ -149,7 +150,7 @@ const memberOf = (memberId, user = "alice") => ({ groupId: "mail", memberId: Str
 const newConnection = () => new AbortController().signal;
 
 test("another user can neither use nor replace a session", () => {
-  const sessions = new ShareSessions();
+  const sessions = new ShareSessions(stoppedClock);
   const session = sessions.open(memberOf("m"), newConnection(), () => {});
   expect(() => sessions.resume(memberOf("m", "bob"), -1)).toThrow("no share session");
   expect(() => sessions.open(memberOf("m", "bob"), newConnection(), () => {})).toThrow("another user");
@@ -158,7 +159,7 @@ test("another user can neither use nor replace a session", () => {
 
 test("sessions and their partitions are bounded, and a closed connection frees them", () => {
   const { shareSessionsMax, connectionShareSessionsMax, shareSessionPartitionsMax } = kafkaLimits;
-  const sessions = new ShareSessions();
+  const sessions = new ShareSessions(stoppedClock);
   const open = (id, connection = newConnection()) => sessions.open(memberOf(id), connection, () => {});
   const partitions = (length) => Array.from({ length }, (_, partition) => ({ topicId, partition }));
   const first = new AbortController();
@@ -167,11 +168,41 @@ test("sessions and their partitions are bounded, and a closed connection frees t
   for (let id = connectionShareSessionsMax; id < shareSessionsMax; id += 1) open(id);
   expect(() => open("more")).toThrow("on one broker");
 
-  sessions.changePartitions(open(0, first.signal), partitions(shareSessionPartitionsMax), []);
-  expect(() => sessions.changePartitions(open(100), partitions(1), [])).toThrow("partitions");
+  sessions.changePartitions(open(0, first.signal), partitions(1), []);
+  expect(() => sessions.changePartitions(open(100), partitions(shareSessionPartitionsMax), [])).toThrow("partitions");
   expect(() => sessions.resume(memberOf(100), 1)).toThrow("no share session");
+  open(100);
   first.abort();
   const session = open("more");
   sessions.changePartitions(session, partitions(1), []);
   expect(session.partitions.size).toBe(1);
+});
+
+test("a full broker evicts a session of the user with the most, or an idle one, and releases no jobs", () => {
+  let nowMs = 0;
+  const sessions = new ShareSessions({ monotonicMs: () => nowMs });
+  const releaseJobs = vi.fn();
+  const open = (id, user?) => sessions.open(memberOf(id, user), newConnection(), releaseJobs);
+  for (let id = 0; id < kafkaLimits.shareSessionsMax; id += 1) open(id).lockMs = id === 2 ? 600_000 : 0;
+  nowMs += 1;
+  sessions.resume(memberOf(0), 1);
+  open("other", "bob");
+  expect(() => sessions.resume(memberOf(1), 1)).toThrow("no share session");
+  expect(() => open("more")).toThrow("on one broker");
+
+  nowMs += kafkaLimits.shareSessionIdleMs;
+  open("more");
+  expect(() => sessions.resume(memberOf(3), 1)).toThrow("no share session");
+  expect(sessions.resume(memberOf(2), 1).lockMs).toBe(600_000);
+  expect(releaseJobs).not.toHaveBeenCalled();
+});
+
+test("a session that holds all partitions makes way for a smaller one", () => {
+  const sessions = new ShareSessions(stoppedClock);
+  const [large, small] = ["large", "small"].map((id) => sessions.open(memberOf(id), newConnection(), () => {}));
+  const partitions = Array.from({ length: kafkaLimits.shareSessionPartitionsMax }, (_, partition) => ({ topicId, partition }));
+  sessions.changePartitions(large, partitions, []);
+  sessions.changePartitions(small, partitions.slice(0, 1), []);
+  expect(sessions.resume(memberOf("small"), 1).partitions.size).toBe(1);
+  expect(() => sessions.resume(memberOf("large"), 1)).toThrow("no share session");
 });

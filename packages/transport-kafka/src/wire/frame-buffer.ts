@@ -20,6 +20,11 @@ export class FrameBuffer {
     return this.#chunks.reduce((bytes, chunk) => bytes + chunk.length, this.#partial?.length ?? 0);
   }
 
+  /** Received bytes after the size that was read last. */
+  get arrivedBytes(): number {
+    return this.#chunks.reduce((bytes, chunk) => bytes + chunk.length, this.#filled);
+  }
+
   /** Frees the received bytes. The stream cannot be read afterwards. */
   discard(): void {
     this.#chunks.length = 0;
@@ -33,26 +38,30 @@ export class FrameBuffer {
   /** The unchecked size of the next frame; undefined until it has arrived. */
   size(): number | undefined {
     if (this.#size !== undefined) return this.#size;
-    const bytes = this.#take(4);
+    const bytes = this.#take(4, 4);
     this.#size = bytes && new Reader(bytes).int32();
     return this.#size;
   }
 
-  /** The frame whose size was read; undefined until it is complete. Copies only a frame that spans chunks. */
-  frame(): Uint8Array | undefined {
-    const frame = this.#take(this.#size!);
+  /**
+   * The frame whose size was read; undefined until it is complete. Copies only a frame that spans chunks.
+   * @param capacity the size of the buffer for that copy. It must cover the part of the frame that has arrived.
+   */
+  frame(capacity: number = this.#size!): Uint8Array | undefined {
+    const frame = this.#take(this.#size!, capacity);
     if (frame !== undefined) this.#size = undefined;
     return frame;
   }
 
-  #take(length: number): Uint8Array | undefined {
+  #take(length: number, capacity: number): Uint8Array | undefined {
     while (this.hasBacklog) {
       const chunk = this.#chunks[0]!;
       const piece = chunk.subarray(0, length - this.#filled);
       if (piece.length === chunk.length) this.#chunks.shift();
       else this.#chunks[0] = chunk.subarray(piece.length);
       if (this.#partial === undefined && piece.length === length) return piece;
-      const bytes = this.#partial ?? new Uint8Array(length);
+      const bytes = this.#partial?.length === capacity ? this.#partial : new Uint8Array(capacity);
+      if (this.#partial !== undefined && bytes !== this.#partial) bytes.set(this.#partial.subarray(0, this.#filled));
       bytes.set(piece, this.#filled);
       const isComplete = this.#filled + piece.length === length;
       this.#filled = isComplete ? 0 : this.#filled + piece.length;
