@@ -7,7 +7,7 @@ import { ClusterError, type ErrorCode, invariant } from "@varve/model";
 import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
 import { type DecodedFetch, decodeFetchRequest, encodeFetchResponse, type FetchResponse } from "./fetch-codec.ts";
 import { batchBytes, failures, fetchBytesMaxNow, withoutBatches } from "./fetch-responses.ts";
-import { fetchCreditBytesMax, fetchInFlightMax, initialCreditBytes, throttledFetchMsMax } from "./limits.ts";
+import { busyStreamsShare, fetchCreditBytesMax, fetchInFlightMax, initialCreditBytes, throttledFetchMsMax } from "./limits.ts";
 import { drainingStatus, type GrpcSession, type ServedContext, type ServedStream } from "./served-stream.ts";
 import { failedStatus, okStatus, toClusterError } from "./status.ts";
 import type { Throttle } from "./throttle.ts";
@@ -131,11 +131,12 @@ export class FetchStream implements ServedStream {
     this.#context.metrics.requests.add(1, labels);
     this.#correlations.add(correlation);
     this.#context.fetches.count += 1;
+    const countMax = Math.ceil(this.#context.limits.fetchesInProcessMax * (this.#correlations.size > 1 ? busyStreamsShare : 1));
     if (decoded.kind === "invalid") {
       this.#respond({ correlation, results: failures(decoded.entryCount, decoded.failure) }, undefined);
-    } else if (this.#context.fetches.count > this.#context.limits.fetchesInProcessMax) {
+    } else if (this.#context.fetches.count > countMax) {
       this.#context.metrics.rejections.add(1, { reason: "in-flight" });
-      const message = `the server holds ${this.#context.limits.fetchesInProcessMax} fetch requests, which is the limit`;
+      const message = `the server holds ${countMax} fetch requests, which is the limit for this stream`;
       const failure = { code: "THROTTLING_QUOTA_EXCEEDED", message } as const;
       this.#respond({ correlation, results: failures(decoded.request.entries.length, failure) }, undefined);
     } else {

@@ -58,6 +58,16 @@ export const heartbeatBytesInProcessMax = 67_108_864;
 /** Longer waits for jobs are clamped to this, which leaves time to respond within `unaryCallMsMax`. */
 export const acquireWaitMsMax = 30_000;
 
+// Fair shares
+
+/**
+ * The part of the limits on pending fetches and heartbeats that busy streams may fill. The rest is kept
+ * for acquire calls, for the first fetch of a stream, and for heartbeat streams below the next two limits.
+ */
+export const busyStreamsShare = 0.75;
+export const quietStreamHeartbeatsMax = 64;
+export const quietStreamHeartbeatBytesMax = 65_536;
+
 // Unary calls
 
 /** Server-side deadline, after which the call ends with DEADLINE_EXCEEDED. */

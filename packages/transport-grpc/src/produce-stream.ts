@@ -36,7 +36,6 @@ export class ProduceStream implements ServedStream {
   #responses: ProduceAnswer[] = [];
   /** Requests completed since the last flush, including those with acks=none. */
   #completedRequests = 0;
-  #completedBytes = 0;
   /** Bytes received since the last flush, which reports them to metrics. */
   #receivedBytes = 0;
   #isFlushScheduled = false;
@@ -170,12 +169,10 @@ export class ProduceStream implements ServedStream {
   }
 
   #respond(correlation: number, acks: Acks, heldBytes: number, results: readonly ProduceResult[]): void {
-    if (this.#state === "finished") {
-      this.#share.give(heldBytes);
-      return;
-    }
+    // Not when the response is sent: a client that reads nothing would keep the memory.
+    this.#share.give(heldBytes);
+    if (this.#state === "finished") return;
     this.#completedRequests += 1;
-    this.#completedBytes += heldBytes;
     if (acks !== "none") {
       this.#correlations.delete(correlation);
       this.#responses.push({ correlation, results });
@@ -198,9 +195,7 @@ export class ProduceStream implements ServedStream {
     this.#context.metrics.requests.add(this.#completedRequests, labels);
     this.#context.metrics.receivedBytes.add(this.#receivedBytes, labels);
     this.#receivedBytes = 0;
-    this.#share.give(this.#completedBytes);
     this.#inFlight -= this.#completedRequests;
-    this.#completedBytes = 0;
     this.#completedRequests = 0;
     const answers = this.#responses;
     this.#responses = [];
@@ -265,8 +260,6 @@ export class ProduceStream implements ServedStream {
     this.#throttled = [];
     this.#throttle.cancel(this.#onQuota);
     this.#responses = [];
-    this.#share.give(this.#completedBytes);
-    this.#completedBytes = 0;
     this.#share.rest();
     this.#abort.abort();
   }

@@ -208,6 +208,19 @@ test("100 requests may be in flight on a stream, one more ends it", () =>
     expect(server.ports.metrics.value("varve_grpc_refusals_total", { reason: "in-flight" })).toBe(1);
   }));
 
+test("a stream with many pending requests leaves capacity for the first request of another", () =>
+  onStage(
+    async ({ world, api, connect }) => {
+      const [busy, other] = [new Consumer(connect()), new Consumer(connect())];
+      for (let correlation = 1; correlation <= 8; correlation += 1) busy.write(request(correlation));
+      await world.runFor(100);
+      other.write(request(1));
+      await world.runFor(100);
+      expect([api.fetchCalls.length, busy.messages.length, other.messages.length]).toEqual([7, 2, 0]);
+    },
+    { limits: { fetchesInProcessMax: 8 } },
+  ));
+
 test("requests beyond the process limit are throttled until others complete", () =>
   onStage(
     async ({ world, api, connect }) => {

@@ -24,7 +24,7 @@ describe("the listener", () => {
     const messages: Buffer[] = [];
     const closed = Promise.withResolvers<StreamStatus>();
     const options = { address, messageBytesMax: 1_000_000, streamsPerConnectionMax: 10, methods: [method], bulkMethods: [] };
-    const listener = await http2Network().listen(options, (stream) => {
+    const listener = await http2Network({ partialMessageBytesMax: 1_000_000 }).listen(options, (stream) => {
       onStream(stream);
       return { ...ignored, message: (bytes) => messages.push(Buffer.from(bytes)), ended: () => stream.finish(ok), closed: closed.resolve };
     });
@@ -51,6 +51,15 @@ describe("the listener", () => {
     request.end();
     expect(await status).toBe("0");
     expect(messages).toEqual(sent);
+  });
+
+  test("ends the oldest stalled upload when partial messages exceed their memory", async () => {
+    const { messages, call } = await serve();
+    const message = frame(Buffer.alloc(900_000));
+    const [stalled, other] = [call(), call()];
+    await new Promise((resolve) => stalled.request.write(message.subarray(0, 800_000), resolve));
+    other.request.end(Buffer.concat([message, message]));
+    expect([await stalled.status, await other.status, messages.length]).toEqual(["14", "0", 2]);
   });
 
   test("keeps compressed and plain messages in order", async () => {

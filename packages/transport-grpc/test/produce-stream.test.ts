@@ -288,6 +288,7 @@ test("a client that never reads uses bounded memory, affects no other, and is cl
       }
       await world.runFor(1_000);
       expect(stuck.messages.length).toBeLessThanOrEqual(1);
+      expect(server.ports.metrics.value("varve_grpc_produce_held_bytes")).toBe(0);
       api.onProduce = (call) => call.resolve([stored(0)]);
       const beforeMs = world.nowMs;
       other.write(request(1));

@@ -4,7 +4,14 @@ import type { GroupApi } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { contract } from "@varve/proto";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
-import { heartbeatBytesInProcessMax, heartbeatsInProcessMax, heartbeatsPerStreamMax } from "../limits.ts";
+import {
+  busyStreamsShare,
+  heartbeatBytesInProcessMax,
+  heartbeatsInProcessMax,
+  heartbeatsPerStreamMax,
+  quietStreamHeartbeatBytesMax,
+  quietStreamHeartbeatsMax,
+} from "../limits.ts";
 import { drainingStatus, type ServedContext, type ServedStream } from "../served-stream.ts";
 import { failedStatus, okStatus, toClusterError } from "../status.ts";
 import { decodeHeartbeats, encodeResult, type HeartbeatResult, takeMessage, toHeartbeatRequest } from "./heartbeat-codec.ts";
@@ -21,6 +28,7 @@ export class HeartbeatStream implements ServedStream {
   /** Bounded, because the stream is not read while the transport is full. */
   readonly #unsent = new Set<HeartbeatResult>();
   #pending = 0;
+  #pendingBytes = 0;
   #isHalfClosed = false;
   #activeAtMs: number;
   #fullSinceMs: number | undefined;
@@ -87,11 +95,14 @@ export class HeartbeatStream implements ServedStream {
     const { clock, heartbeats: total, metrics } = this.#context;
     const { signal } = this.#lifetime;
     this.#pending += 1;
+    this.#pendingBytes += byteLength;
     total.count += 1;
     total.bytes += byteLength;
     let outcome: HeartbeatResult["outcome"];
     try {
-      if (this.#pending > heartbeatsPerStreamMax || total.count > heartbeatsInProcessMax || total.bytes > heartbeatBytesInProcessMax) {
+      const isBusy = this.#pending > quietStreamHeartbeatsMax || this.#pendingBytes > quietStreamHeartbeatBytesMax;
+      const fill = Math.max(total.count / heartbeatsInProcessMax, total.bytes / heartbeatBytesInProcessMax);
+      if (this.#pending > heartbeatsPerStreamMax || fill > (isBusy ? busyStreamsShare : 1)) {
         metrics.rejections.add(1, { reason: "in-flight" });
         throw new ClusterError("THROTTLING_QUOTA_EXCEEDED", "too many heartbeats are pending");
       }
@@ -101,6 +112,7 @@ export class HeartbeatStream implements ServedStream {
       outcome = { kind: "failed", failure: { code, message } };
     }
     this.#pending -= 1;
+    this.#pendingBytes -= byteLength;
     total.count -= 1;
     total.bytes -= byteLength;
     if (signal.aborted) return;

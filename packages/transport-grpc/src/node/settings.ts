@@ -24,6 +24,9 @@ export const downloadWindowBytes = 4_194_304;
 /** A connection's window for all its streams together, as a multiple of one stream's. */
 export const streamsPerConnectionWindow = 4;
 
+/** Partly received messages of one listener. Above it, the streams whose messages began first end with UNAVAILABLE. */
+export const partialMessageBytesMaxDefault = 268_435_456;
+
 /** Concurrent streams on a connection that has not logged in. Clients queue further ones. */
 export const unauthenticatedStreamsMax = 100;
 /** The size that a compressed message may reach before its connection has logged in. */

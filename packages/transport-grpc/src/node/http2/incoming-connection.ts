@@ -24,6 +24,7 @@ import {
 } from "../settings.ts";
 import { Http2IncomingStream } from "./incoming-stream.ts";
 import { initialWindowBytes, LoginWindow } from "./login-window.ts";
+import type { PartialMessages } from "./partial-messages.ts";
 
 export type Accept = (stream: IncomingStream) => StreamEvents | StreamStatus;
 
@@ -32,6 +33,7 @@ export interface ListenerSettings {
   /** Called when a peer has acked its connection's larger receive window. */
   readonly onWidened: () => void;
   readonly flushStallMsMax: number;
+  readonly partialMessages: PartialMessages;
 }
 
 export interface IncomingConnectionOptions extends ListenOptions, ListenerSettings {
@@ -117,13 +119,14 @@ export class Http2IncomingConnection implements IncomingConnection {
       if (release === undefined) return http2Stream.resume().close(constants.NGHTTP2_REFUSED_STREAM);
       http2Stream.on("close", release);
     }
-    const { messageBytesMax, flushStallMsMax, bulkMethods, accept } = this.#options;
+    const { messageBytesMax, flushStallMsMax, partialMessages, bulkMethods, accept } = this.#options;
     const unauthenticatedBytesMax = this.#loginWindow && this.#checkLogin;
     const stream = new Http2IncomingStream(http2Stream, headers, {
       connection: this,
       messageBytesMax,
       unauthenticatedBytesMax,
       flushStallMsMax,
+      partialMessages,
     });
     this.#streams.add(stream);
     http2Stream.on("close", () => {

@@ -5,10 +5,12 @@ import type { IncomingConnection, IncomingStream, OutgoingMessage, StreamEvents,
 import { toTrailers } from "../trailers.ts";
 import { MessageReader } from "./message-reader.ts";
 import { MessageWriter } from "./message-writer.ts";
+import type { PartialMessages } from "./partial-messages.ts";
 
 export interface IncomingStreamOptions {
   readonly connection: IncomingConnection;
   readonly messageBytesMax: number;
+  readonly partialMessages: PartialMessages;
   /** See `MessageReader`. Each call also lets the connection notice a login. */
   readonly unauthenticatedBytesMax: (() => number | undefined) | undefined;
   /** How long the peer may read nothing after `finish` before a reset. */
@@ -53,6 +55,7 @@ export class Http2IncomingStream implements IncomingStream {
     this.#reader = new MessageReader(stream, {
       messageBytesMax,
       reserveFactor,
+      partialMessages: options.partialMessages,
       unauthenticatedBytesMax,
       encoding: headers["grpc-encoding"]?.toString(),
       message: (bytes) => this.#events?.message(bytes),

@@ -6,6 +6,7 @@ import type { StreamStatus } from "@varve/runtime";
 import { unauthenticatedInflatedBytesMax } from "../settings.ts";
 import { initialWindowBytes } from "./login-window.ts";
 import { prefixBytes } from "./message-writer.ts";
+import type { PartialMessages } from "./partial-messages.ts";
 
 export interface MessageReaderOptions {
   readonly messageBytesMax: number;
@@ -19,6 +20,8 @@ export interface MessageReaderOptions {
    * `LoginWindow` bounds the input, and the reader holds nothing but a copy of what has arrived.
    */
   readonly unauthenticatedBytesMax?: (() => number | undefined) | undefined;
+  /** Set on a listener. */
+  readonly partialMessages?: PartialMessages;
   /** The peer's `grpc-encoding`. */
   readonly encoding?: string | undefined;
   /** The receiver owns the bytes. */
@@ -83,7 +86,12 @@ export class MessageReader {
     this.#isStopped = true;
     this.#dropInput();
     this.#message = empty;
+    this.#options.partialMessages?.delete(this);
     this.#stream.resume();
+  }
+
+  evict(): void {
+    this.#fail({ status: "UNAVAILABLE", message: "a message arrived too slowly while others needed its memory" });
   }
 
   get #canParse(): boolean {
@@ -133,6 +141,7 @@ export class MessageReader {
       if (this.#loginLimit !== undefined && this.#chunk.length - this.#at < this.#length) break;
       this.#readBody();
       if (this.#filled === this.#length) this.#complete();
+      else this.#options.partialMessages?.update(this, this.#filled);
     }
     if (this.#isStopped || this.#at >= this.#chunk.length) this.#dropInput();
     if (!this.#hasInputEnded || !this.#canParse) return;
@@ -175,6 +184,7 @@ export class MessageReader {
 
   #complete(): void {
     const message = this.#message;
+    this.#options.partialMessages?.delete(this);
     this.#message = empty;
     this.#prefixBytesRead = 0;
     this.#length = 0;

@@ -9,9 +9,10 @@ import type {
   StreamEvents,
   StreamStatus,
 } from "@varve/runtime";
-import { connectMsMaxDefault, flushStallMsMaxDefault, receiveWindowBytesDefault } from "../settings.ts";
+import { connectMsMaxDefault, flushStallMsMaxDefault, partialMessageBytesMaxDefault, receiveWindowBytesDefault } from "../settings.ts";
 import { Http2Connection } from "./connection.ts";
 import { Http2Listener } from "./listener.ts";
+import { PartialMessages } from "./partial-messages.ts";
 
 export interface GrpcNetworkOptions {
   /** A listener's HTTP/2 receive window for a bulk stream. Raise it for links with a high bandwidth-delay product. */
@@ -20,6 +21,8 @@ export interface GrpcNetworkOptions {
   readonly connectMsMax?: number;
   /** How long a client may read nothing from a finished stream before it is reset. */
   readonly flushStallMsMax?: number;
+  /** The memory of a listener's partly received messages. */
+  readonly partialMessageBytesMax?: number;
 }
 
 export interface GrpcNetwork extends MessageNetwork {
@@ -32,6 +35,7 @@ export function http2Network(options: GrpcNetworkOptions = {}): GrpcNetwork {
     receiveWindowBytes = receiveWindowBytesDefault,
     connectMsMax = connectMsMaxDefault,
     flushStallMsMax = flushStallMsMaxDefault,
+    partialMessageBytesMax = partialMessageBytesMaxDefault,
   } = options;
   let widened = 0;
   const onWidened = () => {
@@ -42,7 +46,8 @@ export function http2Network(options: GrpcNetworkOptions = {}): GrpcNetwork {
       return widened;
     },
     listen(listening: ListenOptions, accept: (stream: IncomingStream) => StreamEvents | StreamStatus): Promise<MessageListener> {
-      return Http2Listener.bind(listening, accept, { receiveWindowBytes, onWidened, flushStallMsMax });
+      const partialMessages = new PartialMessages(partialMessageBytesMax);
+      return Http2Listener.bind(listening, accept, { receiveWindowBytes, onWidened, flushStallMsMax, partialMessages });
     },
     connect: (address: string, connecting: ConnectOptions) => new Http2Connection(address, connecting, connectMsMax),
   };
